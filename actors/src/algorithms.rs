@@ -45,9 +45,6 @@ pub async fn run_external_algorithms(
     join_all(sensors.into_iter().map(evaluate_sensor)).await.concat()
 }
 
-#[doc(hidden)]
-pub use self::run_external_algorithms as evaluate;
-
 async fn run_algorithm(
     servers: &dyn AlgorithmClient,
     algorithm: &Algorithm,
@@ -63,3 +60,7 @@ async fn run_algorithm(
     };
     algorithm.evidence(sensor, result)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::run_external_algorithms as evaluate;

@@ -34,9 +34,6 @@ pub struct AttachRequest {
     pub outgoing: mpsc::Sender<ToDevice>,
 }
 
-#[doc(hidden)]
-pub use self::AttachRequest as Attachment;
-
 /// A device could not be attached.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("{reason}: {detail}")]
@@ -145,3 +142,7 @@ impl Drop for DeviceConnection {
 pub(crate) fn verifying_key(spec: &DeviceSpec) -> Option<VerifyingKey> {
     VerifyingKey::from_bytes(&spec.public_key).ok()
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::AttachRequest as Attachment;

@@ -194,11 +194,6 @@ impl Host {
         liveness.record_heartbeat(node, boot, Instant::now());
     }
 
-    #[doc(hidden)]
-    pub fn node_seen(&self, node: NodeId, boot: BootId) {
-        self.record_heartbeat(node, boot)
-    }
-
     /// Resolves when the cluster has declared this process down for missing heartbeats, or the supervisor has
     /// terminated. The host must then be replaced by one with a new boot id.
     pub fn restart_required(&self) -> impl Future<Output = ()> + Send + 'static {
@@ -211,11 +206,6 @@ impl Host {
         }
     }
 
-    #[doc(hidden)]
-    pub fn boot_lost(&self) -> impl Future<Output = ()> + Send + 'static {
-        self.restart_required()
-    }
-
     /// Returns the local actors and their epochs.
     pub fn running_actors(&self) -> Vec<(ActorKey, Epoch)> {
         self.inner
@@ -224,11 +214,6 @@ impl Host {
             .into_iter()
             .map(|(key, entry)| (key, entry.epoch))
             .collect()
-    }
-
-    #[doc(hidden)]
-    pub fn running(&self) -> Vec<(ActorKey, Epoch)> {
-        self.running_actors()
     }
 
     /// Returns the unattached devices of the lanes that run on this node.
@@ -247,5 +232,19 @@ impl Host {
             self.inner.abort_tasks();
             self.inner.reconciler.cell().stop(None);
         })
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Host {
+    pub fn node_seen(&self, node: NodeId, boot: BootId) {
+        self.record_heartbeat(node, boot)
+    }
+    pub fn boot_lost(&self) -> impl Future<Output = ()> + Send + 'static {
+        self.restart_required()
+    }
+    pub fn running(&self) -> Vec<(ActorKey, Epoch)> {
+        self.running_actors()
     }
 }

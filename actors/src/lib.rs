@@ -67,20 +67,6 @@ mod wake_flag;
 mod watcher;
 
 #[doc(hidden)]
-pub use self::AlgorithmClient as Algorithms;
-#[doc(hidden)]
-pub use self::AttachRequest as Attachment;
-#[doc(hidden)]
-pub use self::HostServices as Ports;
-#[doc(hidden)]
-pub use self::ModelCache as Models;
-#[doc(hidden)]
-pub use self::NodeLink as Link;
-#[doc(hidden)]
-pub use self::ReadingStore as Blobs;
-#[doc(hidden)]
-pub use self::run_external_algorithms as evaluate;
-#[doc(hidden)]
 pub use algorithms::{AlgorithmInput, run_external_algorithms};
 pub use block_in_place::block_in_place;
 pub use config::{HostConfig, ProcessIdentity};
@@ -103,4 +89,11 @@ pub use services::{
 pub use self::{
     config::ProcessIdentity as Identity, device::ConnectionClosed as PortClosed,
     device::DeviceConnection as DevicePort, directory::DeliveryError as Refused,
+};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    AlgorithmClient as Algorithms, AttachRequest as Attachment, HostServices as Ports, ModelCache as Models,
+    NodeLink as Link, ReadingStore as Blobs, run_external_algorithms as evaluate,
 };

@@ -15,9 +15,6 @@ use crate::block_in_place::block_in_place;
 #[derive(Debug, Default)]
 pub struct ModelCache(Mutex<Option<(Digest, Arc<LearnedModels>)>>);
 
-#[doc(hidden)]
-pub use self::ModelCache as Models;
-
 impl ModelCache {
     /// Returns the active policy's manifest and image models, parsing them on first use. Returns an empty set if there
     /// is no active policy.
@@ -42,11 +39,6 @@ impl ModelCache {
             })
         })
     }
-
-    #[doc(hidden)]
-    pub fn of(&self, ledger: &Ledger) -> Arc<LearnedModels> {
-        self.for_active_policy(ledger)
-    }
 }
 
 /// Parses the models that a policy refers to. Missing and unreadable models are left out.
@@ -61,4 +53,15 @@ pub(crate) fn load_models(ledger: &Ledger, policy: &Policy) -> LearnedModels {
             }
         }
     })
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ModelCache as Models;
+
+#[doc(hidden)]
+impl ModelCache {
+    pub fn of(&self, ledger: &Ledger) -> Arc<LearnedModels> {
+        self.for_active_policy(ledger)
+    }
 }

@@ -59,11 +59,6 @@ impl Reinterpreter {
         inputs.copied().collect()
     }
 
-    #[doc(hidden)]
-    pub fn inputs<'a>(&self, case: &'a Inspection) -> Vec<&'a Evidence> {
-        self.required_inputs(case)
-    }
-
     /// Returns whether this is image evidence and the candidate has a different image model.
     fn needs_image_rescoring(&self, recorded: &Evidence) -> bool {
         self.image_model_differs && matches!(recorded.modality, Modality::Radiography | Modality::RadiographyAbove)
@@ -128,17 +123,6 @@ impl Reinterpreter {
         }
         evidence.retain(|updated| !evidence_set.contains(&updated));
         Ok(evidence)
-    }
-
-    #[doc(hidden)]
-    pub async fn evidence(
-        &self,
-        case: &Inspection,
-        stored: &[(&Evidence, impl AsRef<[u8]>)],
-        decoder: &dyn ReadingDecoder,
-        algorithms: &dyn AlgorithmClient,
-    ) -> Result<Vec<Evidence>, String> {
-        self.changed_evidence(case, stored, decoder, algorithms).await
     }
 }
 
@@ -255,4 +239,21 @@ fn copy_provenance(evidence: &mut Evidence, recorded: &Evidence) {
         .findings
         .truncate(EVIDENCE_FINDINGS_MAX - delivery_findings.len());
     evidence.findings.extend(delivery_findings);
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Reinterpreter {
+    pub fn inputs<'a>(&self, case: &'a Inspection) -> Vec<&'a Evidence> {
+        self.required_inputs(case)
+    }
+    pub async fn evidence(
+        &self,
+        case: &Inspection,
+        stored: &[(&Evidence, impl AsRef<[u8]>)],
+        decoder: &dyn ReadingDecoder,
+        algorithms: &dyn AlgorithmClient,
+    ) -> Result<Vec<Evidence>, String> {
+        self.changed_evidence(case, stored, decoder, algorithms).await
+    }
 }

@@ -79,9 +79,6 @@ pub trait NodeLink: Send + Sync + 'static {
     fn tell(&self, node: NodeId, envelope: Envelope) -> Result<(), LinkError>;
 }
 
-#[doc(hidden)]
-pub use self::NodeLink as Link;
-
 /// Raw readings could not be stored.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("readings could not be stored: {0}")]
@@ -107,9 +104,6 @@ pub trait ReadingStore: Send + Sync + 'static {
         Box::pin(async { Err(BlobError("this store cannot read the readings of scans".to_owned())) })
     }
 }
-
-#[doc(hidden)]
-pub use self::ReadingStore as Blobs;
 
 /// The source of port time: the sea port's clock as agreed by a majority of nodes. It may run faster than real time.
 ///
@@ -143,9 +137,6 @@ pub trait AlgorithmClient: Send + Sync + 'static {
     fn score<'a>(&'a self, model: &'a Model, input: &'a Input) -> BoxFuture<'a, Result<Output, Failure>>;
 }
 
-#[doc(hidden)]
-pub use self::AlgorithmClient as Algorithms;
-
 /// All dependencies of a [`Host`](crate::Host). Cheap to clone.
 #[derive(Clone)]
 pub struct HostServices {
@@ -167,11 +158,12 @@ pub struct HostServices {
     pub algorithms: Arc<dyn AlgorithmClient>,
 }
 
-#[doc(hidden)]
-pub use self::HostServices as Ports;
-
 impl std::fmt::Debug for HostServices {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("HostServices")
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{AlgorithmClient as Algorithms, HostServices as Ports, NodeLink as Link, ReadingStore as Blobs};

@@ -44,11 +44,6 @@ impl Checker {
         self.oracle.size()
     }
 
-    #[doc(hidden)]
-    pub fn size(&self) -> u64 {
-        self.log_size()
-    }
-
     /// Reads one node's new entries up to `head`, or its whole log if `reread` is set, and compares them with the
     /// clients' history.
     ///
@@ -67,17 +62,6 @@ impl Checker {
             self.oracle.read_again(&node).await?;
         }
         Ok(self.oracle.check(&self.load.journal()))
-    }
-
-    #[doc(hidden)]
-    pub async fn judge(
-        &mut self,
-        cluster: &Cluster,
-        head: &pb::GetHeadResponse,
-        reread: bool,
-        rng: &mut ChaCha8Rng,
-    ) -> anyhow::Result<Vec<Violation>> {
-        self.check_log(cluster, head, reread, rng).await
     }
 
     /// Retries the acknowledged writes from `first_serial` on, half of those with an unknown outcome, and some older
@@ -111,11 +95,6 @@ impl Checker {
         Ok(self.oracle.violations().to_vec())
     }
 
-    #[doc(hidden)]
-    pub async fn repeat(&mut self, first_serial: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<Vec<Violation>> {
-        self.check_retries(first_serial, rng).await
-    }
-
     /// Reads every node's whole log, and retries every acknowledged write.
     ///
     /// # Errors
@@ -140,11 +119,6 @@ impl Checker {
         Ok(self.oracle.check(&self.load.journal()))
     }
 
-    #[doc(hidden)]
-    pub async fn whole(&mut self, cluster: &mut Cluster) -> anyhow::Result<Vec<Violation>> {
-        self.final_check(cluster).await
-    }
-
     async fn retry(&mut self, writes: Vec<(u64, CallOutcome)>) -> anyhow::Result<()> {
         let load = &self.load;
         let timeout = self.timeout;
@@ -159,5 +133,28 @@ impl Checker {
             }
         }
         Ok(())
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Checker {
+    pub fn size(&self) -> u64 {
+        self.log_size()
+    }
+    pub async fn judge(
+        &mut self,
+        cluster: &Cluster,
+        head: &pb::GetHeadResponse,
+        reread: bool,
+        rng: &mut ChaCha8Rng,
+    ) -> anyhow::Result<Vec<Violation>> {
+        self.check_log(cluster, head, reread, rng).await
+    }
+    pub async fn repeat(&mut self, first_serial: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<Vec<Violation>> {
+        self.check_retries(first_serial, rng).await
+    }
+    pub async fn whole(&mut self, cluster: &mut Cluster) -> anyhow::Result<Vec<Violation>> {
+        self.final_check(cluster).await
     }
 }

@@ -29,9 +29,6 @@ use crate::wait::eventually;
 /// Timeout for every RPC.
 pub const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 
-#[doc(hidden)]
-pub use self::RPC_TIMEOUT as CALL;
-
 /// The configuration of a test cluster.
 #[derive(Debug, Clone)]
 pub struct ClusterSpec {
@@ -54,9 +51,6 @@ pub struct ClusterSpec {
     pub seats: BTreeMap<u64, NetworkLocation>,
 }
 
-#[doc(hidden)]
-pub use self::ClusterSpec as Blueprint;
-
 /// A node's address and network namespace.
 #[derive(Debug, Clone)]
 pub struct NetworkLocation {
@@ -65,9 +59,6 @@ pub struct NetworkLocation {
     /// The file to which the network namespace is bound.
     pub namespace: PathBuf,
 }
-
-#[doc(hidden)]
-pub use self::NetworkLocation as Seat;
 
 impl ClusterSpec {
     /// Returns the defaults: three nodes on loopback, ordinary disks, no lanes, no overrides and a real-time clock.
@@ -142,9 +133,6 @@ pub fn command_in_namespace(namespace: Option<&Path>, program: &Path) -> Command
     command.stdin(Stdio::null()).kill_on_drop(true);
     command
 }
-
-#[doc(hidden)]
-pub use self::command_in_namespace as command_in;
 
 impl Cluster {
     /// Creates the directories, configuration files and disks of a new cluster, without starting it.
@@ -268,11 +256,6 @@ impl Cluster {
             .expect("at least one node is running")
     }
 
-    #[doc(hidden)]
-    pub fn any(&self, rng: &mut impl Rng) -> &Node {
-        self.random_node(rng)
-    }
-
     /// Waits until a majority of the nodes report the same leader, and returns its id.
     ///
     /// # Errors
@@ -319,11 +302,6 @@ impl Cluster {
         agreed
     }
 
-    #[doc(hidden)]
-    pub async fn agree(&mut self, timeout: Duration) -> anyhow::Result<pb::GetHeadResponse> {
-        self.wait_for_convergence(timeout).await
-    }
-
     /// Waits until every node has all previously acknowledged entries, and returns a head that all have reached.
     /// Clients may continue writing.
     ///
@@ -348,11 +326,6 @@ impl Cluster {
             node.ensure_not_exited()?;
         }
         caught_up
-    }
-
-    #[doc(hidden)]
-    pub async fn caught_up(&mut self, timeout: Duration) -> anyhow::Result<pb::GetHeadResponse> {
-        self.wait_until_caught_up(timeout).await
     }
 
     /// Kills these nodes simultaneously and waits for their processes to exit.
@@ -462,11 +435,6 @@ impl Node {
         self.data = data.to_owned();
     }
 
-    #[doc(hidden)]
-    pub fn set_data(&mut self, data: &Path) {
-        self.set_data_dir(data)
-    }
-
     /// Sets environment variables for future starts, in addition to the inherited variables.
     pub fn set_environment(&mut self, environment: BTreeMap<String, String>) {
         self.environment = environment;
@@ -489,11 +457,6 @@ impl Node {
         Ok(())
     }
 
-    #[doc(hidden)]
-    pub async fn stop_in_order(&mut self, timeout: Duration) -> anyhow::Result<()> {
-        self.stop_gracefully(timeout).await
-    }
-
     /// Waits for the process to exit.
     ///
     /// # Errors
@@ -505,11 +468,6 @@ impl Node {
             .map_err(|_| anyhow::anyhow!("node {} is still running after {timeout:?}", self.id))??;
         self.child = None;
         Ok(status)
-    }
-
-    #[doc(hidden)]
-    pub async fn ends(&mut self, timeout: Duration) -> anyhow::Result<ExitStatus> {
-        self.wait_for_exit(timeout).await
     }
 
     /// Returns the node's fault-injecting disk, if any.
@@ -543,21 +501,11 @@ impl Node {
         std::fs::read_to_string(&self.log).unwrap_or_default()
     }
 
-    #[doc(hidden)]
-    pub fn said(&self) -> String {
-        self.stderr()
-    }
-
     /// Returns the last lines of the node's stderr.
     pub fn stderr_tail(&self) -> String {
         let text = self.stderr();
         let lines: Vec<&str> = text.lines().collect();
         lines[lines.len().saturating_sub(8)..].join("\n")
-    }
-
-    #[doc(hidden)]
-    pub fn last_words(&self) -> String {
-        self.stderr_tail()
     }
 
     /// Returns the process id, if the node is running.
@@ -586,9 +534,6 @@ pub fn request_with_timeout<T>(message: T, timeout: Duration) -> Request<T> {
     request
 }
 
-#[doc(hidden)]
-pub use self::request_with_timeout as deadline;
-
 /// Awaits an RPC with the default timeout and returns the response message.
 ///
 /// # Errors
@@ -601,5 +546,41 @@ pub async fn call_with_timeout<T>(rpc: impl Future<Output = Result<Response<T>, 
     }
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::call_with_timeout as call;
+pub use self::{
+    ClusterSpec as Blueprint, NetworkLocation as Seat, RPC_TIMEOUT as CALL, call_with_timeout as call,
+    command_in_namespace as command_in, request_with_timeout as deadline,
+};
+
+#[doc(hidden)]
+impl Cluster {
+    pub fn any(&self, rng: &mut impl Rng) -> &Node {
+        self.random_node(rng)
+    }
+    pub async fn agree(&mut self, timeout: Duration) -> anyhow::Result<pb::GetHeadResponse> {
+        self.wait_for_convergence(timeout).await
+    }
+    pub async fn caught_up(&mut self, timeout: Duration) -> anyhow::Result<pb::GetHeadResponse> {
+        self.wait_until_caught_up(timeout).await
+    }
+}
+
+#[doc(hidden)]
+impl Node {
+    pub fn set_data(&mut self, data: &Path) {
+        self.set_data_dir(data)
+    }
+    pub async fn stop_in_order(&mut self, timeout: Duration) -> anyhow::Result<()> {
+        self.stop_gracefully(timeout).await
+    }
+    pub async fn ends(&mut self, timeout: Duration) -> anyhow::Result<ExitStatus> {
+        self.wait_for_exit(timeout).await
+    }
+    pub fn said(&self) -> String {
+        self.stderr()
+    }
+    pub fn last_words(&self) -> String {
+        self.stderr_tail()
+    }
+}

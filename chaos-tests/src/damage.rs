@@ -61,9 +61,6 @@ pub fn flip_bit(file: &Path, offset: u64) -> io::Result<()> {
     file.write_all_at(&byte, offset)
 }
 
-#[doc(hidden)]
-pub use self::flip_bit as flip;
-
 /// Flips one bit in the middle of a file's content.
 ///
 /// # Errors
@@ -71,9 +68,6 @@ pub use self::flip_bit as flip;
 pub fn flip_middle_bit(file: &Path) -> io::Result<()> {
     flip_bit(file, end_of_content(file)? / 2)
 }
-
-#[doc(hidden)]
-pub use self::flip_middle_bit as flip_middle;
 
 /// Simulates a torn write by removing the last bytes of a file's content.
 ///
@@ -91,9 +85,6 @@ pub fn tear_last_write(path: &Path) -> io::Result<()> {
     }
 }
 
-#[doc(hidden)]
-pub use self::tear_last_write as tear;
-
 /// Returns the file and offset of every occurrence of `bytes` under `dir`.
 ///
 /// # Errors
@@ -110,9 +101,6 @@ pub fn find_bytes(dir: &Path, bytes: &[u8]) -> io::Result<Vec<(PathBuf, u64)>> {
     }
     Ok(found)
 }
-
-#[doc(hidden)]
-pub use self::find_bytes as places;
 
 /// Appends a record header without its body to a Raft log segment, as if a power loss had persisted only the first of
 /// two sectors.
@@ -137,9 +125,6 @@ pub fn append_unfinished_record(segment: &Path) -> io::Result<()> {
     fs::write(segment, bytes)
 }
 
-#[doc(hidden)]
-pub use self::append_unfinished_record as unfinished_record;
-
 /// Overwrites one byte of a record in a Raft log segment and updates the record's checksums. This simulates tampering,
 /// not a disk fault.
 ///
@@ -159,9 +144,6 @@ pub fn forge_record_byte(segment: &Path, offset: u64, byte: u8) -> io::Result<()
     segment::update_header_checksum(&mut bytes, record.start)?;
     fs::write(segment, bytes)
 }
-
-#[doc(hidden)]
-pub use self::forge_record_byte as forge;
 
 /// Duplicates the layout in `node/consensus/src/raft_log/segment.rs`, in order to locate records.
 mod segment {
@@ -238,8 +220,12 @@ pub fn newest_file(dir: &Path) -> io::Result<PathBuf> {
         .ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no file in {}", dir.display())))
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::newest_file as newest;
+pub use self::{
+    append_unfinished_record as unfinished_record, find_bytes as places, flip_bit as flip,
+    flip_middle_bit as flip_middle, forge_record_byte as forge, newest_file as newest, tear_last_write as tear,
+};
 
 #[cfg(test)]
 mod tests {

@@ -26,9 +26,6 @@ pub struct LoadGenerator {
     _clients: JoinSet<()>,
 }
 
-#[doc(hidden)]
-pub use self::LoadGenerator as Load;
-
 struct Shared {
     nodes: Vec<Channel>,
     journal: Mutex<WriteJournal>,
@@ -69,29 +66,14 @@ impl LoadGenerator {
         }
     }
 
-    #[doc(hidden)]
-    pub fn of(clients: usize, nodes: Vec<Channel>, journal: WriteJournal) -> Self {
-        Self::with_clients(clients, nodes, journal)
-    }
-
     /// Locks and returns the journal of write outcomes.
     pub fn journal(&self) -> MutexGuard<'_, WriteJournal> {
         self.shared.journal()
     }
 
-    #[doc(hidden)]
-    pub fn account(&self) -> MutexGuard<'_, WriteJournal> {
-        self.journal()
-    }
-
     /// Starts or resumes writing.
     pub fn resume(&self) {
         self.shared.running.send_replace(true);
-    }
-
-    #[doc(hidden)]
-    pub fn go(&self) {
-        self.resume()
     }
 
     /// Pauses the clients and waits until every write in flight has an outcome, which may be unknown.
@@ -121,11 +103,6 @@ impl LoadGenerator {
         let _ = sent.changed().await;
     }
 
-    #[doc(hidden)]
-    pub async fn next_send(&self) {
-        self.wait_for_next_send().await
-    }
-
     /// Waits until a write sent after `moment` is applied.
     ///
     /// # Errors
@@ -140,11 +117,6 @@ impl LoadGenerator {
         Ok(())
     }
 
-    #[doc(hidden)]
-    pub async fn applied_after(&self, moment: Instant, timeout: Duration) -> anyhow::Result<()> {
-        self.wait_for_write_after(moment, timeout).await
-    }
-
     /// Resends a write until it is applied or `timeout` expires, and returns the last outcome.
     pub async fn retry(&self, serial: u64, timeout: Duration) -> CallOutcome {
         let deadline = Instant::now() + timeout;
@@ -155,11 +127,6 @@ impl LoadGenerator {
             }
             tokio::time::sleep(RETRY_INTERVAL).await;
         }
-    }
-
-    #[doc(hidden)]
-    pub async fn again(&self, serial: u64, timeout: Duration) -> CallOutcome {
-        self.retry(serial, timeout).await
     }
 }
 
@@ -217,5 +184,31 @@ async fn run_client(shared: Arc<Shared>) {
         }
         shared.busy_clients.send_modify(|busy| *busy -= 1);
         tokio::time::sleep(if healthy { BURST_INTERVAL } else { RETRY_INTERVAL }).await;
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::LoadGenerator as Load;
+
+#[doc(hidden)]
+impl LoadGenerator {
+    pub fn of(clients: usize, nodes: Vec<Channel>, journal: WriteJournal) -> Self {
+        Self::with_clients(clients, nodes, journal)
+    }
+    pub fn account(&self) -> MutexGuard<'_, WriteJournal> {
+        self.journal()
+    }
+    pub fn go(&self) {
+        self.resume()
+    }
+    pub async fn next_send(&self) {
+        self.wait_for_next_send().await
+    }
+    pub async fn applied_after(&self, moment: Instant, timeout: Duration) -> anyhow::Result<()> {
+        self.wait_for_write_after(moment, timeout).await
+    }
+    pub async fn again(&self, serial: u64, timeout: Duration) -> CallOutcome {
+        self.retry(serial, timeout).await
     }
 }

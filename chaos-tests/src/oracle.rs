@@ -138,11 +138,6 @@ impl Oracle {
         Ok(())
     }
 
-    #[doc(hidden)]
-    pub async fn follow(&mut self, node: &Channel, head: &pb::GetHeadResponse) -> anyhow::Result<()> {
-        self.read_up_to(node, head).await
-    }
-
     /// Rereads all entries from `node` and compares them with those read before.
     ///
     /// # Errors
@@ -181,19 +176,9 @@ impl Oracle {
         });
     }
 
-    #[doc(hidden)]
-    pub fn repeated(&mut self, serial: u64, original: &CallOutcome, retried: &CallOutcome) {
-        self.check_retry(serial, original, retried)
-    }
-
     /// Returns the violations found while reading and retrying, without consulting the write journal.
     pub fn violations(&self) -> &[Violation] {
         &self.violations
-    }
-
-    #[doc(hidden)]
-    pub fn met(&self) -> &[Violation] {
-        self.violations()
     }
 
     /// Compares the log with the write journal and returns all violations, including those found earlier.
@@ -220,11 +205,6 @@ impl Oracle {
             });
         }
         violations
-    }
-
-    #[doc(hidden)]
-    pub fn judge(&self, journal: &WriteJournal) -> Vec<Violation> {
-        self.check(journal)
     }
 
     fn ingest(&mut self, entry: &pb::GetEntryResponse) {
@@ -311,6 +291,23 @@ fn fetch_entries(
             })
             .buffered(CONCURRENT_REQUESTS),
     )
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Oracle {
+    pub async fn follow(&mut self, node: &Channel, head: &pb::GetHeadResponse) -> anyhow::Result<()> {
+        self.read_up_to(node, head).await
+    }
+    pub fn repeated(&mut self, serial: u64, original: &CallOutcome, retried: &CallOutcome) {
+        self.check_retry(serial, original, retried)
+    }
+    pub fn met(&self) -> &[Violation] {
+        self.violations()
+    }
+    pub fn judge(&self, journal: &WriteJournal) -> Vec<Violation> {
+        self.check(journal)
+    }
 }
 
 #[cfg(test)]

@@ -24,9 +24,6 @@ pub struct ScanWorkload {
     nodes: Nodes,
 }
 
-#[doc(hidden)]
-pub use self::ScanWorkload as Passes;
-
 impl ScanWorkload {
     /// Creates the port for a seed, and returns `blueprint` with the port's lanes and clock. A resumed campaign gets a
     /// new port with the same lanes.
@@ -87,8 +84,14 @@ impl ScanWorkload {
         let evidence = Evidence::gather(self.port.stop().await, &self.nodes, timeout).await?;
         Ok((evidence.readings.len(), check_reading_retention(&evidence)))
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ScanWorkload as Passes;
+
+#[doc(hidden)]
+impl ScanWorkload {
     pub async fn judge(self, timeout: Duration, dir: &Path) -> anyhow::Result<(usize, Vec<Violation>)> {
         self.finish_and_check(timeout, dir).await
     }

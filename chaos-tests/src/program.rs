@@ -24,9 +24,6 @@ pub fn node_binary() -> anyhow::Result<&'static Path> {
     found.as_deref().map_err(|message| anyhow::anyhow!("{message}"))
 }
 
-#[doc(hidden)]
-pub use self::node_binary as program;
-
 /// Returns the path of the `portcullis-sim` binary for the current build profile.
 ///
 /// # Errors
@@ -37,9 +34,6 @@ pub fn simulator_binary() -> anyhow::Result<&'static Path> {
         FOUND.get_or_init(|| find_or_build("portcullis-sim", SIM_SOURCE_DIRS).map_err(|error| format!("{error:#}")));
     found.as_deref().map_err(|message| anyhow::anyhow!("{message}"))
 }
-
-#[doc(hidden)]
-pub use self::simulator_binary as simulator;
 
 /// Builds `portcullis-sim` with the `mutants` feature in a separate target directory, and returns its path.
 ///
@@ -61,9 +55,6 @@ pub fn build_mutants_binary() -> anyhow::Result<PathBuf> {
     run(cargo.arg(&target), "portcullis-sim")?;
     Ok(target.join("release").join("portcullis-sim"))
 }
-
-#[doc(hidden)]
-pub use self::build_mutants_binary as mutants;
 
 fn find_or_build(name: &str, sources: &[&str]) -> anyhow::Result<PathBuf> {
     let current_exe = std::env::current_exe().context("locating the current executable")?;
@@ -144,3 +135,7 @@ fn newest_source_mtime(root: &Path, dirs: &[&str]) -> Option<SystemTime> {
     }
     newest
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{build_mutants_binary as mutants, node_binary as program, simulator_binary as simulator};

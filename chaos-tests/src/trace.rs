@@ -31,9 +31,6 @@ pub struct Syscall {
     pub ended_at: f64,
 }
 
-#[doc(hidden)]
-pub use self::Syscall as Call;
-
 /// A running `strace` process.
 pub struct Tracer {
     child: Child,
@@ -51,9 +48,6 @@ pub fn missing_prerequisite() -> Option<String> {
         Err(error) => Some(format!("strace does not run: {error}")),
     }
 }
-
-#[doc(hidden)]
-pub use self::missing_prerequisite as unusable;
 
 impl Tracer {
     /// Starts tracing all current and future threads of `process` into the file `out`, and returns once attached.
@@ -210,9 +204,6 @@ pub struct DataFrame {
     pub began: usize,
 }
 
-#[doc(hidden)]
-pub use self::DataFrame as Sent;
-
 /// Extracts the non-empty HTTP/2 DATA frames from the writes to one connection, in order. `calls` may start
 /// mid-connection, but must start at a frame boundary and have no gaps.
 pub fn data_frames<'a>(calls: impl Iterator<Item = &'a Syscall>) -> Vec<DataFrame> {
@@ -240,8 +231,9 @@ pub fn data_frames<'a>(calls: impl Iterator<Item = &'a Syscall>) -> Vec<DataFram
     frames
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::data_frames as bodies;
+pub use self::{DataFrame as Sent, Syscall as Call, data_frames as bodies, missing_prerequisite as unusable};
 
 #[cfg(test)]
 mod tests {

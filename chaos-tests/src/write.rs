@@ -24,9 +24,6 @@ pub enum CallOutcome {
     Unknown,
 }
 
-#[doc(hidden)]
-pub use self::CallOutcome as Told;
-
 /// Builds the announcement for `serial`. The request id and container number are derived from `serial`, so that the
 /// write can be identified in the log.
 pub fn request(serial: u64) -> pb::AnnounceRequest {
@@ -73,3 +70,7 @@ pub async fn send(channel: Channel, serial: u64) -> CallOutcome {
         Err(_) => CallOutcome::Unknown,
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::CallOutcome as Told;

@@ -24,9 +24,6 @@ pub struct WriteJournal {
     outcomes: BTreeMap<u64, CallOutcome>,
 }
 
-#[doc(hidden)]
-pub use self::WriteJournal as Account;
-
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct Line {
@@ -121,19 +118,9 @@ impl WriteJournal {
         &self.outcomes
     }
 
-    #[doc(hidden)]
-    pub fn told(&self) -> &BTreeMap<u64, CallOutcome> {
-        self.outcomes()
-    }
-
     /// The exclusive upper bound of all serial numbers ever sent.
     pub fn next_serial(&self) -> u64 {
         self.next
-    }
-
-    #[doc(hidden)]
-    pub fn end(&self) -> u64 {
-        self.next_serial()
     }
 
     fn replay_line(&mut self, line: &Line) -> anyhow::Result<()> {
@@ -160,6 +147,20 @@ impl WriteJournal {
         self.file
             .write_all(text.as_bytes())
             .with_context(|| format!("writing {}", self.path.display()))
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::WriteJournal as Account;
+
+#[doc(hidden)]
+impl WriteJournal {
+    pub fn told(&self) -> &BTreeMap<u64, CallOutcome> {
+        self.outcomes()
+    }
+    pub fn end(&self) -> u64 {
+        self.next_serial()
     }
 }
 

@@ -63,11 +63,6 @@ impl PortClock {
         Duration::try_from_secs_f64(port_ms as f64 / 1000.0 / self.speed).unwrap_or(Duration::MAX)
     }
 
-    #[doc(hidden)]
-    pub fn real_wait(&self, port_ms: u64) -> Duration {
-        self.real_duration(port_ms)
-    }
-
     /// Multiplies by `speed`. The usual speed of 1 bypasses floating point, which cannot represent all 64-bit integers.
     fn scaled(&self, real_ms: u64) -> u64 {
         if self.speed == 1.0 {
@@ -75,6 +70,14 @@ impl PortClock {
         } else {
             (real_ms as f64 * self.speed) as u64
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl PortClock {
+    pub fn real_wait(&self, port_ms: u64) -> Duration {
+        self.real_duration(port_ms)
     }
 }
 

@@ -33,28 +33,6 @@ mod tree;
 mod validate;
 mod validator;
 
-#[doc(hidden)]
-pub use self::AbortConditions as Guards;
-#[doc(hidden)]
-pub use self::DetectorFault as Wrong;
-#[doc(hidden)]
-pub use self::DrillInvariants as Holds;
-#[doc(hidden)]
-pub use self::FaultAction as Does;
-#[doc(hidden)]
-pub use self::FaultTarget as On;
-#[doc(hidden)]
-pub use self::FaultTrigger as Moment;
-#[doc(hidden)]
-pub use self::LoadedConfig as Loaded;
-#[doc(hidden)]
-pub use self::NON_CONFIG_VARIABLES as OTHER_VARIABLES;
-#[doc(hidden)]
-pub use self::SteadyState as Steady;
-#[doc(hidden)]
-pub use self::WriteLoad as Load;
-#[doc(hidden)]
-pub use self::load_lanes as lanes_of;
 pub use clock::PortClock;
 pub use daily::DailyTime;
 pub use drill::{
@@ -91,3 +69,11 @@ pub use schema::visits::VisitsSection;
 pub use schema::webhooks::WebhooksSection;
 pub use schema::witnesses::WitnessSection;
 pub use shape::{lanes_to_toml, to_toml};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    AbortConditions as Guards, DetectorFault as Wrong, DrillInvariants as Holds, FaultAction as Does,
+    FaultTarget as On, FaultTrigger as Moment, LoadedConfig as Loaded, NON_CONFIG_VARIABLES as OTHER_VARIABLES,
+    SteadyState as Steady, WriteLoad as Load, load_lanes as lanes_of,
+};

@@ -28,9 +28,6 @@ pub struct LoadedConfig {
     pub settings: Vec<Setting>,
 }
 
-#[doc(hidden)]
-pub use self::LoadedConfig as Loaded;
-
 impl LoadedConfig {
     /// Loads a configuration: defaults, then the file, then the environment, then `overrides` of the form `key=value`.
     ///
@@ -106,9 +103,6 @@ pub fn load_lanes(file: &Path) -> Result<Vec<LaneSpec>, ConfigError> {
         .lanes)
 }
 
-#[doc(hidden)]
-pub use self::load_lanes as lanes_of;
-
 impl NodeConfig {
     /// Like [`LoadedConfig::load`], but discards the origins.
     ///
@@ -137,6 +131,10 @@ impl NodeConfig {
         Self::load(None, std::iter::empty(), &overrides)
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{LoadedConfig as Loaded, load_lanes as lanes_of};
 
 #[cfg(test)]
 mod tests {

@@ -80,11 +80,6 @@ impl NodeConfig {
         self.cluster.peers.iter().filter(|peer| peer.id != self.node.id)
     }
 
-    #[doc(hidden)]
-    pub fn others(&self) -> impl Iterator<Item = &Peer> {
-        self.other_peers()
-    }
-
     /// Returns the address of `node`, if it is a configured peer.
     pub fn address_of(&self, node: NodeId) -> Option<&PeerAddress> {
         self.cluster
@@ -92,5 +87,13 @@ impl NodeConfig {
             .iter()
             .find(|peer| peer.id == node)
             .map(|peer| &peer.address)
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl NodeConfig {
+    pub fn others(&self) -> impl Iterator<Item = &Peer> {
+        self.other_peers()
     }
 }

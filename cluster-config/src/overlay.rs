@@ -35,9 +35,6 @@ pub const NON_CONFIG_VARIABLES: &[&str] = &[
     "PORTCULLIS_TOKEN",
 ];
 
-#[doc(hidden)]
-pub use self::NON_CONFIG_VARIABLES as OTHER_VARIABLES;
-
 /// Returns this process's environment variables that start with `PORTCULLIS_`. Non-UTF-8 values are converted lossily,
 /// so that validation can reject them by name. `std::env::vars` would panic on them.
 pub fn environment() -> impl Iterator<Item = (String, String)> {
@@ -218,3 +215,7 @@ fn parse_value(kind: Kind, text: &str, origin: &Origin) -> Result<LocatedValue, 
         (_, Err(_)) => Ok(plain()),
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::NON_CONFIG_VARIABLES as OTHER_VARIABLES;

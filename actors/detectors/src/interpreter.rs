@@ -23,9 +23,6 @@ pub struct DeclaredContainer<'a> {
     pub equipment: &'a EquipmentId,
 }
 
-#[doc(hidden)]
-pub use self::DeclaredContainer as Declared;
-
 /// Incrementally interprets one device's readings during one pass.
 #[derive(Debug, Clone)]
 pub enum Interpreter {
@@ -86,11 +83,6 @@ impl Interpreter {
         }
     }
 
-    #[doc(hidden)]
-    pub fn weighing_images(self, scoring: ImageScoring) -> Self {
-        self.with_image_scoring(scoring)
-    }
-
     /// Adds a background or blank measured before the pass. Backgrounds are ignored once the first vehicle sample has
     /// arrived.
     pub fn push_background(&mut self, content: &ReadingContent) {
@@ -101,11 +93,6 @@ impl Interpreter {
             (Self::Trace(interpreter), ReadingContent::IonMobility(blank)) => interpreter.push(blank),
             _ => {}
         }
-    }
-
-    #[doc(hidden)]
-    pub fn take_prelude(&mut self, content: &ReadingContent) {
-        self.push_background(content)
     }
 
     /// Adds a reading and returns the interpretation of the pass so far. Returns `None` if there is no update, or if
@@ -206,5 +193,19 @@ impl Interpreter {
             Self::Custom(_) => GAS_INTERPRETER,
             Self::None => "",
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::DeclaredContainer as Declared;
+
+#[doc(hidden)]
+impl Interpreter {
+    pub fn weighing_images(self, scoring: ImageScoring) -> Self {
+        self.with_image_scoring(scoring)
+    }
+    pub fn take_prelude(&mut self, content: &ReadingContent) {
+        self.push_background(content)
     }
 }

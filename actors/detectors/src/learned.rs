@@ -51,11 +51,6 @@ impl LearnedModel {
         if records_training { Version::V3 } else { Version::V1 }
     }
 
-    #[doc(hidden)]
-    pub fn since(&self) -> Version {
-        self.min_version()
-    }
-
     /// Serialises the model.
     pub fn bytes(&self) -> Vec<u8> {
         match self {
@@ -117,8 +112,18 @@ impl LearnedModels {
         };
         Self { manifests, images }
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl LearnedModel {
+    pub fn since(&self) -> Version {
+        self.min_version()
+    }
+}
+
+#[doc(hidden)]
+impl LearnedModels {
     pub fn of(policy: &Policy, find: impl Fn(&Digest) -> Option<LearnedModel>) -> Self {
         Self::for_policy(policy, find)
     }

@@ -54,11 +54,13 @@ mod test_data;
 #[allow(unreachable_pub, dead_code, reason = "benches and other tests share it")]
 mod test_noise;
 
-#[doc(hidden)]
-pub use self::DeclaredContainer as Declared;
 pub use interpretation::{Interpretation, WEIGHT_CAP};
 pub use interpreter::{DeclaredContainer, Interpreter};
 pub use learned::{LearnedModel, LearnedModels};
 #[doc(inline)]
 pub use portcullis_documents::{container_list, decimal, declaration, file_type, table, xml};
 pub use trajectory::Trajectory;
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::DeclaredContainer as Declared;

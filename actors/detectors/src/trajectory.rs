@@ -72,11 +72,6 @@ impl Trajectory {
         self.findings.push(SampleFinding { sample, finding });
     }
 
-    #[doc(hidden)]
-    pub fn note(&mut self, sample: SampleNo, finding: Finding) {
-        self.add_finding(sample, finding)
-    }
-
     /// Records the interpretation of all data up to `sample`. `best_ability` caps the reported data quality, for
     /// callers with other reasons to doubt the data.
     pub fn record(&mut self, sample: SampleNo, interpretation: Interpretation, best_ability: Ability) {
@@ -107,11 +102,6 @@ impl Trajectory {
         }
     }
 
-    #[doc(hidden)]
-    pub fn learn(&mut self, sample: SampleNo, interpretation: Interpretation, best_ability: Ability) {
-        self.record(sample, interpretation, best_ability)
-    }
-
     /// Returns the latest step, if any.
     pub fn latest(&self) -> Option<&Step> {
         self.steps.last()
@@ -138,6 +128,17 @@ fn importance(finding: &Finding) -> u8 {
     match finding.code {
         F::GammaUnexplained | F::NeutronAlarm | F::LoadInEmpty | F::ReadingRefused => 2,
         code => u8::from(code.is_about_the_container()),
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Trajectory {
+    pub fn note(&mut self, sample: SampleNo, finding: Finding) {
+        self.add_finding(sample, finding)
+    }
+    pub fn learn(&mut self, sample: SampleNo, interpretation: Interpretation, best_ability: Ability) {
+        self.record(sample, interpretation, best_ability)
     }
 }
 

@@ -11,9 +11,6 @@ const MAX_NODES: usize = 4096;
 /// Maximum absolute value of a node relative to the root, in milli-decibans.
 pub const MAX_NODE_VALUE: u32 = 100_000;
 
-#[doc(hidden)]
-pub use self::MAX_NODE_VALUE as NODE_LIMIT;
-
 /// A threshold test on one feature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Split {
@@ -222,3 +219,7 @@ fn take_node(reader: &mut Reader<'_>) -> Result<Node, CodecError> {
     };
     Ok(Node { value, split })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::MAX_NODE_VALUE as NODE_LIMIT;

@@ -23,9 +23,6 @@ pub enum DecimalError {
     Ambiguous,
 }
 
-#[doc(hidden)]
-pub use self::DecimalError as NotPlain;
-
 /// Infers the decimal mark from `text` alone: a comma for `12,5`, a point for `1,234.5`, and `None` for `1,234` or
 /// `12`.
 pub fn infer_mark(text: &str) -> Option<DecimalMark> {
@@ -59,9 +56,6 @@ pub fn infer_mark(text: &str) -> Option<DecimalMark> {
         [.., (_, last)] => Some(opposite_mark(*last)),
     }
 }
-
-#[doc(hidden)]
-pub use self::infer_mark as proven_mark;
 
 /// Rewrites a number with a decimal point and no thousands separators, ready for `str::parse`. `mark` is the document's
 /// decimal mark, if known.
@@ -104,9 +98,6 @@ pub fn normalize_decimal(text: &str, mark: Option<DecimalMark>) -> Result<Cow<'_
     .into())
 }
 
-#[doc(hidden)]
-pub use self::normalize_decimal as plain;
-
 /// Removes spaces and apostrophes used as thousands separators. Returns `None` if they occur anywhere else.
 fn strip_grouping(text: &str) -> Option<Cow<'_, str>> {
     let text = text.trim();
@@ -123,6 +114,10 @@ fn strip_grouping(text: &str) -> Option<Cow<'_, str>> {
         (1..=3).contains(&first.len()) && is_digits(first) && groups.all(|group| group.len() == 3 && is_digits(group));
     (is_valid && !rest.contains(is_separator)).then(|| Cow::Owned(format!("{}{rest}", whole.replace(is_separator, ""))))
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{DecimalError as NotPlain, infer_mark as proven_mark, normalize_decimal as plain};
 
 #[cfg(test)]
 mod tests {

@@ -35,9 +35,6 @@ pub fn detect(bytes: &[u8]) -> Option<&'static str> {
         .or_else(|| is_text.then(|| detect_text_format(text.trim_start(), bytes.len() > SNIFF_BYTES))?)
 }
 
-#[doc(hidden)]
-pub use self::detect as name_of;
-
 /// Detects types that share a container format, such as ZIP, by their contents.
 fn detect_container_format(head: &[u8], tail: &[u8]) -> Option<&'static str> {
     let contains = |needle: &[u8]| {
@@ -181,6 +178,10 @@ fn is_table(text: &str, truncated: bool) -> bool {
         counts.len() >= 2 && counts.windows(2).all(|pair| pair[0] > 0 && pair[0] == pair[1])
     })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::detect as name_of;
 
 #[cfg(test)]
 mod tests {

@@ -143,9 +143,6 @@ pub struct CellLocation {
     pub value: String,
 }
 
-#[doc(hidden)]
-pub use self::CellLocation as Place;
-
 /// A parsed table that has all required columns.
 #[derive(Debug)]
 pub struct Table {
@@ -272,11 +269,6 @@ impl Table {
         names.map(|(index, name)| (name, index)).collect()
     }
 
-    #[doc(hidden)]
-    pub fn places(&self) -> BTreeMap<String, usize> {
-        self.column_indices()
-    }
-
     /// Returns the index of the column called `name`.
     pub fn column(&self, name: &str) -> Option<usize> {
         let wanted = normalize_name(name);
@@ -313,11 +305,6 @@ impl Table {
         self.decimal_mark = decimal_mark(point, comma, self.separator)?;
         Ok(())
     }
-
-    #[doc(hidden)]
-    pub fn learn_marks(&mut self, columns: impl Iterator<Item = usize> + Clone) -> Result<(), TableError> {
-        self.infer_decimal_mark(columns)
-    }
 }
 
 impl<'t> Row<'t> {
@@ -347,11 +334,6 @@ impl<'t> Row<'t> {
             column: self.table.header.get(column).cloned().unwrap_or_default(),
             value: excerpt(self.text(column)),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn place(self, column: usize) -> CellLocation {
-        self.cell_location(column)
     }
 }
 
@@ -404,8 +386,26 @@ pub fn excerpt(text: &str) -> String {
     text.chars().take(40).collect()
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::excerpt as shortened;
+pub use self::{CellLocation as Place, excerpt as shortened};
+
+#[doc(hidden)]
+impl Table {
+    pub fn places(&self) -> BTreeMap<String, usize> {
+        self.column_indices()
+    }
+    pub fn learn_marks(&mut self, columns: impl Iterator<Item = usize> + Clone) -> Result<(), TableError> {
+        self.infer_decimal_mark(columns)
+    }
+}
+
+#[doc(hidden)]
+impl<'t> Row<'t> {
+    pub fn place(self, column: usize) -> CellLocation {
+        self.cell_location(column)
+    }
+}
 
 #[cfg(test)]
 mod tests {

@@ -5,8 +5,6 @@ mod path;
 
 use std::cell::Cell;
 
-#[doc(hidden)]
-pub use self::glob_matches as matches;
 pub use self::path::{Path, glob_matches};
 use crate::xml::{Element, Limits, Source, XmlError};
 
@@ -76,3 +74,7 @@ impl Node {
         self.usage.set(self.usage.get().max(usage));
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::glob_matches as matches;

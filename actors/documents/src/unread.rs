@@ -41,11 +41,6 @@ impl Relevance {
             false => Self::Value,
         }
     }
-
-    #[doc(hidden)]
-    pub fn of_unknown(content: &str) -> Self {
-        Self::of_unknown_field(content)
-    }
 }
 
 /// Tracks unused content in an input, or in the part for one container. `P` identifies a location and sorts in reading
@@ -54,9 +49,6 @@ impl Relevance {
 pub struct UsageTracker<P> {
     unused: BTreeMap<P, Relevance>,
 }
-
-#[doc(hidden)]
-pub use self::UsageTracker as Account;
 
 impl<P> Default for UsageTracker<P> {
     fn default() -> Self {
@@ -147,9 +139,6 @@ pub fn truncate_findings(findings: &mut Vec<Finding>, max: usize) {
     }
 }
 
-#[doc(hidden)]
-pub use self::truncate_findings as truncate;
-
 /// Builds the finding for a text that exceeds the manifest's length limit.
 pub fn truncation_finding(field: &str) -> Finding {
     let detail = format!(
@@ -157,9 +146,6 @@ pub fn truncation_finding(field: &str) -> Finding {
     );
     Finding::new(FindingCode::TextUnread, field, detail)
 }
-
-#[doc(hidden)]
-pub use self::truncation_finding as cut_off;
 
 /// Truncates `parties` to the manifest limit. Returns a finding if any were dropped.
 pub fn limit_parties<T>(parties: &mut Vec<T>, field: &str) -> Option<Finding> {
@@ -190,9 +176,6 @@ pub fn encode_party(party: PartyDetails<'_>) -> (String, bool) {
     (fitted.to_value(), fitted == party)
 }
 
-#[doc(hidden)]
-pub use self::encode_party as party_value;
-
 /// Parses a bill of lading number. Returns `None` for a placeholder such as `1`, `000` or `TBA`, which would link
 /// unrelated containers.
 pub fn parse_bill(raw: &str, house: bool) -> Option<Bill> {
@@ -201,5 +184,16 @@ pub fn parse_bill(raw: &str, house: bool) -> Option<Bill> {
     (key.len() >= 3 && key.bytes().any(|byte| byte.is_ascii_digit())).then_some(Bill { number, house })
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::parse_bill as bill;
+pub use self::{
+    UsageTracker as Account, encode_party as party_value, parse_bill as bill, truncate_findings as truncate,
+    truncation_finding as cut_off,
+};
+
+#[doc(hidden)]
+impl Relevance {
+    pub fn of_unknown(content: &str) -> Self {
+        Self::of_unknown_field(content)
+    }
+}

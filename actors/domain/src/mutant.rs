@@ -16,9 +16,6 @@ pub struct MutantInfo {
     pub promise: &'static str,
 }
 
-#[doc(hidden)]
-pub use self::MutantInfo as Planted;
-
 macro_rules! mutants {
     ($($variant:ident $name:literal $promise:literal $broken:literal;)*) => {
         /// A deliberate bug that can be activated for mutation testing.
@@ -119,20 +116,12 @@ impl Mutant {
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|mutant| mutant.about().name == name)
     }
-
-    #[doc(hidden)]
-    pub fn named(name: &str) -> Option<Self> {
-        Self::from_name(name)
-    }
 }
 
 /// Activates `mutant` for the whole process. Must be called first, at startup.
 pub fn activate(mutant: Mutant) {
     ACTIVE_MUTANT.store(mutant as usize, Ordering::Relaxed);
 }
-
-#[doc(hidden)]
-pub use self::activate as plant;
 
 pub(crate) fn is_any_planted() -> bool {
     ACTIVE_MUTANT.load(Ordering::Relaxed) != usize::MAX
@@ -143,5 +132,13 @@ pub fn is_active(mutant: Mutant) -> bool {
     ACTIVE_MUTANT.load(Ordering::Relaxed) == mutant as usize
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::is_active as planted;
+pub use self::{MutantInfo as Planted, activate as plant, is_active as planted};
+
+#[doc(hidden)]
+impl Mutant {
+    pub fn named(name: &str) -> Option<Self> {
+        Self::from_name(name)
+    }
+}

@@ -69,11 +69,6 @@ impl LedgerDriver {
         driver
     }
 
-    #[doc(hidden)]
-    pub fn at(version: Version) -> Self {
-        Self::at_version(version)
-    }
-
     /// Creates an empty ledger that retains no history, for logs too large for memory. Drain the leaves with
     /// [`Self::take_leaves`].
     pub fn streaming(now: Timestamp, tick_ms: u64) -> Self {
@@ -122,11 +117,6 @@ impl LedgerDriver {
     /// Sends a command as the leader.
     pub fn send_as_leader(&mut self, command: ClusterCommand) -> Result<Answer, Refusal> {
         Ok(self.apply(CommandBody::Cluster(command))?.answer)
-    }
-
-    #[doc(hidden)]
-    pub fn cluster(&mut self, command: ClusterCommand) -> Result<Answer, Refusal> {
-        self.send_as_leader(command)
     }
 
     /// Sends a new request as `principal`, from the source `test`.
@@ -259,11 +249,6 @@ impl LedgerDriver {
         evidence.collect()
     }
 
-    #[doc(hidden)]
-    pub fn measure(&self, lane: LaneId, weights: Weights) -> Vec<Evidence> {
-        self.sensor_evidence(lane, weights)
-    }
-
     /// Records the evidence of the running pass, and completes it.
     pub fn finish_pass(
         &mut self,
@@ -290,5 +275,19 @@ impl LedgerDriver {
     pub fn conclude_under(&mut self, inspection: InspectionNo, policy: Digest) -> Result<Answer, Refusal> {
         let conclusion = build::conclusion(&self.ledger, &self.inspection(inspection), policy);
         self.send_as_actor(ActorKey::Fusion(shard_of(inspection)), conclusion)
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl LedgerDriver {
+    pub fn at(version: Version) -> Self {
+        Self::at_version(version)
+    }
+    pub fn cluster(&mut self, command: ClusterCommand) -> Result<Answer, Refusal> {
+        self.send_as_leader(command)
+    }
+    pub fn measure(&self, lane: LaneId, weights: Weights) -> Vec<Evidence> {
+        self.sensor_evidence(lane, weights)
     }
 }

@@ -37,14 +37,17 @@ impl Format {
         }
     }
 
-    #[doc(hidden)]
-    pub fn of(content: &[u8], mapping: &[u8]) -> Self {
-        Self::detect(content, mapping)
-    }
-
     /// Returns whether this format's parser accepts a column mapping or a layout.
     pub fn accepts_mapping(self) -> bool {
         matches!(self, Self::List | Self::Structured)
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Format {
+    pub fn of(content: &[u8], mapping: &[u8]) -> Self {
+        Self::detect(content, mapping)
     }
 }
 

@@ -99,9 +99,6 @@ pub enum MessageFunction {
     Cancel,
 }
 
-#[doc(hidden)]
-pub use self::MessageFunction as Function;
-
 /// One message, UNH to UNT.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Message {
@@ -173,9 +170,6 @@ pub struct ScreeningText {
     pub value: String,
 }
 
-#[doc(hidden)]
-pub use self::ScreeningText as Aside;
-
 /// The action that a message requests for a container.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Action {
@@ -230,9 +224,6 @@ pub struct SkippedEquipment {
     /// The reason for skipping the equipment.
     pub reason: SkipReason,
 }
-
-#[doc(hidden)]
-pub use self::SkippedEquipment as Skipped;
 
 /// Why equipment yields no item. Only [`SkipReason::Invalid`] is the sender's fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -332,11 +323,6 @@ impl Message {
     pub fn target_document_number(&self) -> &str {
         self.previous_number.as_deref().unwrap_or(&self.document_number)
     }
-
-    #[doc(hidden)]
-    pub fn subject(&self) -> &str {
-        self.target_document_number()
-    }
 }
 
 impl DateTime {
@@ -363,5 +349,16 @@ impl fmt::Display for SkipReason {
                 "the report is from {port}; if that is this port, add it to cluster.locodes"
             ),
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{MessageFunction as Function, ScreeningText as Aside, SkippedEquipment as Skipped};
+
+#[doc(hidden)]
+impl Message {
+    pub fn subject(&self) -> &str {
+        self.target_document_number()
     }
 }

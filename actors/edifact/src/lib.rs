@@ -14,18 +14,6 @@ mod rejected;
 mod syntax;
 mod write;
 
-#[doc(hidden)]
-pub use self::MessageFunction as Function;
-#[doc(hidden)]
-pub use self::OutgoingEnvelope as Outgoing;
-#[doc(hidden)]
-pub use self::ScreeningText as Aside;
-#[doc(hidden)]
-pub use self::SkippedEquipment as Skipped;
-#[doc(hidden)]
-pub use self::read_envelope as envelope;
-#[doc(hidden)]
-pub use self::read_receipt as receipt;
 pub use error::ReadError;
 pub use format::Format;
 pub use interchange::{
@@ -39,4 +27,11 @@ pub use rejected::{GatewayFault, mark_rejected};
 pub use write::{
     Acknowledgement, CodeTable, ContainerError, CusresProfile, OutgoingEnvelope, Status, StatusCode, StatusReport,
     Syntax, SyntaxFault, Verdict, aperak, contrl, cusres, cusres_with_instructions,
+};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    MessageFunction as Function, OutgoingEnvelope as Outgoing, ScreeningText as Aside, SkippedEquipment as Skipped,
+    read_envelope as envelope, read_receipt as receipt,
 };

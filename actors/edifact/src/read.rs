@@ -100,9 +100,6 @@ pub fn read_envelope(bytes: &[u8]) -> Option<Envelope> {
     (first.tag() == "UNB").then(|| parse_unb(&first))
 }
 
-#[doc(hidden)]
-pub use self::read_envelope as envelope;
-
 /// Returns whether a file contains only test messages, even if [`read`] rejects it. A single production message makes
 /// this false.
 pub fn is_test(bytes: &[u8]) -> bool {
@@ -167,9 +164,6 @@ pub fn read_receipt(bytes: &[u8]) -> Option<Receipt> {
     }
     (messages > 0 && depth == 0).then_some(Receipt { rejected })
 }
-
-#[doc(hidden)]
-pub use self::read_receipt as receipt;
 
 /// Reads a file of CUSCAR, COPRAR, BAPLIE, CODECO and COARRI messages, in time and memory linear in its size.
 ///
@@ -545,6 +539,10 @@ impl Reader<'_> {
         })
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{read_envelope as envelope, read_receipt as receipt};
 
 #[cfg(test)]
 mod tests;

@@ -43,11 +43,6 @@ impl GatewayFault {
             .into_iter()
             .find(|fault| fault.code() == code)
     }
-
-    #[doc(hidden)]
-    pub fn of(bytes: &[u8]) -> Option<Self> {
-        Self::from_rejected_file(bytes)
-    }
 }
 
 /// Prepends a marker line that makes [`read`](crate::read()) reject the file with `reason`. Truncates the result to
@@ -74,6 +69,14 @@ fn printable(reason: &[u8]) -> String {
         .iter()
         .filter(|byte| matches!(byte, b' '..=b'~') && !matches!(byte, b'\'' | b'?'));
     kept.take(REASON_BYTES_MAX).copied().map(char::from).collect()
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl GatewayFault {
+    pub fn of(bytes: &[u8]) -> Option<Self> {
+        Self::from_rejected_file(bytes)
+    }
 }
 
 #[cfg(test)]

@@ -43,9 +43,6 @@ pub struct OutgoingEnvelope {
     pub test: bool,
 }
 
-#[doc(hidden)]
-pub use self::OutgoingEnvelope as Outgoing;
-
 /// Builds an interchange in memory, segment by segment.
 struct InterchangeWriter<'a> {
     envelope: &'a OutgoingEnvelope,
@@ -186,6 +183,10 @@ impl<'a> InterchangeWriter<'a> {
         self.writer.finish().expect(WRITE_CANNOT_FAIL)
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::OutgoingEnvelope as Outgoing;
 
 #[cfg(test)]
 mod tests;

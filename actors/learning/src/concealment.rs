@@ -27,9 +27,6 @@ pub enum ConcealmentKind {
     Swapped,
 }
 
-#[doc(hidden)]
-pub use self::ConcealmentKind as Hiding;
-
 impl ConcealmentKind {
     /// Classifies a visit. If it has several threats, uses the first in the order of [`ThreatFamily::ALL`].
     pub(crate) fn from_visit(visit: &Visit) -> Option<Self> {
@@ -77,8 +74,14 @@ impl ConcealmentKind {
             Self::Swapped => "another container",
         }
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ConcealmentKind as Hiding;
+
+#[doc(hidden)]
+impl ConcealmentKind {
     pub fn words(self) -> &'static str {
         self.description()
     }

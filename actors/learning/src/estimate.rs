@@ -25,11 +25,6 @@ impl Estimate {
         Self::wilson(hits as f64 / (trials as f64).max(1.0), trials as f64)
     }
 
-    #[doc(hidden)]
-    pub fn of(hits: u64, trials: u64) -> Self {
-        Self::from_counts(hits, trials)
-    }
-
     /// Estimates `hits / trials` with the exact Clopper-Pearson interval (Biometrika 26 (1934) 404), which is valid
     /// even for small counts.
     pub fn exact(hits: u64, trials: u64) -> Self {
@@ -146,6 +141,14 @@ impl ErrorRates {
         if tier != Tier::Release {
             self.ppv.add(content.is_some(), weight);
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Estimate {
+    pub fn of(hits: u64, trials: u64) -> Self {
+        Self::from_counts(hits, trials)
     }
 }
 

@@ -45,9 +45,11 @@ pub mod selection;
 pub mod site_images;
 pub mod world;
 
-#[doc(hidden)]
-pub use self::CellLocation as Place;
 pub use estimate::Estimate;
 pub use portcullis_detectors::table::{CellLocation, TableError};
 use portcullis_scans::noise;
 pub use portcullis_scans::{recording, scan_file};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::CellLocation as Place;

@@ -1,6 +1,8 @@
 //! Threat image projection: inserts a synthetic object into a real scan, matching the scan's noise and grey levels.
 
-#[doc(hidden)]
-pub use self::ProjectedScan as Projected;
 pub(crate) use portcullis_scans::projection::{Canvas, Imprint, interpret_strips};
 pub use portcullis_scans::projection::{ProjectedScan, Shape, project};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ProjectedScan as Projected;

@@ -26,9 +26,6 @@ pub struct ScreeningInput {
     pub sensors: Vec<(Modality, Vec<ReadingContent>)>,
 }
 
-#[doc(hidden)]
-pub use self::ScreeningInput as Given;
-
 /// The result of screening a container.
 #[derive(Debug, Clone)]
 pub struct Screening {
@@ -49,9 +46,6 @@ pub struct Screening {
 pub fn placeholder_equipment_id() -> EquipmentId {
     EquipmentId::new("XXXU0000002").expect("the placeholder container number is valid")
 }
-
-#[doc(hidden)]
-pub use self::placeholder_equipment_id as unnamed;
 
 /// Screens a container, using the exchange rates at `now`. A supplied but inconclusive source is handled according to
 /// the policy. A source that was not supplied is listed in `not_checked` and does not hold the container.
@@ -102,9 +96,6 @@ pub fn screen_with_scorer(
         not_checked,
     }
 }
-
-#[doc(hidden)]
-pub use self::screen_with_scorer as screen_with;
 
 /// Returns whether two containers were located in the image.
 pub(crate) fn shows_two_containers(evidence: &[Evidence]) -> bool {
@@ -217,6 +208,10 @@ pub(crate) fn manifest_evidence(
     trajectory.record(SampleNo(0), interpretation, Ability::Clear);
     evidence_from_trajectory(&trajectory, Modality::Manifest, models.manifests.version(), at)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ScreeningInput as Given, placeholder_equipment_id as unnamed, screen_with_scorer as screen_with};
 
 #[cfg(test)]
 mod tests {

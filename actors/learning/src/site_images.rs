@@ -26,8 +26,6 @@ use crate::boosting::{BoostingParams, Calibration};
 /// Minimum number of shipments with compliant scans needed for training. A useful model needs about 30.
 pub const SHIPMENTS_MIN: usize = 3;
 
-#[doc(hidden)]
-pub use self::SHIPMENTS_MIN as SCANS_MIN;
 /// Number of cross-validation folds for calibration.
 const FOLDS: usize = 4;
 /// Real threats are deliberately concealed, so their visibility rate is assumed to be this fraction of the rate for
@@ -233,3 +231,7 @@ fn fit_likelihood_ratio(compliant: &[f64], threats: &[f64], prior_slope: f64) ->
     let Calibration { slope, offset } = Calibration::fit(&scores, &vec![0.0; scores.len()], &outcomes, &weights);
     LinearMap::new(prior_slope * slope, offset - prior_slope * slope * middle)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::SHIPMENTS_MIN as SCANS_MIN;

@@ -15,8 +15,6 @@ use portcullis_domain::routing::{Direction, VesselCall, search_key};
 use portcullis_domain::selection::{CERTAIN_PPM, Channel, Ground, Selection};
 use portcullis_domain::visit::Closure;
 
-#[doc(hidden)]
-pub use self::TrackedInspection as Tracked;
 pub use image_readings::AnalystReading;
 pub use timeline::{Timeline, TrackedInspection};
 
@@ -111,9 +109,6 @@ pub struct SelectionSummary {
     pub policy: u32,
 }
 
-#[doc(hidden)]
-pub use self::SelectionSummary as Selected;
-
 /// The reason a container is due for examination. Each variant holds the examination probability in parts per million.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ExaminationReason {
@@ -122,9 +117,6 @@ pub enum ExaminationReason {
     /// The container is in the random sample, which represents all containers with no required examination.
     Random(u32),
 }
-
-#[doc(hidden)]
-pub use self::ExaminationReason as Due;
 
 /// A ruling made by an officer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -147,9 +139,6 @@ pub struct ExaminationSummary {
     /// The threat families found, sorted and deduplicated. Empty if nothing was found.
     pub families: Vec<ThreatFamily>,
 }
-
-#[doc(hidden)]
-pub use self::ExaminationSummary as Examined;
 
 impl Country {
     /// Parses a two-letter code, ignoring case.
@@ -271,11 +260,6 @@ impl Facts {
         }
     }
 
-    #[doc(hidden)]
-    pub fn active_at(&self) -> Timestamp {
-        self.last_active_at()
-    }
-
     /// Returns whether the announcement was withdrawn. Withdrawn inspections are excluded from all rates.
     pub fn is_withdrawn(&self) -> bool {
         self.stage == Stage::Withdrawn
@@ -288,20 +272,10 @@ impl Facts {
             .map(|examination| !examination.families.is_empty())
     }
 
-    #[doc(hidden)]
-    pub fn found(&self) -> Option<bool> {
-        self.examination_had_find()
-    }
-
     /// Returns whether the container held a threat, or `None` if unknown. A seizure without an examination record
     /// counts as a find.
     pub fn had_threat(&self) -> Option<bool> {
         self.examination_had_find().or(self.timeline.seized.then_some(true))
-    }
-
-    #[doc(hidden)]
-    pub fn outcome(&self) -> Option<bool> {
-        self.had_threat()
     }
 
     /// Returns whether the container has a conclusion based on more than the passive sensors that every container
@@ -321,11 +295,6 @@ impl Facts {
         } else {
             (selection.drawn == Some(Channel::Examination)).then_some(ExaminationReason::Random(selection.examine_ppm))
         }
-    }
-
-    #[doc(hidden)]
-    pub fn due_for_examination(&self) -> Option<ExaminationReason> {
-        self.examination_reason()
     }
 
     /// Returns whether the container was released or seized.
@@ -355,11 +324,6 @@ impl Facts {
     /// Returns the milliseconds from the ready time to release, or 0 if the container was released before it was ready.
     pub fn time_to_release_ms(&self) -> Option<u64> {
         Some(self.timeline.released_at?.millis_since(self.timeline.ready_at))
-    }
-
-    #[doc(hidden)]
-    pub fn release_ms(&self) -> Option<u64> {
-        self.time_to_release_ms()
     }
 }
 
@@ -445,4 +409,30 @@ fn recommended_tier(case: &Inspection) -> Option<Tier> {
     let suspected = Some(case.suspicion()).filter(|tier| *tier > Tier::Release && !case.has_only_clean_uploads_open());
     let recommended = tier.max(suspected).max(required).max(reopened.then_some(Tier::Review));
     recommended.filter(|_| case.targeting.examinations.is_empty())
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    ExaminationReason as Due, ExaminationSummary as Examined, SelectionSummary as Selected,
+    TrackedInspection as Tracked,
+};
+
+#[doc(hidden)]
+impl Facts {
+    pub fn active_at(&self) -> Timestamp {
+        self.last_active_at()
+    }
+    pub fn found(&self) -> Option<bool> {
+        self.examination_had_find()
+    }
+    pub fn outcome(&self) -> Option<bool> {
+        self.had_threat()
+    }
+    pub fn due_for_examination(&self) -> Option<ExaminationReason> {
+        self.examination_reason()
+    }
+    pub fn release_ms(&self) -> Option<u64> {
+        self.time_to_release_ms()
+    }
 }

@@ -11,9 +11,6 @@ pub const DAY_MS: u64 = 24 * HOUR_MS;
 /// The start of the year 10000. No period may end later.
 pub const MAX_TIMESTAMP: Timestamp = Timestamp(2_932_897 * DAY_MS);
 
-#[doc(hidden)]
-pub use self::MAX_TIMESTAMP as LATEST;
-
 /// A span of port time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Period {
@@ -62,11 +59,6 @@ impl Period {
             until: bound(part + 1),
         })
     }
-
-    #[doc(hidden)]
-    pub fn parts(self, count: u64) -> impl Iterator<Item = Self> {
-        self.split_evenly(count)
-    }
 }
 
 impl fmt::Display for Period {
@@ -92,11 +84,6 @@ impl Date {
         }
     }
 
-    #[doc(hidden)]
-    pub fn of(at: Timestamp) -> Self {
-        Self::from_timestamp(at)
-    }
-
     /// Returns midnight at the start of this date.
     pub fn start(self) -> Timestamp {
         let year = self.year.saturating_sub(u64::from(self.month <= 2));
@@ -118,11 +105,6 @@ impl Date {
             day: 1,
         }
     }
-
-    #[doc(hidden)]
-    pub fn of_month_number(number: u64) -> Self {
-        Self::from_month_number(number)
-    }
 }
 
 impl fmt::Display for Date {
@@ -135,6 +117,27 @@ impl fmt::Display for Date {
 pub fn format_time(at: Timestamp) -> String {
     let minutes = at.0 % DAY_MS / 60_000;
     format!("{} {:02}:{:02}", Date::from_timestamp(at), minutes / 60, minutes % 60)
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::MAX_TIMESTAMP as LATEST;
+
+#[doc(hidden)]
+impl Period {
+    pub fn parts(self, count: u64) -> impl Iterator<Item = Self> {
+        self.split_evenly(count)
+    }
+}
+
+#[doc(hidden)]
+impl Date {
+    pub fn of(at: Timestamp) -> Self {
+        Self::from_timestamp(at)
+    }
+    pub fn of_month_number(number: u64) -> Self {
+        Self::from_month_number(number)
+    }
 }
 
 #[cfg(test)]

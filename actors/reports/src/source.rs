@@ -118,11 +118,6 @@ impl Error {
             why: reason.into(),
         }
     }
-
-    #[doc(hidden)]
-    pub fn request(field: &'static str, reason: impl Into<String>) -> Self {
-        Self::invalid_request(field, reason)
-    }
 }
 
 impl MemorySource {
@@ -155,11 +150,6 @@ impl MemorySource {
         source.extend(cases.values().filter_map(TrackedInspection::facts));
         source
     }
-
-    #[doc(hidden)]
-    pub fn of_log(leaves: impl IntoIterator<Item = Leaf>) -> Self {
-        Self::from_log(leaves)
-    }
 }
 
 impl Extend<Facts> for MemorySource {
@@ -189,5 +179,20 @@ impl Source for MemorySource {
             }
         }
         Ok(())
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Error {
+    pub fn request(field: &'static str, reason: impl Into<String>) -> Self {
+        Self::invalid_request(field, reason)
+    }
+}
+
+#[doc(hidden)]
+impl MemorySource {
+    pub fn of_log(leaves: impl IntoIterator<Item = Leaf>) -> Self {
+        Self::from_log(leaves)
     }
 }

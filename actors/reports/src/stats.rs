@@ -6,10 +6,6 @@ use libm::{hypot, sqrt};
 
 use crate::document::{Cell, Measure, Unit};
 
-#[doc(hidden)]
-pub use self::normal_upper_quantile as normal_upper;
-#[doc(hidden)]
-pub use self::student_upper_quantile as student_upper;
 pub use distributions::{
     beta_cdf, beta_quantile, binomial_tail, gamma_quantile, normal_upper_quantile, student_upper_quantile,
 };
@@ -17,13 +13,9 @@ pub use distributions::{
 /// The probability in each tail of a two-sided 95 % interval.
 pub const TAIL_PROBABILITY: f64 = 0.025;
 
-#[doc(hidden)]
-pub use self::TAIL_PROBABILITY as TAIL;
 /// The normal quantile of [`TAIL_PROBABILITY`].
 pub const Z_95: f64 = 1.959_963_984_540_054;
 
-#[doc(hidden)]
-pub use self::Z_95 as Z;
 /// The minimum sample size for an estimate. Below it, a cell shows "too few".
 pub const MIN_OBSERVATIONS: u64 = 20;
 
@@ -152,9 +144,6 @@ pub fn measure_if_enough(observations: u64, required: u64, measure: impl FnOnce(
     }
 }
 
-#[doc(hidden)]
-pub use self::measure_if_enough as enough;
-
 /// Returns the exact (Garwood) interval for the mean of a Poisson count.
 pub fn poisson_interval(count: u64) -> (f64, f64) {
     weighted_count_interval(count as f64, count as f64, 1.0)
@@ -238,6 +227,13 @@ pub fn difference(first: &Cell, second: &Cell) -> Cell {
         _ => Cell::Empty,
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    TAIL_PROBABILITY as TAIL, Z_95 as Z, measure_if_enough as enough, normal_upper_quantile as normal_upper,
+    student_upper_quantile as student_upper,
+};
 
 #[cfg(test)]
 mod tests;

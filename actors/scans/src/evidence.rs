@@ -15,9 +15,6 @@ pub fn with_sample_numbers(readings: &[ReadingContent]) -> impl Iterator<Item = 
     })
 }
 
-#[doc(hidden)]
-pub use self::with_sample_numbers as numbered;
-
 /// Interprets the readings of one sensor. Returns `None` if they yield no evidence.
 pub fn sensor_evidence(
     modality: Modality,
@@ -79,5 +76,6 @@ pub fn evidence_from_trajectory(
     })
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::evidence_from_trajectory as evidence_of;
+pub use self::{evidence_from_trajectory as evidence_of, with_sample_numbers as numbered};

@@ -24,8 +24,8 @@ mod subject;
 mod trailer;
 pub mod upload;
 
-#[doc(hidden)]
-pub use self::evidence_from_trajectory as evidence_of;
-#[doc(hidden)]
-pub use self::with_sample_numbers as numbered;
 pub use evidence::{evidence_from_trajectory, sensor_evidence, with_sample_numbers};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{evidence_from_trajectory as evidence_of, with_sample_numbers as numbered};

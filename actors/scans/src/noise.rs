@@ -14,9 +14,6 @@ pub struct SeededRng {
     spare: Option<f64>,
 }
 
-#[doc(hidden)]
-pub use self::SeededRng as Noise;
-
 impl SeededRng {
     /// Creates stream number `stream` for `seed`. Different streams of the same seed are independent.
     pub fn new(seed: u64, stream: u64) -> Self {
@@ -67,6 +64,10 @@ impl SeededRng {
         count
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::SeededRng as Noise;
 
 #[cfg(test)]
 mod tests {

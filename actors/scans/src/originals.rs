@@ -16,10 +16,6 @@ use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::reading::{ImageStrip, ReadingContent};
 use portcullis_domain::scan::{FileKind, Fingerprint, ImageSetup, Order};
 
-#[doc(hidden)]
-pub use self::ScanSubject as Subject;
-#[doc(hidden)]
-pub use self::SensorResult as Measured;
 pub use self::budget::DecodeBudget;
 pub use self::recipe::{Derivation, ImageRecipe};
 pub use self::views::{ViewFinder, find_views};
@@ -261,11 +257,6 @@ impl Originals {
         self.setup.order = Order::Unknown;
     }
 
-    #[doc(hidden)]
-    pub fn forget_order(&mut self) {
-        self.set_order_unknown()
-    }
-
     /// Returns the scanner settings used to decode the images.
     pub fn setup(&self) -> ImageSetup {
         self.setup
@@ -477,6 +468,17 @@ impl ScanSubject<'_> {
             .final_step()
             .map(|step| (step.ability, step.weights.0.into_iter().max()));
         (FusionRule::AllEvidence.judge(&without_requirements, &case).tier, total)
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ScanSubject as Subject, SensorResult as Measured};
+
+#[doc(hidden)]
+impl Originals {
+    pub fn forget_order(&mut self) {
+        self.set_order_unknown()
     }
 }
 

@@ -36,9 +36,6 @@ pub struct ProjectedScan {
     pub bounds: Bounds,
 }
 
-#[doc(hidden)]
-pub use self::ProjectedScan as Projected;
-
 /// Projects an object into the load, or onto the floor of an empty container. The position is random, so the object may
 /// be invisible in a load that the beam does not penetrate. Returns `None` if the scan shows no container.
 pub fn project(strips: &[ImageStrip], manifest: &Manifest, shape: Shape, seed: u64) -> Option<ProjectedScan> {
@@ -62,9 +59,6 @@ pub fn interpret_strips(strips: &[ImageStrip]) -> RadiographyInterpreter {
     interpreter.finish();
     interpreter
 }
-
-#[doc(hidden)]
-pub use self::interpret_strips as read;
 
 /// A scan of a compliant container, prepared for projecting objects into it.
 pub struct Canvas<'a> {
@@ -122,11 +116,6 @@ impl<'a> Canvas<'a> {
         })
     }
 
-    #[doc(hidden)]
-    pub fn of(strips: &'a [ImageStrip], interpreter: &RadiographyInterpreter, manifest: &Manifest) -> Option<Self> {
-        Self::from_scan(strips, interpreter, manifest)
-    }
-
     /// Returns the length of the cargo space, in metres.
     pub fn length_m(&self) -> f64 {
         let lengths = self.regions.iter().map(|region| (region[2] - region[0]) * self.pitch.0);
@@ -141,11 +130,6 @@ impl<'a> Canvas<'a> {
     pub fn random_position(&self, rng: &mut SeededRng) -> (f64, f64) {
         let [left, top, right, bottom] = self.random_region(rng);
         (left + rng.unit() * (right - left), top + rng.unit() * (bottom - top))
-    }
-
-    #[doc(hidden)]
-    pub fn place(&self, rng: &mut SeededRng) -> (f64, f64) {
-        self.random_position(rng)
     }
 
     /// Returns a random position within the goods, or on the floor if the container is nearly empty.
@@ -163,11 +147,6 @@ impl<'a> Canvas<'a> {
             let [left, _, right, bottom] = self.random_region(rng);
             (left + rng.unit() * (right - left), bottom)
         })
-    }
-
-    #[doc(hidden)]
-    pub fn place_in_load(&self, rng: &mut SeededRng) -> (f64, f64) {
-        self.random_position_in_load(rng)
     }
 
     fn transmission(&self, column: f64, row: f64) -> f64 {
@@ -245,17 +224,6 @@ impl<'a> Canvas<'a> {
         })
     }
 
-    #[doc(hidden)]
-    pub fn add(
-        &self,
-        strips: &mut [ImageStrip],
-        shape: Shape,
-        (centre_x, centre_y): (f64, f64),
-        rng: &mut SeededRng,
-    ) -> Option<Imprint> {
-        self.add_object(strips, shape, (centre_x, centre_y), rng)
-    }
-
     /// Returns a copy of the scan with every thickness multiplied by `factor`, which must be at least 1. This simulates
     /// another compliant load of the same kind.
     pub fn thickened(&self, factor: f64, rng: &mut SeededRng) -> Vec<ImageStrip> {
@@ -285,4 +253,30 @@ fn reference_levels(energy: &EnergyImage, row: usize) -> (f64, f64) {
     let reported = reported.and_then(|references| Some((*references.dark.get(row)?, *references.air.get(row)?)));
     let (dark, air) = reported.unwrap_or((0, TRANSMISSION_FULL));
     (f64::from(dark), f64::from(air))
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ProjectedScan as Projected, interpret_strips as read};
+
+#[doc(hidden)]
+impl<'a> Canvas<'a> {
+    pub fn of(strips: &'a [ImageStrip], interpreter: &RadiographyInterpreter, manifest: &Manifest) -> Option<Self> {
+        Self::from_scan(strips, interpreter, manifest)
+    }
+    pub fn place(&self, rng: &mut SeededRng) -> (f64, f64) {
+        self.random_position(rng)
+    }
+    pub fn place_in_load(&self, rng: &mut SeededRng) -> (f64, f64) {
+        self.random_position_in_load(rng)
+    }
+    pub fn add(
+        &self,
+        strips: &mut [ImageStrip],
+        shape: Shape,
+        (centre_x, centre_y): (f64, f64),
+        rng: &mut SeededRng,
+    ) -> Option<Imprint> {
+        self.add_object(strips, shape, (centre_x, centre_y), rng)
+    }
 }

@@ -113,11 +113,6 @@ impl Recording {
         Ok(self)
     }
 
-    #[doc(hidden)]
-    pub fn against(self, background: Background) -> Result<Self, RecordingError> {
-        self.with_background(background)
-    }
-
     /// Returns the readings that precede the pass.
     pub fn prelude(&self) -> Vec<ReadingContent> {
         let documents = self.documents.iter().cloned().map(ReadingContent::SourceDocument);
@@ -239,6 +234,14 @@ fn add_counts(sum: &mut DetectorCounts, other: &DetectorCounts) {
         for (sum, counts) in sum.counts.iter_mut().zip(&other.counts) {
             *sum = sum.saturating_add(*counts);
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Recording {
+    pub fn against(self, background: Background) -> Result<Self, RecordingError> {
+        self.with_background(background)
     }
 }
 

@@ -333,11 +333,6 @@ impl Scan {
         Some([left, top, right, bottom])
     }
 
-    #[doc(hidden)]
-    pub fn in_strips(&self, [left, top, right, bottom]: [u32; 4], column_um: u32) -> Option<[u32; 4]> {
-        self.to_strip_coordinates([left, top, right, bottom], column_um)
-    }
-
     /// Returns the size and type code assumed when deriving the pixel size. Returns `None` if the code or the pixel
     /// size was given, or if no container is found.
     pub fn size_type_assumed(&self, geometry: &Geometry) -> Option<&'static str> {
@@ -491,4 +486,12 @@ fn estimate_air_level(pixels: &[u16]) -> u16 {
         .iter()
         .sum();
     level_at_rank(air / 2).max(1) as u16
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Scan {
+    pub fn in_strips(&self, [left, top, right, bottom]: [u32; 4], column_um: u32) -> Option<[u32; 4]> {
+        self.to_strip_coordinates([left, top, right, bottom], column_um)
+    }
 }

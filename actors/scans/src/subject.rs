@@ -26,9 +26,6 @@ pub struct ScanSubject<'a> {
     pub at: Timestamp,
 }
 
-#[doc(hidden)]
-pub use self::ScanSubject as Subject;
-
 /// The evidence and readings from one sensor for one container.
 #[derive(Debug)]
 pub struct SensorResult {
@@ -38,5 +35,6 @@ pub struct SensorResult {
     pub readings: Vec<ReadingContent>,
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::SensorResult as Measured;
+pub use self::{ScanSubject as Subject, SensorResult as Measured};

@@ -26,9 +26,6 @@ pub struct MissedThreat {
     pub summary: String,
 }
 
-#[doc(hidden)]
-pub use self::MissedThreat as Missed;
-
 /// A confusion matrix of decisions against the ground truth.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Assessment {
@@ -58,11 +55,6 @@ impl Assessment {
         assessment
     }
 
-    #[doc(hidden)]
-    pub fn of(plan: &PortPlan, tier_of: impl Fn(&EquipmentId) -> Option<Tier>) -> Self {
-        Self::from_decisions(plan, tier_of)
-    }
-
     fn add(&mut self, visit: &Visit, tier: Tier) {
         let truth = &visit.truth;
         let column = match tier {
@@ -87,5 +79,16 @@ impl Assessment {
                 summary: truth.summary(),
             });
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::MissedThreat as Missed;
+
+#[doc(hidden)]
+impl Assessment {
+    pub fn of(plan: &PortPlan, tier_of: impl Fn(&EquipmentId) -> Option<Tier>) -> Self {
+        Self::from_decisions(plan, tier_of)
     }
 }

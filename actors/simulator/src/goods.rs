@@ -13,9 +13,6 @@ pub enum CargoCategory {
     Dangerous,
 }
 
-#[doc(hidden)]
-pub use self::CargoCategory as Cargo;
-
 /// One kind of goods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Goods {
@@ -292,6 +289,10 @@ pub const CATALOGUE: &[Goods] = &[
         2_915,
     ),
 ];
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::CargoCategory as Cargo;
 
 #[cfg(test)]
 mod tests {

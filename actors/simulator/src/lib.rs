@@ -32,18 +32,6 @@ pub mod sensors;
 pub mod truck;
 pub mod truth;
 
-#[doc(hidden)]
-pub use self::CargoModel as Cargo;
-#[doc(hidden)]
-pub use self::ConcealedItem as Concealed;
-#[doc(hidden)]
-pub use self::ExportedImage as Export;
-#[doc(hidden)]
-pub use self::GroundTruth as Truth;
-#[doc(hidden)]
-pub use self::ScanCondition as Condition;
-#[doc(hidden)]
-pub use self::SensorSet as Outfit;
 pub use arrivals::Arrivals;
 pub use assessment::Assessment;
 pub use pass::{ReadingSource, SensorSet};
@@ -51,3 +39,10 @@ pub use plan::{PortOptions, PortPlan, Visit};
 pub use sensors::{CargoModel, ExportedImage, HiddenObject, PixelBox, ScanCondition, ScanTruth, Sensors};
 pub use truck::{SAMPLE_PERIOD_MS, Truck};
 pub use truth::{ConcealedItem, GroundTruth, RadiationSource, Shielding, SourceKind};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    CargoModel as Cargo, ConcealedItem as Concealed, ExportedImage as Export, GroundTruth as Truth,
+    ScanCondition as Condition, SensorSet as Outfit,
+};

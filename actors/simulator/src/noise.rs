@@ -24,9 +24,6 @@ const DOMAIN_SEPARATOR: &[u8] = b"portcullis.simulator.v1\0";
 #[derive(Debug, Clone)]
 pub struct SeededRng(ChaCha8Rng);
 
-#[doc(hidden)]
-pub use self::SeededRng as Noise;
-
 impl SeededRng {
     /// Returns the stream for one sample of a container and modality.
     pub fn for_reading(seed: u64, equipment: &EquipmentId, modality: Modality, sample: SampleNo) -> Self {
@@ -39,19 +36,9 @@ impl SeededRng {
         )
     }
 
-    #[doc(hidden)]
-    pub fn of_reading(seed: u64, equipment: &EquipmentId, modality: Modality, sample: SampleNo) -> Self {
-        Self::for_reading(seed, equipment, modality, sample)
-    }
-
     /// Returns the stream for properties that are constant during a container's pass, such as a broken detector.
     pub fn for_pass(seed: u64, equipment: &EquipmentId, modality: Modality) -> Self {
         Self::from_label(seed, "pass", equipment.as_str(), modality.as_str(), 0)
-    }
-
-    #[doc(hidden)]
-    pub fn of_pass(seed: u64, equipment: &EquipmentId, modality: Modality) -> Self {
-        Self::for_pass(seed, equipment, modality)
     }
 
     /// Returns the stream for the energy spectra of one radiation sample of a container. The stream for sample 0
@@ -120,11 +107,6 @@ impl SeededRng {
         low * libm::exp(libm::log(high / low) * self.unit())
     }
 
-    #[doc(hidden)]
-    pub fn spread(&mut self, low: f64, high: f64) -> f64 {
-        self.log_uniform(low, high)
-    }
-
     /// Samples an exponential distribution with mean 1.
     pub fn exponential(&mut self) -> f64 {
         -libm::log(1.0 - self.unit())
@@ -160,6 +142,23 @@ impl SeededRng {
             remaining -= share;
         }
         items.last()
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::SeededRng as Noise;
+
+#[doc(hidden)]
+impl SeededRng {
+    pub fn of_reading(seed: u64, equipment: &EquipmentId, modality: Modality, sample: SampleNo) -> Self {
+        Self::for_reading(seed, equipment, modality, sample)
+    }
+    pub fn of_pass(seed: u64, equipment: &EquipmentId, modality: Modality) -> Self {
+        Self::for_pass(seed, equipment, modality)
+    }
+    pub fn spread(&mut self, low: f64, high: f64) -> f64 {
+        self.log_uniform(low, high)
     }
 }
 

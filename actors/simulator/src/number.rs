@@ -14,9 +14,6 @@ const OWNERS: [&str; 12] = [
 /// The share of irregular numbers, per thousand.
 pub const IRREGULAR_PERMILLE: u32 = 20;
 
-#[doc(hidden)]
-pub use self::IRREGULAR_PERMILLE as ODD_PERMILLE;
-
 /// Generates a container number that is not in `taken`.
 ///
 /// About 2 % are irregular: they have a wrong check digit, a checksum remainder of 10 (written as 0), a missing digit,
@@ -125,6 +122,10 @@ fn checksum_remainder(first_ten: &str) -> u32 {
         .sum::<u32>()
         % 11
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::IRREGULAR_PERMILLE as ODD_PERMILLE;
 
 #[cfg(test)]
 mod tests {

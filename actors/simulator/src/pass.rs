@@ -23,9 +23,6 @@ pub enum SensorSet {
     Above,
 }
 
-#[doc(hidden)]
-pub use self::SensorSet as Outfit;
-
 impl SensorSet {
     /// Returns the modalities that have a device, in the order of [`Modality::ALL`].
     pub fn modalities(self) -> &'static [Modality] {
@@ -160,3 +157,7 @@ fn nqr_access(visit: &Visit) -> CoilAccess {
         CoilAccess::Shut
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::SensorSet as Outfit;

@@ -105,11 +105,6 @@ impl Visit {
         announcement
     }
 
-    #[doc(hidden)]
-    pub fn announcement_from(&self, start: Timestamp) -> Announcement {
-        self.announcement_for_start(start)
-    }
-
     /// Returns the importance-sampling weight of a visit generated with the options `sampled`, for a port with the
     /// options `target`. This is the ratio of the probabilities of the visit's combination of present and absent
     /// threats.
@@ -124,11 +119,6 @@ impl Visit {
             chance(target) / chance(sampled)
         };
         ThreatFamily::ALL.into_iter().map(ratio).product()
-    }
-
-    #[doc(hidden)]
-    pub fn importance(&self, sampled: &PortOptions, target: &PortOptions) -> f64 {
-        self.importance_weight(sampled, target)
     }
 
     /// Returns the time from call-up to arrival at the lane, in milliseconds of port time.
@@ -495,5 +485,16 @@ fn build_manifest(rng: &mut SeededRng, cargo: CargoCategory, size: &ContainerSiz
         seals,
         parties,
         ..Manifest::default()
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Visit {
+    pub fn announcement_from(&self, start: Timestamp) -> Announcement {
+        self.announcement_for_start(start)
+    }
+    pub fn importance(&self, sampled: &PortOptions, target: &PortOptions) -> f64 {
+        self.importance_weight(sampled, target)
     }
 }

@@ -13,18 +13,6 @@ mod seal;
 mod trace;
 mod weighing;
 
-#[doc(hidden)]
-pub use self::CARRIER_COUNT as CARRIERS;
-#[doc(hidden)]
-pub use self::CargoModel as Cargo;
-#[doc(hidden)]
-pub use self::CoilAccess as Access;
-#[doc(hidden)]
-pub use self::ExportedImage as Export;
-#[doc(hidden)]
-pub use self::PortalType as Portal;
-#[doc(hidden)]
-pub use self::ScanCondition as Condition;
 pub use nqr::{CARRIER_COUNT, CoilAccess, Package, Substance};
 pub use radiation::{BACKGROUND_GAMMA_CPS, BACKGROUND_NEUTRON_CPS, GAMMA_DETECTORS, NEUTRON_DETECTORS, PortalType};
 pub use radiography::{CargoModel, ExportedImage, HiddenObject, PixelBox, ScanCondition, ScanTruth};
@@ -157,3 +145,10 @@ impl Sensors {
         magnetometer::simulate_profile(self.seed, visit)
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    CARRIER_COUNT as CARRIERS, CargoModel as Cargo, CoilAccess as Access, ExportedImage as Export,
+    PortalType as Portal, ScanCondition as Condition,
+};

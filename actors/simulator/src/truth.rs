@@ -119,9 +119,6 @@ pub struct ConcealedItem {
     pub mass_g: u64,
 }
 
-#[doc(hidden)]
-pub use self::ConcealedItem as Concealed;
-
 /// The ground truth of a container: its actual contents and how they are concealed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroundTruth {
@@ -147,9 +144,6 @@ pub struct GroundTruth {
     pub painted: EquipmentId,
 }
 
-#[doc(hidden)]
-pub use self::GroundTruth as Truth;
-
 /// Inputs for generating a container's ground truth.
 pub(crate) struct GroundTruthParams<'a> {
     pub(crate) threat_permille: &'a [u32; 6],
@@ -172,11 +166,6 @@ impl GroundTruth {
     /// Returns whether the container is free of threats.
     pub fn is_compliant(&self) -> bool {
         self.families.is_empty()
-    }
-
-    #[doc(hidden)]
-    pub fn is_honest(&self) -> bool {
-        self.is_compliant()
     }
 
     /// Returns a human-readable, one-line summary of the threats and radiation sources.
@@ -404,4 +393,15 @@ fn random_point_geometry(rng: &mut SeededRng, truck: &Truck) -> SourceGeometry {
 
 fn round_to_whole_kg(mass_g: f64) -> u64 {
     libm::round(mass_g.max(0.0) / GRAMS_PER_KG) as u64 * 1_000
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ConcealedItem as Concealed, GroundTruth as Truth};
+
+#[doc(hidden)]
+impl GroundTruth {
+    pub fn is_honest(&self) -> bool {
+        self.is_compliant()
+    }
 }

@@ -61,11 +61,6 @@ impl SignedCheckpoint {
     pub fn add_cosignature(&mut self, signature: Signature) {
         self.note.signatures.push(signature);
     }
-
-    #[doc(hidden)]
-    pub fn add(&mut self, signature: Signature) {
-        self.add_cosignature(signature)
-    }
 }
 
 impl fmt::Display for SignedCheckpoint {
@@ -94,5 +89,13 @@ impl FromStr for SignedCheckpoint {
             root: text::parse_hash(root).ok_or_else(|| malformed("line 3 is not a hash in base64"))?,
         };
         Ok(Self { checkpoint, note })
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl SignedCheckpoint {
+    pub fn add(&mut self, signature: Signature) {
+        self.add_cosignature(signature)
     }
 }

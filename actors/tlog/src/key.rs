@@ -50,11 +50,6 @@ impl VerifierKey {
         self.public_key
     }
 
-    #[doc(hidden)]
-    pub fn public(&self) -> [u8; 32] {
-        self.public_key()
-    }
-
     /// Returns the key id: the first four bytes of SHA-256(name, newline, type, key).
     pub fn id(&self) -> u32 {
         let hashed = [self.name.as_bytes(), &[b'\n', self.kind as u8], &self.public_key].concat();
@@ -119,5 +114,13 @@ impl FromStr for VerifierKey {
             true => Ok(key),
             false => Err(malformed("the id does not match the name and key; copy it again")),
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl VerifierKey {
+    pub fn public(&self) -> [u8; 32] {
+        self.public_key()
     }
 }

@@ -18,10 +18,6 @@ mod text;
 pub mod tile;
 mod trust;
 
-#[doc(hidden)]
-pub use self::TrustedKeys as Trust;
-#[doc(hidden)]
-pub use self::VerifiedSigners as Verified;
 pub use checkpoint::{Checkpoint, SignedCheckpoint, origin};
 pub use error::Error;
 pub use key::{KeyKind, VerifierKey};
@@ -29,3 +25,7 @@ pub use note::{Note, Signature, Signer};
 pub use receipt::{ConsistencyProof, Receipt};
 pub use rotation::{Endorsement, KeyChain};
 pub use trust::{TrustedKeys, VerifiedSigners};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{TrustedKeys as Trust, VerifiedSigners as Verified};

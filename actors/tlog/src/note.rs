@@ -51,11 +51,6 @@ impl Signature {
     pub fn matches_key(&self, key: &VerifierKey) -> bool {
         self.name == key.name() && self.id == key.id()
     }
-
-    #[doc(hidden)]
-    pub fn names(&self, key: &VerifierKey) -> bool {
-        self.matches_key(key)
-    }
 }
 
 impl fmt::Display for Signature {
@@ -204,5 +199,13 @@ impl Signer {
 impl fmt::Debug for Signer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Signer({})", self.verifier().label())
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Signature {
+    pub fn names(&self, key: &VerifierKey) -> bool {
+        self.matches_key(key)
     }
 }

@@ -76,11 +76,6 @@ impl KeyChain {
         }
         Ok(keys)
     }
-
-    #[doc(hidden)]
-    pub fn follow(&self, trusted: &VerifierKey) -> Result<Vec<VerifierKey>, Error> {
-        self.keys_trusted_from(trusted)
-    }
 }
 
 impl fmt::Display for KeyChain {
@@ -104,5 +99,13 @@ impl FromStr for KeyChain {
         }
         let endorsements = lines.chunks(LINES_PER_ENDORSEMENT).map(Endorsement::parse);
         endorsements.collect::<Result<_, _>>().map(Self)
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl KeyChain {
+    pub fn follow(&self, trusted: &VerifierKey) -> Result<Vec<VerifierKey>, Error> {
+        self.keys_trusted_from(trusted)
     }
 }

@@ -61,11 +61,6 @@ impl Tile {
         });
         tiles.filter(|tile| tile.width > 0).collect()
     }
-
-    #[doc(hidden)]
-    pub fn partial(size: u64) -> Vec<Self> {
-        Self::partial_tiles(size)
-    }
 }
 
 /// Splits a bundle into its entries. Each entry is prefixed with its length as a big-endian u16.
@@ -176,11 +171,6 @@ impl Tiler {
         Tile::partial_tiles(self.size).into_iter().map(content).collect()
     }
 
-    #[doc(hidden)]
-    pub fn partial(&self) -> Vec<(Tile, Vec<u8>)> {
-        self.partial_tiles()
-    }
-
     /// Returns the current Merkle root.
     pub fn root(&self) -> Digest {
         // Combine the roots of the perfect subtrees, from the smallest (rightmost) to the largest.
@@ -195,5 +185,20 @@ impl Tiler {
             }
         }
         root.unwrap_or_else(|| root_of([]))
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Tile {
+    pub fn partial(size: u64) -> Vec<Self> {
+        Self::partial_tiles(size)
+    }
+}
+
+#[doc(hidden)]
+impl Tiler {
+    pub fn partial(&self) -> Vec<(Tile, Vec<u8>)> {
+        self.partial_tiles()
     }
 }

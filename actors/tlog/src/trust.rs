@@ -16,9 +16,6 @@ pub struct TrustedKeys {
     pub quorum: Option<usize>,
 }
 
-#[doc(hidden)]
-pub use self::TrustedKeys as Trust;
-
 /// The verified signers of a checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VerifiedSigners {
@@ -27,9 +24,6 @@ pub struct VerifiedSigners {
     /// The trusted witnesses that cosigned, with the time in Unix seconds.
     pub cosignatures: Vec<(VerifierKey, u64)>,
 }
-
-#[doc(hidden)]
-pub use self::VerifiedSigners as Verified;
 
 impl TrustedKeys {
     /// Verifies the signatures of a checkpoint. Signatures from unknown keys are ignored.
@@ -77,3 +71,7 @@ impl TrustedKeys {
         Err(Error::UntrustedKey { origin: origin.clone() })
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{TrustedKeys as Trust, VerifiedSigners as Verified};

@@ -10,9 +10,6 @@ const MIN_OFFICIAL_ID_DIGITS: usize = 9;
 /// identifiers, so chance matches are rarer.
 pub const MIN_LOCAL_ID_DIGITS: usize = 7;
 
-#[doc(hidden)]
-pub use self::MIN_LOCAL_ID_DIGITS as LOCAL_DIGITS;
-
 /// A field of a declaration that is screened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Field {
@@ -87,8 +84,14 @@ impl Field {
             }
         }
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::MIN_LOCAL_ID_DIGITS as LOCAL_DIGITS;
+
+#[doc(hidden)]
+impl Field {
     pub fn can_hold(self, value: &str, listed: &Identifier, is_local: bool) -> bool {
         self.can_match_identifier(value, listed, is_local)
     }

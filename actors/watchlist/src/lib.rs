@@ -25,8 +25,6 @@ mod matching;
 mod memory;
 mod read;
 
-#[doc(hidden)]
-pub use self::MIN_LOCAL_ID_DIGITS as LOCAL_DIGITS;
 pub use curve::{CurvePoint, threshold_curve};
 pub use error::{FileError, ListError, QueryError};
 pub use evaluate::{PairsReport, evaluate_pairs};
@@ -41,3 +39,7 @@ pub use matching::vessel::vessel_names;
 pub use matching::{DEFAULT_THRESHOLD, MATCHER_VERSION, MAX_SCORE_IN_TEXT, NameMatch, compare_names};
 pub use memory::{memory_to_index, memory_to_read};
 pub use read::{read_list, read_lists, read_stored_lists};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::MIN_LOCAL_ID_DIGITS as LOCAL_DIGITS;

@@ -129,11 +129,6 @@ impl Entry {
             .unwrap_or(&self.id)
     }
 
-    #[doc(hidden)]
-    pub fn caption(&self) -> &str {
-        self.display_name()
-    }
-
     pub(crate) fn new(id: &str, kind: EntryKind) -> Self {
         Self {
             id: single_line(id),
@@ -391,4 +386,12 @@ pub fn suspicious_shrinkage(old: &[Watchlist], new: &[Watchlist]) -> Option<Shri
             .or_else(|| compare("names", Watchlist::name_count))
             .or_else(|| compare("identifiers", Watchlist::identifier_count))
     })
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Entry {
+    pub fn caption(&self) -> &str {
+        self.display_name()
+    }
 }

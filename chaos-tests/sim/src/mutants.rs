@@ -14,7 +14,7 @@ use serde_json::json;
 pub(crate) fn list_or_enable(name: Option<&str>, list: bool) -> anyhow::Result<bool> {
     if list {
         for mutant in Mutant::ALL {
-            let info = mutant.description();
+            let info = mutant.about();
             let line = json!({ "name": info.name, "broken": info.broken, "promise": info.promise });
             writeln!(std::io::stdout(), "{line}")?;
         }

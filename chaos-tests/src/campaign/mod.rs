@@ -37,9 +37,6 @@ pub enum CrashKind {
     PowerLoss,
 }
 
-#[doc(hidden)]
-pub use self::CrashKind as Harm;
-
 /// The parameters of a campaign.
 #[derive(Debug, Clone)]
 pub struct Plan {
@@ -334,3 +331,7 @@ fn read_cycles(path: &Path) -> anyhow::Result<Vec<Cycle>> {
     }
     Ok(cycles)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::CrashKind as Harm;

@@ -60,9 +60,6 @@ pub struct DurationStats {
     pub max_ms: u64,
 }
 
-#[doc(hidden)]
-pub use self::DurationStats as Times;
-
 impl DurationStats {
     pub(crate) fn new(times: impl Iterator<Item = u64>) -> Self {
         let mut times: Vec<u64> = times.collect();
@@ -126,6 +123,10 @@ impl Report {
         }
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::DurationStats as Times;
 
 #[cfg(test)]
 mod tests {

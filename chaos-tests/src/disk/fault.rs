@@ -19,9 +19,6 @@ pub enum DiskFault {
     SyncSlow(Duration),
 }
 
-#[doc(hidden)]
-pub use self::DiskFault as Trouble;
-
 /// Counts of the operations affected by faults since the disk was created.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct FaultCounts {
@@ -32,9 +29,6 @@ pub struct FaultCounts {
     /// Syncs that were delayed.
     pub slow_syncs: u64,
 }
-
-#[doc(hidden)]
-pub use self::FaultCounts as Met;
 
 #[derive(Debug, Default)]
 pub(super) struct FaultState {
@@ -67,3 +61,7 @@ impl FaultState {
         }
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{DiskFault as Trouble, FaultCounts as Met};

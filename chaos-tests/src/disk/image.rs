@@ -105,11 +105,6 @@ impl Image {
         self.ignore_syncs = ignore;
     }
 
-    #[doc(hidden)]
-    pub fn lie(&mut self, ignore: bool) {
-        self.set_ignore_syncs(ignore)
-    }
-
     /// Returns the number of file and directory syncs requested.
     pub fn syncs(&self) -> u64 {
         self.syncs
@@ -151,11 +146,6 @@ impl Image {
             .iter()
             .map(|(name, ino)| Ok((name.clone(), self.stat(*ino)?)))
             .collect()
-    }
-
-    #[doc(hidden)]
-    pub fn names(&self, dir: Ino) -> Result<Vec<(OsString, Stat)>> {
-        self.read_dir(dir)
     }
 
     /// Creates an empty file or directory.
@@ -244,11 +234,6 @@ impl Image {
         Ok(length > 0 && pages.any(|page| !file.current.pages.contains_key(&page)))
     }
 
-    #[doc(hidden)]
-    pub fn takes_pages(&self, ino: Ino, offset: u64, length: usize) -> Result<bool> {
-        self.needs_new_pages(ino, offset, length)
-    }
-
     /// Writes at `offset`, extending the file if necessary.
     ///
     /// # Errors
@@ -306,11 +291,6 @@ impl Image {
             }
         }
         Ok(())
-    }
-
-    #[doc(hidden)]
-    pub fn sync_folder(&mut self, ino: Ino) -> Result<()> {
-        self.sync_dir(ino)
     }
 
     /// Simulates a power loss. Durable data survives, and `loss` determines which unsynced changes do.
@@ -469,6 +449,23 @@ impl Content {
         }
         self.length = length;
         touched
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Image {
+    pub fn lie(&mut self, ignore: bool) {
+        self.set_ignore_syncs(ignore)
+    }
+    pub fn names(&self, dir: Ino) -> Result<Vec<(OsString, Stat)>> {
+        self.read_dir(dir)
+    }
+    pub fn takes_pages(&self, ino: Ino, offset: u64, length: usize) -> Result<bool> {
+        self.needs_new_pages(ino, offset, length)
+    }
+    pub fn sync_folder(&mut self, ino: Ino) -> Result<()> {
+        self.sync_dir(ino)
     }
 }
 

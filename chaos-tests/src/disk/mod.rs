@@ -12,10 +12,6 @@ use anyhow::Context;
 use fuser::BackgroundSession;
 use rand::Rng;
 
-#[doc(hidden)]
-pub use self::DiskFault as Trouble;
-#[doc(hidden)]
-pub use self::FaultCounts as Met;
 pub use fault::{DiskFault, FaultCounts};
 pub use image::{Image, Ino, Loss, ROOT, SECTOR, Stat};
 
@@ -30,9 +26,6 @@ pub struct FaultyDisk {
     session: Option<BackgroundSession>,
 }
 
-#[doc(hidden)]
-pub use self::FaultyDisk as PowerDisk;
-
 /// Returns the reason why FUSE disks are unavailable on this machine, or `None` if they are available.
 pub fn missing_prerequisite() -> Option<String> {
     if !rustix::process::geteuid().is_root() {
@@ -44,9 +37,6 @@ pub fn missing_prerequisite() -> Option<String> {
         Err(error) => Some(format!("{} cannot be opened: {error}", device.display())),
     }
 }
-
-#[doc(hidden)]
-pub use self::missing_prerequisite as unusable;
 
 impl FaultyDisk {
     /// Creates `mount_point` and mounts an empty disk there.
@@ -83,11 +73,6 @@ impl FaultyDisk {
         self.image().set_ignore_syncs(ignore);
     }
 
-    #[doc(hidden)]
-    pub fn lie(&self, ignore: bool) {
-        self.set_ignore_syncs(ignore)
-    }
-
     /// See [`Image::syncs`].
     pub fn syncs(&self) -> u64 {
         self.image().syncs()
@@ -98,19 +83,9 @@ impl FaultyDisk {
         self.faults().active = fault;
     }
 
-    #[doc(hidden)]
-    pub fn trouble(&self, trouble: DiskFault) {
-        self.set_fault(trouble)
-    }
-
     /// Returns how many operations the faults have affected so far.
     pub fn fault_counts(&self) -> FaultCounts {
         self.faults().counts
-    }
-
-    #[doc(hidden)]
-    pub fn met(&self) -> FaultCounts {
-        self.fault_counts()
     }
 
     fn faults(&self) -> MutexGuard<'_, FaultState> {
@@ -139,5 +114,22 @@ impl FaultyDisk {
 impl Drop for FaultyDisk {
     fn drop(&mut self) {
         self.detach();
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{DiskFault as Trouble, FaultCounts as Met, FaultyDisk as PowerDisk, missing_prerequisite as unusable};
+
+#[doc(hidden)]
+impl FaultyDisk {
+    pub fn lie(&self, ignore: bool) {
+        self.set_ignore_syncs(ignore)
+    }
+    pub fn trouble(&self, trouble: DiskFault) {
+        self.set_fault(trouble)
+    }
+    pub fn met(&self) -> FaultCounts {
+        self.fault_counts()
     }
 }

@@ -30,9 +30,6 @@ pub struct DecodedLog {
     pub breaches: Vec<AuditViolation>,
 }
 
-#[doc(hidden)]
-pub use self::DecodedLog as Record;
-
 impl DecodedLog {
     /// Decodes the reference log: the longest, with ties going to the log that most nodes have. Invariant P6 requires
     /// the other logs to be prefixes of it.
@@ -57,11 +54,6 @@ impl DecodedLog {
         }
         log.breaches = audit.violations().to_vec();
         log
-    }
-
-    #[doc(hidden)]
-    pub fn of(evidence: &Evidence) -> Self {
-        Self::from_evidence(evidence)
     }
 
     /// Returns the leaf at `entry`, if it exists and could be decoded.
@@ -100,9 +92,6 @@ pub struct ConclusionInputs {
     pub adrift: Vec<ChartKey>,
 }
 
-#[doc(hidden)]
-pub use self::ConclusionInputs as Judged;
-
 /// The result of rebuilding the ledger from the leaves alone, as an auditor would.
 #[derive(Debug, Default)]
 pub struct LogReplay {
@@ -124,9 +113,6 @@ pub struct LogReplay {
     /// The stage of each inspection after each command that changed it.
     pub stages: BTreeMap<(u64, u64), &'static str>,
 }
-
-#[doc(hidden)]
-pub use self::LogReplay as Replayed;
 
 impl LogReplay {
     /// Replays the log. Undecodable entries are skipped, which makes all later results unreliable.
@@ -216,11 +202,6 @@ impl LogReplay {
         replayed
     }
 
-    #[doc(hidden)]
-    pub fn of(log: &DecodedLog) -> Self {
-        Self::from_log(log)
-    }
-
     fn check_releases(&mut self, since: CommandNo, entry: u64) {
         for case in self.ledger.changed_since(since) {
             if case.stage == Stage::Released && !self.ledger.may_leave(case) {
@@ -262,4 +243,22 @@ fn recompute_selection(before: &Ledger, leaf: &Leaf) -> Option<Event> {
     ledger
         .selection_for(ledger.inspection(*inspection)?, &selection.inputs())
         .ok()?
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ConclusionInputs as Judged, DecodedLog as Record, LogReplay as Replayed};
+
+#[doc(hidden)]
+impl DecodedLog {
+    pub fn of(evidence: &Evidence) -> Self {
+        Self::from_evidence(evidence)
+    }
+}
+
+#[doc(hidden)]
+impl LogReplay {
+    pub fn of(log: &DecodedLog) -> Self {
+        Self::from_log(log)
+    }
 }

@@ -19,10 +19,6 @@ use crate::history::{History, Request};
 use crate::port::Nodes;
 use crate::write::CallOutcome;
 
-#[doc(hidden)]
-pub use self::DecodedLog as Record;
-#[doc(hidden)]
-pub use self::LogReplay as Replayed;
 pub use decoded_log::{DecodedLog, LogReplay};
 
 const CONCURRENT_REQUESTS: usize = 32;
@@ -72,9 +68,6 @@ pub struct QuorumOutage {
     pub until: Duration,
 }
 
-#[doc(hidden)]
-pub use self::QuorumOutage as CutOff;
-
 /// The cluster's recovery after a group of faults. Times are relative to the start of the history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Recovery {
@@ -102,9 +95,6 @@ pub struct BoundedMetric {
     /// The maximum allowed value.
     pub limit: u64,
 }
-
-#[doc(hidden)]
-pub use self::BoundedMetric as Figure;
 
 impl Evidence {
     /// Waits until the nodes agree on the log size and root, then collects their logs and readings. If they never
@@ -181,11 +171,6 @@ impl Evidence {
         }
     }
 
-    #[doc(hidden)]
-    pub fn count_loads(&mut self, max_devices: u64, max_actors: u64) {
-        self.record_load_metrics(max_devices, max_actors)
-    }
-
     /// Returns the log that the others are compared with: the longest, with ties going to the log that most nodes have.
     pub(crate) fn reference_log(&self) -> &[Vec<u8>] {
         let replica_count = |log: &Vec<Vec<u8>>| self.logs.values().filter(|other| *other == log).count();
@@ -254,4 +239,15 @@ async fn fetch_leaf(node: Channel, entry: u64, timeout: Duration) -> anyhow::Res
 /// Parses a digest from a protobuf bytes field.
 pub(crate) fn parse_digest(bytes: &[u8]) -> Option<Digest> {
     bytes.try_into().ok().map(Digest)
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{BoundedMetric as Figure, DecodedLog as Record, LogReplay as Replayed, QuorumOutage as CutOff};
+
+#[doc(hidden)]
+impl Evidence {
+    pub fn count_loads(&mut self, max_devices: u64, max_actors: u64) {
+        self.record_load_metrics(max_devices, max_actors)
+    }
 }

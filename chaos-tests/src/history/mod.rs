@@ -13,8 +13,6 @@ use std::time::Duration;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{DeviceId, EntryNo, Epoch, InspectionNo, LaneId, PassNo};
 
-#[doc(hidden)]
-pub use self::DEADLINE_GRACE as GRACE;
 pub use batch::submit;
 pub use recorder::Recorder;
 pub use request::{DEADLINE_GRACE, Request};
@@ -98,18 +96,10 @@ pub enum SensorFault {
     Flood,
 }
 
-#[doc(hidden)]
-pub use self::SensorFault as Misdeed;
-
 impl SensorFault {
     /// Returns whether this fault can invalidate all of a sensor's readings in a pass.
     pub fn can_invalidate_pass(self) -> bool {
         matches!(self, Self::Replay | Self::Forge | Self::WrongClock | Self::OldBoot)
-    }
-
-    #[doc(hidden)]
-    pub fn can_spoil_all(self) -> bool {
-        self.can_invalidate_pass()
     }
 
     /// Every kind.
@@ -162,9 +152,6 @@ pub struct SensorFaultEvent {
     pub all: bool,
 }
 
-#[doc(hidden)]
-pub use self::SensorFaultEvent as Wrong;
-
 /// A gap in an event stream that the API guarantees to be contiguous.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EventGap {
@@ -177,9 +164,6 @@ pub struct EventGap {
     /// The entry number received.
     pub came: u64,
 }
-
-#[doc(hidden)]
-pub use self::EventGap as Hole;
 
 /// Everything that the clients of a port saw.
 #[derive(Debug, Clone, Default)]
@@ -208,8 +192,21 @@ impl History {
             .filter_map(|operation| operation.returned.map(|returned| returned.at))
             .min()
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{DEADLINE_GRACE as GRACE, EventGap as Hole, SensorFault as Misdeed, SensorFaultEvent as Wrong};
+
+#[doc(hidden)]
+impl SensorFault {
+    pub fn can_spoil_all(self) -> bool {
+        self.can_invalidate_pass()
+    }
+}
+
+#[doc(hidden)]
+impl History {
     pub fn applied_after(&self, moment: Duration) -> Option<Duration> {
         self.first_write_applied_after(moment)
     }

@@ -69,21 +69,11 @@ impl Recorder {
         }
     }
 
-    #[doc(hidden)]
-    pub fn answer(&self, index: usize, outcome: CallOutcome) {
-        self.complete(index, outcome)
-    }
-
     /// Timestamps and records a barrier order.
     pub fn record_barrier_order(&self, mut order: BarrierOrder) {
         let mut state = self.lock_state();
         order.given = self.next_moment(&mut state);
         state.history.orders.push(order);
-    }
-
-    #[doc(hidden)]
-    pub fn order(&self, order: BarrierOrder) {
-        self.record_barrier_order(order)
     }
 
     /// Timestamps and records an injected sensor fault.
@@ -93,19 +83,9 @@ impl Recorder {
         state.history.wrongs.push(fault);
     }
 
-    #[doc(hidden)]
-    pub fn wrong(&self, wrong: SensorFaultEvent) {
-        self.record_sensor_fault(wrong)
-    }
-
     /// Records a gap in a watcher's event stream.
     pub fn record_gap(&self, gap: EventGap) {
         self.lock_state().history.holes.push(gap);
-    }
-
-    #[doc(hidden)]
-    pub fn hole(&self, hole: EventGap) {
-        self.record_gap(hole)
     }
 
     /// Returns a copy of the history so far.
@@ -116,11 +96,6 @@ impl Recorder {
     /// Calls the closure with the history so far, without copying it.
     pub fn with_history<T>(&self, inspect: impl FnOnce(&History) -> T) -> T {
         inspect(&self.lock_state().history)
-    }
-
-    #[doc(hidden)]
-    pub fn look<T>(&self, look: impl FnOnce(&History) -> T) -> T {
-        self.with_history(look)
     }
 
     /// Takes the history, leaving it empty.
@@ -138,5 +113,25 @@ impl Recorder {
 
     fn lock_state(&self) -> MutexGuard<'_, State> {
         self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Recorder {
+    pub fn answer(&self, index: usize, outcome: CallOutcome) {
+        self.complete(index, outcome)
+    }
+    pub fn order(&self, order: BarrierOrder) {
+        self.record_barrier_order(order)
+    }
+    pub fn wrong(&self, wrong: SensorFaultEvent) {
+        self.record_sensor_fault(wrong)
+    }
+    pub fn hole(&self, hole: EventGap) {
+        self.record_gap(hole)
+    }
+    pub fn look<T>(&self, look: impl FnOnce(&History) -> T) -> T {
+        self.with_history(look)
     }
 }

@@ -30,9 +30,6 @@ const MAX_RESPONSE_BYTES: usize = 16 << 20;
 /// How long a client waits past its deadline, because the node's response is more informative than a local timeout.
 pub const DEADLINE_GRACE: Duration = Duration::from_millis(250);
 
-#[doc(hidden)]
-pub use self::DEADLINE_GRACE as GRACE;
-
 macro_rules! requests {
     ($($variant:ident($message:ty) $client:ident . $call:ident $kind:literal $doc:literal),* $(,)?) => {
         /// A call to a node.
@@ -164,11 +161,6 @@ impl Request {
             )
     }
 
-    #[doc(hidden)]
-    pub fn writes(&self) -> bool {
-        self.is_write()
-    }
-
     /// Extracts the command and entry numbers from the response to this write. Returns `None` for reads and undecodable
     /// responses.
     pub fn decode_applied(&self, response: &[u8]) -> Option<pb::Applied> {
@@ -210,11 +202,6 @@ impl Request {
         }
     }
 
-    #[doc(hidden)]
-    pub fn applied(&self, response: &[u8]) -> Option<pb::Applied> {
-        self.decode_applied(response)
-    }
-
     /// Extracts the log position at which this read was served. Returns `None` for writes, and for reads that do not
     /// report a position.
     pub fn read_point(&self, response: &[u8]) -> Option<pb::ReadPoint> {
@@ -251,5 +238,19 @@ impl Request {
             Ok(Err(status)) => self.outcome_of_error(&status),
             Err(_) => CallOutcome::Unknown,
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::DEADLINE_GRACE as GRACE;
+
+#[doc(hidden)]
+impl Request {
+    pub fn writes(&self) -> bool {
+        self.is_write()
+    }
+    pub fn applied(&self, response: &[u8]) -> Option<pb::Applied> {
+        self.decode_applied(response)
     }
 }

@@ -24,14 +24,6 @@ use std::fmt;
 
 use portcullis_domain::audit::AuditInvariant;
 
-#[doc(hidden)]
-pub use self::BoundedMetric as Figure;
-#[doc(hidden)]
-pub use self::DecodedLog as Record;
-#[doc(hidden)]
-pub use self::LogReplay as Replayed;
-#[doc(hidden)]
-pub use self::QuorumOutage as CutOff;
 pub use crate::evidence::{BoundedMetric, DecodedLog, Evidence, Head, LogReplay, QuorumOutage, Recovery};
 
 /// An invariant violation.
@@ -108,8 +100,12 @@ pub fn check_reading_retention(evidence: &Evidence) -> Vec<Violation> {
     reading_retention::check(evidence, &DecodedLog::from_evidence(evidence)).violations
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::check_reading_retention as readings_kept;
+pub use self::{
+    BoundedMetric as Figure, DecodedLog as Record, LogReplay as Replayed, QuorumOutage as CutOff,
+    check_reading_retention as readings_kept,
+};
 
 #[cfg(test)]
 mod tests {

@@ -8,8 +8,6 @@ mod intervals;
 mod register;
 mod search;
 
-#[doc(hidden)]
-pub use self::check_intervals as explain;
 pub use intervals::check_intervals;
 pub use register::{Subject, registers};
 pub use search::is_linearizable;
@@ -22,9 +20,6 @@ pub enum RegisterAction {
     /// Read this position. Position 0 precedes the first change.
     Observe(u64),
 }
-
-#[doc(hidden)]
-pub use self::RegisterAction as Act;
 
 /// An operation on one register.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,6 +44,10 @@ pub fn check(operations: &[Operation]) -> Result<(), String> {
         (Err(reason), true) => Err(format!("the search checker finds an order, but {reason}")),
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{RegisterAction as Act, check_intervals as explain};
 
 #[cfg(test)]
 mod tests {

@@ -27,9 +27,6 @@ pub struct FaultInjector {
     pub within: Duration,
 }
 
-#[doc(hidden)]
-pub use self::FaultInjector as Arena;
-
 /// The nodes' roles before a fault is injected.
 #[derive(Debug, Clone)]
 pub struct NodeRoles {
@@ -38,9 +35,6 @@ pub struct NodeRoles {
     /// The ids of all other nodes.
     pub followers: Vec<u64>,
 }
-
-#[doc(hidden)]
-pub use self::NodeRoles as Scene;
 
 /// A fault that has been injected.
 #[derive(Debug)]
@@ -53,9 +47,6 @@ pub struct ActiveFault {
     pub proof: anyhow::Result<String>,
     undo: Undo,
 }
-
-#[doc(hidden)]
-pub use self::ActiveFault as Active;
 
 /// The action that reverts a fault.
 #[derive(Debug)]
@@ -86,9 +77,6 @@ pub struct RevertedFault {
     check: RevertCheck,
 }
 
-#[doc(hidden)]
-pub use self::RevertedFault as Ended;
-
 #[derive(Debug)]
 enum RevertCheck {
     Responds,
@@ -107,11 +95,6 @@ impl FaultInjector {
         let leader = self.cluster.leader(self.within).await?;
         let followers = self.cluster.ids().into_iter().filter(|id| *id != leader).collect();
         Ok(NodeRoles { leader, followers })
-    }
-
-    #[doc(hidden)]
-    pub async fn scene(&self) -> anyhow::Result<NodeRoles> {
-        self.roles().await
     }
 
     /// Injects a fault and waits for confirmation that it took effect.
@@ -324,11 +307,6 @@ impl FaultInjector {
         }
         Ok(proofs.join("; "))
     }
-
-    #[doc(hidden)]
-    pub async fn reverted(&self, ended: &RevertedFault) -> anyhow::Result<String> {
-        self.verify_reverted(ended).await
-    }
 }
 
 fn addresses(ids: &[u64]) -> anyhow::Result<Vec<std::net::Ipv4Addr>> {
@@ -391,6 +369,20 @@ fn filter_rules(
         Fault::Reset => on_every_node(&|id| from_others(id, PacketAction::SomeReset(2))),
         Fault::AnswersLost => on_every_node(&|_| Ok(vec![network::drop_rule(Direction::Leaving, client_address())])),
         other => anyhow::bail!("{} is not a packet filter fault", other.name()),
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ActiveFault as Active, FaultInjector as Arena, NodeRoles as Scene, RevertedFault as Ended};
+
+#[doc(hidden)]
+impl FaultInjector {
+    pub async fn scene(&self) -> anyhow::Result<NodeRoles> {
+        self.roles().await
+    }
+    pub async fn reverted(&self, ended: &RevertedFault) -> anyhow::Result<String> {
+        self.verify_reverted(ended).await
     }
 }
 

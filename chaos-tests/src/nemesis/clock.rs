@@ -26,9 +26,6 @@ pub fn find_libfaketime() -> anyhow::Result<PathBuf> {
         .context("clock skew faults require libfaketime (Debian, Ubuntu: apt-get install libfaketime)")
 }
 
-#[doc(hidden)]
-pub use self::find_libfaketime as library;
-
 /// Gracefully restarts a node with its clock `ahead_ms` ahead, or behind if negative. Zero restores the correct time.
 ///
 /// # Errors
@@ -43,9 +40,6 @@ pub async fn restart_with_skew(cluster: &mut Cluster, id: u64, ahead_ms: i64, ti
     node.set_environment(environment);
     node.start()
 }
-
-#[doc(hidden)]
-pub use self::restart_with_skew as set;
 
 fn faketime_env(library: &Path, ahead_ms: i64) -> BTreeMap<String, String> {
     let seconds = ahead_ms as f64 / 1000.0;
@@ -80,9 +74,6 @@ pub async fn wait_for_skew(cluster: &Cluster, id: u64, ahead_ms: i64, timeout: D
     .await
 }
 
-#[doc(hidden)]
-pub use self::wait_for_skew as shows;
-
 /// Returns how far a node's wall clock is ahead of `other`'s, in milliseconds. Corrects for the port's clock running
 /// faster than real time.
 fn skew_ms(status: &pb::GetStatusResponse, other: &pb::GetStatusResponse) -> i64 {
@@ -90,6 +81,10 @@ fn skew_ms(status: &pb::GetStatusResponse, other: &pb::GetStatusResponse) -> i64
     let speed = i64::from(status.port_speed_permille.max(1));
     (port_time(status) - port_time(other)).saturating_mul(1000) / speed
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{find_libfaketime as library, restart_with_skew as set, wait_for_skew as shows};
 
 #[cfg(test)]
 mod tests {

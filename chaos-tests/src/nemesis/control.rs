@@ -42,9 +42,6 @@ pub struct FailoverComparison {
     pub skipped: Option<String>,
 }
 
-#[doc(hidden)]
-pub use self::FailoverComparison as Control;
-
 impl fmt::Display for FailoverComparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.ours.count == 0 {
@@ -208,3 +205,7 @@ fn round_robin(nodes: &[Channel], attempt: u64) -> Channel {
 fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::FailoverComparison as Control;

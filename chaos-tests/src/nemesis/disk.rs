@@ -39,9 +39,6 @@ pub async fn inject(cluster: &mut Cluster, id: u64, fault: DiskFault) -> anyhow:
     }
 }
 
-#[doc(hidden)]
-pub use self::inject as trouble;
-
 async fn inject_and_wait_for_hit(cluster: &Cluster, id: u64, fault: DiskFault) -> anyhow::Result<String> {
     let disk = disk(cluster, id)?;
     let before = disk.fault_counts();
@@ -74,9 +71,6 @@ pub fn heal(cluster: &mut Cluster, id: u64) -> anyhow::Result<()> {
     Ok(())
 }
 
-#[doc(hidden)]
-pub use self::heal as well;
-
 /// Simulates a simultaneous power loss: kills these nodes and discards their unsynced writes according to `loss`.
 ///
 /// # Errors
@@ -88,3 +82,7 @@ pub async fn lose_power(cluster: &mut Cluster, ids: &[u64], loss: Loss, rng: &mu
         "killed with loss of unsynced writes ({loss:?}), pids by node: {processes:?}"
     ))
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{heal as well, inject as trouble};

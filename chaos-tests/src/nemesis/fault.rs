@@ -15,9 +15,6 @@ pub enum FaultTarget {
     Node,
 }
 
-#[doc(hidden)]
-pub use self::FaultTarget as Part;
-
 /// A kind of fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -146,11 +143,6 @@ impl Fault {
         }
     }
 
-    #[doc(hidden)]
-    pub fn about(self) -> &'static str {
-        self.description()
-    }
-
     /// Parses a fault name.
     ///
     /// # Errors
@@ -158,11 +150,6 @@ impl Fault {
     pub fn from_name(name: &str) -> Result<Self, String> {
         let found = ALL.into_iter().find(|fault| fault.name() == name);
         found.ok_or_else(|| format!("no such fault; valid names: {}", ALL.map(Self::name).join(", ")))
-    }
-
-    #[doc(hidden)]
-    pub fn of_name(name: &str) -> Result<Self, String> {
-        Self::from_name(name)
     }
 
     /// Returns the part of the system that this fault targets.
@@ -182,19 +169,9 @@ impl Fault {
         }
     }
 
-    #[doc(hidden)]
-    pub fn part(self) -> FaultTarget {
-        self.target()
-    }
-
     /// Returns whether this fault leaves the cluster without a quorum.
     pub fn breaks_quorum(self) -> bool {
         matches!(self, Self::KillMajority | Self::KillAll | Self::Apart)
-    }
-
-    #[doc(hidden)]
-    pub fn no_quorum(self) -> bool {
-        self.breaks_quorum()
     }
 
     /// Returns whether no write sent during this fault can be acknowledged, because the quorum or the responses are
@@ -206,11 +183,6 @@ impl Fault {
         )
     }
 
-    #[doc(hidden)]
-    pub fn silences(self) -> bool {
-        self.blocks_acknowledgements()
-    }
-
     /// Returns whether this fault must be injected first in a pair. It can be confirmed only on a node that is writing
     /// or responding, which the other fault might prevent.
     pub fn must_be_injected_first(self) -> bool {
@@ -218,11 +190,6 @@ impl Fault {
             self,
             Self::DiskFull | Self::SyncFails | Self::SyncSlow | Self::ClockAhead | Self::ClockBehind
         )
-    }
-
-    #[doc(hidden)]
-    pub fn comes_first(self) -> bool {
-        self.must_be_injected_first()
     }
 
     /// Returns whether both faults can be active and confirmed at the same time. A rolling restart needs each node's
@@ -235,22 +202,12 @@ impl Fault {
             && !(is_rolling(self) && drops_replies(other))
     }
 
-    #[doc(hidden)]
-    pub fn goes_with(self, other: Self) -> bool {
-        self.is_compatible_with(other)
-    }
-
     /// Returns the reason why this fault cannot be injected on this machine, or `None` if it can.
     pub fn missing_prerequisite(self) -> Option<String> {
         match self {
             Self::ClockAhead | Self::ClockBehind => clock::find_libfaketime().err().map(|error| error.to_string()),
             _ => None,
         }
-    }
-
-    #[doc(hidden)]
-    pub fn unusable(self) -> Option<String> {
-        self.missing_prerequisite()
     }
 
     /// Returns the range of this fault's duration, in milliseconds.
@@ -265,8 +222,38 @@ impl Fault {
             _ => 1000..4000,
         }
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::FaultTarget as Part;
+
+#[doc(hidden)]
+impl Fault {
+    pub fn about(self) -> &'static str {
+        self.description()
+    }
+    pub fn of_name(name: &str) -> Result<Self, String> {
+        Self::from_name(name)
+    }
+    pub fn part(self) -> FaultTarget {
+        self.target()
+    }
+    pub fn no_quorum(self) -> bool {
+        self.breaks_quorum()
+    }
+    pub fn silences(self) -> bool {
+        self.blocks_acknowledgements()
+    }
+    pub fn comes_first(self) -> bool {
+        self.must_be_injected_first()
+    }
+    pub fn goes_with(self, other: Self) -> bool {
+        self.is_compatible_with(other)
+    }
+    pub fn unusable(self) -> Option<String> {
+        self.missing_prerequisite()
+    }
     pub fn lasts_ms(self) -> Range<u64> {
         self.duration_range_ms()
     }

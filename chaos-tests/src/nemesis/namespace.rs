@@ -47,9 +47,6 @@ pub fn client_address() -> Ipv4Addr {
     Ipv4Addr::new(SUBNET[0], SUBNET[1], SUBNET[2], CLIENT_OCTET)
 }
 
-#[doc(hidden)]
-pub use self::client_address as clients;
-
 impl Network {
     /// Creates the bridge in the current namespace, which must be the sandbox's, and the nodes' namespaces under `dir`.
     ///
@@ -93,19 +90,9 @@ impl Network {
         Ok(Self { locations })
     }
 
-    #[doc(hidden)]
-    pub async fn make(dir: &Path, nodes: u64) -> anyhow::Result<Self> {
-        Self::create(dir, nodes).await
-    }
-
     /// Returns each node's address and namespace.
     pub fn locations(&self) -> &BTreeMap<u64, NetworkLocation> {
         &self.locations
-    }
-
-    #[doc(hidden)]
-    pub fn seats(&self) -> &BTreeMap<u64, NetworkLocation> {
-        self.locations()
     }
 
     /// Runs a program in a node's namespace with `input` on stdin, and returns its stdout.
@@ -177,6 +164,20 @@ async fn run_tool(namespace: Option<&Path>, program: &[&str], input: &str) -> an
         );
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::client_address as clients;
+
+#[doc(hidden)]
+impl Network {
+    pub async fn make(dir: &Path, nodes: u64) -> anyhow::Result<Self> {
+        Self::create(dir, nodes).await
+    }
+    pub fn seats(&self) -> &BTreeMap<u64, NetworkLocation> {
+        self.locations()
+    }
 }
 
 #[cfg(test)]

@@ -34,9 +34,6 @@ pub enum Direction {
     Leaving,
 }
 
-#[doc(hidden)]
-pub use self::Direction as Way;
-
 /// The action applied to matching packets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PacketAction {
@@ -47,9 +44,6 @@ pub enum PacketAction {
     /// Rejects this percentage of packets at random with a TCP reset.
     SomeReset(u8),
 }
-
-#[doc(hidden)]
-pub use self::PacketAction as Fate;
 
 /// A packet filter rule on one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,9 +66,6 @@ pub fn partition_rules(others: &[Ipv4Addr]) -> Vec<Rule> {
     others.iter().flat_map(both).collect()
 }
 
-#[doc(hidden)]
-pub use self::partition_rules as cut;
-
 /// Returns a rule that drops all packets exchanged with `other` in one direction.
 pub fn drop_rule(direction: Direction, other: Ipv4Addr) -> Rule {
     Rule {
@@ -83,9 +74,6 @@ pub fn drop_rule(direction: Direction, other: Ipv4Addr) -> Rule {
         fate: PacketAction::Lost,
     }
 }
-
-#[doc(hidden)]
-pub use self::drop_rule as lost;
 
 /// Renders a script for `nft -f`, which creates the table atomically or not at all.
 fn nft_script(rules: &[Rule]) -> String {
@@ -138,9 +126,6 @@ pub async fn install_rules(network: &Network, rules: &Rules) -> anyhow::Result<(
     Ok(())
 }
 
-#[doc(hidden)]
-pub use self::install_rules as enforce;
-
 /// Removes the rules from their nodes.
 ///
 /// # Errors
@@ -151,9 +136,6 @@ pub async fn remove_rules(network: &Network, rules: &Rules) -> anyhow::Result<()
     }
     Ok(())
 }
-
-#[doc(hidden)]
-pub use self::remove_rules as lift;
 
 /// Returns the number of packets that matched the rules, by node.
 ///
@@ -169,9 +151,6 @@ pub async fn matched_packets(network: &Network, rules: &Rules) -> anyhow::Result
     }
     Ok(counts)
 }
-
-#[doc(hidden)]
-pub use self::matched_packets as met;
 
 /// Waits until packets have matched the rules on every node, or on any node if the rules are probabilistic. Returns a
 /// description of the counts.
@@ -197,9 +176,6 @@ pub async fn wait_for_matches(network: &Network, rules: &Rules) -> anyhow::Resul
     .await
 }
 
-#[doc(hidden)]
-pub use self::wait_for_matches as proven;
-
 /// Verifies that no rules remain on these nodes.
 ///
 /// # Errors
@@ -211,9 +187,6 @@ pub async fn verify_no_rules(network: &Network, rules: &Rules) -> anyhow::Result
     }
     Ok(format!("no rule left at {:?}", rules.keys().collect::<Vec<_>>()))
 }
-
-#[doc(hidden)]
-pub use self::verify_no_rules as clear;
 
 #[derive(Deserialize)]
 struct Listing {
@@ -312,9 +285,6 @@ pub async fn throttle(network: &Network, node: u64) -> anyhow::Result<()> {
     Ok(())
 }
 
-#[doc(hidden)]
-pub use self::throttle as slow_down;
-
 /// Waits until the bandwidth limit has delayed packets, and returns a description of the count.
 ///
 /// # Errors
@@ -335,9 +305,6 @@ pub async fn wait_for_throttling(network: &Network, node: u64) -> anyhow::Result
     .await
 }
 
-#[doc(hidden)]
-pub use self::wait_for_throttling as slowed;
-
 /// Removes a node's bandwidth limit.
 ///
 /// # Errors
@@ -349,9 +316,6 @@ pub async fn unthrottle(network: &Network, node: u64) -> anyhow::Result<()> {
     Ok(())
 }
 
-#[doc(hidden)]
-pub use self::unthrottle as speed_up;
-
 /// Verifies that a node has no bandwidth limit.
 ///
 /// # Errors
@@ -362,14 +326,19 @@ pub async fn verify_unthrottled(network: &Network, node: u64) -> anyhow::Result<
     Ok(format!("no shaper left at node {node}"))
 }
 
-#[doc(hidden)]
-pub use self::verify_unthrottled as fast;
-
 fn overlimits(tc_output: &str) -> u64 {
     let mut words = tc_output.split_whitespace();
     words.find(|word| *word == "overlimits");
     words.next().and_then(|count| count.parse().ok()).unwrap_or_default()
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    Direction as Way, PacketAction as Fate, drop_rule as lost, install_rules as enforce, matched_packets as met,
+    partition_rules as cut, remove_rules as lift, throttle as slow_down, unthrottle as speed_up,
+    verify_no_rules as clear, verify_unthrottled as fast, wait_for_matches as proven, wait_for_throttling as slowed,
+};
 
 #[cfg(test)]
 mod tests {

@@ -32,9 +32,6 @@ pub fn node_pids(cluster: &Cluster, ids: &[u64]) -> anyhow::Result<BTreeMap<u64,
         .collect()
 }
 
-#[doc(hidden)]
-pub use self::node_pids as processes;
-
 /// Kills these nodes simultaneously with SIGKILL, and returns a description with their pids.
 ///
 /// # Errors
@@ -75,9 +72,6 @@ pub async fn wait_until_responsive(cluster: &Cluster, ids: &[u64], timeout: Dura
     Ok(format!("responding, pids by node: {processes:?}"))
 }
 
-#[doc(hidden)]
-pub use self::wait_until_responsive as answer;
-
 /// Kills and restarts a node repeatedly, sometimes during its startup, and leaves it running.
 ///
 /// # Errors
@@ -100,9 +94,6 @@ pub async fn restart_storm(cluster: &mut Cluster, id: u64, rng: &mut ChaCha8Rng)
     Ok(format!("killed in sequence: {killed:?}"))
 }
 
-#[doc(hidden)]
-pub use self::restart_storm as storm;
-
 /// Restarts the nodes gracefully, one at a time.
 ///
 /// # Errors
@@ -116,9 +107,6 @@ pub async fn rolling_restart(cluster: &mut Cluster, ids: &[u64], timeout: Durati
     }
     Ok(format!("shut down cleanly, pids by node: {processes:?}"))
 }
-
-#[doc(hidden)]
-pub use self::rolling_restart as rolling;
 
 /// Sends SIGSTOP and waits until the process is stopped.
 ///
@@ -149,9 +137,6 @@ pub async fn verify_resumed(cluster: &Cluster, id: u64) -> anyhow::Result<String
     Ok(format!("process {pid} runs"))
 }
 
-#[doc(hidden)]
-pub use self::verify_resumed as resumed;
-
 /// Starves a process of CPU time by alternating SIGSTOP and SIGCONT.
 #[derive(Debug)]
 pub struct CpuStarvation {
@@ -160,9 +145,6 @@ pub struct CpuStarvation {
     stop: oneshot::Sender<()>,
     task: JoinHandle<anyhow::Result<u64>>,
 }
-
-#[doc(hidden)]
-pub use self::CpuStarvation as Starved;
 
 impl CpuStarvation {
     /// Starts limiting a node's process to short time slices.
@@ -231,6 +213,13 @@ fn process_state(pid: u32) -> Option<char> {
     // The state follows the command name, which may contain any character.
     stat.rsplit_once(") ")?.1.chars().next()
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    CpuStarvation as Starved, node_pids as processes, restart_storm as storm, rolling_restart as rolling,
+    verify_resumed as resumed, wait_until_responsive as answer,
+};
 
 #[cfg(test)]
 mod tests {

@@ -27,9 +27,6 @@ pub struct WriteCounts {
     pub unknown: u64,
 }
 
-#[doc(hidden)]
-pub use self::WriteCounts as Tally;
-
 impl WriteCounts {
     /// Counts the outcomes of the writes with serial number `from` or higher.
     pub fn from_journal(journal: &WriteJournal, from: u64) -> Self {
@@ -42,11 +39,6 @@ impl WriteCounts {
             }
         }
         tally
-    }
-
-    #[doc(hidden)]
-    pub fn of(journal: &WriteJournal, from: u64) -> Self {
-        Self::from_journal(journal, from)
     }
 
     fn add(&mut self, other: Self) {
@@ -69,9 +61,6 @@ pub struct FaultReport {
     pub reverted: Proof,
 }
 
-#[doc(hidden)]
-pub use self::FaultReport as Done;
-
 /// The result of verifying a fault's injection or reversal.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -86,11 +75,6 @@ impl Proof {
     /// Returns whether the verification succeeded.
     pub fn is_proven(&self) -> bool {
         matches!(self, Self::Proven(_))
-    }
-
-    #[doc(hidden)]
-    pub fn holds(&self) -> bool {
-        self.is_proven()
     }
 }
 
@@ -152,9 +136,6 @@ pub struct FaultSummary {
     /// Time from reverting the fault until a write was applied.
     pub recovery: DurationStats,
 }
-
-#[doc(hidden)]
-pub use self::FaultSummary as Row;
 
 /// The report printed at the end of a run.
 #[derive(Debug, Clone, Serialize)]
@@ -290,6 +271,24 @@ fn summarize_fault(fault: Fault, steps: &[StepReport]) -> Option<FaultSummary> {
         }
     }
     (row.done > 0).then_some(row)
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{FaultReport as Done, FaultSummary as Row, WriteCounts as Tally};
+
+#[doc(hidden)]
+impl WriteCounts {
+    pub fn of(journal: &WriteJournal, from: u64) -> Self {
+        Self::from_journal(journal, from)
+    }
+}
+
+#[doc(hidden)]
+impl Proof {
+    pub fn holds(&self) -> bool {
+        self.is_proven()
+    }
 }
 
 #[cfg(test)]

@@ -54,9 +54,6 @@ pub fn missing_prerequisites() -> Vec<String> {
     missing
 }
 
-#[doc(hidden)]
-pub use self::missing_prerequisites as missing;
-
 fn command_succeeds(program: &str, arguments: &[&str]) -> bool {
     let mut command = std::process::Command::new(program);
     command.args(arguments).stdout(Stdio::null()).stderr(Stdio::null());
@@ -86,9 +83,6 @@ pub fn create_work_dir() -> anyhow::Result<TempDir> {
         .with_context(|| format!("creating a directory in {}", temp_root.display()))
 }
 
-#[doc(hidden)]
-pub use self::create_work_dir as folder;
-
 /// Renames a failed run's directory so that later runs do not remove it, and returns the new path.
 ///
 /// # Errors
@@ -100,9 +94,6 @@ pub fn preserve_work_dir(dir: TempDir) -> anyhow::Result<PathBuf> {
     std::fs::rename(&from, &to).with_context(|| format!("renaming {}", from.display()))?;
     Ok(to)
 }
-
-#[doc(hidden)]
-pub use self::preserve_work_dir as keep;
 
 /// Returns the id of this process's PID namespace. A pid is meaningful only within its namespace.
 fn pid_namespace_id() -> anyhow::Result<String> {
@@ -150,9 +141,6 @@ pub async fn run_in_sandbox(arguments: &[OsString], stop: impl Future<Output = (
     }
 }
 
-#[doc(hidden)]
-pub use self::run_in_sandbox as enter;
-
 /// Verifies that this process is inside a sandbox, and returns a receiver that completes when it must shut down.
 ///
 /// # Errors
@@ -179,9 +167,6 @@ pub fn init_inside_sandbox() -> anyhow::Result<oneshot::Receiver<()>> {
     Ok(stop)
 }
 
-#[doc(hidden)]
-pub use self::init_inside_sandbox as inside;
-
 /// Mounts a tmpfs at `dir`, visible only in the sandbox, for files such as the network namespace handles.
 ///
 /// # Errors
@@ -192,6 +177,13 @@ pub(super) fn mount_tmpfs(dir: &Path) -> anyhow::Result<PathBuf> {
         .with_context(|| format!("mounting a tmpfs at {}", dir.display()))?;
     Ok(dir.to_owned())
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    create_work_dir as folder, init_inside_sandbox as inside, missing_prerequisites as missing,
+    preserve_work_dir as keep, run_in_sandbox as enter,
+};
 
 #[cfg(test)]
 mod tests {

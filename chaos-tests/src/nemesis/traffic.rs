@@ -103,20 +103,10 @@ impl Traffic {
         }
     }
 
-    #[doc(hidden)]
-    pub fn had_no_quorum(&mut self, since: Duration) {
-        self.record_quorum_outage(since)
-    }
-
     /// Records that all faults are now healed.
     pub fn record_healed(&mut self) {
         let now = self.now();
         self.healed_at.push(now);
-    }
-
-    #[doc(hidden)]
-    pub fn healed(&mut self) {
-        self.record_healed()
     }
 
     /// Returns the workload's operation counts, which are set when it finishes.
@@ -168,11 +158,6 @@ impl Traffic {
         Ok(violations)
     }
 
-    #[doc(hidden)]
-    pub async fn judge(&mut self, cluster: &mut Cluster, timeout: Duration) -> anyhow::Result<Vec<String>> {
-        self.finish_and_check(cluster, timeout).await
-    }
-
     /// Returns each step's recovery times. The last step also requires all inspections to be concluded by `until`.
     fn recoveries(&self, history: &History, concluded: Option<Duration>, until: Duration) -> Vec<Recovery> {
         let recovery = |healed: &Duration| Recovery {
@@ -188,6 +173,20 @@ impl Traffic {
             last.conclude_within = Some(until.saturating_sub(last.healed));
         }
         recoveries
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Traffic {
+    pub fn had_no_quorum(&mut self, since: Duration) {
+        self.record_quorum_outage(since)
+    }
+    pub fn healed(&mut self) {
+        self.record_healed()
+    }
+    pub async fn judge(&mut self, cluster: &mut Cluster, timeout: Duration) -> anyhow::Result<Vec<String>> {
+        self.finish_and_check(cluster, timeout).await
     }
 }
 

@@ -123,9 +123,6 @@ pub fn is_final_refusal(reason: &str) -> bool {
         .any(|known| !transient.contains(known) && known.as_str() == reason)
 }
 
-#[doc(hidden)]
-pub use self::is_final_refusal as is_final;
-
 /// Returns whether a retry would have the same outcome.
 pub(super) fn is_final_outcome(outcome: &CallOutcome) -> bool {
     match outcome {
@@ -141,3 +138,7 @@ fn rng_stream_id(name: &str) -> u64 {
         (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
     })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::is_final_refusal as is_final;

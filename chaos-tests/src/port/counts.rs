@@ -21,11 +21,6 @@ impl Counts {
         self.calls.get(kind).map_or(0, |outcomes| outcomes.values().sum())
     }
 
-    #[doc(hidden)]
-    pub fn of(&self, kind: &str) -> u64 {
-        self.calls_of_kind(kind)
-    }
-
     /// Returns the number of calls of `kind` that were applied.
     pub fn applied(&self, kind: &str) -> u64 {
         self.calls_with_outcome(kind, "applied")
@@ -38,11 +33,6 @@ impl Counts {
             .and_then(|outcomes| outcomes.get(outcome))
             .copied()
             .unwrap_or(0)
-    }
-
-    #[doc(hidden)]
-    pub fn answers(&self, kind: &str, outcome: &str) -> u64 {
-        self.calls_with_outcome(kind, outcome)
     }
 
     /// Returns how often the named event occurred.
@@ -70,5 +60,16 @@ impl Counts {
 
     pub(super) fn record_event(&mut self, name: &str) {
         *self.events.entry(name.to_owned()).or_default() += 1;
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Counts {
+    pub fn of(&self, kind: &str) -> u64 {
+        self.calls_of_kind(kind)
+    }
+    pub fn answers(&self, kind: &str, outcome: &str) -> u64 {
+        self.calls_with_outcome(kind, outcome)
     }
 }

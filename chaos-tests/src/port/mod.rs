@@ -48,8 +48,6 @@ use rand::SeedableRng as _;
 use rand_chacha::ChaCha8Rng;
 use tokio::task::JoinSet;
 
-#[doc(hidden)]
-pub use self::is_final_refusal as is_final;
 pub use client::is_final_refusal;
 pub use counts::Counts;
 pub use nodes::Nodes;
@@ -175,19 +173,9 @@ impl Port {
         self.shared.winding_down.send_replace(true);
     }
 
-    #[doc(hidden)]
-    pub fn calm(&self) {
-        self.wind_down()
-    }
-
     /// Enables or disables the operator and the analyst. A disabled operator still reopens lanes and undrains nodes.
     pub fn set_operators_enabled(&self, enabled: bool) {
         self.shared.operators_enabled.store(enabled, Ordering::Relaxed);
-    }
-
-    #[doc(hidden)]
-    pub fn operators(&self, enabled: bool) {
-        self.set_operators_enabled(enabled)
     }
 
     /// Returns a snapshot of the activity counters.
@@ -204,11 +192,6 @@ impl Port {
             .keys()
             .filter(|number| containers.is_open(**number));
         open.copied().collect()
-    }
-
-    #[doc(hidden)]
-    pub fn open(&self) -> Vec<u64> {
-        self.open_inspections()
     }
 
     /// Queries the cluster and returns a one-line status for each open inspection.
@@ -239,11 +222,6 @@ impl Port {
         cases
     }
 
-    #[doc(hidden)]
-    pub async fn open_cases(&self) -> Vec<String> {
-        self.describe_open_inspections().await
-    }
-
     /// Returns true if no inspection is open and no announcement is in flight. Once true after `wind_down`, it stays
     /// true.
     pub fn is_settled(&self) -> bool {
@@ -264,6 +242,26 @@ impl Port {
     pub async fn stop(mut self) -> History {
         self.clients.shutdown().await;
         self.shared.recorder.take()
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::is_final_refusal as is_final;
+
+#[doc(hidden)]
+impl Port {
+    pub fn calm(&self) {
+        self.wind_down()
+    }
+    pub fn operators(&self, enabled: bool) {
+        self.set_operators_enabled(enabled)
+    }
+    pub fn open(&self) -> Vec<u64> {
+        self.open_inspections()
+    }
+    pub async fn open_cases(&self) -> Vec<String> {
+        self.describe_open_inspections().await
     }
 }
 

@@ -44,12 +44,15 @@ impl Nodes {
         Some((*id, channel.clone()))
     }
 
-    #[doc(hidden)]
-    pub fn any(&self, rng: &mut impl Rng) -> Option<(u64, Channel)> {
-        self.choose_random(rng)
-    }
-
     fn nodes(&self) -> MutexGuard<'_, BTreeMap<u64, Channel>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Nodes {
+    pub fn any(&self, rng: &mut impl Rng) -> Option<(u64, Channel)> {
+        self.choose_random(rng)
     }
 }

@@ -179,8 +179,11 @@ impl PortOptions {
             first_request: 0,
         }
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl PortOptions {
     pub fn drawn(seed: u64) -> Self {
         Self::from_seed(seed)
     }

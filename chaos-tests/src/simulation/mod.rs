@@ -10,17 +10,13 @@ mod reduce;
 mod summary;
 mod sweep;
 
-#[doc(hidden)]
-pub use self::InjectedFault as Injected;
-#[doc(hidden)]
-pub use self::MutantResult as Caught;
-#[doc(hidden)]
-pub use self::ReducedFailure as Reduced;
-#[doc(hidden)]
-pub use self::test_mutants as hunt;
 pub use mutants::{MutantResult, test_mutants};
 pub use outcome::{InjectedFault, Outcome};
 pub use process::{FaultKind, Simulator};
 pub use reduce::{ReducedFailure, reduce};
 pub use summary::Summary;
 pub use sweep::{Sweep, sweep};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{InjectedFault as Injected, MutantResult as Caught, ReducedFailure as Reduced, test_mutants as hunt};

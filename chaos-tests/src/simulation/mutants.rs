@@ -33,9 +33,6 @@ pub struct MutantResult {
     pub found: Option<String>,
 }
 
-#[doc(hidden)]
-pub use self::MutantResult as Caught;
-
 /// For each mutant, runs seeds from 1 until a violation is detected or the seed limit is reached. `only` selects one
 /// mutant by name.
 ///
@@ -81,5 +78,6 @@ pub async fn test_mutants(
     Ok(results)
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::test_mutants as hunt;
+pub use self::{MutantResult as Caught, test_mutants as hunt};

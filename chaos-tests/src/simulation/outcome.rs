@@ -15,9 +15,6 @@ pub struct InjectedFault {
     pub proof: Option<String>,
 }
 
-#[doc(hidden)]
-pub use self::InjectedFault as Injected;
-
 /// The result of one simulation run.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -76,8 +73,14 @@ impl Outcome {
         names.dedup();
         names
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::InjectedFault as Injected;
+
+#[doc(hidden)]
+impl Outcome {
     pub fn broken(&self) -> Vec<&str> {
         self.violated_invariants()
     }

@@ -48,11 +48,6 @@ impl Simulator {
         }
     }
 
-    #[doc(hidden)]
-    pub fn at(program: &Path, timeout: Duration) -> Self {
-        Self::from_path(program, timeout)
-    }
-
     /// Returns a copy that enables the named mutant. Requires a binary built with the `mutants` feature.
     #[must_use]
     pub fn with_mutant(&self, name: &str) -> Self {
@@ -120,22 +115,12 @@ impl Simulator {
         self.list("--list-faults").await
     }
 
-    #[doc(hidden)]
-    pub async fn kinds(&self) -> anyhow::Result<Vec<FaultKind>> {
-        self.fault_kinds().await
-    }
-
     /// Lists the coverage points in the node's code that a large sweep must reach.
     ///
     /// # Errors
     /// Fails if the binary fails or prints invalid output.
     pub async fn coverage_points(&self) -> anyhow::Result<Vec<String>> {
         self.list("--list-places").await
-    }
-
-    #[doc(hidden)]
-    pub async fn places(&self) -> anyhow::Result<Vec<String>> {
-        self.coverage_points().await
     }
 
     /// Runs the binary with `option` and parses its output as JSON lines.
@@ -158,5 +143,19 @@ impl Simulator {
         let mut command = Command::new(&self.program);
         command.stdin(Stdio::null()).kill_on_drop(true);
         command
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Simulator {
+    pub fn at(program: &Path, timeout: Duration) -> Self {
+        Self::from_path(program, timeout)
+    }
+    pub async fn kinds(&self) -> anyhow::Result<Vec<FaultKind>> {
+        self.fault_kinds().await
+    }
+    pub async fn places(&self) -> anyhow::Result<Vec<String>> {
+        self.coverage_points().await
     }
 }

@@ -20,9 +20,6 @@ pub struct ReducedFailure {
     pub replay: String,
 }
 
-#[doc(hidden)]
-pub use self::ReducedFailure as Reduced;
-
 /// Removes faults one at a time, keeping each removal if one of the original invariants is still violated.
 ///
 /// # Errors
@@ -63,3 +60,7 @@ pub async fn reduce(simulator: &Simulator, failed: &Outcome) -> anyhow::Result<R
         violations: minimal.violations,
     })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ReducedFailure as Reduced;

@@ -194,20 +194,10 @@ impl Summary {
         uncovered.map(|row| row.name.as_str()).collect()
     }
 
-    #[doc(hidden)]
-    pub fn unproven(&self) -> Vec<&str> {
-        self.untested_faults()
-    }
-
     /// Returns the coverage points that no seed reached.
     pub fn unreached_points(&self) -> Vec<&str> {
         let uncovered = self.reached.iter().filter(|(_, times)| **times == 0);
         uncovered.map(|(point, _)| point.as_str()).collect()
-    }
-
-    #[doc(hidden)]
-    pub fn unreached(&self) -> Vec<&str> {
-        self.unreached_points()
     }
 
     /// Formats the fault coverage table and the totals for display.
@@ -252,6 +242,17 @@ impl Summary {
             self.served_max_ms
         ));
         text
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Summary {
+    pub fn unproven(&self) -> Vec<&str> {
+        self.untested_faults()
+    }
+    pub fn unreached(&self) -> Vec<&str> {
+        self.unreached_points()
     }
 }
 

@@ -11,9 +11,11 @@ mod outside_data;
 mod reference;
 mod skip;
 
-#[doc(hidden)]
-pub use self::read_external_xz as outside_xz;
 pub use budget::{take_all_cluster_slots, take_cluster_slot};
 pub use outside_data::read_external_xz;
 pub use reference::ReferencePage;
 pub use skip::Missing;
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::read_external_xz as outside_xz;

@@ -27,5 +27,6 @@ pub fn read_external_xz(name: &str) -> Option<String> {
     text
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::read_external_xz as outside_xz;

@@ -63,9 +63,6 @@ pub enum DetectorFault {
     Flooding,
 }
 
-#[doc(hidden)]
-pub use self::DetectorFault as Wrong;
-
 /// One fault of a drill.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlannedFault {
@@ -90,9 +87,6 @@ pub enum FaultTrigger {
     /// An officer sends a ruling.
     Ruling,
 }
-
-#[doc(hidden)]
-pub use self::FaultTrigger as Moment;
 
 /// A fault injected into a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -125,9 +119,6 @@ pub enum FaultAction {
     LoseStore,
 }
 
-#[doc(hidden)]
-pub use self::FaultAction as Does;
-
 impl FaultAction {
     /// Returns whether the fault terminates the node's process, which must then be restarted.
     pub fn ends_process(self) -> bool {
@@ -140,11 +131,6 @@ impl FaultAction {
             self,
             Self::SlowLink(_) | Self::SlowDisk(_) | Self::FullDisk | Self::ClockOff(_)
         )
-    }
-
-    #[doc(hidden)]
-    pub fn takes_away(self) -> bool {
-        self.makes_unavailable()
     }
 }
 
@@ -165,9 +151,6 @@ pub enum FaultTarget {
     /// The node with this id.
     Node(u64),
 }
-
-#[doc(hidden)]
-pub use self::FaultTarget as On;
 
 impl TryFrom<String> for FaultTarget {
     type Error = String;
@@ -196,9 +179,6 @@ pub struct WriteLoad {
     pub writes_per_s: u32,
 }
 
-#[doc(hidden)]
-pub use self::WriteLoad as Load;
-
 impl Default for WriteLoad {
     fn default() -> Self {
         Self { writes_per_s: 20 }
@@ -213,9 +193,6 @@ pub struct SteadyState {
     pub answers_within_ms: u32,
 }
 
-#[doc(hidden)]
-pub use self::SteadyState as Steady;
-
 impl Default for SteadyState {
     fn default() -> Self {
         Self { answers_within_ms: 500 }
@@ -229,9 +206,6 @@ pub struct AbortConditions {
     /// The drill aborts if an outage exceeds its limit by this many seconds.
     pub patience_s: u32,
 }
-
-#[doc(hidden)]
-pub use self::AbortConditions as Guards;
 
 impl Default for AbortConditions {
     fn default() -> Self {
@@ -254,9 +228,6 @@ pub struct DrillInvariants {
     #[serde(default = "lane_stands_at_most_s")]
     pub lane_stands_at_most_s: u32,
 }
-
-#[doc(hidden)]
-pub use self::DrillInvariants as Holds;
 
 fn lane_stands_at_most_s() -> u32 {
     15
@@ -303,3 +274,17 @@ pub const SHIPPED_DRILLS: &[&str] = shipped![
     "detector-replaying",
     "detector-flooding",
 ];
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    AbortConditions as Guards, DetectorFault as Wrong, DrillInvariants as Holds, FaultAction as Does,
+    FaultTarget as On, FaultTrigger as Moment, SteadyState as Steady, WriteLoad as Load,
+};
+
+#[doc(hidden)]
+impl FaultAction {
+    pub fn takes_away(self) -> bool {
+        self.makes_unavailable()
+    }
+}

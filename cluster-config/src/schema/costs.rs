@@ -87,11 +87,6 @@ impl CostsSection {
             .collect()
     }
 
-    #[doc(hidden)]
-    pub fn sensor_hours(&self) -> Vec<(Modality, f64)> {
-        self.sensor_hourly_rates()
-    }
-
     pub(crate) fn is_empty(&self) -> bool {
         *self == Self::default()
     }
@@ -111,6 +106,14 @@ impl CostsSection {
             }
         }
         Ok(())
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl CostsSection {
+    pub fn sensor_hours(&self) -> Vec<(Modality, f64)> {
+        self.sensor_hourly_rates()
     }
 }
 

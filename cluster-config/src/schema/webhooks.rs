@@ -63,11 +63,6 @@ impl WebhooksSection {
             )),
         }
     }
-
-    #[doc(hidden)]
-    pub fn destination(&self, text: &str) -> Result<Url, String> {
-        self.validate_destination(text)
-    }
 }
 
 /// Parses and validates a webhook URL. Errors do not quote `text`, which may contain a password.
@@ -109,6 +104,14 @@ impl WebhooksShape {
             parsed.ok()
         };
         self.to_section(self.allow.iter().enumerate().filter_map(parse_entry).collect())
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl WebhooksSection {
+    pub fn destination(&self, text: &str) -> Result<Url, String> {
+        self.validate_destination(text)
     }
 }
 

@@ -26,9 +26,6 @@ pub enum AttachmentKind {
     Personal,
 }
 
-#[doc(hidden)]
-pub use self::AttachmentKind as Kind;
-
 impl AttachmentKind {
     /// All kinds.
     pub const ALL: [Self; 4] = [Self::Documents, Self::Readings, Self::Models, Self::Personal];
@@ -61,11 +58,6 @@ impl AttachmentKind {
             Self::Models => true,
         }
     }
-
-    #[doc(hidden)]
-    pub fn is_in(self, manifest: &PackManifest) -> bool {
-        self.is_included_in(manifest)
-    }
 }
 
 /// The reason why an attachment is missing from a pack.
@@ -83,9 +75,6 @@ pub enum OmissionReason {
     /// The file was withheld because it mentions containers outside the case.
     Shared,
 }
-
-#[doc(hidden)]
-pub use self::OmissionReason as Omission;
 
 impl OmissionReason {
     const ALL: [Self; 5] = [
@@ -172,11 +161,6 @@ impl Attachment {
         attachments
     }
 
-    #[doc(hidden)]
-    pub fn of(event: &Event) -> Vec<Self> {
-        Self::referenced_by(event)
-    }
-
     /// Returns the attachment's path within a pack.
     pub(crate) fn path(self, extension: &str) -> String {
         format!("{}/{}.{extension}", self.kind.directory(), self.digest)
@@ -190,5 +174,23 @@ pub(crate) fn extension(content: &[u8]) -> &'static str {
         Ok(format) => format.extension,
         Err(_) if is_text() => "txt",
         Err(_) => "bin",
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{AttachmentKind as Kind, OmissionReason as Omission};
+
+#[doc(hidden)]
+impl AttachmentKind {
+    pub fn is_in(self, manifest: &PackManifest) -> bool {
+        self.is_included_in(manifest)
+    }
+}
+
+#[doc(hidden)]
+impl Attachment {
+    pub fn of(event: &Event) -> Vec<Self> {
+        Self::referenced_by(event)
     }
 }

@@ -24,9 +24,6 @@ pub fn mentions_other_container(text: &[u8], own: &EquipmentId) -> bool {
     })
 }
 
-#[doc(hidden)]
-pub use self::mentions_other_container as names_other_container;
-
 /// Parses a container number at the start of `text` and returns its first ten characters.
 fn parse_container_prefix(text: &[u8]) -> Option<Vec<u8>> {
     let (letters, rest) = text.split_at_checked(4)?;
@@ -62,9 +59,6 @@ pub fn belongs_to_case(event: &Event, inspection: InspectionNo) -> bool {
     }
 }
 
-#[doc(hidden)]
-pub use self::belongs_to_case as is_of_case;
-
 /// Selects the configuration entries of the log that are needed to verify one case.
 #[derive(Debug)]
 pub struct ConfigurationSelector {
@@ -80,9 +74,6 @@ pub struct ConfigurationSelector {
     draw_keys: Vec<u64>,
     versions: Vec<u64>,
 }
-
-#[doc(hidden)]
-pub use self::ConfigurationSelector as Configuration;
 
 impl ConfigurationSelector {
     /// Creates a selector for the case that was announced at entry `announcement_entry` and has the given history.
@@ -203,11 +194,6 @@ impl ConfigurationSelector {
         }
     }
 
-    #[doc(hidden)]
-    pub fn offer(&mut self, entry: u64, leaf: &Leaf) {
-        self.consider_entry(entry, leaf)
-    }
-
     /// Returns the selected entries.
     pub fn into_selected_entries(self) -> BTreeSet<u64> {
         let active = self.activations.iter().map(|(_, digest)| digest);
@@ -226,8 +212,20 @@ impl ConfigurationSelector {
         );
         entries
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    ConfigurationSelector as Configuration, belongs_to_case as is_of_case,
+    mentions_other_container as names_other_container,
+};
+
+#[doc(hidden)]
+impl ConfigurationSelector {
+    pub fn offer(&mut self, entry: u64, leaf: &Leaf) {
+        self.consider_entry(entry, leaf)
+    }
     pub fn entries(self) -> BTreeSet<u64> {
         self.into_selected_entries()
     }

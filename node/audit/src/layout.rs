@@ -11,8 +11,6 @@ pub const FORMAT: &str = "portcullis-audit-pack/1";
 /// File name of the human-readable summary, which is not verified.
 pub const SUMMARY_FILE: &str = "summary.html";
 
-#[doc(hidden)]
-pub use self::SUMMARY_FILE as SUMMARY;
 pub(crate) const MANIFEST_FILE: &str = "pack.json";
 pub(crate) const CHECKPOINT_FILE: &str = "checkpoint";
 pub(crate) const KEY_CHAIN_FILE: &str = "key-chain";
@@ -44,9 +42,6 @@ pub struct PackManifest {
     /// False if documents, names, notes, photos and watch-list hits were left out.
     pub personal_data: bool,
 }
-
-#[doc(hidden)]
-pub use self::PackManifest as Manifest;
 
 /// The log entries that a pack covers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,3 +85,7 @@ impl FileError {
         move |error| Self::new(path, error)
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{PackManifest as Manifest, SUMMARY_FILE as SUMMARY};

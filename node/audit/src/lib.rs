@@ -20,22 +20,6 @@ mod tests;
 mod verify;
 mod writer;
 
-#[doc(hidden)]
-pub use self::AttachmentContent as Content;
-#[doc(hidden)]
-pub use self::AttachmentKind as Kind;
-#[doc(hidden)]
-pub use self::ConfigurationSelector as Configuration;
-#[doc(hidden)]
-pub use self::OmissionReason as Omission;
-#[doc(hidden)]
-pub use self::PackManifest as Manifest;
-#[doc(hidden)]
-pub use self::SUMMARY_FILE as SUMMARY;
-#[doc(hidden)]
-pub use self::belongs_to_case as is_of_case;
-#[doc(hidden)]
-pub use self::mentions_other_container as names_other_container;
 pub use attachment::{Attachment, AttachmentKind, OmissionReason};
 pub use case::Case;
 pub use disclosure::{ConfigurationSelector, belongs_to_case, mentions_other_container};
@@ -44,3 +28,11 @@ pub use pack::{AttachmentContent, Pack};
 pub use report::{FileCount, Problem, Report, Tally};
 pub use verify::verify;
 pub use writer::Writer;
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    AttachmentContent as Content, AttachmentKind as Kind, ConfigurationSelector as Configuration,
+    OmissionReason as Omission, PackManifest as Manifest, SUMMARY_FILE as SUMMARY, belongs_to_case as is_of_case,
+    mentions_other_container as names_other_container,
+};

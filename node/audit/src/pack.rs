@@ -39,9 +39,6 @@ pub enum AttachmentContent {
     Omitted(OmissionReason),
 }
 
-#[doc(hidden)]
-pub use self::AttachmentContent as Content;
-
 impl Pack {
     /// Reads the manifest of a pack.
     ///
@@ -111,11 +108,6 @@ impl Pack {
         reason.map(AttachmentContent::Omitted).ok_or_else(missing)
     }
 
-    #[doc(hidden)]
-    pub fn content(&self, attachment: Attachment) -> Result<AttachmentContent, String> {
-        self.read_attachment(attachment)
-    }
-
     /// Returns up to `limit` file names from a subdirectory of the pack.
     pub(crate) fn list_files(&self, directory: &str, limit: usize) -> Vec<String> {
         let path = self.directory.join(directory);
@@ -179,4 +171,15 @@ fn read(directory: &Path, name: &str, limit: u64) -> Result<Option<Vec<u8>>, Str
     let mut bytes = Vec::new();
     file.take(limit).read_to_end(&mut bytes).map_err(unreadable)?;
     Ok(Some(bytes))
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::AttachmentContent as Content;
+
+#[doc(hidden)]
+impl Pack {
+    pub fn content(&self, attachment: Attachment) -> Result<AttachmentContent, String> {
+        self.read_attachment(attachment)
+    }
 }

@@ -81,30 +81,15 @@ impl Writer {
         self.write(&layout::receipt_file(receipt.index), receipt.to_string().as_bytes())
     }
 
-    #[doc(hidden)]
-    pub fn entry(&self, leaf: &[u8], receipt: &Receipt) -> Result<(), FileError> {
-        self.add_case_entry(leaf, receipt)
-    }
-
     /// Adds the proof that the checkpoint extends a smaller log.
     pub fn add_consistency_proof(&self, proof: &ConsistencyProof) -> Result<(), FileError> {
         self.write(&layout::consistency_file(proof.old), proof.to_string().as_bytes())
-    }
-
-    #[doc(hidden)]
-    pub fn consistency(&self, proof: &ConsistencyProof) -> Result<(), FileError> {
-        self.add_consistency_proof(proof)
     }
 
     /// Returns whether the file or its omission marker has already been written.
     pub fn has_attachment(&self, attachment: Attachment) -> bool {
         let mut extensions = EXTENSIONS.into_iter().chain([OMITTED_EXTENSION]);
         extensions.any(|extension| self.path().join(attachment.path(extension)).exists())
-    }
-
-    #[doc(hidden)]
-    pub fn has(&self, attachment: Attachment) -> bool {
-        self.has_attachment(attachment)
     }
 
     /// Adds a file. The salt is empty except for personal data.
@@ -159,5 +144,19 @@ impl Writer {
     fn write(&self, name: &str, content: &[u8]) -> Result<(), FileError> {
         let written = self.create_file(name)?.write_all(content);
         written.map_err(|error| FileError::new(&self.path().join(name), error))
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Writer {
+    pub fn entry(&self, leaf: &[u8], receipt: &Receipt) -> Result<(), FileError> {
+        self.add_case_entry(leaf, receipt)
+    }
+    pub fn consistency(&self, proof: &ConsistencyProof) -> Result<(), FileError> {
+        self.add_consistency_proof(proof)
+    }
+    pub fn has(&self, attachment: Attachment) -> bool {
+        self.has_attachment(attachment)
     }
 }

@@ -112,11 +112,6 @@ impl ComparisonArgs {
     pub fn system_count(&self) -> u64 {
         1 + u64::from(self.beside.is_some())
     }
-
-    #[doc(hidden)]
-    pub fn systems(&self) -> u64 {
-        self.system_count()
-    }
 }
 
 /// How clients reach the nodes.
@@ -235,11 +230,6 @@ impl ReadConsistency {
             Self::Lease => "lease",
             Self::Quorum => "quorum",
         }
-    }
-
-    #[doc(hidden)]
-    pub fn word(self) -> &'static str {
-        self.as_str()
     }
 }
 
@@ -561,5 +551,20 @@ fn parse_rate(text: &str) -> Result<f64, String> {
     match text.parse::<f64>() {
         Ok(rate) if (0.1..=10_000_000.0).contains(&rate) => Ok(rate),
         _ => Err("expected a number per second, from 0.1 to 10000000".to_owned()),
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl ComparisonArgs {
+    pub fn systems(&self) -> u64 {
+        self.system_count()
+    }
+}
+
+#[doc(hidden)]
+impl ReadConsistency {
+    pub fn word(self) -> &'static str {
+        self.as_str()
     }
 }

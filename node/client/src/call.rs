@@ -23,9 +23,6 @@ const SMALL_REQUEST_BYTES: usize = 32 << 10;
 #[derive(Debug, Clone, Copy, Default)]
 pub struct RawCodec;
 
-#[doc(hidden)]
-pub use self::RawCodec as Raw;
-
 impl Codec for RawCodec {
     type Encode = Bytes;
     type Decode = Bytes;
@@ -108,3 +105,7 @@ pub(crate) fn send(
         }
     })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::RawCodec as Raw;

@@ -85,9 +85,6 @@ pub fn request_with_timeout<M>(message: M, timeout: Duration) -> Request<M> {
     request
 }
 
-#[doc(hidden)]
-pub use self::request_with_timeout as within;
-
 /// Formats an error and its sources on one line.
 pub fn error_chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
@@ -102,8 +99,9 @@ pub fn error_chain(error: &dyn std::error::Error) -> String {
     text
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::error_chain as chain;
+pub use self::{error_chain as chain, request_with_timeout as within};
 
 #[cfg(test)]
 mod tests {

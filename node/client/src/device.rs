@@ -44,9 +44,6 @@ pub struct ReadingSigner {
     sequence: AtomicU64,
 }
 
-#[doc(hidden)]
-pub use self::ReadingSigner as Author;
-
 impl ReadingSigner {
     /// Creates a signer for a device that has just started. `boot` must increase with each restart.
     pub fn new(id: DeviceId, boot: u64, key: SigningKey) -> Self {
@@ -111,26 +108,11 @@ impl ReadingSigner {
         }
         sign(&self.key, &reading)
     }
-
-    #[doc(hidden)]
-    pub fn reading(
-        &self,
-        content: ReadingContent,
-        captured_at: Timestamp,
-        pass: Option<(InspectionNo, PassNo)>,
-        equipment: Option<&EquipmentId>,
-        sample: SampleNo,
-    ) -> SignedReading {
-        self.sign_next_reading(content, captured_at, pass, equipment, sample)
-    }
 }
 
 /// Sends messages from an attached device to its lane.
 #[derive(Debug, Clone)]
 pub struct LaneSender(mpsc::Sender<pb::DeviceMessage>);
-
-#[doc(hidden)]
-pub use self::LaneSender as ToLane;
 
 impl LaneSender {
     /// Sends a message, waiting for buffer capacity. Returns `false` if the device is no longer attached.
@@ -142,20 +124,10 @@ impl LaneSender {
         true
     }
 
-    #[doc(hidden)]
-    pub async fn say(&self, message: FromDevice) -> bool {
-        self.send(message).await
-    }
-
     /// Reserves capacity for one message, so that the caller can defer building it. Returns `None` if the device is no
     /// longer attached.
     pub async fn reserve(&self) -> Option<SendPermit<'_>> {
         self.0.reserve().await.ok().map(SendPermit)
-    }
-
-    #[doc(hidden)]
-    pub async fn room(&self) -> Option<SendPermit<'_>> {
-        self.reserve().await
     }
 }
 
@@ -169,18 +141,10 @@ impl From<mpsc::Sender<pb::DeviceMessage>> for LaneSender {
 #[derive(Debug)]
 pub struct SendPermit<'a>(mpsc::Permit<'a, pb::DeviceMessage>);
 
-#[doc(hidden)]
-pub use self::SendPermit as Room;
-
 impl SendPermit<'_> {
     /// Sends `message` using the reserved capacity.
     pub fn send(self, message: FromDevice) {
         self.0.send(encode_device_message(&DeviceFrame::Message(message)));
-    }
-
-    #[doc(hidden)]
-    pub fn say(self, message: FromDevice) {
-        self.send(message)
     }
 }
 
@@ -260,24 +224,9 @@ impl Attachment {
         }
     }
 
-    #[doc(hidden)]
-    pub async fn open_at_home(
-        seed_node: Channel,
-        connect_owner: impl Fn(&LaneOwner) -> Channel,
-        hello: Hello,
-        capacity: usize,
-    ) -> Result<Self, Status> {
-        Self::open_at_owner(seed_node, connect_owner, hello, capacity).await
-    }
-
     /// Returns a sender, so that one task can send readings while another receives messages.
     pub fn sender(&self) -> LaneSender {
         self.to_lane.clone()
-    }
-
-    #[doc(hidden)]
-    pub fn to_lane(&self) -> LaneSender {
-        self.sender()
     }
 
     /// Receives the lane's next message. Also responds to pings, so it must be called continuously. This method is
@@ -305,6 +254,56 @@ impl Attachment {
                 Err(invalid) => tracing::warn!(%invalid, "a message from the lane could not be decoded"),
             }
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{LaneSender as ToLane, ReadingSigner as Author, SendPermit as Room};
+
+#[doc(hidden)]
+impl ReadingSigner {
+    pub fn reading(
+        &self,
+        content: ReadingContent,
+        captured_at: Timestamp,
+        pass: Option<(InspectionNo, PassNo)>,
+        equipment: Option<&EquipmentId>,
+        sample: SampleNo,
+    ) -> SignedReading {
+        self.sign_next_reading(content, captured_at, pass, equipment, sample)
+    }
+}
+
+#[doc(hidden)]
+impl LaneSender {
+    pub async fn say(&self, message: FromDevice) -> bool {
+        self.send(message).await
+    }
+    pub async fn room(&self) -> Option<SendPermit<'_>> {
+        self.reserve().await
+    }
+}
+
+#[doc(hidden)]
+impl SendPermit<'_> {
+    pub fn say(self, message: FromDevice) {
+        self.send(message)
+    }
+}
+
+#[doc(hidden)]
+impl Attachment {
+    pub async fn open_at_home(
+        seed_node: Channel,
+        connect_owner: impl Fn(&LaneOwner) -> Channel,
+        hello: Hello,
+        capacity: usize,
+    ) -> Result<Self, Status> {
+        Self::open_at_owner(seed_node, connect_owner, hello, capacity).await
+    }
+    pub fn to_lane(&self) -> LaneSender {
+        self.sender()
     }
 }
 

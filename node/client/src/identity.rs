@@ -32,9 +32,6 @@ pub enum Credentials {
     },
 }
 
-#[doc(hidden)]
-pub use self::Credentials as Speaker;
-
 /// A session's secret bearer token.
 #[derive(Clone)]
 pub struct Session(AsciiMetadataValue);
@@ -82,11 +79,6 @@ impl Credentials {
             session: Some(Session(session)),
         })
     }
-
-    #[doc(hidden)]
-    pub fn read_with(path: &Path, rules: Vec<NameRule>) -> Result<Self, FileError> {
-        Self::read_with_rules(path, rules)
-    }
 }
 
 /// Reads the secret from a session file. Returns `None` if `path` is not a session file.
@@ -106,16 +98,10 @@ pub fn format_session_file(secret: &str, ca_certificates: &str) -> String {
     format!("{SESSION_FILE_PREFIX}{secret}\n{ca_certificates}")
 }
 
-#[doc(hidden)]
-pub use self::format_session_file as session_file;
-
 /// Sets the credentials for all subsequent connections. Only the first call has an effect.
 pub fn set_credentials(credentials: Credentials) {
     let _ = CREDENTIALS.set(credentials);
 }
-
-#[doc(hidden)]
-pub use self::set_credentials as identify;
 
 /// Returns whether connections use TLS.
 pub fn is_encrypted() -> bool {
@@ -140,9 +126,6 @@ pub fn authenticated_request<M>(message: M) -> Request<M> {
     }
     request
 }
-
-#[doc(hidden)]
-pub use self::authenticated_request as request;
 
 /// Connects immediately, using the process's credentials.
 ///
@@ -195,6 +178,20 @@ async fn dial(uri: Uri) -> std::io::Result<TokioIo<portcullis_identity::tls::Cli
         _ => Err(std::io::ErrorKind::Unsupported.into()),
     };
     stream.map(TokioIo::new)
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    Credentials as Speaker, authenticated_request as request, format_session_file as session_file,
+    set_credentials as identify,
+};
+
+#[doc(hidden)]
+impl Credentials {
+    pub fn read_with(path: &Path, rules: Vec<NameRule>) -> Result<Self, FileError> {
+        Self::read_with_rules(path, rules)
+    }
 }
 
 #[cfg(test)]

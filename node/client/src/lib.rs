@@ -21,8 +21,10 @@ pub mod loopback;
 pub mod nodes;
 pub mod signal;
 
-#[doc(hidden)]
-pub use self::request_with_timeout as within;
 pub use call::call;
 pub use channel::{channel, request_with_timeout};
 pub use portcullis_transfer::{Activity, PacedChannel};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::request_with_timeout as within;

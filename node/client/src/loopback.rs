@@ -60,9 +60,6 @@ pub fn allocate_addresses(count: u32, first_port: u16) -> anyhow::Result<BTreeMa
         .collect()
 }
 
-#[doc(hidden)]
-pub use self::allocate_addresses as addresses;
-
 fn ensure_port_free(port: u16) -> anyhow::Result<SocketAddr> {
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
     match TcpListener::bind(address) {
@@ -74,6 +71,10 @@ fn ensure_port_free(port: u16) -> anyhow::Result<SocketAddr> {
         Err(error) => Err(anyhow::Error::new(error).context(format!("--port: cannot listen on {address}"))),
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::allocate_addresses as addresses;
 
 #[cfg(test)]
 mod tests {

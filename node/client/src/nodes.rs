@@ -38,9 +38,6 @@ pub fn read_retry_delay(status: &Status) -> Option<Duration> {
     is_transient.then_some(Duration::ZERO)
 }
 
-#[doc(hidden)]
-pub use self::read_retry_delay as read_again_after;
-
 /// Like `read_retry_delay`, for a write. A retry with the same request id returns the original response.
 pub fn write_retry_delay(status: &Status) -> Option<Duration> {
     match status.code() {
@@ -49,9 +46,6 @@ pub fn write_retry_delay(status: &Status) -> Option<Duration> {
         _ => WriteFailure::from_status(status).retry_delay(),
     }
 }
-
-#[doc(hidden)]
-pub use self::write_retry_delay as write_again_after;
 
 /// Returns the TLS alert if the node rejected our certificate. In that case the request was not processed.
 fn certificate_rejection(status: &Status) -> Option<String> {
@@ -71,9 +65,6 @@ pub struct CallError {
     pub unknown: bool,
 }
 
-#[doc(hidden)]
-pub use self::CallError as Unanswered;
-
 /// How much of the timeout a node gets in the first round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TimeoutSplit {
@@ -83,9 +74,6 @@ pub enum TimeoutSplit {
     Whole,
 }
 
-#[doc(hidden)]
-pub use self::TimeoutSplit as Attempt;
-
 /// A cluster client that caches a connection to each node and fails over between them.
 #[derive(Debug)]
 pub struct FailoverClient {
@@ -94,9 +82,6 @@ pub struct FailoverClient {
     /// If set, nodes of any other cluster reject our requests.
     cluster: Option<ClusterId>,
 }
-
-#[doc(hidden)]
-pub use self::FailoverClient as Nodes;
 
 #[derive(Debug)]
 struct Node {
@@ -129,11 +114,6 @@ impl FailoverClient {
         Self { cluster, ..self }
     }
 
-    #[doc(hidden)]
-    pub fn only(self, cluster: ClusterId) -> Self {
-        self.pin_to_cluster(cluster)
-    }
-
     /// Builds a request for a streaming call, with the session token and the cluster id set by
     /// [`pin_to_cluster`](Self::pin_to_cluster).
     pub fn stream_request<M>(&self, message: M) -> Request<M> {
@@ -142,11 +122,6 @@ impl FailoverClient {
             request.metadata_mut().insert(CLUSTER_KEY, id);
         }
         request
-    }
-
-    #[doc(hidden)]
-    pub fn request<M>(&self, message: M) -> Request<M> {
-        self.stream_request(message)
     }
 
     /// Returns a client that shares these connections but uses a different timeout.
@@ -200,11 +175,6 @@ impl FailoverClient {
         self.call_with_split(request, TimeoutSplit::Share).await
     }
 
-    #[doc(hidden)]
-    pub async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, CallError> {
-        self.call(request).await
-    }
-
     /// Like `call`, with `split` controlling how the timeout is divided in the first round.
     pub async fn call_with_split<R: Call>(&self, request: &R, split: TimeoutSplit) -> Result<R::Answer, CallError> {
         let body = Bytes::from(request.encode_to_vec());
@@ -219,11 +189,6 @@ impl FailoverClient {
             nobody: false,
             unknown: request.request_id().is_some(),
         })
-    }
-
-    #[doc(hidden)]
-    pub async fn ask_with<R: Call>(&self, request: &R, attempt: TimeoutSplit) -> Result<R::Answer, CallError> {
-        self.call_with_split(request, attempt).await
     }
 
     fn call_with_failover<'a>(
@@ -317,6 +282,29 @@ impl FailoverClient {
 impl Node {
     fn cached_channel(&self) -> std::sync::MutexGuard<'_, Option<Channel>> {
         self.cached_channel.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    CallError as Unanswered, FailoverClient as Nodes, TimeoutSplit as Attempt, read_retry_delay as read_again_after,
+    write_retry_delay as write_again_after,
+};
+
+#[doc(hidden)]
+impl FailoverClient {
+    pub fn only(self, cluster: ClusterId) -> Self {
+        self.pin_to_cluster(cluster)
+    }
+    pub fn request<M>(&self, message: M) -> Request<M> {
+        self.stream_request(message)
+    }
+    pub async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, CallError> {
+        self.call(request).await
+    }
+    pub async fn ask_with<R: Call>(&self, request: &R, attempt: TimeoutSplit) -> Result<R::Answer, CallError> {
+        self.call_with_split(request, attempt).await
     }
 }
 

@@ -22,6 +22,7 @@ pub fn shutdown_signal() -> impl Future<Output = ()> + Send + 'static {
     }
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::shutdown_signal as asked_to_stop;
 

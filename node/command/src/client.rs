@@ -42,19 +42,9 @@ impl Cluster {
         Self { nodes }
     }
 
-    #[doc(hidden)]
-    pub fn only(self, cluster: ClusterId) -> Self {
-        self.pin_to_cluster(cluster)
-    }
-
     /// Builds a request for a streaming call, with the same metadata as unary calls.
     pub fn stream_request<M>(&self, message: M) -> Request<M> {
         self.nodes.stream_request(message)
-    }
-
-    #[doc(hidden)]
-    pub fn request<M>(&self, message: M) -> Request<M> {
-        self.stream_request(message)
     }
 
     /// Returns a client that shares these connections but uses a different timeout.
@@ -72,11 +62,6 @@ impl Cluster {
     /// Returns the number of configured endpoints.
     pub fn endpoint_count(&self) -> usize {
         self.nodes.addresses().len()
-    }
-
-    #[doc(hidden)]
-    pub fn size(&self) -> usize {
-        self.endpoint_count()
     }
 
     /// Returns the URLs of the configured endpoints.
@@ -99,11 +84,6 @@ impl Cluster {
         self.call_with_split(request, TimeoutSplit::Share).await
     }
 
-    #[doc(hidden)]
-    pub async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, Failure> {
-        self.call(request).await
-    }
-
     /// Like `call`, but returns `None` if the node is too old to implement the method.
     pub async fn call_if_supported<R: Call>(&self, request: &R) -> Result<Option<R::Answer>, Failure> {
         match self.nodes.call(request).await {
@@ -113,21 +93,11 @@ impl Cluster {
         }
     }
 
-    #[doc(hidden)]
-    pub async fn ask_if_supported<R: Call>(&self, request: &R) -> Result<Option<R::Answer>, Failure> {
-        self.call_if_supported(request).await
-    }
-
     /// Like `call`, with `split` controlling how the timeout is divided in the first round.
     pub async fn call_with_split<R: Call>(&self, request: &R, split: TimeoutSplit) -> Result<R::Answer, Failure> {
         let kind = request.request_id().map_or(CallKind::Read, CallKind::Write);
         let response = self.nodes.call_with_split(request, split).await;
         response.map_err(|error| self.failure_for(&error, kind))
-    }
-
-    #[doc(hidden)]
-    pub async fn ask_with<R: Call>(&self, request: &R, attempt: TimeoutSplit) -> Result<R::Answer, Failure> {
-        self.call_with_split(request, attempt).await
     }
 
     /// Returns the cluster status from the first node that responds.
@@ -212,8 +182,31 @@ pub fn is_stream_retryable(status: &Status) -> bool {
             && matches!(status.code(), Code::Unknown | Code::Internal | Code::Aborted))
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::is_stream_retryable as stream_may_go_on;
+
+#[doc(hidden)]
+impl Cluster {
+    pub fn only(self, cluster: ClusterId) -> Self {
+        self.pin_to_cluster(cluster)
+    }
+    pub fn request<M>(&self, message: M) -> Request<M> {
+        self.stream_request(message)
+    }
+    pub fn size(&self) -> usize {
+        self.endpoint_count()
+    }
+    pub async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, Failure> {
+        self.call(request).await
+    }
+    pub async fn ask_if_supported<R: Call>(&self, request: &R) -> Result<Option<R::Answer>, Failure> {
+        self.call_if_supported(request).await
+    }
+    pub async fn ask_with<R: Call>(&self, request: &R, attempt: TimeoutSplit) -> Result<R::Answer, Failure> {
+        self.call_with_split(request, attempt).await
+    }
+}
 
 #[cfg(test)]
 mod tests {

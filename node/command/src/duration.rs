@@ -34,9 +34,6 @@ pub fn parse_offset_ms(text: &str) -> Option<u64> {
     parse(text, 3_660 * DAY_MS)
 }
 
-#[doc(hidden)]
-pub use self::parse_offset_ms as parse_ahead;
-
 /// Formats milliseconds as a human-readable duration with at most two units.
 pub fn format_duration(ms: u64) -> String {
     match ms {
@@ -46,6 +43,10 @@ pub fn format_duration(ms: u64) -> String {
         _ => format!("{} h {} min", ms / 3_600_000, ms % 3_600_000 / 60_000),
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::parse_offset_ms as parse_ahead;
 
 #[cfg(test)]
 mod tests {

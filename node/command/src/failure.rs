@@ -60,9 +60,6 @@ pub enum FailedWriteOutcome {
     Unknown,
 }
 
-#[doc(hidden)]
-pub use self::FailedWriteOutcome as WriteAnswer;
-
 /// Distinguishes reads from writes, whose errors are reported differently.
 #[derive(Debug, Clone, Copy)]
 pub enum CallKind<'a> {
@@ -119,20 +116,10 @@ impl Failure {
         self
     }
 
-    #[doc(hidden)]
-    pub fn field(self, field: impl Into<String>) -> Self {
-        self.with_field(field)
-    }
-
     /// Adds a hint that suggests a next step to the user.
     pub fn with_hint(mut self, next: impl Into<String>) -> Self {
         self.next.push(next.into());
         self
-    }
-
-    #[doc(hidden)]
-    pub fn next(self, next: impl Into<String>) -> Self {
-        self.with_hint(next)
     }
 
     /// Converts a gRPC error status into a failure.
@@ -147,11 +134,6 @@ impl Failure {
         failure.field = details.field;
         failure.write = details.write;
         failure
-    }
-
-    #[doc(hidden)]
-    pub fn of_status(status: &Status, call_kind: CallKind<'_>) -> Self {
-        Self::from_status(status, call_kind)
     }
 }
 
@@ -195,9 +177,6 @@ pub fn sanitize_text(text: &str) -> String {
         .collect()
 }
 
-#[doc(hidden)]
-pub use self::sanitize_text as plain;
-
 /// The structured error details of a gRPC status.
 #[derive(Debug, Clone)]
 pub struct StatusDetails {
@@ -210,9 +189,6 @@ pub struct StatusDetails {
     /// The delay after which the request may be retried.
     pub retry_after: Option<Duration>,
 }
-
-#[doc(hidden)]
-pub use self::StatusDetails as Refusal;
 
 impl StatusDetails {
     /// Extracts the details from `status`.
@@ -234,11 +210,6 @@ impl StatusDetails {
             write,
             retry_after: details.retry_info().map(|retry| retry.retry_delay.unwrap_or_default()),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn of(status: &Status, call_kind: CallKind<'_>) -> Self {
-        Self::from_status(status, call_kind)
     }
 }
 
@@ -273,9 +244,6 @@ fn display_message(status: &Status, reason: Option<&str>) -> String {
 pub fn retry_write_hint(request_id: &str) -> String {
     format!("retry with --request-id {request_id}; the request takes effect only once")
 }
-
-#[doc(hidden)]
-pub use self::retry_write_hint as repeat_with;
 
 fn hints_for(details: &StatusDetails, code: Code, call_kind: CallKind<'_>) -> Vec<String> {
     let mut hints = Vec::new();
@@ -317,6 +285,33 @@ fn hints_for(details: &StatusDetails, code: Code, call_kind: CallKind<'_>) -> Ve
         hints.push(hint.to_owned());
     }
     hints
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    FailedWriteOutcome as WriteAnswer, StatusDetails as Refusal, retry_write_hint as repeat_with,
+    sanitize_text as plain,
+};
+
+#[doc(hidden)]
+impl Failure {
+    pub fn field(self, field: impl Into<String>) -> Self {
+        self.with_field(field)
+    }
+    pub fn next(self, next: impl Into<String>) -> Self {
+        self.with_hint(next)
+    }
+    pub fn of_status(status: &Status, call_kind: CallKind<'_>) -> Self {
+        Self::from_status(status, call_kind)
+    }
+}
+
+#[doc(hidden)]
+impl StatusDetails {
+    pub fn of(status: &Status, call_kind: CallKind<'_>) -> Self {
+        Self::from_status(status, call_kind)
+    }
 }
 
 #[cfg(test)]

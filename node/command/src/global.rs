@@ -88,11 +88,6 @@ impl GlobalOptions {
         self.server_name.iter().map(rule).collect()
     }
 
-    #[doc(hidden)]
-    pub fn node_rules(&self) -> Vec<portcullis_identity::NameRule> {
-        self.node_name_rules()
-    }
-
     /// Returns the requested output format, defaulting to tables on a terminal and JSON otherwise.
     pub fn format(&self) -> Format {
         self.output
@@ -109,4 +104,12 @@ pub fn print_document(
     Output::stdout(global.output)
         .print_document(json, text)
         .map_err(|failure| anyhow::anyhow!("{failure}"))
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl GlobalOptions {
+    pub fn node_rules(&self) -> Vec<portcullis_identity::NameRule> {
+        self.node_name_rules()
+    }
 }

@@ -90,20 +90,10 @@ impl<'a> Column<'a> {
         self
     }
 
-    #[doc(hidden)]
-    pub const fn number(self) -> Self {
-        self.numeric()
-    }
-
     /// Lets the column wrap between words.
     pub const fn wrapping(mut self) -> Self {
         self.content = Content::Prose;
         self
-    }
-
-    #[doc(hidden)]
-    pub const fn prose(self) -> Self {
-        self.wrapping()
     }
 }
 
@@ -158,22 +148,12 @@ impl Layout {
         }
     }
 
-    #[doc(hidden)]
-    pub fn on_day_of(self, ms: u64) -> Self {
-        self.with_implied_date(ms)
-    }
-
     /// Formats a timestamp in milliseconds since 1970, without the date if that is implied.
     pub fn format_time(self, ms: u64) -> String {
         match self.implied_day {
             Some(today) if today == ms / time::DAY_MS => time::format_time_of_day(ms),
             _ => time::format_date_time(ms),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn time(self, ms: u64) -> String {
-        self.format_time(ms)
     }
 
     /// Renders a table without borders. Each row has one cell per column.
@@ -276,11 +256,6 @@ impl Layout {
         lines.join("\n")
     }
 
-    #[doc(hidden)]
-    pub fn facts(self, facts: &[(&str, String)]) -> String {
-        self.key_values(facts)
-    }
-
     /// Word-wraps `text`.
     pub fn paragraph(self, text: &str) -> String {
         self.wrap_lines(text).join("\n")
@@ -299,11 +274,6 @@ impl Layout {
         let ends = text.match_indices(' ').map(|(index, _)| text[..index].trim_end());
         let fits = ends.take_while(|part| part.width() + ELLIPSIS.len() <= width).last();
         fits.unwrap_or_default().to_owned() + ELLIPSIS
-    }
-
-    #[doc(hidden)]
-    pub fn line(self, text: &str) -> String {
-        self.truncate_line(text)
     }
 
     /// Renders a bulleted list.
@@ -425,8 +395,35 @@ pub fn short_digest(digest: &[u8]) -> String {
     }
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::short_digest as short;
+
+#[doc(hidden)]
+impl<'a> Column<'a> {
+    pub const fn number(self) -> Self {
+        self.numeric()
+    }
+    pub const fn prose(self) -> Self {
+        self.wrapping()
+    }
+}
+
+#[doc(hidden)]
+impl Layout {
+    pub fn on_day_of(self, ms: u64) -> Self {
+        self.with_implied_date(ms)
+    }
+    pub fn time(self, ms: u64) -> String {
+        self.format_time(ms)
+    }
+    pub fn facts(self, facts: &[(&str, String)]) -> String {
+        self.key_values(facts)
+    }
+    pub fn line(self, text: &str) -> String {
+        self.truncate_line(text)
+    }
+}
 
 #[cfg(test)]
 mod tests {

@@ -107,15 +107,6 @@ impl Output {
         self.write_line(&text)
     }
 
-    #[doc(hidden)]
-    pub fn document(
-        &mut self,
-        json: impl FnOnce() -> Value,
-        text: impl FnOnce(Layout) -> String,
-    ) -> Result<(), Failure> {
-        self.print_document(json, text)
-    }
-
     /// Prints one element of a stream, as a line of JSON or as text.
     pub fn print_stream_item(
         &mut self,
@@ -129,23 +120,9 @@ impl Output {
         self.write_line(&line)
     }
 
-    #[doc(hidden)]
-    pub fn element(
-        &mut self,
-        json: impl FnOnce() -> Value,
-        text: impl FnOnce(Layout) -> String,
-    ) -> Result<(), Failure> {
-        self.print_stream_item(json, text)
-    }
-
     /// Prints the file contents `text`, or `json` if JSON was explicitly requested.
     pub fn print_file(&mut self, json: impl FnOnce() -> Value, text: &str) -> Result<(), Failure> {
         self.print_file_or_table(json, text, |_| text.to_owned())
-    }
-
-    #[doc(hidden)]
-    pub fn file(&mut self, json: impl FnOnce() -> Value, text: &str) -> Result<(), Failure> {
-        self.print_file(json, text)
     }
 
     /// Like `print_file`, but defaults to `table` on a terminal.
@@ -164,24 +141,9 @@ impl Output {
         self.write_line(&text)
     }
 
-    #[doc(hidden)]
-    pub fn file_or_table(
-        &mut self,
-        json: impl FnOnce() -> Value,
-        text: &str,
-        table: impl FnOnce(Layout) -> String,
-    ) -> Result<(), Failure> {
-        self.print_file_or_table(json, text, table)
-    }
-
     /// Prints `text` regardless of the output format.
     pub fn print_verbatim(&mut self, text: &str) -> Result<(), Failure> {
         self.write_line(text)
-    }
-
-    #[doc(hidden)]
-    pub fn verbatim(&mut self, text: &str) -> Result<(), Failure> {
-        self.print_verbatim(text)
     }
 
     fn write_line(&mut self, text: &str) -> Result<(), Failure> {
@@ -206,9 +168,6 @@ pub fn default_format(is_terminal: bool) -> Format {
     if is_terminal { Format::Table } else { Format::Json }
 }
 
-#[doc(hidden)]
-pub use self::default_format as usual;
-
 /// Prefixes all subsequent messages and errors on stderr with a timestamp. Intended for services, whose stderr is a
 /// log.
 pub fn enable_stderr_timestamps() {
@@ -225,8 +184,41 @@ pub fn print_stderr(text: impl AsRef<str>) {
     let _ = writeln!(io::stderr(), "{prefix}{}", text.as_ref());
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::print_stderr as remark;
+pub use self::{default_format as usual, print_stderr as remark};
+
+#[doc(hidden)]
+impl Output {
+    pub fn document(
+        &mut self,
+        json: impl FnOnce() -> Value,
+        text: impl FnOnce(Layout) -> String,
+    ) -> Result<(), Failure> {
+        self.print_document(json, text)
+    }
+    pub fn element(
+        &mut self,
+        json: impl FnOnce() -> Value,
+        text: impl FnOnce(Layout) -> String,
+    ) -> Result<(), Failure> {
+        self.print_stream_item(json, text)
+    }
+    pub fn file(&mut self, json: impl FnOnce() -> Value, text: &str) -> Result<(), Failure> {
+        self.print_file(json, text)
+    }
+    pub fn file_or_table(
+        &mut self,
+        json: impl FnOnce() -> Value,
+        text: &str,
+        table: impl FnOnce(Layout) -> String,
+    ) -> Result<(), Failure> {
+        self.print_file_or_table(json, text, table)
+    }
+    pub fn verbatim(&mut self, text: &str) -> Result<(), Failure> {
+        self.print_verbatim(text)
+    }
+}
 
 #[cfg(test)]
 mod tests {

@@ -18,32 +18,20 @@ pub fn format_rfc3339(ms: u64) -> String {
     utc_date_time(ms).to_rfc3339_opts(SecondsFormat::Millis, true)
 }
 
-#[doc(hidden)]
-pub use self::format_rfc3339 as exact;
-
 /// Formats the date and time: `2026-03-01 12:00:00Z`.
 pub fn format_date_time(ms: u64) -> String {
     utc_date_time(ms).format("%Y-%m-%d %H:%M:%SZ").to_string()
 }
-
-#[doc(hidden)]
-pub use self::format_date_time as with_day;
 
 /// Formats only the date: `2026-03-01`.
 pub fn format_date(ms: u64) -> String {
     utc_date_time(ms).format("%Y-%m-%d").to_string()
 }
 
-#[doc(hidden)]
-pub use self::format_date as day;
-
 /// Formats only the time of day: `12:00:00Z`.
 pub fn format_time_of_day(ms: u64) -> String {
     utc_date_time(ms).format("%H:%M:%SZ").to_string()
 }
-
-#[doc(hidden)]
-pub use self::format_time_of_day as of_day;
 
 fn utc_date_time(ms: u64) -> DateTime<chrono::Utc> {
     let in_range = i64::try_from(ms).ok().and_then(DateTime::from_timestamp_millis);
@@ -63,6 +51,12 @@ pub fn parse(text: &str) -> Option<u64> {
     })?;
     u64::try_from(ms).ok()
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    format_date as day, format_date_time as with_day, format_rfc3339 as exact, format_time_of_day as of_day,
+};
 
 #[cfg(test)]
 mod tests {

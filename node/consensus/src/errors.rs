@@ -110,9 +110,6 @@ pub enum NotAppliedReason {
     Unreadable,
 }
 
-#[doc(hidden)]
-pub use self::NotAppliedReason as Reason;
-
 impl NotAppliedReason {
     /// Returns the stable error code.
     pub fn as_str(self) -> &'static str {
@@ -292,6 +289,10 @@ pub enum ChangeError {
     #[error("this node has stopped: {0}")]
     Stopped(String),
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::NotAppliedReason as Reason;
 
 #[cfg(test)]
 mod tests {

@@ -128,11 +128,6 @@ impl HistoryWriter {
         })
     }
 
-    #[doc(hidden)]
-    pub fn continuing(settings: &Settings, reader: &HistoryReader) -> Result<Self, HistoryError> {
-        Self::continue_from(settings, reader)
-    }
-
     /// Number of leaves so far.
     pub fn size(&self) -> u64 {
         self.roots.len() as u64 * BUNDLE_LEAVES + self.unbundled_leaves.len() as u64
@@ -197,9 +192,6 @@ pub struct ReferencedReadings {
     /// Referenced readings that are not in the directory.
     pub missing: Vec<Digest>,
 }
-
-#[doc(hidden)]
-pub use self::ReferencedReadings as NamedReadings;
 
 /// Reads a history up to the newest snapshot, without modifying it. Later Raft entries are ignored. All methods block.
 #[derive(Debug)]
@@ -285,19 +277,9 @@ impl HistoryReader {
         self.uses_newest_snapshot
     }
 
-    #[doc(hidden)]
-    pub fn is_of_newest_snapshot(&self) -> bool {
-        self.uses_newest_snapshot()
-    }
-
     /// Returns the number of full bundles.
     pub fn bundle_count(&self) -> u64 {
         self.content.bundle_roots.len() as u64
-    }
-
-    #[doc(hidden)]
-    pub fn bundles(&self) -> u64 {
-        self.bundle_count()
     }
 
     /// Checks a full bundle against the root of the log, and returns its path relative to the data directory.
@@ -309,11 +291,6 @@ impl HistoryReader {
         let root = root.ok_or_else(|| io::Error::other(format!("the log has no bundle {number}")))?;
         self.bundles.verify(number, *root)?;
         Ok(format!("tlog/{}", Bundle::file_name(number)))
-    }
-
-    #[doc(hidden)]
-    pub fn verified_bundle(&self, number: u64) -> Result<String, HistoryError> {
-        self.verified_bundle_path(number)
     }
 
     /// Returns the leaves of a full bundle, or of the partial bundle at the end of the log.
@@ -343,11 +320,6 @@ impl HistoryReader {
             });
             reading_ref.transpose()
         })
-    }
-
-    #[doc(hidden)]
-    pub fn mentions_in(&self, entries: Range<u64>) -> impl Iterator<Item = Result<ReadingEvent, HistoryError>> + '_ {
-        self.reading_refs_in(entries)
     }
 
     /// Counts the retained raw readings that the log references, and lists those missing from the directory. Reads all
@@ -382,11 +354,6 @@ impl HistoryReader {
             }
         }
         Ok(readings)
-    }
-
-    #[doc(hidden)]
-    pub fn readings(&self) -> Result<ReferencedReadings, HistoryError> {
-        self.referenced_readings()
     }
 
     /// Adds readings to the directory. Each must be paired with its SHA-256.
@@ -447,5 +414,35 @@ impl StoredReadings {
     /// Fails on a disk error.
     pub fn get(&self, digest: Digest) -> io::Result<Option<Bytes>> {
         self.0.get(digest)
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ReferencedReadings as NamedReadings;
+
+#[doc(hidden)]
+impl HistoryWriter {
+    pub fn continuing(settings: &Settings, reader: &HistoryReader) -> Result<Self, HistoryError> {
+        Self::continue_from(settings, reader)
+    }
+}
+
+#[doc(hidden)]
+impl HistoryReader {
+    pub fn is_of_newest_snapshot(&self) -> bool {
+        self.uses_newest_snapshot()
+    }
+    pub fn bundles(&self) -> u64 {
+        self.bundle_count()
+    }
+    pub fn verified_bundle(&self, number: u64) -> Result<String, HistoryError> {
+        self.verified_bundle_path(number)
+    }
+    pub fn mentions_in(&self, entries: Range<u64>) -> impl Iterator<Item = Result<ReadingEvent, HistoryError>> + '_ {
+        self.reading_refs_in(entries)
+    }
+    pub fn readings(&self) -> Result<ReferencedReadings, HistoryError> {
+        self.referenced_readings()
     }
 }

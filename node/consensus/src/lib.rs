@@ -50,28 +50,6 @@ mod snapshots;
 mod state;
 mod storage;
 
-#[doc(hidden)]
-pub use self::LogCoverage as Holding;
-#[doc(hidden)]
-pub use self::MAX_BLOB_BYTES as BLOB_BYTES;
-#[doc(hidden)]
-pub use self::MAX_MESSAGE_BYTES as MESSAGE_BYTES;
-#[doc(hidden)]
-pub use self::NotAppliedReason as Reason;
-#[doc(hidden)]
-pub use self::QueuePermit as Room;
-#[doc(hidden)]
-pub use self::ReadingReplicationStatus as Copies;
-#[doc(hidden)]
-pub use self::ReferencedReadings as NamedReadings;
-#[doc(hidden)]
-pub use self::RootComparison as Agreement;
-#[doc(hidden)]
-pub use self::StoreOpener as OpenStore;
-#[doc(hidden)]
-pub use self::data_folder_owner as owner_of;
-#[doc(hidden)]
-pub use self::tuned_endpoint as tuned;
 pub use blobs::derived::{DerivedReadings, blob_key};
 pub use blobs::pack::MAX_BLOB_BYTES;
 pub use consensus::Consensus;
@@ -108,3 +86,12 @@ pub use storage::incarnation::incarnation_of;
 pub mod model {
     pub use super::simulated_storage::*;
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    LogCoverage as Holding, MAX_BLOB_BYTES as BLOB_BYTES, MAX_MESSAGE_BYTES as MESSAGE_BYTES,
+    NotAppliedReason as Reason, QueuePermit as Room, ReadingReplicationStatus as Copies,
+    ReferencedReadings as NamedReadings, RootComparison as Agreement, StoreOpener as OpenStore,
+    data_folder_owner as owner_of, tuned_endpoint as tuned,
+};

@@ -154,9 +154,6 @@ pub fn resolvable_by<'a>(case: &pb::Inspection, policy: &pb::Policy, entry: &'a 
     }
 }
 
-#[doc(hidden)]
-pub use self::resolvable_by as closed_by;
-
 fn resolver_label(case: &pb::Inspection, policy: &pb::Policy, entry: &pb::GateEntry) -> Option<String> {
     let resolver = Some(resolvable_by(case, policy, entry)).filter(|resolver| !resolver.is_empty())?;
     Some(translate_code("gate-by", resolver, "").unwrap_or_else(|| capitalize(&resolver.replace('_', " "))))
@@ -212,6 +209,10 @@ pub(crate) fn case_with_gate(stage: pb::Stage, kinds: &[&str]) -> pb::Inspection
         ..pb::Inspection::default()
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::resolvable_by as closed_by;
 
 #[cfg(test)]
 mod tests {

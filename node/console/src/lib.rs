@@ -111,10 +111,6 @@ use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
 use tower::util::BoxCloneSyncService;
 
-#[doc(hidden)]
-pub use self::ScreeningReport as Report;
-#[doc(hidden)]
-pub use self::resolvable_by as closed_by;
 pub use decision::reason_contradiction;
 pub use gate::resolvable_by;
 pub use report::{CaseRecord, ScreeningReport, standalone_page};
@@ -186,9 +182,6 @@ pub fn router(backend: Backend) -> Router {
         .merge(assets::versioned(static_files()))
 }
 
-#[doc(hidden)]
-pub use self::router as pages;
-
 fn static_files() -> Router {
     let asset = |content_type: &'static str, content: &'static str| {
         let headers = [(CONTENT_TYPE, content_type)];
@@ -214,3 +207,7 @@ fn static_files() -> Router {
         .route("/proof.js", script(include_str!("../assets/proof.js")))
         .route("/decide.js", script(include_str!("../assets/decide.js")))
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ScreeningReport as Report, resolvable_by as closed_by, router as pages};

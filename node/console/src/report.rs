@@ -24,9 +24,6 @@ pub struct ScreeningReport<'a> {
     pub inputs: &'a [(&'a str, String)],
 }
 
-#[doc(hidden)]
-pub use self::ScreeningReport as Report;
-
 /// The parts of the case page, for a [`standalone_page`].
 #[derive(Clone, Copy)]
 pub struct CaseRecord<'a> {
@@ -135,3 +132,7 @@ fn image(scan: &viewer::MarkedScan<'_>, readings: &[Content]) -> Option<Markup> 
     let marked = viewer::marked_image(&picture, scan, &[], &data_url);
     Some(html! { figure.xray { div.film { (marked) } } })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ScreeningReport as Report;

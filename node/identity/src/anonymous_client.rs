@@ -20,9 +20,6 @@ pub struct AnonymousClient {
     name_mapper: NameMapper,
 }
 
-#[doc(hidden)]
-pub use self::AnonymousClient as Visitor;
-
 impl std::fmt::Debug for AnonymousClient {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Visitor")
@@ -47,22 +44,12 @@ impl AnonymousClient {
         })
     }
 
-    #[doc(hidden)]
-    pub fn believing(authorities: &Path) -> Result<Self, FileError> {
-        Self::from_ca_file(authorities)
-    }
-
     /// Creates an mTLS client that presents the certificate in `files`, without checking its name.
     ///
     /// # Errors
     /// Fails if the files are unusable or the certificate has expired.
     pub fn with_certificate(files: &IdentityFiles) -> Result<Self, FileError> {
         Self::with_certificate_and_saved_crls(files, None)
-    }
-
-    #[doc(hidden)]
-    pub fn presenting(files: &IdentityFiles) -> Result<Self, FileError> {
-        Self::with_certificate(files)
     }
 
     /// Like [`AnonymousClient::with_certificate`], but also persists the accepted revocation lists in `saved_crls`.
@@ -89,11 +76,6 @@ impl AnonymousClient {
             path: files.certificate.clone(),
             why: reason,
         })
-    }
-
-    #[doc(hidden)]
-    pub fn presenting_with_saved_lists(files: &IdentityFiles, saved: Option<&Path>) -> Result<Self, FileError> {
-        Self::with_certificate_and_saved_crls(files, saved)
     }
 
     fn new(authorities: &[CertificateDer<'static>], material: Option<&TlsMaterial>) -> Result<Self, String> {
@@ -133,5 +115,22 @@ impl AnonymousClient {
             ExpectedPeer::AnyNode,
         )
         .await
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::AnonymousClient as Visitor;
+
+#[doc(hidden)]
+impl AnonymousClient {
+    pub fn believing(authorities: &Path) -> Result<Self, FileError> {
+        Self::from_ca_file(authorities)
+    }
+    pub fn presenting(files: &IdentityFiles) -> Result<Self, FileError> {
+        Self::with_certificate(files)
+    }
+    pub fn presenting_with_saved_lists(files: &IdentityFiles, saved: Option<&Path>) -> Result<Self, FileError> {
+        Self::with_certificate_and_saved_crls(files, saved)
     }
 }

@@ -28,8 +28,6 @@ const CA_KEY_FILE: &str = "authority.key";
 /// File name of the certificate revocation list (CRL) in the CA directory.
 pub const CRL_FILE: &str = "revoked.pem";
 
-#[doc(hidden)]
-pub use self::CRL_FILE as REVOKED;
 /// One line per issued certificate: serial number, name, hosts, lifetime in seconds and, since 0.3.0, expiry time.
 const ISSUED_FILE: &str = "issued.tsv";
 /// One revoked serial number per line.
@@ -58,9 +56,6 @@ pub struct IssuedCertificate {
     pub ends: SystemTime,
 }
 
-#[doc(hidden)]
-pub use self::IssuedCertificate as Issued;
-
 /// The CA's record of an issued certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IssuanceRecord {
@@ -77,9 +72,6 @@ pub struct IssuanceRecord {
     /// Whether the certificate has been revoked.
     pub revoked: bool,
 }
-
-#[doc(hidden)]
-pub use self::IssuanceRecord as Record;
 
 impl std::fmt::Debug for Authority {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -106,11 +98,6 @@ impl Authority {
     /// Fails if `domain` is invalid, a CA already exists, or the directory cannot be written.
     pub fn init(folder: &Path, domain: &str) -> Result<Self, FileError> {
         Self::create(folder, domain, None)
-    }
-
-    #[doc(hidden)]
-    pub fn found(folder: &Path, domain: &str) -> Result<Self, FileError> {
-        Self::init(folder, domain)
     }
 
     /// Like [`Authority::init`], but adds name constraints, so that a browser can trust the CA without letting it
@@ -510,9 +497,6 @@ pub fn replace_secret(path: &Path, content: &str) -> Result<(), FileError> {
     std::fs::rename(&temp_path, path).map_err(|error| file_error(path, error))
 }
 
-#[doc(hidden)]
-pub use self::replace_secret as replace;
-
 /// Creates a file that only its owner can read.
 ///
 /// # Errors
@@ -535,4 +519,15 @@ pub fn write_secret_bytes(path: &Path, content: &[u8]) -> Result<(), FileError> 
         .open(path);
     let written = file.and_then(|mut file| file.write_all(content).and_then(|()| file.sync_all()));
     written.map_err(|error| file_error(path, error))
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{CRL_FILE as REVOKED, IssuanceRecord as Record, IssuedCertificate as Issued, replace_secret as replace};
+
+#[doc(hidden)]
+impl Authority {
+    pub fn found(folder: &Path, domain: &str) -> Result<Self, FileError> {
+        Self::init(folder, domain)
+    }
 }

@@ -35,9 +35,6 @@ pub struct IdentityFiles {
     pub revoked: Option<PathBuf>,
 }
 
-#[doc(hidden)]
-pub use self::IdentityFiles as Files;
-
 /// An error in reading, validating or writing a TLS file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{}: {why}", path.display())]
@@ -90,11 +87,6 @@ impl IdentityFiles {
             authorities: None,
             revoked: None,
         }
-    }
-
-    #[doc(hidden)]
-    pub fn one(path: impl Into<PathBuf>) -> Self {
-        Self::from_bundle(path)
     }
 
     /// Takes a snapshot of the key and certificate contents. For the CRL file, which can be large, only metadata is
@@ -277,6 +269,17 @@ pub(crate) fn check_key_permissions(path: &Path) -> Result<(), FileError> {
             "the key is readable by all users of this machine; run `chmod o= {}`",
             path.display()
         ))),
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::IdentityFiles as Files;
+
+#[doc(hidden)]
+impl IdentityFiles {
+    pub fn one(path: impl Into<PathBuf>) -> Self {
+        Self::from_bundle(path)
     }
 }
 

@@ -33,14 +33,6 @@ mod verify;
 pub mod web;
 pub mod web_certificate;
 
-#[doc(hidden)]
-pub use self::AnonymousClient as Visitor;
-#[doc(hidden)]
-pub use self::ExpectedPeer as Expected;
-#[doc(hidden)]
-pub use self::IdentityFiles as Files;
-#[doc(hidden)]
-pub use self::read_name_and_expiry as describe;
 pub use anonymous_client::AnonymousClient;
 pub use files::{FileError, IdentityFiles};
 pub use names::NameRule;
@@ -51,3 +43,9 @@ pub use validity::Validity;
 pub mod visitor {
     pub use super::anonymous_client::*;
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    AnonymousClient as Visitor, ExpectedPeer as Expected, IdentityFiles as Files, read_name_and_expiry as describe,
+};

@@ -51,9 +51,6 @@ pub enum ExpectedPeer {
     AnyNode,
 }
 
-#[doc(hidden)]
-pub use self::ExpectedPeer as Expected;
-
 /// This process's TLS identity and trusted CAs. Clones share state, including reloads.
 #[derive(Clone)]
 pub struct Identity(Arc<Inner>);
@@ -121,15 +118,6 @@ impl Identity {
         })))
     }
 
-    #[doc(hidden)]
-    pub fn read_with_saved_lists(
-        files: IdentityFiles,
-        rules: Vec<NameRule>,
-        saved_crls: Option<&Path>,
-    ) -> Result<Self, FileError> {
-        Self::read_with_saved_crls(files, rules, saved_crls)
-    }
-
     /// Reloads the files if they have changed, and returns whether they had. New connections use the reloaded files.
     ///
     /// # Errors
@@ -145,11 +133,6 @@ impl Identity {
             true => Ok(true),
             false => web.map(|()| false),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn reread(&self) -> Result<bool, FileError> {
-        self.reload()
     }
 
     /// Loads a certificate and key from `file`, and presents the certificate to clients that request one of its hosts.
@@ -179,11 +162,6 @@ impl Identity {
             .last()
             .map(|der| der.to_vec())
             .unwrap_or_default()
-    }
-
-    #[doc(hidden)]
-    pub fn authority(&self) -> Vec<u8> {
-        self.ca_certificate()
     }
 
     fn reload_identity(&self) -> Result<bool, FileError> {
@@ -238,11 +216,6 @@ impl Identity {
             .map_err(|reason| FileError::new(path, reason))
     }
 
-    #[doc(hidden)]
-    pub fn save_lists(&self, path: &Path) -> Result<(), FileError> {
-        self.save_crls(path)
-    }
-
     /// Returns the problem with the CRL file, if any. Previously accepted CRLs stay in force.
     pub fn crl_problem(&self) -> Option<FileError> {
         let (files, state) = (&self.0.files, self.0.state.load());
@@ -252,19 +225,9 @@ impl Identity {
             .or_else(|| files.missing_crl_warning(revoked))
     }
 
-    #[doc(hidden)]
-    pub fn list_problem(&self) -> Option<FileError> {
-        self.crl_problem()
-    }
-
     /// Returns the issue time of the newest accepted revocation list.
     pub fn crl_issued_at(&self) -> Option<SystemTime> {
         self.0.state.load().material.revoked.issued_at()
-    }
-
-    #[doc(hidden)]
-    pub fn lists_issued(&self) -> Option<SystemTime> {
-        self.crl_issued_at()
     }
 
     /// Returns the identity in this process's certificate.
@@ -277,11 +240,6 @@ impl Identity {
         self.0.state.load().validity.ends
     }
 
-    #[doc(hidden)]
-    pub fn ends(&self) -> SystemTime {
-        self.expires_at()
-    }
-
     /// Returns the validity period of the earliest-expiring certificate in the chain.
     pub fn validity(&self) -> Validity {
         self.0.state.load().validity.clone()
@@ -290,11 +248,6 @@ impl Identity {
     /// Returns the remaining lifetime if it is short enough to warn about.
     pub fn expires_soon(&self) -> Option<Duration> {
         self.0.state.load().validity.expires_soon()
-    }
-
-    #[doc(hidden)]
-    pub fn ends_soon(&self) -> Option<Duration> {
-        self.expires_soon()
     }
 
     /// Returns whether this process's certificate is expired or revoked, in which case peers reject it.
@@ -306,11 +259,6 @@ impl Identity {
     /// Returns the earliest `nextUpdate` of the revocation lists. Overdue lists are still enforced.
     pub fn crl_next_update(&self) -> Option<SystemTime> {
         self.0.state.load().material.revoked.next_update
-    }
-
-    #[doc(hidden)]
-    pub fn lists_due(&self) -> Option<SystemTime> {
-        self.crl_next_update()
     }
 
     /// Returns the name and certificate validity of each client seen. Omits certificates that are revoked or expired
@@ -326,11 +274,6 @@ impl Identity {
             .iter()
             .map(|(name, (validity, _))| (name.clone(), validity.clone()))
             .collect()
-    }
-
-    #[doc(hidden)]
-    pub fn clients(&self) -> Vec<(Name, Validity)> {
-        self.client_validities()
     }
 
     fn track_client(&self, name: &Name, leaf: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) {
@@ -410,11 +353,6 @@ impl Identity {
         })
     }
 
-    #[doc(hidden)]
-    pub fn revocation<S>(&self, stream: &server::TlsStream<S>) -> Pin<Box<dyn Future<Output = ()> + Send>> {
-        self.wait_for_revocation(stream)
-    }
-
     /// Opens a TLS connection over TCP. `host` is a host name or IP address; IPv6 addresses may be in brackets.
     ///
     /// # Errors
@@ -438,16 +376,6 @@ impl Identity {
         let mut config = ClientConfig::clone(&state.client);
         config.time_provider = Arc::new(FarFutureClock);
         dial(Arc::new(config), &state.name_mapper, host, port, expected).await
-    }
-
-    #[doc(hidden)]
-    pub async fn dial_too_late(
-        &self,
-        host: &str,
-        port: u16,
-        expected: ExpectedPeer,
-    ) -> io::Result<ClientStream<TcpStream>> {
-        self.dial_after_expiry(host, port, expected).await
     }
 
     /// Performs the client handshake on `stream` and verifies that the server is the `expected` node.
@@ -527,9 +455,6 @@ where
 
 /// Prefix of the error returned when a server's certificate is valid but maps to no cluster identity.
 pub const UNMAPPED_NODE_ERROR_PREFIX: &str = "the node's certificate";
-
-#[doc(hidden)]
-pub use self::UNMAPPED_NODE_ERROR_PREFIX as UNNAMED_NODE;
 
 fn is_for_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
     let parsed = EndEntityCert::try_from(certificate)
@@ -656,9 +581,6 @@ pub fn read_name_and_expiry(path: &Path) -> Result<(Name, SystemTime), FileError
     ))
 }
 
-#[doc(hidden)]
-pub use self::read_name_and_expiry as describe;
-
 /// Returns a crypto provider that prefers the fastest post-quantum key exchange. The library's default would offer a
 /// slow group before X25519.
 pub(crate) fn crypto_provider() -> Arc<CryptoProvider> {
@@ -691,6 +613,61 @@ pub(crate) fn client_config(material: Option<&TlsMaterial>, verifier: Arc<Verifi
     };
     config.alpn_protocols = vec![b"h2".to_vec()];
     Ok(config)
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    ExpectedPeer as Expected, UNMAPPED_NODE_ERROR_PREFIX as UNNAMED_NODE, read_name_and_expiry as describe,
+};
+
+#[doc(hidden)]
+impl Identity {
+    pub fn read_with_saved_lists(
+        files: IdentityFiles,
+        rules: Vec<NameRule>,
+        saved_crls: Option<&Path>,
+    ) -> Result<Self, FileError> {
+        Self::read_with_saved_crls(files, rules, saved_crls)
+    }
+    pub fn reread(&self) -> Result<bool, FileError> {
+        self.reload()
+    }
+    pub fn authority(&self) -> Vec<u8> {
+        self.ca_certificate()
+    }
+    pub fn save_lists(&self, path: &Path) -> Result<(), FileError> {
+        self.save_crls(path)
+    }
+    pub fn list_problem(&self) -> Option<FileError> {
+        self.crl_problem()
+    }
+    pub fn lists_issued(&self) -> Option<SystemTime> {
+        self.crl_issued_at()
+    }
+    pub fn ends(&self) -> SystemTime {
+        self.expires_at()
+    }
+    pub fn ends_soon(&self) -> Option<Duration> {
+        self.expires_soon()
+    }
+    pub fn lists_due(&self) -> Option<SystemTime> {
+        self.crl_next_update()
+    }
+    pub fn clients(&self) -> Vec<(Name, Validity)> {
+        self.client_validities()
+    }
+    pub fn revocation<S>(&self, stream: &server::TlsStream<S>) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+        self.wait_for_revocation(stream)
+    }
+    pub async fn dial_too_late(
+        &self,
+        host: &str,
+        port: u16,
+        expected: ExpectedPeer,
+    ) -> io::Result<ClientStream<TcpStream>> {
+        self.dial_after_expiry(host, port, expected).await
+    }
 }
 
 #[cfg(test)]

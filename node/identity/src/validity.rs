@@ -68,11 +68,6 @@ impl Validity {
         (left <= MAX_EXPIRY_WARNING.min(period / 4)).then_some(left)
     }
 
-    #[doc(hidden)]
-    pub fn ends_soon(&self) -> Option<Duration> {
-        self.expires_soon()
-    }
-
     /// Fails if the certificate has expired.
     pub(crate) fn check_not_expired(&self) -> Result<(), String> {
         let expiry_date = time::OffsetDateTime::from(self.ends).date();
@@ -83,6 +78,14 @@ impl Validity {
                 "the certificate of its CA {authority} expired on {expiry_date}; get a current chain"
             )),
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Validity {
+    pub fn ends_soon(&self) -> Option<Duration> {
+        self.expires_soon()
     }
 }
 

@@ -16,9 +16,6 @@ use crate::tls::ClientStream;
 #[derive(Clone)]
 pub struct WebTlsClient(Arc<ClientConfig>);
 
-#[doc(hidden)]
-pub use self::WebTlsClient as Web;
-
 impl std::fmt::Debug for WebTlsClient {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Web")
@@ -54,11 +51,6 @@ impl WebTlsClient {
         Ok(Self(Arc::new(config)))
     }
 
-    #[doc(hidden)]
-    pub fn believing(authorities: Option<&Path>) -> Result<Self, FileError> {
-        Self::with_trust_roots(authorities)
-    }
-
     /// Returns a copy of the TLS configuration, for use by an HTTP client.
     pub fn config(&self) -> ClientConfig {
         ClientConfig::clone(&self.0)
@@ -72,11 +64,6 @@ impl WebTlsClient {
         Self(Arc::new(config))
     }
 
-    #[doc(hidden)]
-    pub fn speaking_http2(self) -> Self {
-        self.with_http2_alpn()
-    }
-
     /// Opens a TLS connection to `host`.
     ///
     /// # Errors
@@ -86,5 +73,19 @@ impl WebTlsClient {
         let stream = TcpStream::connect((host, port)).await?;
         stream.set_nodelay(true)?;
         TlsConnector::from(Arc::clone(&self.0)).connect(name, stream).await
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::WebTlsClient as Web;
+
+#[doc(hidden)]
+impl WebTlsClient {
+    pub fn believing(authorities: Option<&Path>) -> Result<Self, FileError> {
+        Self::with_trust_roots(authorities)
+    }
+    pub fn speaking_http2(self) -> Self {
+        self.with_http2_alpn()
     }
 }

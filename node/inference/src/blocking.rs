@@ -15,9 +15,6 @@ pub struct BlockingClient {
     runtime: Option<Runtime>,
 }
 
-#[doc(hidden)]
-pub use self::BlockingClient as Blocking;
-
 impl BlockingClient {
     /// Starts a runtime and creates the client with [`Client::new`].
     ///
@@ -50,11 +47,6 @@ impl BlockingClient {
         self.block_on(async move { client.check_model_ready(&model).await })
     }
 
-    #[doc(hidden)]
-    pub fn ready(&self, model: &Model) -> Result<(), Failure> {
-        self.check_model_ready(model)
-    }
-
     fn block_on<T: Send + 'static>(
         &self,
         work: impl Future<Output = Result<T, Failure>> + Send + 'static,
@@ -82,5 +74,16 @@ impl Drop for BlockingClient {
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::BlockingClient as Blocking;
+
+#[doc(hidden)]
+impl BlockingClient {
+    pub fn ready(&self, model: &Model) -> Result<(), Failure> {
+        self.check_model_ready(model)
     }
 }

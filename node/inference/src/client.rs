@@ -175,11 +175,6 @@ impl Client {
         .await
     }
 
-    #[doc(hidden)]
-    pub async fn serves(&self, models: &[String]) -> Result<(), Failure> {
-        self.check_server_ready(models).await
-    }
-
     /// Checks that this version of the model is loaded.
     ///
     /// # Errors
@@ -194,11 +189,6 @@ impl Client {
                 .ok_or_else(|| Cause::ServerError.with_detail("the model is not ready"))
         })
         .await
-    }
-
-    #[doc(hidden)]
-    pub async fn ready(&self, model: &Model) -> Result<(), Failure> {
-        self.check_model_ready(model).await
     }
 
     /// Scores `input` with `model`. Returns within the timeout.
@@ -295,4 +285,15 @@ fn status_to_failure(status: &Status) -> Failure {
 fn root_cause(error: &(dyn Error + 'static)) -> String {
     let causes = std::iter::successors(Some(error), |error| (*error).source());
     causes.last().unwrap_or(error).to_string()
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Client {
+    pub async fn serves(&self, models: &[String]) -> Result<(), Failure> {
+        self.check_server_ready(models).await
+    }
+    pub async fn ready(&self, model: &Model) -> Result<(), Failure> {
+        self.check_model_ready(model).await
+    }
 }

@@ -13,8 +13,10 @@ mod tensors;
 mod tests;
 mod version;
 
-#[doc(hidden)]
-pub use self::BlockingClient as Blocking;
 pub use blocking::BlockingClient;
 pub use client::{Client, Settings, SettingsError};
 pub use tensors::{Tensor, tensors};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::BlockingClient as Blocking;

@@ -120,19 +120,9 @@ impl Certificates {
         Ok(())
     }
 
-    #[doc(hidden)]
-    pub async fn grant(&self, addresses: &[String]) -> anyhow::Result<()> {
-        self.grant_roles(addresses).await
-    }
-
     /// Returns the path of the operator's certificate, which allows monitoring the whole cluster.
     pub fn operator_certificate(&self) -> PathBuf {
         self.0.join(format!("person-{}.pem", DEMO_USERS[0].0))
-    }
-
-    #[doc(hidden)]
-    pub fn operator(&self) -> PathBuf {
-        self.operator_certificate()
     }
 
     /// Returns one line per demo user, with a new login link for a local browser and a certificate path for the CLI.
@@ -169,11 +159,6 @@ impl Certificates {
         }
         Ok(lines)
     }
-
-    #[doc(hidden)]
-    pub async fn people(&self, address: &str) -> anyhow::Result<Vec<String>> {
-        self.login_instructions(address).await
-    }
 }
 
 /// Returns the administrator that creates `person`'s login link. Each person has a different one, because people whose
@@ -187,5 +172,19 @@ fn context(request_id: &str) -> pb::RequestContext {
         source: "demo".to_owned(),
         request_id: request_id.to_owned(),
         principal: "demo".to_owned(),
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Certificates {
+    pub async fn grant(&self, addresses: &[String]) -> anyhow::Result<()> {
+        self.grant_roles(addresses).await
+    }
+    pub fn operator(&self) -> PathBuf {
+        self.operator_certificate()
+    }
+    pub async fn people(&self, address: &str) -> anyhow::Result<Vec<String>> {
+        self.login_instructions(address).await
     }
 }

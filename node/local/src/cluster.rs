@@ -43,9 +43,6 @@ pub struct ClusterSpec {
     pub tls: bool,
 }
 
-#[doc(hidden)]
-pub use self::ClusterSpec as Blueprint;
-
 /// A demo cluster whose nodes run as child processes.
 pub struct Cluster {
     /// The cluster id.
@@ -131,11 +128,6 @@ impl Cluster {
         })
     }
 
-    #[doc(hidden)]
-    pub fn lay_out(spec: &ClusterSpec) -> anyhow::Result<Self> {
-        Self::prepare(spec)
-    }
-
     /// Starts every node's process.
     pub fn start_all(&mut self) -> anyhow::Result<()> {
         for node in self.nodes.values_mut() {
@@ -171,11 +163,6 @@ impl Cluster {
         Ok(exited)
     }
 
-    #[doc(hidden)]
-    pub fn ended(&mut self) -> anyhow::Result<Vec<u64>> {
-        self.reap_exited()
-    }
-
     /// Stops all nodes gracefully, and kills those that do not exit in time.
     pub async fn stop_all(&mut self) {
         stop_all(self.nodes.values_mut()).await;
@@ -190,4 +177,18 @@ pub fn default_dir() -> PathBuf {
 /// Returns the path of a device's key file in the demo directory `dir`.
 pub fn key_file(dir: &Path, device: &str) -> PathBuf {
     dir.join("keys").join(format!("{device}.key"))
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ClusterSpec as Blueprint;
+
+#[doc(hidden)]
+impl Cluster {
+    pub fn lay_out(spec: &ClusterSpec) -> anyhow::Result<Self> {
+        Self::prepare(spec)
+    }
+    pub fn ended(&mut self) -> anyhow::Result<Vec<u64>> {
+        self.reap_exited()
+    }
 }

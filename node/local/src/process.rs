@@ -90,17 +90,6 @@ impl Server {
         Ok(nodes)
     }
 
-    #[doc(hidden)]
-    pub fn nodes(
-        dir: &Path,
-        cluster: ClusterId,
-        addresses: &BTreeMap<u64, SocketAddr>,
-        overrides: &[String],
-        adjust: impl Fn(&mut NodeConfig),
-    ) -> anyhow::Result<BTreeMap<u64, Self>> {
-        Self::configure_nodes(dir, cluster, addresses, overrides, adjust)
-    }
-
     /// Starts the process.
     pub fn start(&mut self) -> anyhow::Result<()> {
         let log = File::options()
@@ -135,11 +124,6 @@ impl Server {
         self.started.elapsed()
     }
 
-    #[doc(hidden)]
-    pub fn age(&self) -> Duration {
-        self.uptime()
-    }
-
     /// Returns the exit status if the server exited unexpectedly or was killed externally. Each exit is reported once.
     ///
     /// # Errors
@@ -151,11 +135,6 @@ impl Server {
             self.child = None;
         }
         Ok(status)
-    }
-
-    #[doc(hidden)]
-    pub fn ended(&mut self) -> anyhow::Result<Option<ExitStatus>> {
-        self.take_exit_status()
     }
 
     /// Kills the process and waits until it is gone.
@@ -204,5 +183,25 @@ pub async fn stop_all(servers: impl Iterator<Item = &mut Server>) {
         {
             let _ = child.kill().await;
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Server {
+    pub fn nodes(
+        dir: &Path,
+        cluster: ClusterId,
+        addresses: &BTreeMap<u64, SocketAddr>,
+        overrides: &[String],
+        adjust: impl Fn(&mut NodeConfig),
+    ) -> anyhow::Result<BTreeMap<u64, Self>> {
+        Self::configure_nodes(dir, cluster, addresses, overrides, adjust)
+    }
+    pub fn age(&self) -> Duration {
+        self.uptime()
+    }
+    pub fn ended(&mut self) -> anyhow::Result<Option<ExitStatus>> {
+        self.take_exit_status()
     }
 }

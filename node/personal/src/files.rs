@@ -105,9 +105,6 @@ pub struct BackupParts {
     files: Vec<(&'static str, io::Take<File>, u64)>,
 }
 
-#[doc(hidden)]
-pub use self::BackupParts as Parts;
-
 impl BackupParts {
     /// Starts reading the store in `directory`. Yields no parts if the store does not exist. Must not be called by the
     /// process that has the store open.
@@ -135,11 +132,6 @@ impl BackupParts {
     /// Returns whether `name` is a valid part name. Valid part names are safe to use as file names.
     pub fn is_valid_name(name: &str) -> bool {
         file_name_of_part(name).is_some()
-    }
-
-    #[doc(hidden)]
-    pub fn is_name(name: &str) -> bool {
-        Self::is_valid_name(name)
     }
 
     /// Appends a part to the store being restored in `directory`. Parts must be passed in name order.
@@ -176,5 +168,16 @@ impl Iterator for BackupParts {
                 Err(error) => return Some(Err(error)),
             }
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::BackupParts as Parts;
+
+#[doc(hidden)]
+impl BackupParts {
+    pub fn is_name(name: &str) -> bool {
+        Self::is_valid_name(name)
     }
 }

@@ -22,15 +22,13 @@ mod statements;
 mod store;
 mod traders;
 
-#[doc(hidden)]
-pub use self::BackupParts as Parts;
-#[doc(hidden)]
-pub use self::HitStatus as KnownHit;
-#[doc(hidden)]
-pub use self::LinkedRecord as Linked;
 pub use error::Error;
 pub use files::{BackupParts, DIRECTORY};
 pub use name::{normalize, redact, to_nfc};
 pub use queries::{Cutoffs, HitStatus, LinkedRecord, Trader, Visit};
 pub use record::{CONTENT_MAX, Kind, Lookup, Record, SALT_BYTES};
 pub use store::{Change, Cursor, Store};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{BackupParts as Parts, HitStatus as KnownHit, LinkedRecord as Linked};

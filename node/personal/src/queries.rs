@@ -25,9 +25,6 @@ pub enum HitStatus {
     Dismissed,
 }
 
-#[doc(hidden)]
-pub use self::HitStatus as KnownHit;
-
 /// A trader, identified by its normalised name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Trader {
@@ -64,9 +61,6 @@ pub struct LinkedRecord {
     /// The inspections that the record is linked to, if any.
     pub inspections: Vec<InspectionNo>,
 }
-
-#[doc(hidden)]
-pub use self::LinkedRecord as Linked;
 
 /// Retention cutoffs. A record expires if its inspections were closed, or the rule, hold or list that owns it ended,
 /// before the cutoff.
@@ -151,11 +145,6 @@ impl Store {
         Ok(self.statements().first(query, [&id.0[..]], |_| Ok(()))?.is_some())
     }
 
-    #[doc(hidden)]
-    pub fn is_wanted(&self, id: Digest) -> Result<bool, Error> {
-        self.is_missing(id)
-    }
-
     /// The stored party records of an inspection, including those that an amendment has replaced.
     pub fn parties_of(&self, no: InspectionNo) -> Result<Vec<Record>, Error> {
         let sql = &mut self.statements();
@@ -202,22 +191,12 @@ impl Store {
         Ok(HitStatus::New)
     }
 
-    #[doc(hidden)]
-    pub fn known_hit(&self, name: &str, entry: &str, no: InspectionNo) -> Result<HitStatus, Error> {
-        self.hit_status(name, entry, no)
-    }
-
     /// Returns up to `max` traders whose name contains `text` after both are normalised, each with up to `max_visits`
     /// inspections.
     pub fn search_traders(&self, text: &str, max: u32, max_visits: u32) -> Result<Vec<Trader>, Error> {
         let sql = &mut self.statements();
         let found = traders::search(sql, text, max)?;
         found.into_iter().map(|no| load_trader(sql, no, max_visits)).collect()
-    }
-
-    #[doc(hidden)]
-    pub fn search(&self, text: &str, max: u32, max_visits: u32) -> Result<Vec<Trader>, Error> {
-        self.search_traders(text, max, max_visits)
     }
 
     /// Returns the aliases that declarations give for the party `name`: its identification numbers, or its names if
@@ -293,11 +272,6 @@ impl Store {
             }
         }
         ids.into_iter().map(|id| load_links(sql, id)).collect()
-    }
-
-    #[doc(hidden)]
-    pub fn about(&self, name: &str) -> Result<Vec<LinkedRecord>, Error> {
-        self.records_about(name)
     }
 
     /// Returns up to `max` records that are past all of their retention periods and that `may_expire` accepts.
@@ -382,4 +356,24 @@ fn load_trader(sql: &mut Statements<'_>, no: i64, max: u32) -> Result<Trader, Er
         history: totals.unwrap_or_default(),
         visits,
     })
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{HitStatus as KnownHit, LinkedRecord as Linked};
+
+#[doc(hidden)]
+impl Store {
+    pub fn is_wanted(&self, id: Digest) -> Result<bool, Error> {
+        self.is_missing(id)
+    }
+    pub fn known_hit(&self, name: &str, entry: &str, no: InspectionNo) -> Result<HitStatus, Error> {
+        self.hit_status(name, entry, no)
+    }
+    pub fn search(&self, text: &str, max: u32, max_visits: u32) -> Result<Vec<Trader>, Error> {
+        self.search_traders(text, max, max_visits)
+    }
+    pub fn about(&self, name: &str) -> Result<Vec<LinkedRecord>, Error> {
+        self.records_about(name)
+    }
 }

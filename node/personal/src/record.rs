@@ -89,11 +89,6 @@ impl Kind {
     pub fn from_code(code: u8) -> Option<Self> {
         CODES.iter().find(|(known, _)| *known == code).map(|(_, kind)| *kind)
     }
-
-    #[doc(hidden)]
-    pub fn of_code(code: u8) -> Option<Self> {
-        Self::from_code(code)
-    }
 }
 
 /// The result of a record lookup.
@@ -227,5 +222,13 @@ impl Record {
         let mut reader = codec::Reader::new(&self.bytes[SALT_BYTES..]);
         let (name, entry) = (String::take(&mut reader).ok()?, String::take(&mut reader).ok()?);
         Some((name, entry, &self.bytes[self.bytes.len() - reader.remaining()..]))
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Kind {
+    pub fn of_code(code: u8) -> Option<Self> {
+        Self::from_code(code)
     }
 }

@@ -28,11 +28,6 @@ impl Reader<'_> {
         Ok(write::cursor(self.0)?.map_or(0, |cursor| cursor.entry + 1))
     }
 
-    #[doc(hidden)]
-    pub fn entries(&self) -> Result<u64, Error> {
-        self.entry_count()
-    }
-
     /// Visits matches, newest first, until `visit` returns `false`. If more matches remain, returns the last visited
     /// inspection as a pagination cursor.
     ///
@@ -58,16 +53,6 @@ impl Reader<'_> {
         }
     }
 
-    #[doc(hidden)]
-    pub fn search_at(
-        &self,
-        terminals: &BTreeSet<TerminalId>,
-        query: &Query,
-        visit: impl FnMut(Inspection) -> bool,
-    ) -> Result<Option<InspectionNo>, Error> {
-        self.search_at_terminals(terminals, query, visit)
-    }
-
     /// Like [`Self::search`], but limited to inspections with an examination record.
     ///
     /// # Errors
@@ -78,15 +63,6 @@ impl Reader<'_> {
         visit: impl FnMut(Inspection) -> bool,
     ) -> Result<Option<InspectionNo>, Error> {
         self.visit_matches(Some(terms::expression_with_flag(terms::EXAMINED, query)), query, visit)
-    }
-
-    #[doc(hidden)]
-    pub fn examined(
-        &self,
-        query: &Query,
-        visit: impl FnMut(Inspection) -> bool,
-    ) -> Result<Option<InspectionNo>, Error> {
-        self.search_examined(query, visit)
     }
 
     /// Like [`Self::search`], but limited to inspections with an image review that has an outcome.
@@ -101,15 +77,6 @@ impl Reader<'_> {
         self.visit_matches(Some(terms::expression_with_flag(terms::REVIEWED, query)), query, visit)
     }
 
-    #[doc(hidden)]
-    pub fn reviewed(
-        &self,
-        query: &Query,
-        visit: impl FnMut(Inspection) -> bool,
-    ) -> Result<Option<InspectionNo>, Error> {
-        self.search_reviewed(query, visit)
-    }
-
     /// Like [`Self::search`], but limited to inspections with an X-ray image.
     ///
     /// # Errors
@@ -120,11 +87,6 @@ impl Reader<'_> {
         visit: impl FnMut(Inspection) -> bool,
     ) -> Result<Option<InspectionNo>, Error> {
         self.visit_matches(Some(terms::expression_with_flag(terms::IMAGED, query)), query, visit)
-    }
-
-    #[doc(hidden)]
-    pub fn imaged(&self, query: &Query, visit: impl FnMut(Inspection) -> bool) -> Result<Option<InspectionNo>, Error> {
-        self.search_imaged(query, visit)
     }
 
     /// Returns a half-open range of inspection numbers that covers a period. Log time can move back after a clock
@@ -209,5 +171,38 @@ impl Reader<'_> {
             }
         }
         Ok(())
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Reader<'_> {
+    pub fn entries(&self) -> Result<u64, Error> {
+        self.entry_count()
+    }
+    pub fn search_at(
+        &self,
+        terminals: &BTreeSet<TerminalId>,
+        query: &Query,
+        visit: impl FnMut(Inspection) -> bool,
+    ) -> Result<Option<InspectionNo>, Error> {
+        self.search_at_terminals(terminals, query, visit)
+    }
+    pub fn examined(
+        &self,
+        query: &Query,
+        visit: impl FnMut(Inspection) -> bool,
+    ) -> Result<Option<InspectionNo>, Error> {
+        self.search_examined(query, visit)
+    }
+    pub fn reviewed(
+        &self,
+        query: &Query,
+        visit: impl FnMut(Inspection) -> bool,
+    ) -> Result<Option<InspectionNo>, Error> {
+        self.search_reviewed(query, visit)
+    }
+    pub fn imaged(&self, query: &Query, visit: impl FnMut(Inspection) -> bool) -> Result<Option<InspectionNo>, Error> {
+        self.search_imaged(query, visit)
     }
 }

@@ -19,8 +19,6 @@ const DEDUP_WINDOW: Duration = Duration::from_secs(600);
 /// The maximum number of entries that one query returns.
 pub const QUERY_ENTRIES_MAX: usize = 10_000;
 
-#[doc(hidden)]
-pub use self::QUERY_ENTRIES_MAX as LOOKS_MAX;
 /// File names sort chronologically only while the year has four digits.
 const YEAR_9999_MS: u64 = 253_370_764_800_000;
 
@@ -39,9 +37,6 @@ pub struct AccessLogEntry {
     pub detail: String,
 }
 
-#[doc(hidden)]
-pub use self::AccessLogEntry as Look;
-
 /// A filter for access log queries.
 #[derive(Debug, Clone, Default)]
 pub struct AccessLogFilter {
@@ -57,15 +52,9 @@ pub struct AccessLogFilter {
     pub digests: Vec<String>,
 }
 
-#[doc(hidden)]
-pub use self::AccessLogFilter as Wanted;
-
 /// The access log of one node. Clones share state.
 #[derive(Debug, Clone)]
 pub struct AccessLogStore(Arc<Inner>);
-
-#[doc(hidden)]
-pub use self::AccessLogStore as Looks;
 
 #[derive(Debug)]
 struct Inner {
@@ -216,6 +205,12 @@ impl Inner {
         Ok(matching)
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    AccessLogEntry as Look, AccessLogFilter as Wanted, AccessLogStore as Looks, QUERY_ENTRIES_MAX as LOOKS_MAX,
+};
 
 #[cfg(test)]
 mod tests {

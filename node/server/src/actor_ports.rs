@@ -17,9 +17,6 @@ use tokio::sync::watch;
 #[derive(Debug, Clone)]
 pub struct ConsensusAdapter(pub Consensus);
 
-#[doc(hidden)]
-pub use self::ConsensusAdapter as Core;
-
 /// Builds a command without a timestamp, which the leader assigns.
 pub fn command_without_timestamp(body: CommandBody, traceparent: String) -> Command {
     Command {
@@ -28,9 +25,6 @@ pub fn command_without_timestamp(body: CommandBody, traceparent: String) -> Comm
         body,
     }
 }
-
-#[doc(hidden)]
-pub use self::command_without_timestamp as unstamped;
 
 impl Proposer for ConsensusAdapter {
     fn propose(&self, body: CommandBody, traceparent: String) -> BoxFuture<'_, Result<Outcome, ProposeError>> {
@@ -84,9 +78,6 @@ impl ReadingStore for ConsensusAdapter {
 #[derive(Debug, Clone)]
 pub struct QuorumWatch(pub watch::Receiver<bool>);
 
-#[doc(hidden)]
-pub use self::QuorumWatch as Majority;
-
 impl Quorum for QuorumWatch {
     fn has_quorum(&self) -> bool {
         *self.0.borrow()
@@ -101,11 +92,15 @@ impl Quorum for QuorumWatch {
 #[derive(Debug, Clone, Copy)]
 pub struct ProtobufReadingDecoder;
 
-#[doc(hidden)]
-pub use self::ProtobufReadingDecoder as ByContract;
-
 impl ReadingDecoder for ProtobufReadingDecoder {
     fn decode(&self, body: &[u8]) -> Result<Reading, String> {
         portcullis_wire::reading::decode_reading(body).map_err(|error| error.to_string())
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    ConsensusAdapter as Core, ProtobufReadingDecoder as ByContract, QuorumWatch as Majority,
+    command_without_timestamp as unstamped,
+};

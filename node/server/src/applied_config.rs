@@ -25,18 +25,12 @@ pub fn config_command(request: String, principal: Option<String>, body: External
     Some(command_without_timestamp(CommandBody::External(command), String::new()))
 }
 
-#[doc(hidden)]
-pub use self::config_command as configured;
-
 /// The last applied value, stored in a small file in the data directory.
 pub struct AppliedSetting {
     disk: Arc<dyn Disk>,
     blocking: Blocking,
     path: PathBuf,
 }
-
-#[doc(hidden)]
-pub use self::AppliedSetting as Taken;
 
 impl AppliedSetting {
     /// Stores the value in `meta/<name>` under `data_dir`.
@@ -70,3 +64,7 @@ impl std::fmt::Debug for AppliedSetting {
         write!(f, "AppliedSetting({})", self.path.display())
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{AppliedSetting as Taken, config_command as configured};

@@ -39,12 +39,6 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::Rule;
 use tonic::transport::Endpoint;
 
-#[doc(hidden)]
-pub use self::MissingPersonalRecords as PersonalGap;
-#[doc(hidden)]
-pub use self::last_success_ms as last_made_ms;
-#[doc(hidden)]
-pub use self::note_success as note_made;
 pub use self::personal::{MissingPersonalRecords, PersonalRecords};
 pub use self::recovery::promotion::Promotion;
 pub use self::recovery::recover;
@@ -65,8 +59,6 @@ const FORMAT: u32 = 2;
 /// Timeout for taking a snapshot that covers the whole log.
 pub const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 
-#[doc(hidden)]
-pub use self::SNAPSHOT_TIMEOUT as SNAPSHOT_WITHIN;
 /// How long to wait for a running node to write the bundles that its snapshot refers to.
 const BUNDLE_WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 const BUNDLE_POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -240,9 +232,6 @@ pub async fn create(
     }
     result.with_context(|| format!("backing up {} to {}", data_dir.display(), to.display()))
 }
-
-#[doc(hidden)]
-pub use self::create as make;
 
 fn read_owner(data_dir: &Path) -> anyhow::Result<(ClusterId, NodeId)> {
     data_folder_owner(&StdDisk, data_dir).with_context(|| {
@@ -485,9 +474,6 @@ pub fn is_caused_by_corruption(error: &anyhow::Error) -> bool {
     !error.chain().any(is_environment_error)
 }
 
-#[doc(hidden)]
-pub use self::is_caused_by_corruption as is_damage;
-
 /// Restores a backup into the data directory of a new cluster's first node. The new cluster continues the backup's log.
 ///
 /// # Errors
@@ -567,9 +553,6 @@ pub fn init_first_node(data_dir: &Path, cluster: ClusterId, node: NodeId, addres
     let members = BTreeMap::from([(node.0, Member::new(address))]);
     Ok(HistoryWriter::create(&offline_settings(data_dir, cluster, node))?.finish(&Ledger::new(), members)?)
 }
-
-#[doc(hidden)]
-pub use self::init_first_node as first_folder;
 
 /// Opens a stopped node without network access and snapshots all entries that it has seen committed.
 async fn snapshot_offline(settings: Settings) -> anyhow::Result<()> {
@@ -672,6 +655,14 @@ fn copy_file(source: &Path, to: &Path, name: &str) -> anyhow::Result<()> {
         .publish(&target, &content)
         .with_context(|| format!("writing {}", target.display()))
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    MissingPersonalRecords as PersonalGap, SNAPSHOT_TIMEOUT as SNAPSHOT_WITHIN, create as make,
+    init_first_node as first_folder, is_caused_by_corruption as is_damage, last_success_ms as last_made_ms,
+    note_success as note_made,
+};
 
 #[cfg(test)]
 mod tests {

@@ -35,11 +35,6 @@ impl PortTime {
         Self { rate, wall }
     }
 
-    #[doc(hidden)]
-    pub fn by(rate: PortClock, wall: WallClock) -> Self {
-        Self::with_wall_clock(rate, wall)
-    }
-
     /// Returns the current port time.
     pub fn now(&self) -> Timestamp {
         self.rate.port_time(self.unix_ms())
@@ -62,5 +57,13 @@ impl fmt::Debug for PortTime {
 impl portcullis_actors::Clock for PortTime {
     fn now(&self) -> Timestamp {
         PortTime::now(self)
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl PortTime {
+    pub fn by(rate: PortClock, wall: WallClock) -> Self {
+        Self::with_wall_clock(rate, wall)
     }
 }

@@ -25,9 +25,6 @@ pub enum ClockStatus {
     Unknown,
 }
 
-#[doc(hidden)]
-pub use self::ClockStatus as Standing;
-
 /// A wall-clock sample, and when it was taken.
 #[derive(Debug, Clone, Copy)]
 pub struct ClockSample {
@@ -37,9 +34,6 @@ pub struct ClockSample {
     pub unix_ms: u64,
 }
 
-#[doc(hidden)]
-pub use self::ClockSample as Shown;
-
 impl ClockSample {
     /// Returns how many milliseconds the sampled clock is ahead of a clock that now reads `unix_ms`, assuming that the
     /// sampled clock has not jumped since.
@@ -47,11 +41,6 @@ impl ClockSample {
         let elapsed = u64::try_from(self.at.elapsed().as_millis()).unwrap_or(u64::MAX);
         let now = i64::try_from(self.unix_ms.saturating_add(elapsed)).unwrap_or(i64::MAX);
         now.saturating_sub(i64::try_from(unix_ms).unwrap_or(i64::MAX))
-    }
-
-    #[doc(hidden)]
-    pub fn ahead_of(&self, unix_ms: u64) -> i64 {
-        self.millis_ahead_of(unix_ms)
     }
 }
 
@@ -64,9 +53,6 @@ pub struct GuardedClock {
     /// A sample of the trusted clocks from the last conclusive comparison.
     agreed: Arc<Mutex<Option<ClockSample>>>,
 }
-
-#[doc(hidden)]
-pub use self::GuardedClock as Stamps;
 
 impl GuardedClock {
     /// Creates a clock that is untrusted until a comparison succeeds.
@@ -168,6 +154,17 @@ fn compare_without_quorum(others: &[i64], distance_from_log: impl Fn(i64) -> u64
     match best {
         Some(best) if !agree(best, 0) => ClockStatus::Off(best),
         _ => ClockStatus::Right,
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ClockSample as Shown, ClockStatus as Standing, GuardedClock as Stamps};
+
+#[doc(hidden)]
+impl ClockSample {
+    pub fn ahead_of(&self, unix_ms: u64) -> i64 {
+        self.millis_ahead_of(unix_ms)
     }
 }
 

@@ -19,9 +19,6 @@ const EVENTS_MAX: usize = 10_000;
 /// All events of an inspection as (entry number, encoded leaf), in log order.
 pub type InspectionEvents = Vec<(u64, Bytes)>;
 
-#[doc(hidden)]
-pub use self::InspectionEvents as Course;
-
 /// An error loading an inspection's events.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadEventsError {
@@ -32,9 +29,6 @@ pub enum LoadEventsError {
     #[error("{0}")]
     Damaged(String),
 }
-
-#[doc(hidden)]
-pub use self::LoadEventsError as CourseError;
 
 /// Loads all events of an open or closed inspection, oldest first. Returns an empty list for an unknown inspection.
 pub async fn load_events(consensus: &Consensus, inspection: InspectionNo) -> Result<InspectionEvents, LoadEventsError> {
@@ -52,9 +46,6 @@ pub async fn load_events(consensus: &Consensus, inspection: InspectionNo) -> Res
     Ok(events)
 }
 
-#[doc(hidden)]
-pub use self::load_events as course;
-
 /// Rebuilds an open or closed inspection and returns it with its events, or `None` if it does not exist.
 pub async fn load_inspection(
     consensus: &Consensus,
@@ -66,9 +57,6 @@ pub async fn load_inspection(
     }
     Ok(Some((replay(inspection, &events)?, events)))
 }
-
-#[doc(hidden)]
-pub use self::load_inspection as read;
 
 /// Rebuilds an inspection from `events`, which must start with its first event.
 pub(crate) fn replay(inspection: InspectionNo, events: &[(u64, Bytes)]) -> Result<Inspection, LoadEventsError> {
@@ -109,9 +97,6 @@ pub struct ReadingsDeletion {
     pub archived: bool,
 }
 
-#[doc(hidden)]
-pub use self::ReadingsDeletion as Deletion;
-
 /// Returns the deletion of an inspection's readings, or `None` if they are still retained.
 pub fn readings_deletion(events: &InspectionEvents) -> Option<ReadingsDeletion> {
     // The deletion is not always the last entry, because an examination record can be corrected at any time.
@@ -131,5 +116,9 @@ pub fn readings_deletion(events: &InspectionEvents) -> Option<ReadingsDeletion> 
         })
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::readings_deletion as deletion;
+pub use self::{
+    InspectionEvents as Course, LoadEventsError as CourseError, ReadingsDeletion as Deletion, load_events as course,
+    load_inspection as read, readings_deletion as deletion,
+};

@@ -53,9 +53,6 @@ pub struct ReceivedHeartbeat {
     send_only: bool,
 }
 
-#[doc(hidden)]
-pub use self::ReceivedHeartbeat as Heard;
-
 /// Peer state, collected from incoming heartbeats and from responses to outgoing ones.
 #[derive(Debug, Default)]
 struct PeerTable {
@@ -145,9 +142,6 @@ pub struct HeartbeatSource {
     pub(crate) promotion: PromotionState,
 }
 
-#[doc(hidden)]
-pub use self::HeartbeatSource as Sender;
-
 impl Heartbeats {
     /// Starts the heartbeat senders and the failure detector, which run until `stop` is cancelled.
     pub fn start(
@@ -219,19 +213,9 @@ impl Heartbeats {
         self.inner.connected.subscribe()
     }
 
-    #[doc(hidden)]
-    pub fn in_touch(&self) -> watch::Receiver<bool> {
-        self.watch_connected()
-    }
-
     /// Returns the latest heartbeat received from another node.
     pub fn last_received(&self, node: NodeId) -> Option<ReceivedHeartbeat> {
         self.table().received.get(&node).cloned()
-    }
-
-    #[doc(hidden)]
-    pub fn heard(&self, node: NodeId) -> Option<ReceivedHeartbeat> {
-        self.last_received(node)
     }
 
     /// Returns a node's latest heartbeat, or a fresh one for this node.
@@ -264,11 +248,6 @@ impl Heartbeats {
         successors.max().map(|best| best.node)
     }
 
-    #[doc(hidden)]
-    pub fn freshest(&self) -> Option<NodeId> {
-        self.best_successor()
-    }
-
     /// Returns whether a node has sent a heartbeat recently. Always true for this node.
     pub fn is_up(&self, node: NodeId) -> bool {
         let received = || {
@@ -286,22 +265,12 @@ impl Heartbeats {
             .is_some_and(|received| received.send_only)
     }
 
-    #[doc(hidden)]
-    pub fn is_deaf(&self, node: NodeId) -> bool {
-        self.is_send_only(node)
-    }
-
     /// Returns whether a node has recently responded at the address that this node dials. Always true for this node.
     pub fn is_responding(&self, node: NodeId) -> bool {
         let table = self.table();
         let response = table.responses.get(&node);
         node == self.inner.node
             || response.is_some_and(|response| response.clock.at.elapsed() <= self.inner.timing.suspend)
-    }
-
-    #[doc(hidden)]
-    pub fn answers(&self, node: NodeId) -> bool {
-        self.is_responding(node)
     }
 
     fn table(&self) -> std::sync::MutexGuard<'_, PeerTable> {
@@ -353,11 +322,6 @@ impl Heartbeats {
             absent: host.as_ref().map(|host| host.absent_devices()).unwrap_or_default(),
             health: self.health(),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn own(&self) -> Heartbeat {
-        self.local_heartbeat()
     }
 
     async fn send_to_all(
@@ -459,11 +423,6 @@ impl Heartbeats {
             voters.iter().filter(|node| self.is_responding(**node)).count(),
             voters.len(),
         )
-    }
-
-    #[doc(hidden)]
-    pub fn voters_that_answer(&self) -> (usize, usize) {
-        self.responding_voters()
     }
 
     /// Recomputes the quorum and connectivity flags from recent heartbeats and responses.
@@ -605,4 +564,33 @@ fn fatal_rejection(status: &Status) -> Option<String> {
     ];
     let fatal = fatal.iter().any(|fatal| fatal.as_str() == reason);
     fatal.then(|| status.message().to_owned())
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{HeartbeatSource as Sender, ReceivedHeartbeat as Heard};
+
+#[doc(hidden)]
+impl Heartbeats {
+    pub fn in_touch(&self) -> watch::Receiver<bool> {
+        self.watch_connected()
+    }
+    pub fn heard(&self, node: NodeId) -> Option<ReceivedHeartbeat> {
+        self.last_received(node)
+    }
+    pub fn freshest(&self) -> Option<NodeId> {
+        self.best_successor()
+    }
+    pub fn is_deaf(&self, node: NodeId) -> bool {
+        self.is_send_only(node)
+    }
+    pub fn answers(&self, node: NodeId) -> bool {
+        self.is_responding(node)
+    }
+    pub fn own(&self) -> Heartbeat {
+        self.local_heartbeat()
+    }
+    pub fn voters_that_answer(&self) -> (usize, usize) {
+        self.responding_voters()
+    }
 }

@@ -171,11 +171,6 @@ impl Inference {
         }
         [up, requests, latency]
     }
-
-    #[doc(hidden)]
-    pub fn figures(&self) -> [MetricFamily; 3] {
-        self.metrics()
-    }
 }
 
 impl AlgorithmClient for Inference {
@@ -231,5 +226,13 @@ fn alarm_change(ledger: &Ledger, node: NodeId, problems: &[(Model, Failure)]) ->
         }
         (None, true) => Some(ClusterCommand::ClearAlarm { alarm }),
         _ => None,
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Inference {
+    pub fn figures(&self) -> [MetricFamily; 3] {
+        self.metrics()
     }
 }

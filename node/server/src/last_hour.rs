@@ -24,9 +24,6 @@ const INDEX_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Debug, Clone, Default)]
 pub struct LastHourStats(Arc<Mutex<LaneStats>>);
 
-#[doc(hidden)]
-pub use self::LastHourStats as LastHour;
-
 #[derive(Debug, Default)]
 struct LaneStats {
     exercises: HashSet<InspectionNo>,
@@ -76,11 +73,6 @@ impl LastHourStats {
         projection::run_projection(self, &consensus, from, &stop).await;
     }
 
-    #[doc(hidden)]
-    pub async fn follow(self, consensus: Consensus, now: Timestamp, stop: CancellationToken) {
-        self.follow_log(consensus, now, stop).await
-    }
-
     /// Returns the number of containers that `lane` scanned in the last hour, excluding exercises.
     pub fn scanned_count(&self, lane: LaneId, now: Timestamp) -> u32 {
         let stats = self.lock();
@@ -97,11 +89,6 @@ impl LastHourStats {
         passes + recorded.len() as u32
     }
 
-    #[doc(hidden)]
-    pub fn scanned(&self, lane: LaneId, now: Timestamp) -> u32 {
-        self.scanned_count(lane, now)
-    }
-
     /// Returns the median queue wait of containers assigned to `lanes`, in milliseconds.
     pub fn median_wait_ms(&self, lanes: &[LaneId], now: Timestamp) -> Option<u64> {
         let stats = self.lock();
@@ -112,11 +99,6 @@ impl LastHourStats {
             .collect();
         waits.sort_unstable();
         waits.get(waits.len().saturating_sub(1) / 2).copied()
-    }
-
-    #[doc(hidden)]
-    pub fn usual_wait(&self, lanes: &[LaneId], now: Timestamp) -> Option<u64> {
-        self.median_wait_ms(lanes, now)
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, LaneStats> {
@@ -219,6 +201,23 @@ impl LaneStats {
         while self.waits.front().is_some_and(is_expired) || self.waits.len() > MAX_WAIT_SAMPLES {
             self.waits.pop_front();
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::LastHourStats as LastHour;
+
+#[doc(hidden)]
+impl LastHourStats {
+    pub async fn follow(self, consensus: Consensus, now: Timestamp, stop: CancellationToken) {
+        self.follow_log(consensus, now, stop).await
+    }
+    pub fn scanned(&self, lane: LaneId, now: Timestamp) -> u32 {
+        self.scanned_count(lane, now)
+    }
+    pub fn usual_wait(&self, lanes: &[LaneId], now: Timestamp) -> Option<u64> {
+        self.median_wait_ms(lanes, now)
     }
 }
 

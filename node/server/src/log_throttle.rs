@@ -35,8 +35,11 @@ impl LogThrottle {
         *last = Some((Instant::now(), 0));
         Some(suppressed)
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl LogThrottle {
     pub fn now(&self) -> Option<u64> {
         self.try_acquire()
     }

@@ -25,11 +25,6 @@ impl Neighbours {
         Self { others, voters }
     }
 
-    #[doc(hidden)]
-    pub fn told(me: NodeId, members: impl IntoIterator<Item = (NodeId, String)>, voters: Vec<NodeId>) -> Self {
-        Self::from_members(me, members, voters)
-    }
-
     fn from_raft(me: NodeId, members: &Members, consensus: &Consensus) -> Self {
         let all = members.all().map(|(node, member)| {
             let address = consensus.resolve_address(node, member.address.clone());
@@ -80,9 +75,6 @@ pub fn watch_membership(
     receiver
 }
 
-#[doc(hidden)]
-pub use self::watch_membership as follow;
-
 /// One task or connection per neighbour. Each is restarted when its neighbour's address changes and cancelled when the
 /// neighbour leaves.
 #[derive(Debug)]
@@ -122,18 +114,31 @@ impl<T> PerNeighbour<T> {
         }
     }
 
-    #[doc(hidden)]
-    pub fn watch_membership(
+    /// Returns the entry for `node`.
+    pub fn get(&self, node: NodeId) -> Option<&T> {
+        self.entries.get(&node).map(|(_, _, started)| started)
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::watch_membership as follow;
+
+#[doc(hidden)]
+impl Neighbours {
+    pub fn told(me: NodeId, members: impl IntoIterator<Item = (NodeId, String)>, voters: Vec<NodeId>) -> Self {
+        Self::from_members(me, members, voters)
+    }
+}
+
+#[doc(hidden)]
+impl<T> PerNeighbour<T> {
+    pub fn follow(
         &mut self,
         others: &BTreeMap<NodeId, String>,
         start: impl FnMut(NodeId, &str, CancellationToken) -> T,
     ) {
         self.reconcile(others, start)
-    }
-
-    /// Returns the entry for `node`.
-    pub fn get(&self, node: NodeId) -> Option<&T> {
-        self.entries.get(&node).map(|(_, _, started)| started)
     }
 }
 

@@ -21,11 +21,6 @@ impl Peer {
         let is_loopback = |address: SocketAddr| address.ip().to_canonical().is_loopback();
         self.encrypted || self.address.is_none_or(is_loopback)
     }
-
-    #[doc(hidden)]
-    pub fn is_private(&self) -> bool {
-        self.is_secure()
-    }
 }
 
 /// The authentication state of a peer.
@@ -40,5 +35,13 @@ pub enum Authentication {
     Proved(Name),
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::Authentication as Proof;
+
+#[doc(hidden)]
+impl Peer {
+    pub fn is_private(&self) -> bool {
+        self.is_secure()
+    }
+}

@@ -52,14 +52,8 @@ pub struct DiskSpace {
     pub total: u64,
 }
 
-#[doc(hidden)]
-pub use self::DiskSpace as Space;
-
 /// Returns the space on the disk that contains a directory.
 pub type DiskSpaceFn = Arc<dyn Fn(&Path) -> DiskSpace + Send + Sync>;
-
-#[doc(hidden)]
-pub use self::DiskSpaceFn as HowFull;
 
 /// The machine resources that a node uses.
 #[derive(Clone)]
@@ -94,15 +88,10 @@ pub struct Platform {
 /// viewer's identity.
 pub type ConsoleFactory = Arc<dyn Fn(Backend) -> axum::Router + Send + Sync>;
 
-#[doc(hidden)]
-pub use self::ConsoleFactory as Pages;
 /// Returns a factory for a node without a web console.
 pub fn no_console() -> ConsoleFactory {
     Arc::new(|_| axum::Router::new())
 }
-
-#[doc(hidden)]
-pub use self::no_console as no_pages;
 
 /// This node's services, exactly as served over the network. Each request carries the calling [`Peer`].
 pub type Backend = BoxCloneSyncService<Request<Body>, Response<Body>, Infallible>;
@@ -310,11 +299,6 @@ impl Connection {
         Self { abort, ..self }
     }
 
-    #[doc(hidden)]
-    pub fn until(self, abort: BoxFuture<'static, ()>) -> Self {
-        self.abort_on(abort)
-    }
-
     /// Holds `permit` for the lifetime of the connection.
     #[must_use]
     pub fn with_permit(self, permit: Option<OwnedSemaphorePermit>) -> Self {
@@ -322,11 +306,6 @@ impl Connection {
             _permit: permit,
             ..self
         }
-    }
-
-    #[doc(hidden)]
-    pub fn in_place(self, permit: Option<OwnedSemaphorePermit>) -> Self {
-        self.with_permit(permit)
     }
 
     /// Returns the remote peer.
@@ -382,6 +361,20 @@ impl AsyncWrite for Connection {
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut *self.stream).poll_shutdown(cx)
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ConsoleFactory as Pages, DiskSpace as Space, DiskSpaceFn as HowFull, no_console as no_pages};
+
+#[doc(hidden)]
+impl Connection {
+    pub fn until(self, abort: BoxFuture<'static, ()>) -> Self {
+        self.abort_on(abort)
+    }
+    pub fn in_place(self, permit: Option<OwnedSemaphorePermit>) -> Self {
+        self.with_permit(permit)
     }
 }
 

@@ -61,9 +61,6 @@ pub async fn run_sweeps(
     while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
 }
 
-#[doc(hidden)]
-pub use self::run_sweeps as watch;
-
 /// The result of scanning the log for expired readings.
 #[derive(Debug, Default)]
 struct ExpiredBatch {
@@ -154,11 +151,6 @@ impl Sweep {
             }
         }
         Some(rules)
-    }
-
-    #[doc(hidden)]
-    pub async fn by_age(&mut self) -> Option<Retention> {
-        self.expire_by_age().await
     }
 
     /// Deletes readings early while a disk has less free space than the rules require, unless deleting has stopped
@@ -410,4 +402,15 @@ async fn retained_readings(consensus: &Consensus, inspection: InspectionNo, fate
     digests.sort_unstable();
     digests.dedup();
     Ok(digests)
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::run_sweeps as watch;
+
+#[doc(hidden)]
+impl Sweep {
+    pub async fn by_age(&mut self) -> Option<Retention> {
+        self.expire_by_age().await
+    }
 }

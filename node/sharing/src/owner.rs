@@ -36,11 +36,6 @@ impl Secret {
         self.signing_key().verifying_key().to_bytes()
     }
 
-    #[doc(hidden)]
-    pub fn public(&self) -> [u8; 32] {
-        self.public_key()
-    }
-
     /// Derives the keys for `list_version` after `rotations` manual key rotations.
     ///
     /// # Panics
@@ -68,11 +63,6 @@ impl EditionKey {
     /// Returns the OPRF public key, which identifies the edition.
     pub fn public_key(&self) -> [u8; 32] {
         Suite::serialize_elem(self.oprf.get_public_key()).into()
-    }
-
-    #[doc(hidden)]
-    pub fn public(&self) -> [u8; 32] {
-        self.public_key()
     }
 
     /// The tag of a listed identifier.
@@ -137,11 +127,6 @@ impl EditionKey {
     pub fn count_identifiers(blinded: &[u8]) -> Result<u32, Error> {
         u32::try_from(parse(blinded)?.len()).map_err(|_| Error::BatchSize)
     }
-
-    #[doc(hidden)]
-    pub fn count(blinded: &[u8]) -> Result<u32, Error> {
-        Self::count_identifiers(blinded)
-    }
 }
 
 fn parse(blinded: &[u8]) -> Result<Vec<BlindedElement<Suite>>, Error> {
@@ -149,4 +134,22 @@ fn parse(blinded: &[u8]) -> Result<Vec<BlindedElement<Suite>>, Error> {
         return Err(Error::BatchSize);
     }
     parse_elements("blinded", blinded, BlindedElement::<Suite>::deserialize)
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Secret {
+    pub fn public(&self) -> [u8; 32] {
+        self.public_key()
+    }
+}
+
+#[doc(hidden)]
+impl EditionKey {
+    pub fn public(&self) -> [u8; 32] {
+        self.public_key()
+    }
+    pub fn count(blinded: &[u8]) -> Result<u32, Error> {
+        Self::count_identifiers(blinded)
+    }
 }

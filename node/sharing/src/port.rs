@@ -49,11 +49,6 @@ impl VerifiedEdition {
     pub fn public_key(&self) -> [u8; 32] {
         self.public
     }
-
-    #[doc(hidden)]
-    pub fn public(&self) -> [u8; 32] {
-        self.public_key()
-    }
 }
 
 impl Query {
@@ -121,5 +116,13 @@ impl Query {
         outputs
             .map(|output| output.map(|output| output.to_vec()).map_err(|_| Error::Identifier))
             .collect()
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl VerifiedEdition {
+    pub fn public(&self) -> [u8; 32] {
+        self.public_key()
     }
 }

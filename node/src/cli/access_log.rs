@@ -26,9 +26,6 @@ pub struct AccessLogArgs {
     since: Option<TimeBound>,
 }
 
-#[doc(hidden)]
-pub use self::AccessLogArgs as LooksArgs;
-
 pub(super) async fn list(cluster: &Cluster, output: &mut Output, args: &AccessLogArgs) -> Result<Exit, Failure> {
     let [since] = resolve(cluster, [args.since]).await?;
     let request = v1::ListLooksRequest {
@@ -80,3 +77,7 @@ fn render(entries: &[v1::Look], layout: Layout) -> String {
     });
     layout.table(&COLUMNS, rows.collect())
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::AccessLogArgs as LooksArgs;

@@ -101,8 +101,6 @@ use clap::{CommandFactory as _, FromArgMatches as _};
 pub(crate) use portcullis_command::global::print_document;
 use portcullis_command::{files, json};
 
-#[doc(hidden)]
-pub use self::SharingChangeArgs as Reasoned;
 pub use access::AccessCommand;
 pub use alarm::AlarmCommand;
 pub use algorithm::AlgorithmCommand;
@@ -355,6 +353,10 @@ async fn run(global: &GlobalOptions, command: ClientCommand, flags: Flags) -> Re
         | ClientCommand::Risk(_) => Ok(Exit::Ok),
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::SharingChangeArgs as Reasoned;
 
 #[cfg(test)]
 mod tests {

@@ -101,9 +101,6 @@ pub struct SharingChangeArgs {
     options: RequestOptions,
 }
 
-#[doc(hidden)]
-pub use self::SharingChangeArgs as Reasoned;
-
 fn parse_key(text: &str) -> Result<[u8; 32], String> {
     let mut key = [0; 32];
     hex::decode_to_slice(text.trim(), &mut key).map_err(|_| "expected 64 hexadecimal digits")?;
@@ -139,7 +136,7 @@ pub(super) async fn run(
     macro_rules! send {
         ($request:ident { $($field:ident: $value:expr),* }) => {{
             let request = v1::$request {
-                context: encode(&request_context),
+                context: to_proto_context(&request_context),
                 name: name.clone(),
                 reason: why.reason.clone(),
                 $($field: $value),*
@@ -219,3 +216,7 @@ fn render_shares_and_partners(response: &v1::ListSharingResponse, layout: Layout
         false => parts.join("\n\n"),
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::SharingChangeArgs as Reasoned;

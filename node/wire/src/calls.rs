@@ -119,11 +119,6 @@ impl CallPage {
         }
     }
 
-    #[doc(hidden)]
-    pub fn next(&self, listed: &[(CallContainer, &Inspection)]) -> Option<InspectionNo> {
-        self.next_cursor(listed)
-    }
-
     fn matches(&self, case: &Inspection) -> bool {
         let matches_text = |text: &str| search_key(text).contains(&self.text);
         matches_text(case.equipment.as_str())
@@ -252,6 +247,14 @@ pub fn encode_container(container: &CallContainer, inspection: pb::Inspection) -
         shortlanded: container.shortlanded,
         overlanded: container.overlanded,
         progress: encode_progress(container.progress).into(),
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl CallPage {
+    pub fn next(&self, listed: &[(CallContainer, &Inspection)]) -> Option<InspectionNo> {
+        self.next_cursor(listed)
     }
 }
 

@@ -15,9 +15,6 @@ pub fn no_quorum_message(responding: usize, voters: usize) -> String {
     format!("No quorum: {responding} of {voters} nodes {verb}")
 }
 
-#[doc(hidden)]
-pub use self::no_quorum_message as no_majority;
-
 /// Encodes an actor's placement.
 pub fn encode_placement(key: &ActorKey, placement: &Placement) -> pb::ActorPlacement {
     pb::ActorPlacement {
@@ -104,6 +101,10 @@ pub fn encode_node(node: NodeId, record: &NodeRecord, heartbeat: Option<&Heartbe
         store_faults: encode_store_faults(node, &health.store_faults),
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::no_quorum_message as no_majority;
 
 #[cfg(test)]
 mod tests {

@@ -109,11 +109,6 @@ impl Submission {
         }
     }
 
-    #[doc(hidden)]
-    pub fn begin(&self, document: Digest) -> DocumentCommand {
-        self.begin_command(document)
-    }
-
     /// Returns the text that the column mapping contributes to the request ID of each step. Empty if there is no
     /// mapping.
     pub fn mapping_tag(&self) -> String {
@@ -139,17 +134,11 @@ pub fn mark_declined(result: &mut pb::ContainerResult, outcome: Effect, reason: 
     result.refusal = Some(pb::DocumentRefusal { reason, detail });
 }
 
-#[doc(hidden)]
-pub use self::mark_declined as decline;
-
 /// Records the outcome of a container's command in `result`. A command numbered below `first_command` came from an
 /// earlier request, and is marked as a duplicate.
 pub fn record_outcome(result: &mut pb::ContainerResult, outcome: &Outcome, first_command: CommandNo) {
     record_step_outcome(result, outcome, first_command, false);
 }
-
-#[doc(hidden)]
-pub use self::record_outcome as record;
 
 /// Like [`record_outcome`], with `is_declare` set if the command was a `Declare`.
 pub fn record_step_outcome(
@@ -219,9 +208,6 @@ pub fn record_step_outcome(
     }
 }
 
-#[doc(hidden)]
-pub use self::record_step_outcome as record_step;
-
 /// Appends the `findings` that are not already in `known`.
 pub fn add_findings(known: &mut Vec<pb::Finding>, findings: &[Finding]) {
     for finding in findings.iter().map(encode_finding) {
@@ -268,8 +254,18 @@ pub fn finalize_response(response: &mut pb::SubmitDocumentResponse) {
     response.counts = Some(counts);
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::finalize_response as finish;
+pub use self::{
+    finalize_response as finish, mark_declined as decline, record_outcome as record, record_step_outcome as record_step,
+};
+
+#[doc(hidden)]
+impl Submission {
+    pub fn begin(&self, document: Digest) -> DocumentCommand {
+        self.begin_command(document)
+    }
+}
 
 #[cfg(test)]
 mod tests {

@@ -60,9 +60,6 @@ pub fn decode_drift_baseline(baseline: pb::PolicyWatch) -> Result<DriftBaseline,
     })
 }
 
-#[doc(hidden)]
-pub use self::decode_drift_baseline as decode_watch;
-
 /// Encodes a policy's drift baseline.
 pub fn encode_drift_baseline(baseline: &DriftBaseline) -> pb::PolicyWatch {
     let weight = |reference: &WeightBaseline| pb::PolicyWeightReference {
@@ -90,9 +87,6 @@ pub fn encode_drift_baseline(baseline: &DriftBaseline) -> pb::PolicyWatch {
         port_tier: encode_tier(baseline.port_tier).into(),
     }
 }
-
-#[doc(hidden)]
-pub use self::encode_drift_baseline as encode_watch;
 
 fn decode_share(field: &str, value: i32) -> Result<Share, InvalidField> {
     invalid::known_enum(field, value, |variant| match variant {
@@ -186,8 +180,12 @@ pub fn encode_drifting_charts(ledger: &Ledger) -> Vec<String> {
         .collect()
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::encode_drifting_charts as encode_adrift;
+pub use self::{
+    decode_drift_baseline as decode_watch, encode_drift_baseline as encode_watch,
+    encode_drifting_charts as encode_adrift,
+};
 
 #[cfg(test)]
 mod tests {

@@ -129,9 +129,6 @@ pub struct HeartbeatResponse {
     pub unix_time_ms: u64,
 }
 
-#[doc(hidden)]
-pub use self::HeartbeatResponse as HeartbeatAnswer;
-
 /// Decodes a heartbeat.
 ///
 /// # Errors
@@ -246,9 +243,6 @@ pub fn decode_heartbeat_response(response: pb::BeatResponse) -> Result<Heartbeat
     })
 }
 
-#[doc(hidden)]
-pub use self::decode_heartbeat_response as decode_heartbeat_answer;
-
 /// Encodes a heartbeat response.
 pub fn encode_heartbeat_response(response: &HeartbeatResponse) -> pb::BeatResponse {
     pb::BeatResponse {
@@ -258,9 +252,6 @@ pub fn encode_heartbeat_response(response: &HeartbeatResponse) -> pb::BeatRespon
         unix_time_ms: response.unix_time_ms,
     }
 }
-
-#[doc(hidden)]
-pub use self::encode_heartbeat_response as encode_heartbeat_answer;
 
 /// Returns `None` for an unknown store, so that heartbeats from a newer release are still accepted.
 fn decode_store_fault(fault: &v1::StoreFault) -> Option<StoreFault> {
@@ -304,6 +295,13 @@ fn encode_log_point(point: &LogPoint) -> pb::LogPoint {
         root: encode_digest(&point.root),
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    HeartbeatResponse as HeartbeatAnswer, decode_heartbeat_response as decode_heartbeat_answer,
+    encode_heartbeat_response as encode_heartbeat_answer,
+};
 
 #[cfg(test)]
 mod tests {

@@ -472,9 +472,6 @@ pub fn encode_family_explanation(sum: &ScoreBreakdown) -> pb::FamilyExplanation 
     }
 }
 
-#[doc(hidden)]
-pub use self::encode_family_explanation as encode_sum;
-
 fn encode_explanation(explanation: &Explanation) -> pb::Explanation {
     pb::Explanation {
         sentence: explanation.sentence.clone(),
@@ -494,6 +491,10 @@ fn encode_explanation(explanation: &Explanation) -> pb::Explanation {
             .collect(),
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::encode_family_explanation as encode_sum;
 
 #[cfg(test)]
 mod tests {

@@ -74,8 +74,9 @@ pub mod write;
 
 pub use invalid::InvalidField;
 
-#[cfg(test)]
-mod samples;
-
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::reading_blob as kept;
+
+#[cfg(test)]
+mod samples;

@@ -25,9 +25,6 @@ pub const LINK_VERSION: u32 = 1;
 /// The default time to live of a message, used if the sender specifies none.
 pub const DEFAULT_TTL: Duration = Duration::from_millis(1000);
 
-#[doc(hidden)]
-pub use self::DEFAULT_TTL as TTL;
-
 const TRACEPARENT_MAX: usize = 128;
 const REASON_MAX: usize = 64;
 
@@ -102,9 +99,6 @@ pub struct ActorMessage {
     pub envelope: Envelope,
 }
 
-#[doc(hidden)]
-pub use self::ActorMessage as Tell;
-
 /// A traffic class. Each class has its own flow control.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TrafficClass {
@@ -113,9 +107,6 @@ pub enum TrafficClass {
     /// Relayed device frames.
     Device,
 }
-
-#[doc(hidden)]
-pub use self::TrafficClass as Class;
 
 /// A negative acknowledgement of an undelivered message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -431,6 +422,10 @@ fn decode_lane_load(load: pb::LinkLaneLoad) -> Result<LaneLoad, InvalidField> {
         pass_s: load.pass_s,
     })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ActorMessage as Tell, DEFAULT_TTL as TTL, TrafficClass as Class};
 
 #[cfg(test)]
 mod tests {

@@ -57,9 +57,6 @@ pub fn decode_candidate_policy(policy: Option<pb::Policy>) -> Result<Policy, Inv
     }
 }
 
-#[doc(hidden)]
-pub use self::decode_candidate_policy as decode_tried_policy;
-
 /// Decodes the digest of the requested policy. Returns `None`, meaning the active policy, if the field is empty.
 ///
 /// # Errors
@@ -380,6 +377,10 @@ pub(crate) fn encode_activation(activation: &Activation) -> pb::PolicyActivation
         reason: activation.reason.clone(),
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::decode_candidate_policy as decode_tried_policy;
 
 #[cfg(test)]
 mod tests {

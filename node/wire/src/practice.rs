@@ -17,9 +17,6 @@ pub fn encode_exercise_id(inspection: InspectionNo, seed: u64) -> String {
     format!("{:032x}", (u128::from(seed) << 64) | u128::from(inspection.0))
 }
 
-#[doc(hidden)]
-pub use self::encode_exercise_id as encode_exercise;
-
 /// Decodes an exercise id into its inspection number and seed.
 ///
 /// # Errors
@@ -29,9 +26,6 @@ pub fn decode_exercise_id(id: &str) -> Result<(InspectionNo, u64), InvalidField>
     let number = number.ok_or_else(|| InvalidField::new("exercise", "expected an id from DrawPractice"))?;
     Ok((InspectionNo(number as u64), (number >> 64) as u64))
 }
-
-#[doc(hidden)]
-pub use self::decode_exercise_id as decode_exercise;
 
 /// Decodes the marks that an analyst submits for an exercise.
 ///
@@ -57,9 +51,6 @@ pub fn decode_submitted_marks(marks: &[pb::ImageMark]) -> Result<Vec<ImageMark>,
     };
     marks.iter().enumerate().map(decode).collect()
 }
-
-#[doc(hidden)]
-pub use self::decode_submitted_marks as decode_answer;
 
 /// Encodes an image as one message per strip. Only the first message includes `goods`.
 pub fn encode_image(strips: Vec<ImageStrip>, mut goods: String) -> impl Iterator<Item = pb::GetPracticeImageResponse> {
@@ -88,3 +79,10 @@ pub fn encode_feedback(object: Option<(&str, ImageMark)>, on_object: Vec<bool>) 
         on_object,
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    decode_exercise_id as decode_exercise, decode_submitted_marks as decode_answer,
+    encode_exercise_id as encode_exercise,
+};

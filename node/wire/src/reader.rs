@@ -82,11 +82,6 @@ impl Reader {
         self.terminals.as_ref().is_none_or(|own| own.contains(terminal))
     }
 
-    #[doc(hidden)]
-    pub fn covers(&self, terminal: &TerminalId) -> bool {
-        self.covers_terminal(terminal)
-    }
-
     /// Returns whether the reader is limited to container status or to specific terminals.
     pub fn is_restricted(&self) -> bool {
         self.status_only || self.terminals.is_some()
@@ -214,5 +209,13 @@ fn tier_only(conclusion: &pb::Conclusion) -> pb::Conclusion {
         concluded_at_ms: conclusion.concluded_at_ms,
         entry: conclusion.entry,
         ..Default::default()
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Reader {
+    pub fn covers(&self, terminal: &TerminalId) -> bool {
+        self.covers_terminal(terminal)
     }
 }

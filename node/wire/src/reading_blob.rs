@@ -27,9 +27,6 @@ pub fn readings_from_blob(blob: &Bytes) -> Result<Vec<pb::SignedReading>, CodecE
     }
 }
 
-#[doc(hidden)]
-pub use self::readings_from_blob as encode_kept;
-
 /// Rebuilds the stored blob from its readings. The digest in the decision log covers exactly these bytes.
 pub fn readings_to_blob(readings: &[pb::SignedReading]) -> Vec<u8> {
     let length = |bytes: &Bytes| u32::try_from(bytes.len()).unwrap_or(u32::MAX);
@@ -44,8 +41,9 @@ pub fn readings_to_blob(readings: &[pb::SignedReading]) -> Vec<u8> {
     blob
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::readings_to_blob as decode_kept;
+pub use self::{readings_from_blob as encode_kept, readings_to_blob as decode_kept};
 
 #[cfg(test)]
 mod tests {

@@ -63,9 +63,6 @@ pub fn fill_texts_from_note(reading: &mut pb::ImageReading, note: &str) {
     }
 }
 
-#[doc(hidden)]
-pub use self::fill_texts_from_note as add_texts;
-
 /// Decodes the name of an analyst.
 ///
 /// # Errors
@@ -100,9 +97,6 @@ pub fn encode_analyst_view(case: &Inspection, images: &[&RecordedEvidence]) -> p
     }
 }
 
-#[doc(hidden)]
-pub use self::encode_analyst_view as encode_images;
-
 /// Encodes an analyst's duty status. `tasks` are the reviews assigned to the analyst.
 pub fn encode_analyst_work(
     ledger: &Ledger,
@@ -122,9 +116,6 @@ pub fn encode_analyst_work(
         port_time_ms: now.0,
     }
 }
-
-#[doc(hidden)]
-pub use self::encode_analyst_work as encode_work;
 
 /// Encodes the state of the reading room, without a read point.
 pub fn encode_reading_room(ledger: &Ledger, now: Timestamp, with_disputes: bool) -> pb::GetReadingRoomResponse {
@@ -157,12 +148,16 @@ pub fn encode_reading_room(ledger: &Ledger, now: Timestamp, with_disputes: bool)
     }
 }
 
-#[doc(hidden)]
-pub use self::encode_reading_room as encode_room;
-
 fn saturating_u32(count: usize) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    encode_analyst_view as encode_images, encode_analyst_work as encode_work, encode_reading_room as encode_room,
+    fill_texts_from_note as add_texts,
+};
 
 #[cfg(test)]
 mod tests {

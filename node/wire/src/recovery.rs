@@ -205,9 +205,6 @@ pub fn mask_frozen_clearance(ledger: &Ledger, encoded: &mut pb::Event) {
     }
 }
 
-#[doc(hidden)]
-pub use self::mask_frozen_clearance as freeze_clearance;
-
 /// Like `mask_frozen_clearance`, but also masks the kind and details of an event that permits an exit, because stream
 /// and webhook receivers may act on them. The masked event states only that its container may not leave. `encoded` is
 /// `event` as encoded for the reader.
@@ -222,5 +219,6 @@ pub fn mask_frozen_event(ledger: &Ledger, event: &Event, encoded: &mut pb::Event
     }
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::mask_frozen_event as freeze_event;
+pub use self::{mask_frozen_clearance as freeze_clearance, mask_frozen_event as freeze_event};

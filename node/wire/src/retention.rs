@@ -60,9 +60,6 @@ pub fn encode_current_retention(ledger: &Ledger) -> pb::GetRetentionResponse {
     }
 }
 
-#[doc(hidden)]
-pub use self::encode_current_retention as encode_retention_of;
-
 /// Decodes a request to set the number of nodes that store each reading.
 ///
 /// # Errors
@@ -74,6 +71,10 @@ pub fn decode_set_reading_copies(request: pb::SetReadingCopiesRequest) -> Result
         reason: invalid::reason(request.reason)?,
     }))
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::encode_current_retention as encode_retention_of;
 
 #[cfg(test)]
 mod tests {

@@ -13,8 +13,6 @@ use portcullis_domain::scan::{FileKind, ImageSetup, Order, PassTiming, Scan, Sca
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scan_file::Kind;
 
-#[doc(hidden)]
-pub use self::INTERPRETED_FILES_MAX as INTERPRETED_MAX;
 pub use self::signed::{SignedFields, SignedRecord};
 pub use self::submission::{
     FILE_BYTES_MAX, INTERPRETED_FILES_MAX, NAME_BYTES_MAX, REMARKS_MAX, REQUEST_BYTES_MAX, Submission, SubmittedFile,
@@ -112,9 +110,6 @@ pub fn decode_define_scanner(request: pb::DefineScannerRequest) -> Result<Extern
     Ok(context.command(ExternalBody::Scan(command)))
 }
 
-#[doc(hidden)]
-pub use self::decode_define_scanner as decode_define;
-
 /// Decodes `RemoveScanner`.
 ///
 /// # Errors
@@ -124,9 +119,6 @@ pub fn decode_remove_scanner(request: pb::RemoveScannerRequest) -> Result<Extern
     let name = decode_scanner_name("name", &request.name)?;
     Ok(context.command(ExternalBody::Scan(ScanCommand::Remove(name))))
 }
-
-#[doc(hidden)]
-pub use self::decode_remove_scanner as decode_remove;
 
 fn encode_sensors(sensors: &[Modality]) -> Vec<i32> {
     sensors.iter().map(|sensor| encode_modality(*sensor).into()).collect()
@@ -228,3 +220,10 @@ pub(crate) fn encode_scan(scan: &Scan) -> pb::Scan {
         ..pb::Scan::default()
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    INTERPRETED_FILES_MAX as INTERPRETED_MAX, decode_define_scanner as decode_define,
+    decode_remove_scanner as decode_remove,
+};

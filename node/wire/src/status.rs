@@ -180,9 +180,6 @@ pub fn invalid_token(field: &str, error: TokenError) -> Status {
     Status::with_error_details(code, message(error.reason(), field, &detail), details)
 }
 
-#[doc(hidden)]
-pub use self::invalid_token as token;
-
 /// Returns the status for an invalid watch or list request. `token_field` is the name of the request's token field.
 pub fn invalid_query(token_field: &str, unusable: &InvalidQuery) -> Status {
     match unusable {
@@ -190,9 +187,6 @@ pub fn invalid_query(token_field: &str, unusable: &InvalidQuery) -> Status {
         InvalidQuery::Token(error) => invalid_token(token_field, *error),
     }
 }
-
-#[doc(hidden)]
-pub use self::invalid_query as unusable;
 
 /// Returns the status for an unauthenticated or unauthorised request.
 pub fn denied(code: Code, reason: &str, detail: &str) -> Status {
@@ -234,9 +228,6 @@ pub fn outcome_unknown(detail: &str) -> Status {
     let text = format!("{OUTCOME_UNKNOWN}: {detail}; retry with the same request id and body");
     Status::with_error_details(Code::Unknown, text, details(OUTCOME_UNKNOWN, &[(WRITE_KEY, outcome)]))
 }
-
-#[doc(hidden)]
-pub use self::outcome_unknown as unknown;
 
 /// Returns the status for an entry beyond the end of the log.
 pub fn beyond_head(entry: u64, log_size: u64) -> Status {
@@ -282,9 +273,6 @@ pub struct LaneOwner {
     /// The node's address.
     pub address: String,
 }
-
-#[doc(hidden)]
-pub use self::LaneOwner as LaneHome;
 
 impl LaneOwner {
     /// Extracts the node to attach to from a `LANE_ELSEWHERE` status. Returns `None` for any other status.
@@ -365,9 +353,6 @@ pub enum WriteFailure {
     },
 }
 
-#[doc(hidden)]
-pub use self::WriteFailure as WriteAnswer;
-
 impl WriteFailure {
     /// Classifies a status. The outcome is unknown unless the details mark it as a refusal, so DEADLINE_EXCEEDED,
     /// CANCELLED and a bare UNAVAILABLE are unknown. Without details, only codes that are returned before a node
@@ -409,8 +394,17 @@ impl WriteFailure {
             Self::Unknown { .. } => Some(Duration::ZERO),
         }
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    LaneOwner as LaneHome, WriteFailure as WriteAnswer, invalid_query as unusable, invalid_token as token,
+    outcome_unknown as unknown,
+};
+
+#[doc(hidden)]
+impl WriteFailure {
     pub fn again_after(&self) -> Option<Duration> {
         self.retry_delay()
     }

@@ -66,9 +66,6 @@ pub fn decode_cursor(after: &str) -> Result<Option<StopTarget>, InvalidField> {
     })
 }
 
-#[doc(hidden)]
-pub use self::decode_cursor as decode_position;
-
 /// Encodes the last target on a page of holds as a pagination cursor.
 pub fn encode_cursor(last: &StopTarget) -> String {
     match last {
@@ -76,9 +73,6 @@ pub fn encode_cursor(last: &StopTarget) -> String {
         StopTarget::Bill(number) => format!("{BILL_PREFIX}{number}"),
     }
 }
-
-#[doc(hidden)]
-pub use self::encode_cursor as encode_position;
 
 pub(crate) fn encode_stop_key(key: &StopKey) -> pb::AgencyHold {
     let (equipment_id, bill) = match &key.target {
@@ -137,6 +131,10 @@ pub(crate) fn encode_lift_request(ledger: &Ledger, record: &AgencyHoldRecord) ->
         ..Default::default()
     })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{decode_cursor as decode_position, encode_cursor as encode_position};
 
 #[cfg(test)]
 mod tests {

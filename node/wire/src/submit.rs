@@ -27,9 +27,6 @@ pub enum WriteKind {
     RecordExit,
 }
 
-#[doc(hidden)]
-pub use self::WriteKind as Kind;
-
 /// Decodes the write at `index` of a batch. `ruling_salt` is passed to [`write::decode_adjudicate`]; `new_salt` is
 /// called once for an announcement, an amendment or an exit, and must return random bytes.
 ///
@@ -96,9 +93,6 @@ pub fn encode_success_with_warning(
     encoded
 }
 
-#[doc(hidden)]
-pub use self::encode_success_with_warning as encode_warned_success;
-
 /// Encodes the result of a write that failed, or whose outcome is unknown.
 pub fn encode_failure(status: &Status) -> pb::SubmitResult {
     let failure = pb::Failure {
@@ -110,3 +104,7 @@ pub fn encode_failure(status: &Status) -> pb::SubmitResult {
         result: Some(Reply::Failure(failure)),
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{WriteKind as Kind, encode_success_with_warning as encode_warned_success};

@@ -62,9 +62,6 @@ enum TokenKind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FilterHash(pub [u8; 8]);
 
-#[doc(hidden)]
-pub use self::FilterHash as Conditions;
-
 impl FilterHash {
     /// Hashes filters, given in canonical order as lists of strings. Order and duplicates within a list affect the
     /// hash, so callers must first sort and deduplicate lists where these should not matter.
@@ -148,6 +145,10 @@ fn decode(kind: TokenKind, text: &str, cluster: ClusterId, filter_hash: FilterHa
         Ok(u64::from_be_bytes(position))
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::FilterHash as Conditions;
 
 #[cfg(test)]
 mod tests {

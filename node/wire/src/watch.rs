@@ -21,8 +21,6 @@ const VALUES_MAX: usize = 1000;
 /// The default number of inspections per page.
 pub const PAGE_SIZE_DEFAULT: usize = 50;
 
-#[doc(hidden)]
-pub use self::PAGE_SIZE_DEFAULT as PAGE_SIZE;
 /// The maximum number of inspections per page.
 pub const PAGE_SIZE_MAX: usize = 500;
 
@@ -36,9 +34,6 @@ pub enum InvalidQuery {
     #[error(transparent)]
     Token(#[from] TokenError),
 }
-
-#[doc(hidden)]
-pub use self::InvalidQuery as Unusable;
 
 /// Selects the events of a watch. An event must match all conditions, and an empty condition matches every event.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -58,11 +53,6 @@ impl WatchFilter {
         }
     }
 
-    #[doc(hidden)]
-    pub fn of_kinds(kinds: &[String]) -> Self {
-        Self::for_kinds(kinds)
-    }
-
     /// Returns the hash that binds resume tokens to this filter.
     pub fn filter_hash(&self) -> FilterHash {
         fn texts<T: ToString>(values: &BTreeSet<T>) -> Vec<String> {
@@ -74,11 +64,6 @@ impl WatchFilter {
             texts(&self.kinds),
             texts(&self.lanes),
         ])
-    }
-
-    #[doc(hidden)]
-    pub fn conditions(&self) -> FilterHash {
-        self.filter_hash()
     }
 
     /// Returns the container numbers in the filter.
@@ -130,11 +115,6 @@ impl WatchFilter {
     /// Returns whether the filter includes every hold and release of the selected containers.
     pub fn includes_clearance_changes(&self) -> bool {
         self.matches_kind(CLEARANCE_CHANGED)
-    }
-
-    #[doc(hidden)]
-    pub fn follows_clearance(&self) -> bool {
-        self.includes_clearance_changes()
     }
 
     fn matches_summary(
@@ -259,11 +239,6 @@ impl ListQuery {
         )
     }
 
-    #[doc(hidden)]
-    pub fn conditions(&self) -> FilterHash {
-        self.filter_hash()
-    }
-
     /// Returns whether an inspection matches the filters, ignoring pagination.
     pub fn matches(&self, inspection: &Inspection) -> bool {
         (self.stages.is_empty() || self.stages.contains(&(encode_stage(inspection.stage) as i32)))
@@ -349,6 +324,30 @@ pub fn decode_list(request: pb::ListInspectionsRequest, cluster: ClusterId) -> R
         after,
         view: decode_view(request.view, InspectionView::Basic),
     })
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{InvalidQuery as Unusable, PAGE_SIZE_DEFAULT as PAGE_SIZE};
+
+#[doc(hidden)]
+impl WatchFilter {
+    pub fn of_kinds(kinds: &[String]) -> Self {
+        Self::for_kinds(kinds)
+    }
+    pub fn conditions(&self) -> FilterHash {
+        self.filter_hash()
+    }
+    pub fn follows_clearance(&self) -> bool {
+        self.includes_clearance_changes()
+    }
+}
+
+#[doc(hidden)]
+impl ListQuery {
+    pub fn conditions(&self) -> FilterHash {
+        self.filter_hash()
+    }
 }
 
 #[cfg(test)]

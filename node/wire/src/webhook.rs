@@ -125,9 +125,6 @@ pub fn derive_secret_salt(context: Option<&pb::RequestContext>) -> [u8; 16] {
     std::array::from_fn(|at| digest.0[at])
 }
 
-#[doc(hidden)]
-pub use self::derive_secret_salt as salt;
-
 fn encode_target(target: &Target) -> pb::WebhookTarget {
     pb::WebhookTarget {
         url: target.url.clone(),
@@ -209,6 +206,10 @@ pub(crate) fn encode_cursors(cursors: &[(WebhookName, EntryNo)]) -> Details {
         cursors: cursors.iter().map(cursor).collect(),
     })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::derive_secret_salt as salt;
 
 #[cfg(test)]
 pub(crate) mod tests {

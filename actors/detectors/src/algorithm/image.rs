@@ -81,11 +81,6 @@ impl Image {
         })
     }
 
-    #[doc(hidden)]
-    pub fn of(strips: &[&ImageStrip], view: View, manifest: &Manifest) -> Result<Self, String> {
-        Self::from_strips(strips, view, manifest)
-    }
-
     /// Describes a rectangle's size and position in the format shared by all image findings. Distances are measured
     /// from the image's edges if no container was located.
     pub(super) fn describe_region(&self, [column, row, width, height]: [u32; 4]) -> String {
@@ -143,4 +138,12 @@ fn bounds(corners: &Corners) -> [u32; 4] {
     let (column, width) = range(corners.map(|corner| corner.0));
     let (row, height) = range(corners.map(|corner| corner.1));
     [column, row, width, height]
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Image {
+    pub fn of(strips: &[&ImageStrip], view: View, manifest: &Manifest) -> Result<Self, String> {
+        Self::from_strips(strips, view, manifest)
+    }
 }

@@ -97,18 +97,10 @@ pub fn configured_in(policy: &Policy) -> impl Iterator<Item = Algorithm> {
     })
 }
 
-#[doc(hidden)]
-pub use self::configured_in as of;
-
 impl Input {
     /// Whether a reading can be part of an input.
     pub fn accepts_reading(content: &ReadingContent) -> bool {
         matches!(content, ReadingContent::ImageStrip(_) | ReadingContent::Opaque(_))
-    }
-
-    #[doc(hidden)]
-    pub fn takes(content: &ReadingContent) -> bool {
-        Self::accepts_reading(content)
     }
 
     /// Builds the input from a sensor's readings.
@@ -133,11 +125,6 @@ impl Input {
             Some(_) if opaque.is_empty() => Err(Cause::BadInput.with_detail("the sensor sent no opaque reading")),
             Some(_) => Ok(Self::Readings(opaque)),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn of(readings: &[ReadingContent], modality: Modality, manifest: &Manifest) -> Result<Self, Failure> {
-        Self::from_readings(readings, modality, manifest)
     }
 
     /// Builds the input from the strips of an X-ray image.
@@ -266,5 +253,16 @@ pub fn run_for_sensor(
         .collect()
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::run_for_sensor as screen;
+pub use self::{configured_in as of, run_for_sensor as screen};
+
+#[doc(hidden)]
+impl Input {
+    pub fn takes(content: &ReadingContent) -> bool {
+        Self::accepts_reading(content)
+    }
+    pub fn of(readings: &[ReadingContent], modality: Modality, manifest: &Manifest) -> Result<Self, Failure> {
+        Self::from_readings(readings, modality, manifest)
+    }
+}

@@ -78,11 +78,6 @@ impl Cause {
             detail: detail.into(),
         }
     }
-
-    #[doc(hidden)]
-    pub fn because(self, detail: impl Into<String>) -> Failure {
-        self.with_detail(detail)
-    }
 }
 
 impl fmt::Display for Failure {
@@ -92,3 +87,11 @@ impl fmt::Display for Failure {
 }
 
 impl std::error::Error for Failure {}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Cause {
+    pub fn because(self, detail: impl Into<String>) -> Failure {
+        self.with_detail(detail)
+    }
+}

@@ -12,8 +12,6 @@ use crate::risk::RiskModel;
 /// about 30.
 pub const MODEL_WEIGHT_CAP: i32 = 15_000;
 
-#[doc(hidden)]
-pub use self::MODEL_WEIGHT_CAP as LEARNED_CAP;
 /// Number of feature contributions listed in a finding. The rest are summed.
 const LISTED_CONTRIBUTIONS: usize = 4;
 
@@ -87,6 +85,10 @@ fn decibans(milli: i64) -> String {
     let magnitude = milli.unsigned_abs();
     format!("{sign}{}.{:03}", magnitude / 1_000, magnitude % 1_000)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::MODEL_WEIGHT_CAP as LEARNED_CAP;
 
 #[cfg(test)]
 mod tests {

@@ -27,14 +27,6 @@ use self::inputs::InputFilter;
 use crate::interpretation::Interpretation;
 use crate::risk::RiskModel;
 
-#[doc(hidden)]
-pub use self::MODEL_WEIGHT_CAP as LEARNED_CAP;
-#[doc(hidden)]
-pub use self::MatchedRule as Applied;
-#[doc(hidden)]
-pub use self::RULE_WEIGHT_CAP as CAP;
-#[doc(hidden)]
-pub use self::matching_rules as applied;
 pub use inputs::declared_item;
 pub use learned::MODEL_WEIGHT_CAP;
 pub use rules::{MatchedRule, RULE_WEIGHT_CAP, matching_rules};
@@ -79,11 +71,6 @@ impl ManifestModels {
         self.unreadable.sort_unstable();
         self.version = version_of(&self.models);
         self
-    }
-
-    #[doc(hidden)]
-    pub fn with(self, family: ThreatFamily, model: Option<Arc<RiskModel>>) -> Self {
-        self.with_model(family, model)
     }
 
     /// Removes the models that were trained on simulated data, and returns their families.
@@ -169,4 +156,17 @@ fn score_manifest(
         ));
     }
     result
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    MODEL_WEIGHT_CAP as LEARNED_CAP, MatchedRule as Applied, RULE_WEIGHT_CAP as CAP, matching_rules as applied,
+};
+
+#[doc(hidden)]
+impl ManifestModels {
+    pub fn with(self, family: ThreatFamily, model: Option<Arc<RiskModel>>) -> Self {
+        self.with_model(family, model)
+    }
 }

@@ -21,9 +21,6 @@ use crate::interpretation::Interpretation;
 /// Maximum absolute weight of all rules combined for one family, in milli-decibans.
 pub const RULE_WEIGHT_CAP: i32 = 6_000;
 
-#[doc(hidden)]
-pub use self::RULE_WEIGHT_CAP as CAP;
-
 /// A rule that applies to a manifest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MatchedRule {
@@ -34,9 +31,6 @@ pub struct MatchedRule {
     /// The rule's weight, in milli-decibans.
     pub weight: i32,
 }
-
-#[doc(hidden)]
-pub use self::MatchedRule as Applied;
 
 /// Commodity chapters (first two digits) whose goods resemble or commonly conceal a threat, and so need a sensor check.
 const CHAPTER_RULES: [(&str, ThreatFamily, i32, &str); 4] = [
@@ -181,9 +175,6 @@ pub fn matching_rules(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Match
     rules
 }
 
-#[doc(hidden)]
-pub use self::matching_rules as applied;
-
 fn findings(manifest: &Manifest) -> Vec<Finding> {
     /// A manifest may have 999 items. Reporting the first few is enough.
     const MAX_FINDINGS_PER_CODE: usize = 10;
@@ -244,6 +235,10 @@ fn is_vague(item: &GoodsItem) -> bool {
     let is_undescribed = description.trim().chars().count() < 3 && has_invalid_code(item);
     is_undescribed || VAGUE_PHRASES.iter().any(|words| description.contains(words))
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{MatchedRule as Applied, RULE_WEIGHT_CAP as CAP, matching_rules as applied};
 
 #[cfg(test)]
 mod tests {

@@ -54,9 +54,6 @@ pub enum Edition {
     Form2012,
 }
 
-#[doc(hidden)]
-pub use self::Edition as Form;
-
 /// Whether the parser retains spectra or only their total counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SpectrumRetention {
@@ -65,9 +62,6 @@ pub enum SpectrumRetention {
     /// Validates and sums the channels, then discards them. Accepts and rejects exactly the same documents as `Keep`.
     SumOnly,
 }
-
-#[doc(hidden)]
-pub use self::SpectrumRetention as Spectra;
 
 /// A parsed N42.42 document.
 #[derive(Debug, Clone, PartialEq)]
@@ -432,11 +426,6 @@ impl RadiationRecord {
     pub fn samples_of_class(&self, class: SampleClass) -> impl Iterator<Item = &Sample> {
         self.samples.iter().filter(move |sample| sample.class == class)
     }
-
-    #[doc(hidden)]
-    pub fn of_class(&self, class: SampleClass) -> impl Iterator<Item = &Sample> {
-        self.samples_of_class(class)
-    }
 }
 
 impl Sample {
@@ -503,6 +492,17 @@ fn location_of(element: &Element<'_>, parent: &str) -> XmlLocation {
     XmlLocation {
         path: format!("{parent}/{}", element.name),
         offset: element.offset,
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{Edition as Form, SpectrumRetention as Spectra};
+
+#[doc(hidden)]
+impl RadiationRecord {
+    pub fn of_class(&self, class: SampleClass) -> impl Iterator<Item = &Sample> {
+        self.samples_of_class(class)
     }
 }
 

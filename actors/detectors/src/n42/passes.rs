@@ -33,11 +33,6 @@ impl RadiationRecord {
             .filter(|gap| gap.starts_new_pass)
             .count()
     }
-
-    #[doc(hidden)]
-    pub fn passes(&self) -> usize {
-        self.pass_count()
-    }
 }
 
 pub(super) fn report_multiple_vehicles(samples: &[Sample], records: &[&Element<'_>], notes: &mut FindingCollector) {
@@ -122,6 +117,14 @@ fn find_breaks(samples: &[Sample]) -> Vec<Break> {
         (pass_started, background_between) = (true, false);
     }
     breaks
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl RadiationRecord {
+    pub fn passes(&self) -> usize {
+        self.pass_count()
+    }
 }
 
 #[cfg(test)]

@@ -22,9 +22,6 @@ pub struct PackageCheck {
     pub findings: Vec<Finding>,
 }
 
-#[doc(hidden)]
-pub use self::PackageCheck as Check;
-
 /// The result for one substance.
 #[derive(Debug, Clone, PartialEq)]
 pub struct SubstanceResult {
@@ -121,11 +118,6 @@ impl PackageCheck {
         Self { substances, findings }
     }
 
-    #[doc(hidden)]
-    pub fn of(readings: &[NqrWaveform], table: &LineTable, manifest: &Manifest) -> Self {
-        Self::from_readings(readings, table, manifest)
-    }
-
     /// Returns the overall status, which is never [`NqrStatus::Ordered`].
     pub fn verdict(&self) -> NqrStatus {
         let mut threats = self.substances.iter().filter(|result| result.family.is_some());
@@ -155,5 +147,16 @@ impl Detection {
             Self::Masked { .. } => (1, 0.0),
             Self::NotChecked => (0, 0.0),
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::PackageCheck as Check;
+
+#[doc(hidden)]
+impl PackageCheck {
+    pub fn of(readings: &[NqrWaveform], table: &LineTable, manifest: &Manifest) -> Self {
+        Self::from_readings(readings, table, manifest)
     }
 }

@@ -73,11 +73,6 @@ impl LineTable {
         Self::built_in().clone().with_rows(file)
     }
 
-    #[doc(hidden)]
-    pub fn extended(file: &[u8]) -> Result<Self, LineTableError> {
-        Self::built_in_extended_with(file)
-    }
-
     fn with_rows(mut self, file: &[u8]) -> Result<Self, LineTableError> {
         let numbers = NUMERIC_COLUMNS.map(|(name, _)| name);
         let mut table = Table::read(file, &[&TEXT_COLUMNS[..], &numbers[..]].concat())?;
@@ -195,6 +190,14 @@ impl<'t> Cells<'t> {
             value: crate::table::excerpt(self.text(column)),
         };
         LineTableError::Cell { place, why: why.into() }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl LineTable {
+    pub fn extended(file: &[u8]) -> Result<Self, LineTableError> {
+        Self::built_in_extended_with(file)
     }
 }
 

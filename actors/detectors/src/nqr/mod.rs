@@ -38,8 +38,6 @@ use portcullis_domain::reading::NqrWaveform;
 use crate::interpretation::{Interpretation, WEIGHT_CAP, log_sum_exp, milli_decibans};
 use search::{LineSearch, SearchResults, Signal};
 
-#[doc(hidden)]
-pub use self::PackageCheck as Check;
 pub use check::{Detection, PackageCheck, SubstanceResult};
 pub use line_table::{LineTable, LineTableError};
 
@@ -52,9 +50,6 @@ pub const QUALITY_SHIELDED: f64 = 0.4;
 pub const QUALITY_DEGRADED: f64 = 0.8;
 /// Maximum probability of detecting a line in a reading that contains none.
 pub const FALSE_ALARM_PROBABILITY: f64 = 1e-3;
-
-#[doc(hidden)]
-pub use self::FALSE_ALARM_PROBABILITY as FALSE_ALARM;
 
 /// The mass that must be detectable for a reading to count as clear.
 const REFERENCE_MASS_KG: f64 = 2.0;
@@ -213,6 +208,10 @@ impl NqrInterpreter {
         }
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{FALSE_ALARM_PROBABILITY as FALSE_ALARM, PackageCheck as Check};
 
 #[cfg(test)]
 mod tests;

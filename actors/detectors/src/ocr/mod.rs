@@ -45,8 +45,6 @@ pub const CONFIDENCE_MIN: u32 = 300;
 /// Maximum number of camera reads combined per pass. Further reads are ignored.
 pub const READS_MAX: usize = 16;
 
-#[doc(hidden)]
-pub use self::READS_MAX as LOOKS_MAX;
 /// Maximum candidates per read. The most confident are used.
 const CANDIDATES_MAX: usize = 16;
 
@@ -282,6 +280,10 @@ fn assess_reads(
     findings.push(Finding::new(code, "ocr", detail));
     (ability, findings)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::READS_MAX as LOOKS_MAX;
 
 #[cfg(test)]
 mod tests;

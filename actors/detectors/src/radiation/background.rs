@@ -31,9 +31,6 @@ pub enum BackgroundOrigin {
     Pass,
 }
 
-#[doc(hidden)]
-pub use self::BackgroundOrigin as Origin;
-
 /// The count rates of an empty portal.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Background {
@@ -109,3 +106,7 @@ fn estimate_rate(samples: &[SummedCounts], systematic: f64, prior: f64) -> Optio
         detectors: samples.iter().map(|sample| sample.detectors).max().unwrap_or(0),
     })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::BackgroundOrigin as Origin;

@@ -42,8 +42,6 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{RadiationKind, RadiationSample};
 
-#[doc(hidden)]
-pub use self::BackgroundOrigin as Origin;
 pub use background::{Background, BackgroundOrigin, Rate};
 pub use portal::PortalInterpreter;
 
@@ -364,5 +362,10 @@ fn estimated_neutron_detail(cps: f64) -> String {
 
 #[cfg(test)]
 mod quiet_passes;
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::BackgroundOrigin as Origin;
+
 #[cfg(test)]
 mod tests;

@@ -114,11 +114,6 @@ impl RadiographyInterpreter {
         Some(ImageFeatures::extract(&analysis))
     }
 
-    #[doc(hidden)]
-    pub fn look(&self, manifest: &Manifest) -> Option<ImageFeatures> {
-        self.features(manifest)
-    }
-
     /// Returns the image features and load signature for training a site model. Returns `None` if site models do not
     /// apply to this image.
     pub fn site_features(&self, manifest: &Manifest) -> Option<(ImageFeatures, Option<LoadSignature>)> {
@@ -134,11 +129,6 @@ impl RadiographyInterpreter {
             &declared,
         )?;
         Some((ImageFeatures::extract(&analysis), self.signature(&analysis)))
-    }
-
-    #[doc(hidden)]
-    pub fn overview(&self, manifest: &Manifest) -> Option<(ImageFeatures, Option<LoadSignature>)> {
-        self.site_features(manifest)
     }
 
     /// Returns the windows that a site model would classify, filtered by `wanted`. Returns `None` if site models do not
@@ -176,11 +166,6 @@ impl RadiographyInterpreter {
         locations.retain(|location| load.reefer_declared || location.structure != Structure::ReeferUnit);
         let grey_depth = GreyDepth::detect_for_site_model(grid, &load);
         locations.iter().map(|location| location.picture(grey_depth)).collect()
-    }
-
-    #[doc(hidden)]
-    pub fn structures(&self, manifest: &Manifest) -> Vec<StructurePicture> {
-        self.structure_pictures(manifest)
     }
 
     /// Assesses the image, or returns `None` if it shows no load.
@@ -418,4 +403,18 @@ fn whole_load_finding(analysis: &ImageAnalysis<'_>, unmarked: bool) -> Option<Fi
         load.goods_kg, mass.declared_kg, mass.sigma_kg
     );
     Some(Finding::new(code, "image", detail))
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl RadiographyInterpreter {
+    pub fn look(&self, manifest: &Manifest) -> Option<ImageFeatures> {
+        self.features(manifest)
+    }
+    pub fn overview(&self, manifest: &Manifest) -> Option<(ImageFeatures, Option<LoadSignature>)> {
+        self.site_features(manifest)
+    }
+    pub fn structures(&self, manifest: &Manifest) -> Vec<StructurePicture> {
+        self.structure_pictures(manifest)
+    }
 }

@@ -27,8 +27,6 @@ pub(super) const IMAGE_FEATURE_COUNT: usize = MASS_END + 1;
 /// The number of load statistics (traits) that are compared with typical values for the declared chapter.
 pub const LOAD_TRAIT_COUNT: usize = 4;
 
-#[doc(hidden)]
-pub use self::LOAD_TRAIT_COUNT as TRAITS;
 /// Marks a missing feature. It is below all values, so that trees give it a branch of its own.
 pub(super) const MISSING_FEATURE: i32 = i32::MIN;
 /// See [`ImageCondition`].
@@ -151,9 +149,6 @@ pub struct ImageFeatures {
     pub chapters: Vec<(u8, f64)>,
 }
 
-#[doc(hidden)]
-pub use self::ImageFeatures as Look;
-
 impl ImageFeatures {
     pub(super) fn extract(analysis: &ImageAnalysis<'_>) -> Self {
         let ImageAnalysis {
@@ -213,11 +208,6 @@ impl ImageFeatures {
         self.conditions[ImageCondition::BitDepth as usize] <= to_thousandths(8.0)
     }
 
-    #[doc(hidden)]
-    pub fn is_coarse(&self) -> bool {
-        self.is_8_bit_export()
-    }
-
     /// Removes the features that need a declared mass, to augment training data.
     #[must_use]
     pub fn without_mass(mut self) -> Self {
@@ -234,11 +224,6 @@ impl ImageFeatures {
             self.chapters.clear();
         }
         self
-    }
-
-    #[doc(hidden)]
-    pub fn without_codes(self) -> Self {
-        self.without_commodity_codes()
     }
 }
 
@@ -286,4 +271,18 @@ pub(super) fn to_thousandths(value: f64) -> i32 {
         return 0;
     }
     (value * 1_000.0).round().clamp(-LIMIT, LIMIT) as i32
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ImageFeatures as Look, LOAD_TRAIT_COUNT as TRAITS};
+
+#[doc(hidden)]
+impl ImageFeatures {
+    pub fn is_coarse(&self) -> bool {
+        self.is_8_bit_export()
+    }
+    pub fn without_codes(self) -> Self {
+        self.without_commodity_codes()
+    }
 }

@@ -62,36 +62,6 @@ use std::sync::Arc;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{ImageStrip, ThreatReport};
 
-#[doc(hidden)]
-pub use self::CANDIDATE_FEATURE_COUNT as FEATURES;
-#[doc(hidden)]
-pub use self::ConcealmentMethod as Way;
-#[doc(hidden)]
-pub use self::GoodsBaseline as Customary;
-#[doc(hidden)]
-pub use self::GoodsMatcher as GoodsMatch;
-#[doc(hidden)]
-pub use self::ImageFeatures as Look;
-#[doc(hidden)]
-pub use self::ImageModelParts as ImageParts;
-#[doc(hidden)]
-pub use self::LOAD_TRAIT_COUNT as TRAITS;
-#[doc(hidden)]
-pub use self::LinearMap as Line;
-#[doc(hidden)]
-pub use self::LoadSignature as Signature;
-#[doc(hidden)]
-pub use self::MAX_REFERENCE_SCANS as REFERENCES_MAX;
-#[doc(hidden)]
-pub use self::MIN_SCANS_PER_HEADING as HEADING_MIN;
-#[doc(hidden)]
-pub use self::SIGNATURE_COMPONENTS as COMPONENTS;
-#[doc(hidden)]
-pub use self::SiteModelParts as SiteParts;
-#[doc(hidden)]
-pub use self::TraitStats as Looks;
-#[doc(hidden)]
-pub use self::ViewParameters as ViewParts;
 pub use beam::ENDPOINTS_KEV;
 pub use features::{ImageFeatures, LOAD_TRAIT_COUNT};
 use goods::DeclaredGoods;
@@ -157,9 +127,6 @@ pub enum ImageScoring {
     Unreadable,
 }
 
-#[doc(hidden)]
-pub use self::ImageScoring as ImageWeighing;
-
 /// Accumulates the strips of one pass and interprets the image.
 #[derive(Debug, Clone, Default)]
 pub struct RadiographyInterpreter {
@@ -192,11 +159,6 @@ impl RadiographyInterpreter {
         }
     }
 
-    #[doc(hidden)]
-    pub fn seen_from(view: View) -> Self {
-        Self::for_view(view)
-    }
-
     /// Sets the scoring method.
     #[must_use]
     pub fn with_scoring(mut self, scoring: ImageScoring) -> Self {
@@ -209,11 +171,6 @@ impl RadiographyInterpreter {
         };
         self.scoring = scoring;
         self
-    }
-
-    #[doc(hidden)]
-    pub fn weighed_by(self, scoring: ImageScoring) -> Self {
-        self.with_scoring(scoring)
     }
 
     /// Returns the name and version of the scoring method.
@@ -277,11 +234,6 @@ impl RadiographyInterpreter {
         self.strips_rejected == 0
     }
 
-    #[doc(hidden)]
-    pub fn took_all_strips(&self) -> bool {
-        self.all_strips_accepted()
-    }
-
     /// Returns the mass of the imaged load and its standard deviation, in kilograms, or `None` if the container was not
     /// located.
     pub fn goods_kg(&self, manifest: &Manifest) -> Option<(f64, f64)> {
@@ -293,6 +245,29 @@ impl RadiographyInterpreter {
     /// Returns the container's position in the image, or `None` if it was not located.
     pub fn outline(&self, manifest: &Manifest) -> Option<Outline> {
         load::outline(self.grid.as_ref()?, manifest)
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    CANDIDATE_FEATURE_COUNT as FEATURES, ConcealmentMethod as Way, GoodsBaseline as Customary,
+    GoodsMatcher as GoodsMatch, ImageFeatures as Look, ImageModelParts as ImageParts, ImageScoring as ImageWeighing,
+    LOAD_TRAIT_COUNT as TRAITS, LinearMap as Line, LoadSignature as Signature, MAX_REFERENCE_SCANS as REFERENCES_MAX,
+    MIN_SCANS_PER_HEADING as HEADING_MIN, SIGNATURE_COMPONENTS as COMPONENTS, SiteModelParts as SiteParts,
+    TraitStats as Looks, ViewParameters as ViewParts,
+};
+
+#[doc(hidden)]
+impl RadiographyInterpreter {
+    pub fn seen_from(view: View) -> Self {
+        Self::for_view(view)
+    }
+    pub fn weighed_by(self, scoring: ImageScoring) -> Self {
+        self.with_scoring(scoring)
+    }
+    pub fn took_all_strips(&self) -> bool {
+        self.all_strips_accepted()
     }
 }
 

@@ -72,9 +72,6 @@ pub struct TraitStats {
     pub images: u32,
 }
 
-#[doc(hidden)]
-pub use self::TraitStats as Looks;
-
 impl TraitStats {
     fn centre(&self, index: usize) -> f64 {
         f64::from(self.middle[index]) / 1_000.0
@@ -94,9 +91,6 @@ pub struct GoodsBaseline {
     pub chapters: Vec<(u8, TraitStats)>,
 }
 
-#[doc(hidden)]
-pub use self::GoodsBaseline as Customary;
-
 impl GoodsBaseline {
     fn for_chapter(&self, chapter: u8) -> &TraitStats {
         let found = self.chapters.binary_search_by_key(&chapter, |(key, _)| *key);
@@ -114,11 +108,6 @@ impl GoodsBaseline {
                 values.map(to_thousandths)
             });
         features.values.into_iter().chain(comparison).collect()
-    }
-
-    #[doc(hidden)]
-    pub fn figures(&self, features: &ImageFeatures) -> Vec<i32> {
-        self.tree_inputs(features)
     }
 
     /// Returns the natural-log likelihood ratio of other chapters to the declared chapters, followed by each trait's
@@ -180,9 +169,6 @@ pub struct ConcealmentMethod {
     pub trees: Vec<Tree>,
 }
 
-#[doc(hidden)]
-pub use self::ConcealmentMethod as Way;
-
 /// A model's parameters for one view.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ViewParameters {
@@ -191,9 +177,6 @@ pub struct ViewParameters {
     /// The concealment methods that the model detects.
     pub ways: Vec<ConcealmentMethod>,
 }
-
-#[doc(hidden)]
-pub use self::ViewParameters as ViewParts;
 
 /// The unvalidated parameters of a model.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -206,9 +189,6 @@ pub struct ImageModelParts {
     /// are used.
     pub above: ViewParameters,
 }
-
-#[doc(hidden)]
-pub use self::ImageModelParts as ImageParts;
 
 impl ViewParameters {
     fn check(&self) -> Result<(), String> {
@@ -312,15 +292,6 @@ impl ImageModel {
         Self::from_site_parts(name.to_owned(), site, TrainingRanges::from_images(images).widened())
     }
 
-    #[doc(hidden)]
-    pub fn of_site<'a>(
-        name: &str,
-        site: SiteModelParts,
-        images: impl IntoIterator<Item = &'a ImageFeatures>,
-    ) -> Result<Self, String> {
-        Self::new_site_model(name, site, images)
-    }
-
     fn from_site_parts(name: String, site: SiteModelParts, training: TrainingRanges) -> Result<Self, String> {
         site.check()?;
         let empty_view = || ViewParameters {
@@ -347,11 +318,6 @@ impl ImageModel {
         self.site.as_ref()
     }
 
-    #[doc(hidden)]
-    pub fn site(&self) -> Option<&SiteModelParts> {
-        self.site_parts()
-    }
-
     /// Embeds the classifier of the site model `other`, for searching 8-bit side views.
     ///
     /// # Errors
@@ -370,19 +336,9 @@ impl ImageModel {
         })
     }
 
-    #[doc(hidden)]
-    pub fn with_exports(self, other: &Self) -> Result<Self, String> {
-        self.with_export_model(other)
-    }
-
     /// Returns the embedded site model for 8-bit side views, if any.
     pub fn export_model(&self) -> Option<&Self> {
         self.export_model.as_deref()
-    }
-
-    #[doc(hidden)]
-    pub fn exports(&self) -> Option<&Self> {
-        self.export_model()
     }
 
     /// Reverses [`ImageModel::with_export_model`], restoring the original digest.
@@ -392,11 +348,6 @@ impl ImageModel {
             export_model: None,
             ..self.reset_digest()
         }
-    }
-
-    #[doc(hidden)]
-    pub fn without_exports(self) -> Self {
-        self.without_export_model()
     }
 
     /// Adds structure baselines from compliant `(shipment, picture)` pairs. Structures seen in fewer than 8 shipments
@@ -421,11 +372,6 @@ impl ImageModel {
         baseline.map_or(0, StructureBaseline::len)
     }
 
-    #[doc(hidden)]
-    pub fn references(&self, structure: Structure) -> usize {
-        self.reference_count(structure)
-    }
-
     pub(super) fn structure_baselines(&self) -> &[StructureBaseline] {
         &self.structure_baselines
     }
@@ -440,11 +386,6 @@ impl ImageModel {
     pub fn hs_headings(&self) -> Vec<u16> {
         let goods = self.site.as_ref().and_then(|site| site.goods.as_ref());
         goods.map(|goods| goods.headings()).unwrap_or_default()
-    }
-
-    #[doc(hidden)]
-    pub fn headings(&self) -> Vec<u16> {
-        self.hs_headings()
     }
 
     /// Returns the reason why the model abstains on an image, if any.
@@ -468,15 +409,6 @@ impl ImageModel {
         }
     }
 
-    #[doc(hidden)]
-    pub fn trained_on<'a>(
-        self,
-        side: impl IntoIterator<Item = &'a ImageFeatures>,
-        above: impl IntoIterator<Item = &'a ImageFeatures>,
-    ) -> Self {
-        self.with_training_ranges(side, above)
-    }
-
     /// Returns whether the model has training ranges. Models from version 0.2.0 do not.
     pub(crate) fn has_training_ranges(&self) -> bool {
         self.training_ranges.is_some()
@@ -493,11 +425,6 @@ impl ImageModel {
             Some(exports) => format!("{}; {}", self.parts.name, exports.parts.name),
             None => self.parts.name.clone(),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn training_data(&self) -> String {
-        self.training_description()
     }
 
     /// Returns the model's parameters.
@@ -758,5 +685,58 @@ impl Canonical for ImageModel {
             export_model: exports.transpose()?,
             ..checked
         })
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    ConcealmentMethod as Way, GoodsBaseline as Customary, ImageModelParts as ImageParts, TraitStats as Looks,
+    ViewParameters as ViewParts,
+};
+
+#[doc(hidden)]
+impl GoodsBaseline {
+    pub fn figures(&self, features: &ImageFeatures) -> Vec<i32> {
+        self.tree_inputs(features)
+    }
+}
+
+#[doc(hidden)]
+impl ImageModel {
+    pub fn of_site<'a>(
+        name: &str,
+        site: SiteModelParts,
+        images: impl IntoIterator<Item = &'a ImageFeatures>,
+    ) -> Result<Self, String> {
+        Self::new_site_model(name, site, images)
+    }
+    pub fn site(&self) -> Option<&SiteModelParts> {
+        self.site_parts()
+    }
+    pub fn with_exports(self, other: &Self) -> Result<Self, String> {
+        self.with_export_model(other)
+    }
+    pub fn exports(&self) -> Option<&Self> {
+        self.export_model()
+    }
+    pub fn without_exports(self) -> Self {
+        self.without_export_model()
+    }
+    pub fn references(&self, structure: Structure) -> usize {
+        self.reference_count(structure)
+    }
+    pub fn headings(&self) -> Vec<u16> {
+        self.hs_headings()
+    }
+    pub fn trained_on<'a>(
+        self,
+        side: impl IntoIterator<Item = &'a ImageFeatures>,
+        above: impl IntoIterator<Item = &'a ImageFeatures>,
+    ) -> Self {
+        self.with_training_ranges(side, above)
+    }
+    pub fn training_data(&self) -> String {
+        self.training_description()
     }
 }

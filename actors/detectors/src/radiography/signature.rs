@@ -10,8 +10,6 @@ use super::anomaly::scene::Scene;
 /// Number of components in a signature.
 pub const SIGNATURE_COMPONENTS: usize = 24;
 
-#[doc(hidden)]
-pub use self::SIGNATURE_COMPONENTS as COMPONENTS;
 /// Typical spread of a component across all kinds of goods, in quantisation steps.
 const QUANTIZED_SPREAD: f32 = 24.0;
 /// Minimum areal mass of goods, in g/cm². The roof and floor, seen at an angle, stay below it.
@@ -26,9 +24,6 @@ const PERIODS_MM: (f64, f64) = (240.0, 1_600.0);
 /// Extent, thickness, texture and periodicity of a load, independent of the direction of travel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LoadSignature(pub [u8; SIGNATURE_COMPONENTS]);
-
-#[doc(hidden)]
-pub use self::LoadSignature as Signature;
 
 impl LoadSignature {
     /// Returns `None` if the scene contains no load.
@@ -138,11 +133,6 @@ impl LoadSignature {
         Some(Self(bytes))
     }
 
-    #[doc(hidden)]
-    pub fn in_findings<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<Self> {
-        Self::from_findings(findings)
-    }
-
     /// Encodes the signature as a finding.
     pub fn finding(&self) -> Finding {
         Finding::new(FindingCode::LoadSignature, "image", self.to_string())
@@ -189,4 +179,15 @@ fn period(scene: &Scene, profile: &[f32]) -> (f32, f32) {
     // Multiples of the period correlate almost equally well, so take the shortest strong lag.
     let first = correlations.iter().find(|(_, correlation)| *correlation >= 0.7 * best);
     (first.map_or(longest, |(lag, _)| *lag) as f32, best)
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{LoadSignature as Signature, SIGNATURE_COMPONENTS as COMPONENTS};
+
+#[doc(hidden)]
+impl LoadSignature {
+    pub fn in_findings<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<Self> {
+        Self::from_findings(findings)
+    }
 }

@@ -34,9 +34,6 @@ pub struct LinearMap {
     pub offset: i32,
 }
 
-#[doc(hidden)]
-pub use self::LinearMap as Line;
-
 impl LinearMap {
     /// Creates a linear map from its slope and offset.
     pub fn new(slope: f64, offset: f64) -> Self {
@@ -136,9 +133,6 @@ pub struct SiteModelParts {
     pub goods: Option<GoodsMatcher>,
 }
 
-#[doc(hidden)]
-pub use self::SiteModelParts as SiteParts;
-
 impl SiteModelParts {
     pub(super) fn check(&self) -> Result<(), String> {
         tree::check_sizes(&self.classifier.trees)?;
@@ -198,3 +192,7 @@ impl Canonical for SiteModelParts {
         })
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{LinearMap as Line, SiteModelParts as SiteParts};

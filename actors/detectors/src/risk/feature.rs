@@ -116,9 +116,6 @@ pub struct CategoryLookup<'a> {
     category: Option<&'a Category>,
 }
 
-#[doc(hidden)]
-pub use self::CategoryLookup as Known;
-
 impl<'a> CategoryLookup<'a> {
     /// Looks up `item` in `table`.
     pub fn new(table: &'a CategoryTable, item: &DeclaredItem) -> Self {
@@ -147,3 +144,7 @@ fn join_labels(fields: &[Field]) -> String {
     let labels: Vec<&str> = fields.iter().map(|field| field.words()).collect();
     labels.join(" + ")
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::CategoryLookup as Known;

@@ -31,11 +31,6 @@ impl Input {
         }
     }
 
-    #[doc(hidden)]
-    pub fn of(field: Field) -> Option<Self> {
-        Self::for_field(field)
-    }
-
     /// Returns the name used in findings.
     pub fn name(self) -> &'static str {
         match self {
@@ -68,11 +63,6 @@ impl Input {
             Self::Price => item.price = 0,
         }
     }
-
-    #[doc(hidden)]
-    pub fn remove(self, item: &mut DeclaredItem) {
-        self.remove_from(item)
-    }
 }
 
 /// A set of inputs.
@@ -99,5 +89,16 @@ impl Inputs {
 impl FromIterator<Input> for Inputs {
     fn from_iter<I: IntoIterator<Item = Input>>(inputs: I) -> Self {
         Self(inputs.into_iter().fold(0, |bits, input| bits | (1 << input as u8)))
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Input {
+    pub fn of(field: Field) -> Option<Self> {
+        Self::for_field(field)
+    }
+    pub fn remove(self, item: &mut DeclaredItem) {
+        self.remove_from(item)
     }
 }

@@ -127,11 +127,6 @@ impl DeclaredItem {
         }
     }
 
-    #[doc(hidden)]
-    pub fn as_in_manifest(&self) -> Self {
-        self.manifest_fields_only()
-    }
-
     /// Returns the value of a field.
     pub fn field_value(&self, field: Field) -> &str {
         match field {
@@ -155,11 +150,6 @@ impl DeclaredItem {
         }
     }
 
-    #[doc(hidden)]
-    pub fn text(&self, field: Field) -> &str {
-        self.field_value(field)
-    }
-
     /// Returns the table key formed by joining the values of `fields`.
     pub fn key(&self, fields: &[Field]) -> Cow<'_, str> {
         match fields {
@@ -174,6 +164,17 @@ impl DeclaredItem {
                 Cow::Owned(key)
             }
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl DeclaredItem {
+    pub fn as_in_manifest(&self) -> Self {
+        self.manifest_fields_only()
+    }
+    pub fn text(&self, field: Field) -> &str {
+        self.field_value(field)
     }
 }
 

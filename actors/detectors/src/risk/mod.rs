@@ -28,12 +28,6 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::model::is_simulated_name;
 use thiserror::Error;
 
-#[doc(hidden)]
-pub use self::CategoryLookup as Known;
-#[doc(hidden)]
-pub use self::MAX_NODE_VALUE as NODE_LIMIT;
-#[doc(hidden)]
-pub use self::MedianPrice as UsualPrice;
 pub use crate::tree::{MAX_NODE_VALUE, Node, Split, Tree};
 pub use feature::{CategoryLookup, Feature};
 pub use input::{Input, Inputs};
@@ -45,9 +39,6 @@ use training_data::FeatureCoverage;
 
 /// The latest scoring algorithm version. Newer models are rejected. Version 1 models have no [`TrainingData`].
 pub const ALGORITHM_VERSION: u16 = 2;
-
-#[doc(hidden)]
-pub use self::ALGORITHM_VERSION as ALGORITHM;
 
 /// Limit on the sum of absolute contributions along any path through all trees, in milli-decibans. Keeps every sum well
 /// within 32 bits.
@@ -139,11 +130,6 @@ impl RiskModel {
         Ok(self)
     }
 
-    #[doc(hidden)]
-    pub fn trained_on(self, data: TrainingData) -> Result<Self, InvalidModel> {
-        self.with_training_data(data)
-    }
-
     /// Records the ISO 4217 currency of the training prices.
     pub fn with_currency(mut self, currency: &str) -> Result<Self, InvalidModel> {
         let data = self.training_data.take().ok_or_else(|| InvalidModel {
@@ -153,11 +139,6 @@ impl RiskModel {
             currency: Some(currency.to_owned()),
             ..data
         })
-    }
-
-    #[doc(hidden)]
-    pub fn priced_in(self, currency: &str) -> Result<Self, InvalidModel> {
-        self.with_currency(currency)
     }
 
     /// Returns whether the model has a training data summary. Models from 0.2.0 do not.
@@ -294,4 +275,20 @@ fn check(parts: &ModelParts) -> Result<(), String> {
         ));
     }
     Ok(())
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    ALGORITHM_VERSION as ALGORITHM, CategoryLookup as Known, MAX_NODE_VALUE as NODE_LIMIT, MedianPrice as UsualPrice,
+};
+
+#[doc(hidden)]
+impl RiskModel {
+    pub fn trained_on(self, data: TrainingData) -> Result<Self, InvalidModel> {
+        self.with_training_data(data)
+    }
+    pub fn priced_in(self, currency: &str) -> Result<Self, InvalidModel> {
+        self.with_currency(currency)
+    }
 }

@@ -53,9 +53,6 @@ pub struct MedianPrice {
     pub median: i32,
 }
 
-#[doc(hidden)]
-pub use self::MedianPrice as UsualPrice;
-
 /// Median unit prices, keyed by a field or combination of fields.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PriceTable {
@@ -82,11 +79,6 @@ impl PriceTable {
     pub fn median_for(&self, item: &DeclaredItem) -> i32 {
         self.look_up(item).map_or(self.otherwise, |price| price.median)
     }
-
-    #[doc(hidden)]
-    pub fn usual(&self, item: &DeclaredItem) -> i32 {
-        self.median_for(item)
-    }
 }
 
 /// Returns `10,000 * log10(quantity)`, rounded, or [`MISSING`] for zero. One step is about 0.023 % of the quantity.
@@ -105,6 +97,17 @@ pub fn log_unit_price(item: &DeclaredItem) -> i32 {
     match (log_quantity(item.price), log_quantity(item.net_mass_g)) {
         (MISSING, _) | (_, MISSING) => MISSING,
         (price, mass) => price - mass,
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::MedianPrice as UsualPrice;
+
+#[doc(hidden)]
+impl PriceTable {
+    pub fn usual(&self, item: &DeclaredItem) -> i32 {
+        self.median_for(item)
     }
 }
 

@@ -72,9 +72,6 @@ pub struct ColumnInfo {
     pub meaning: String,
 }
 
-#[doc(hidden)]
-pub use self::ColumnInfo as ColumnRead;
-
 /// One container's entry in a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListEntry {
@@ -83,9 +80,6 @@ pub struct ListEntry {
     /// The parsed container, or the cell's text if it is not a valid container number.
     pub container: Result<DeclaredContainer, String>,
 }
-
-#[doc(hidden)]
-pub use self::ListEntry as Listed;
 
 /// An error that rejects the whole list.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -283,9 +277,6 @@ pub fn read_with_mapping(
     })
 }
 
-#[doc(hidden)]
-pub use self::read_with_mapping as read_mapped;
-
 /// Infers a file's decimal mark and date order from its masses and dates.
 fn infer_notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation, TableError> {
     let (mut point, mut comma, mut date_orders) = (None, None, BTreeSet::new());
@@ -408,3 +399,7 @@ fn describe_columns(
     }
     Ok((columns, findings))
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ColumnInfo as ColumnRead, ListEntry as Listed, read_with_mapping as read_mapped};

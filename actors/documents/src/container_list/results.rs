@@ -75,11 +75,6 @@ impl ListedResult {
             _ => Err(RowProblem::SeveralVisits),
         }
     }
-
-    #[doc(hidden)]
-    pub fn visit(&self, visits: &[(InspectionNo, u64)]) -> Result<InspectionNo, RowProblem> {
-        self.select_visit(visits)
-    }
 }
 
 /// Reads a CSV file or an Excel workbook.
@@ -162,6 +157,14 @@ fn parse([container, result, date]: [&str; 3], day_first: Option<bool>) -> Resul
             _ => Some(timestamp.ok_or(RowProblem::Date)?.0 / DAY_MS),
         },
     })
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl ListedResult {
+    pub fn visit(&self, visits: &[(InspectionNo, u64)]) -> Result<InspectionNo, RowProblem> {
+        self.select_visit(visits)
+    }
 }
 
 #[cfg(test)]

@@ -198,11 +198,6 @@ impl Declaration {
         None
     }
 
-    #[doc(hidden)]
-    pub fn assign(&mut self, id: &EquipmentId) -> Option<EquipmentId> {
-        self.assign_to_container(id)
-    }
-
     /// Returns the reference that distinguishes this declaration from others for the same container.
     ///
     /// A trader's reference is only unique per trader, so it gets a tag: `2026-0001@3f`. The tag is a short hash of the
@@ -297,5 +292,13 @@ pub fn strip_declarant_tag(reference: &str) -> &str {
         .map_or(reference, |(stem, _)| stem)
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::strip_declarant_tag as untagged;
+
+#[doc(hidden)]
+impl Declaration {
+    pub fn assign(&mut self, id: &EquipmentId) -> Option<EquipmentId> {
+        self.assign_to_container(id)
+    }
+}

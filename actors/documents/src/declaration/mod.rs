@@ -27,8 +27,6 @@ use portcullis_domain::manifest::{GoodsItem, Manifest, PartyRole};
 use portcullis_domain::routing::{Bill, Routing};
 use thiserror::Error;
 
-#[doc(hidden)]
-pub use self::strip_declarant_tag as untagged;
 use crate::file_type;
 pub use crate::identifiers::Identifiers;
 use crate::xml::{Element, Limits, Source, XmlError, XmlLocation};
@@ -97,9 +95,6 @@ pub struct ScopedDetails {
     /// Findings about text that the parser did not use.
     pub findings: Vec<Finding>,
 }
-
-#[doc(hidden)]
-pub use self::ScopedDetails as Particulars;
 
 /// A container of a declaration.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -250,9 +245,6 @@ pub fn names_and_ids(bytes: &[u8]) -> Vec<String> {
         .unwrap_or_default()
 }
 
-#[doc(hidden)]
-pub use self::names_and_ids as names;
-
 /// Reports the file type instead of the parse error, if the type is recognised.
 fn with_file_type(error: DeclarationError, bytes: &[u8]) -> DeclarationError {
     if !matches!(error, DeclarationError::Xml(_) | DeclarationError::Root { .. }) {
@@ -361,6 +353,10 @@ fn find_declaration<'e, 'a>(
 fn excerpt(text: &str) -> String {
     text.chars().take(40).collect()
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ScopedDetails as Particulars, names_and_ids as names, strip_declarant_tag as untagged};
 
 #[cfg(test)]
 mod tests;

@@ -18,9 +18,6 @@ pub fn glob_matches(pattern: &str, text: &str) -> bool {
     inner.is_some_and(|inner| middle.split('*').try_fold(inner, after).is_some())
 }
 
-#[doc(hidden)]
-pub use self::glob_matches as matches;
-
 /// A parsed path that selects descendants of a node.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(try_from = "String")]
@@ -167,3 +164,7 @@ impl Path {
         }
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::glob_matches as matches;

@@ -48,11 +48,6 @@ impl<'a> Element<'a> {
         path.iter().try_fold(self, |element, name| element.child(name))
     }
 
-    #[doc(hidden)]
-    pub fn at(&self, path: &[&str]) -> Option<&Element<'a>> {
-        self.child_at_path(path)
-    }
-
     /// Returns the trimmed text at `path`, or `None` if the element is missing or empty.
     pub fn text_at(&self, path: &[&str]) -> Option<&str> {
         self.child_at_path(path)
@@ -63,11 +58,6 @@ impl<'a> Element<'a> {
     /// Returns the text without surrounding whitespace.
     pub fn trimmed_text(&self) -> &str {
         self.text.trim()
-    }
-
-    #[doc(hidden)]
-    pub fn trimmed(&self) -> &str {
-        self.trimmed_text()
     }
 
     /// Returns the trimmed value of an attribute, falling back to a case-insensitive name match.
@@ -86,8 +76,17 @@ impl<'a> Element<'a> {
             Some(next)
         })
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl<'a> Element<'a> {
+    pub fn at(&self, path: &[&str]) -> Option<&Element<'a>> {
+        self.child_at_path(path)
+    }
+    pub fn trimmed(&self) -> &str {
+        self.trimmed_text()
+    }
     pub fn all(&self) -> impl Iterator<Item = &Element<'a>> {
         self.self_and_descendants()
     }

@@ -47,9 +47,6 @@ impl Limits {
         prefixes: 64,
     };
 
-    #[doc(hidden)]
-    pub const READING: Self = Self::DETECTOR_FILE;
-
     /// Limits for declarations. A typical declaration is 20 kB, or about 10 MB with the customs maximum of 999 goods
     /// items.
     pub const DECLARATION: Self = Self {
@@ -70,9 +67,6 @@ pub struct XmlLocation {
     /// Bytes from the start of the document.
     pub offset: usize,
 }
-
-#[doc(hidden)]
-pub use self::XmlLocation as Place;
 
 impl fmt::Display for XmlLocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -146,6 +140,15 @@ pub enum XmlError {
         /// The location of the error.
         place: XmlLocation,
     },
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::XmlLocation as Place;
+
+#[doc(hidden)]
+impl Limits {
+    pub const READING: Self = Self::DETECTOR_FILE;
 }
 
 #[cfg(test)]

@@ -122,11 +122,6 @@ impl<'a> Source<'a> {
         self.read(limits, true)
     }
 
-    #[doc(hidden)]
-    pub fn parse_joined(&self, limits: &Limits) -> Result<Document<'_>, XmlError> {
-        self.parse_concatenated(limits)
-    }
-
     fn read(&self, limits: &Limits, multi_document: bool) -> Result<Document<'_>, XmlError> {
         let mut parser = Parser::new(self, *limits, multi_document);
         parser.run()?;
@@ -209,5 +204,13 @@ fn first_malformed(encoding: &'static Encoding, bytes: &[u8]) -> usize {
             DecoderResult::OutputFull => text.clear(),
             DecoderResult::Malformed(length, after) => return offset.saturating_sub(usize::from(length + after)),
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl<'a> Source<'a> {
+    pub fn parse_joined(&self, limits: &Limits) -> Result<Document<'_>, XmlError> {
+        self.parse_concatenated(limits)
     }
 }

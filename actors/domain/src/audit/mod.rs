@@ -48,9 +48,6 @@ pub enum AuditInvariant {
     ReleaseGate,
 }
 
-#[doc(hidden)]
-pub use self::AuditInvariant as Promise;
-
 /// A violation of an invariant by a log entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AuditViolation {
@@ -59,9 +56,6 @@ pub struct AuditViolation {
     /// The entry number and a description of the violation.
     pub what: String,
 }
-
-#[doc(hidden)]
-pub use self::AuditViolation as Breach;
 
 /// The range of the log that an audit covers.
 #[derive(Debug, Clone, Copy)]
@@ -118,31 +112,16 @@ impl Audit {
         }
     }
 
-    #[doc(hidden)]
-    pub fn of_case(inspection: InspectionNo) -> Self {
-        Self::for_case(inspection)
-    }
-
     /// Checks the next entry.
     pub fn check_entry(&mut self, entry: u64, leaf: &Leaf) {
         self.selections.draws.proof_verified = false;
         self.check(entry, leaf);
     }
 
-    #[doc(hidden)]
-    pub fn follow(&mut self, entry: u64, leaf: &Leaf) {
-        self.check_entry(entry, leaf)
-    }
-
     /// Like `check_entry`, but skips the draw proof, which has already been verified.
     pub fn check_verified_entry(&mut self, entry: u64, leaf: &DrawVerifiedLeaf) {
         self.selections.draws.proof_verified = true;
         self.check(entry, leaf.leaf());
-    }
-
-    #[doc(hidden)]
-    pub fn follow_proved(&mut self, entry: u64, leaf: &DrawVerifiedLeaf) {
-        self.check_verified_entry(entry, leaf)
     }
 
     fn check(&mut self, entry: u64, leaf: &Leaf) {
@@ -208,11 +187,6 @@ impl Audit {
     pub fn violations(&self) -> &[AuditViolation] {
         &self.violations
     }
-
-    #[doc(hidden)]
-    pub fn breaches(&self) -> &[AuditViolation] {
-        self.violations()
-    }
 }
 
 /// Returns whether `leaf` authorises opening a barrier for this container (invariant P7).
@@ -228,5 +202,22 @@ pub fn authorizes_release(leaf: &Leaf, no: InspectionNo, container: &EquipmentId
     opens_barrier && subjects.inspections == [no] && subjects.equipment.as_ref() == Some(container)
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::authorizes_release as releases;
+pub use self::{AuditInvariant as Promise, AuditViolation as Breach, authorizes_release as releases};
+
+#[doc(hidden)]
+impl Audit {
+    pub fn of_case(inspection: InspectionNo) -> Self {
+        Self::for_case(inspection)
+    }
+    pub fn follow(&mut self, entry: u64, leaf: &Leaf) {
+        self.check_entry(entry, leaf)
+    }
+    pub fn follow_proved(&mut self, entry: u64, leaf: &DrawVerifiedLeaf) {
+        self.check_verified_entry(entry, leaf)
+    }
+    pub fn breaches(&self) -> &[AuditViolation] {
+        self.violations()
+    }
+}

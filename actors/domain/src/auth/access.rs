@@ -152,11 +152,6 @@ impl Role {
             _ => Version::V2,
         }
     }
-
-    #[doc(hidden)]
-    pub fn since(self) -> Version {
-        self.min_version()
-    }
 }
 
 impl fmt::Display for Role {
@@ -197,11 +192,6 @@ impl Grant {
         self.role == Role::Administrator && self.terminal.is_none()
     }
 
-    #[doc(hidden)]
-    pub fn administers(&self) -> bool {
-        self.is_port_wide_admin()
-    }
-
     /// Returns whether this grant includes `other`: same name and role, and either the same terminal or all terminals.
     pub fn covers(&self, other: &Self) -> bool {
         let covers_terminal = self.terminal.is_none() || self.terminal == other.terminal;
@@ -216,6 +206,21 @@ impl fmt::Display for Grant {
             Some(terminal) => write!(f, " at {terminal}"),
             None => Ok(()),
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Role {
+    pub fn since(self) -> Version {
+        self.min_version()
+    }
+}
+
+#[doc(hidden)]
+impl Grant {
+    pub fn administers(&self) -> bool {
+        self.is_port_wide_admin()
     }
 }
 

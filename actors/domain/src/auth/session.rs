@@ -10,9 +10,6 @@ use crate::base::id::{Digest, Timestamp};
 /// The session limit per person. Beyond it, the least recently used session is evicted.
 pub const MAX_SESSIONS_PER_PERSON: usize = 32;
 
-#[doc(hidden)]
-pub use self::MAX_SESSIONS_PER_PERSON as EACH_MAX;
-
 /// The credential used to log in.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Login {
@@ -62,19 +59,9 @@ impl Session {
         now < self.ends && now.millis_since(self.used) < self.idle_ms
     }
 
-    #[doc(hidden)]
-    pub fn holds(&self, now: Timestamp) -> bool {
-        self.is_valid(now)
-    }
-
     /// Returns whether a use should be recorded now, early enough that an active user never reaches the idle timeout.
     pub fn needs_refresh(&self, now: Timestamp) -> bool {
         now.millis_since(self.used) >= self.idle_ms / 3
-    }
-
-    #[doc(hidden)]
-    pub fn wants_record(&self, now: Timestamp) -> bool {
-        self.needs_refresh(now)
     }
 }
 
@@ -174,5 +161,19 @@ fn remove_if<T: Clone>(map: &mut OrdMap<Digest, T>, predicate: impl Fn(&T) -> bo
         .collect();
     for digest in to_remove {
         map.remove(&digest);
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::MAX_SESSIONS_PER_PERSON as EACH_MAX;
+
+#[doc(hidden)]
+impl Session {
+    pub fn holds(&self, now: Timestamp) -> bool {
+        self.is_valid(now)
+    }
+    pub fn wants_record(&self, now: Timestamp) -> bool {
+        self.needs_refresh(now)
     }
 }

@@ -77,11 +77,6 @@ impl Webhook {
     pub fn unexpired_previous_secret(&self, now: Timestamp) -> Option<(Digest, Timestamp)> {
         self.previous.filter(|(_, until)| now < *until)
     }
-
-    #[doc(hidden)]
-    pub fn overlap(&self, now: Timestamp) -> Option<(Digest, Timestamp)> {
-        self.unexpired_previous_secret(now)
-    }
 }
 
 /// A change to a webhook.
@@ -163,9 +158,6 @@ pub struct EntryOrigin {
     pub since: Timestamp,
 }
 
-#[doc(hidden)]
-pub use self::EntryOrigin as Origin;
-
 /// The webhooks of a cluster. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Webhooks {
@@ -202,5 +194,16 @@ impl Webhooks {
             cluster: later.map_or(current, |restore| restore.former),
             since: earlier.map_or(Timestamp::ZERO, |restore| restore.at),
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::EntryOrigin as Origin;
+
+#[doc(hidden)]
+impl Webhook {
+    pub fn overlap(&self, now: Timestamp) -> Option<(Digest, Timestamp)> {
+        self.unexpired_previous_secret(now)
     }
 }

@@ -255,11 +255,6 @@ impl FindingCode {
         }
     }
 
-    #[doc(hidden)]
-    pub fn since(self) -> Version {
-        self.min_version()
-    }
-
     /// Returns whether to omit this finding at cluster version `version`. Applies to newer informational codes whose
     /// only older substitutes would indicate a fault.
     pub fn is_omitted_at(self, version: Version) -> bool {
@@ -268,11 +263,6 @@ impl FindingCode {
                 self,
                 Self::ContainerLocated | Self::EmptyVerified | Self::CurrencyConverted | Self::LoadSignature
             )
-    }
-
-    #[doc(hidden)]
-    pub fn is_left_out_of(self, version: Version) -> bool {
-        self.is_omitted_at(version)
     }
 
     /// Returns the closest code that `version` supports. The finding's detail still gives the specifics.
@@ -302,11 +292,6 @@ impl FindingCode {
             Self::CarbonDioxideHigh => Self::SubstanceFound,
             other => other,
         }
-    }
-
-    #[doc(hidden)]
-    pub fn in_words_of(self, version: Version) -> Self {
-        self.downgrade_to(version)
     }
 
     /// Returns whether the code concerns the container, its goods or its truck, as opposed to data, devices or
@@ -437,11 +422,6 @@ impl Exercise {
         })
     }
 
-    #[doc(hidden)]
-    pub fn of(findings: &[Finding]) -> Option<Self> {
-        Self::from_findings(findings)
-    }
-
     /// Encodes the exercise as findings.
     pub fn findings(&self) -> Vec<Finding> {
         let mut marker = Finding::exercise();
@@ -487,6 +467,27 @@ fn truncate_text(mut text: String) -> String {
         text.truncate(end);
     }
     text
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl FindingCode {
+    pub fn since(self) -> Version {
+        self.min_version()
+    }
+    pub fn is_left_out_of(self, version: Version) -> bool {
+        self.is_omitted_at(version)
+    }
+    pub fn in_words_of(self, version: Version) -> Self {
+        self.downgrade_to(version)
+    }
+}
+
+#[doc(hidden)]
+impl Exercise {
+    pub fn of(findings: &[Finding]) -> Option<Self> {
+        Self::from_findings(findings)
+    }
 }
 
 #[cfg(test)]

@@ -38,9 +38,6 @@ pub fn root_from_proof(leaf: &[u8], path: &[(bool, Digest)]) -> Digest {
         })
 }
 
-#[doc(hidden)]
-pub use self::root_from_proof as follow;
-
 /// The right edge of an append-only tree: the roots of its perfect subtrees, largest first. Supports appending and
 /// computing the root in O(log n) space.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -131,6 +128,10 @@ pub fn root_of(leaves: impl IntoIterator<Item = Digest>) -> Digest {
     frontier.extend(leaves);
     frontier.root()
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::root_from_proof as follow;
 
 #[cfg(test)]
 mod tests {

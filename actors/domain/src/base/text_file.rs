@@ -26,9 +26,6 @@ pub struct DetectedEncoding {
     pub mark: usize,
 }
 
-#[doc(hidden)]
-pub use self::DetectedEncoding as Marked;
-
 /// An error for input that is invalid in its detected encoding.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TextDecodeError {
@@ -39,9 +36,6 @@ pub struct TextDecodeError {
     form: UnicodeForm,
     byte: Option<u8>,
 }
-
-#[doc(hidden)]
-pub use self::TextDecodeError as NotText;
 
 impl fmt::Display for TextDecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -77,11 +71,6 @@ impl DetectedEncoding {
             _ => (UnicodeForm::Utf8, 0),
         };
         Self { form, mark: bom_len }
-    }
-
-    #[doc(hidden)]
-    pub fn of(bytes: &[u8]) -> Self {
-        Self::detect(bytes)
     }
 }
 
@@ -126,6 +115,17 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, TextDecodeError> {
                 byte: None,
             })
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{DetectedEncoding as Marked, TextDecodeError as NotText};
+
+#[doc(hidden)]
+impl DetectedEncoding {
+    pub fn of(bytes: &[u8]) -> Self {
+        Self::detect(bytes)
     }
 }
 

@@ -152,11 +152,6 @@ impl Version {
     pub fn from_number(number: u32) -> Option<Self> {
         Self::ALL.iter().copied().find(|version| version.number() == number)
     }
-
-    #[doc(hidden)]
-    pub fn of(number: u32) -> Option<Self> {
-        Self::from_number(number)
-    }
 }
 
 /// Encoded as the number and the first release that supports it, so that an older binary can report which release is
@@ -203,8 +198,16 @@ pub fn outdated_binary_refusal(active: u32) -> Refusal {
     )
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::outdated_binary_refusal as outdated;
+
+#[doc(hidden)]
+impl Version {
+    pub fn of(number: u32) -> Option<Self> {
+        Self::from_number(number)
+    }
+}
 
 #[cfg(test)]
 mod tests {

@@ -347,11 +347,6 @@ impl AlarmKey {
             _ => Version::V2,
         }
     }
-
-    #[doc(hidden)]
-    pub fn since(&self) -> Version {
-        self.min_version()
-    }
 }
 
 impl fmt::Display for AlarmKey {
@@ -538,11 +533,6 @@ impl Alarms {
         self.get(key).is_some_and(|alarm| alarm.returned_at.is_none())
     }
 
-    #[doc(hidden)]
-    pub fn stands(&self, key: &AlarmKey) -> bool {
-        self.is_raised(key)
-    }
-
     /// Returns whether `ALARMS_MAX` has been reached.
     pub fn is_full(&self) -> bool {
         self.0.len() >= ALARMS_MAX
@@ -676,6 +666,21 @@ impl Alarms {
     /// Removes an alarm without acknowledgement, because its subject no longer exists.
     pub(crate) fn remove(&mut self, key: &AlarmKey) {
         self.0.remove(key);
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl AlarmKey {
+    pub fn since(&self) -> Version {
+        self.min_version()
+    }
+}
+
+#[doc(hidden)]
+impl Alarms {
+    pub fn stands(&self, key: &AlarmKey) -> bool {
+        self.is_raised(key)
     }
 }
 

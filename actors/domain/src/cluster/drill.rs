@@ -14,14 +14,9 @@ pub const PLAN_MAX: usize = 16 << 10;
 /// Maximum duration of a drill, in milliseconds of log time.
 pub const DURATION_MAX_MS: u64 = 24 * 3_600_000;
 
-#[doc(hidden)]
-pub use self::DURATION_MAX_MS as LASTS_MAX_MS;
-
 /// Lifetime of an approval, in milliseconds of log time (one shift).
 pub const APPROVAL_TTL_MS: u64 = 8 * 3_600_000;
 
-#[doc(hidden)]
-pub use self::APPROVAL_TTL_MS as APPROVED_MS;
 /// Maximum number of unused approvals.
 pub const APPROVALS_MAX: usize = 100;
 
@@ -42,11 +37,6 @@ impl Drills {
     /// Returns the approvals that have not expired at `now`.
     pub fn unexpired_approvals(&self, now: Timestamp) -> impl Iterator<Item = &Approval> {
         self.approvals.iter().filter(move |approval| now < approval.ends)
-    }
-
-    #[doc(hidden)]
-    pub fn approvals(&self, now: Timestamp) -> impl Iterator<Item = &Approval> {
-        self.unexpired_approvals(now)
     }
 
     pub(crate) fn approve(&mut self, new: Approval, now: Timestamp) {
@@ -128,5 +118,16 @@ impl DrillVerdict {
             Self::Inconclusive => "inconclusive",
             Self::Aborted => "aborted",
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{APPROVAL_TTL_MS as APPROVED_MS, DURATION_MAX_MS as LASTS_MAX_MS};
+
+#[doc(hidden)]
+impl Drills {
+    pub fn approvals(&self, now: Timestamp) -> impl Iterator<Item = &Approval> {
+        self.unexpired_approvals(now)
     }
 }

@@ -84,9 +84,6 @@ pub struct EligibleNode {
     pub suspect: bool,
 }
 
-#[doc(hidden)]
-pub use self::EligibleNode as Home;
-
 /// The planner's input for one actor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlaceableActor {
@@ -99,9 +96,6 @@ pub struct PlaceableActor {
     /// The actor has work in progress that a move would abort.
     pub busy: bool,
 }
-
-#[doc(hidden)]
-pub use self::PlaceableActor as Tenant;
 
 /// A placement to propose.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -132,9 +126,6 @@ pub fn plan_moves(actors: &[PlaceableActor], nodes: &[EligibleNode]) -> Vec<Move
     }
     moves
 }
-
-#[doc(hidden)]
-pub use self::plan_moves as solve;
 
 fn is_lane(key: &ActorKey) -> bool {
     matches!(key, ActorKey::Lane(_))
@@ -227,6 +218,10 @@ pub(crate) fn rendezvous_score(key: &(impl Canonical + Clone), node: NodeId) -> 
         .iter()
         .fold(0, |value, byte| (value << 8) | u64::from(*byte))
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{EligibleNode as Home, PlaceableActor as Tenant, plan_moves as solve};
 
 #[cfg(test)]
 mod tests {

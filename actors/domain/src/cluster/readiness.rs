@@ -20,9 +20,6 @@ pub struct ReadinessInputs {
     pub overtaken_ms: u64,
 }
 
-#[doc(hidden)]
-pub use self::ReadinessInputs as Vitals;
-
 /// The leader, as a node sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Leader {
@@ -97,6 +94,10 @@ impl ReadinessInputs {
         }
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ReadinessInputs as Vitals;
 
 #[cfg(test)]
 mod tests {

@@ -13,8 +13,6 @@ pub const ENTRIES_MAX: usize = 20_000;
 /// Maximum number of containers in one report.
 pub const MAX_CONTAINERS_PER_REPORT: usize = 1000;
 
-#[doc(hidden)]
-pub use self::MAX_CONTAINERS_PER_REPORT as REPORT_MAX;
 /// A sentinel note digest for holds reinstated by a recovery. It refers to no record, so these holds do not depend on
 /// the personal data store.
 pub const HOLD_NOTE: Digest = Digest([0; 32]);
@@ -180,3 +178,7 @@ canonical!(struct Recovery { since, at, restored_until, ended, reporters, entrie
 
 /// An epoch equals `generation * EPOCHS_PER_GENERATION` plus the number of the command that created it.
 pub(crate) const EPOCHS_PER_GENERATION: u64 = 10_000_000_000;
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::MAX_CONTAINERS_PER_REPORT as REPORT_MAX;

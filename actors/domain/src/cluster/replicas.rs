@@ -5,13 +5,8 @@ use crate::base::id::LABEL_MAX;
 /// Default number of replicas per raw reading, if the cluster has enough nodes.
 pub const DEFAULT_REPLICAS: usize = 2;
 
-#[doc(hidden)]
-pub use self::DEFAULT_REPLICAS as COPIES;
 /// Maximum configurable number of replicas.
 pub const MAX_REPLICAS: usize = 9;
-
-#[doc(hidden)]
-pub use self::MAX_REPLICAS as COPIES_MAX;
 
 /// Validates a zone name.
 ///
@@ -26,3 +21,7 @@ pub fn check_zone(zone: &str) -> Result<(), String> {
         )),
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{DEFAULT_REPLICAS as COPIES, MAX_REPLICAS as COPIES_MAX};

@@ -36,9 +36,6 @@ pub fn node_removed_refusal(node: NodeId) -> Refusal {
     )
 }
 
-#[doc(hidden)]
-pub use self::node_removed_refusal as has_left;
-
 /// Builds the refusal for a node whose id belongs to another data directory.
 pub fn node_id_used_refusal(node: NodeId) -> Refusal {
     Refusal::new(
@@ -51,5 +48,6 @@ pub fn node_id_used_refusal(node: NodeId) -> Refusal {
     )
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::node_id_used_refusal as taken;
+pub use self::{node_id_used_refusal as taken, node_removed_refusal as has_left};

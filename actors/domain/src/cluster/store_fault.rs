@@ -63,11 +63,6 @@ impl StoreKind {
         Self::ALL.into_iter().find(|store| store.directory() == name)
     }
 
-    #[doc(hidden)]
-    pub fn of_directory(name: &str) -> Option<Self> {
-        Self::from_directory(name)
-    }
-
     fn title(self) -> &'static str {
         match self {
             Self::Personal => "personal data store",
@@ -167,6 +162,14 @@ impl StoreFault {
     /// Returns whether the fault prevents name screening, in which case another node should become leader.
     pub fn impairs_screening(&self) -> bool {
         self.store == StoreKind::Personal && self.condition != StoreCondition::AlmostFull
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl StoreKind {
+    pub fn of_directory(name: &str) -> Option<Self> {
+        Self::from_directory(name)
     }
 }
 

@@ -55,9 +55,6 @@ pub struct CitedEvidence {
     pub finding: Option<Finding>,
 }
 
-#[doc(hidden)]
-pub use self::CitedEvidence as Decisive;
-
 /// A source's observation, in a structured form that can be localised.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SourceObservation {
@@ -83,9 +80,6 @@ pub enum SourceObservation {
     /// Past examinations found something on this route or in this kind of goods.
     PastFinds,
 }
-
-#[doc(hidden)]
-pub use self::SourceObservation as Observed;
 
 impl Cause {
     /// `sums` must be sorted worst first, and `views` must be in the same order as each sum's terms.
@@ -339,6 +333,10 @@ fn distinct(names: impl Iterator<Item = String>) -> Vec<String> {
     }
     known
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{CitedEvidence as Decisive, SourceObservation as Observed};
 
 #[cfg(test)]
 mod tests {

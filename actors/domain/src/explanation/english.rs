@@ -44,9 +44,6 @@ pub fn format_probability(ppm: u32) -> String {
     }
 }
 
-#[doc(hidden)]
-pub use self::format_probability as chance;
-
 /// Formats a number with thousands separators, such as `12,345`.
 fn group_thousands(number: u32) -> String {
     let digits = number.to_string();
@@ -108,11 +105,6 @@ impl SourceSummary {
             return NO_FINDINGS.to_owned();
         }
         parts.join(SEPARATOR)
-    }
-
-    #[doc(hidden)]
-    pub fn says(&self) -> String {
-        self.summary()
     }
 
     pub(super) fn finding(&self, code: FindingCode) -> Option<&Finding> {
@@ -408,6 +400,17 @@ pub(super) fn decisive_sources(terms: &[ScoreTerm], score: i32, threshold: i32) 
         .collect();
     names.dedup();
     names
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::format_probability as chance;
+
+#[doc(hidden)]
+impl SourceSummary {
+    pub fn says(&self) -> String {
+        self.summary()
+    }
 }
 
 #[cfg(test)]

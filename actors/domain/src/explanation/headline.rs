@@ -106,9 +106,6 @@ pub enum Circumstance {
     ScanUploaded,
 }
 
-#[doc(hidden)]
-pub use self::Circumstance as Control;
-
 /// The audience of a headline, which determines how much is disclosed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum HeadlineAudience {
@@ -117,9 +114,6 @@ pub enum HeadlineAudience {
     /// May see only the channel and any hold.
     Public,
 }
-
-#[doc(hidden)]
-pub use self::HeadlineAudience as Reader;
 
 /// Builds a case's headline. Pass the `explanation` of its conclusion to have the reason cite a source.
 pub fn headline(case: &Inspection, explanation: Option<&Explanation>, reader: HeadlineAudience) -> Headline {
@@ -174,11 +168,6 @@ impl Headline {
             grounds: Vec::new(),
             finds: Vec::new(),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn of_verdict(tier: Tier, cause: Cause) -> Self {
-        Self::from_verdict(tier, cause)
     }
 
     /// Returns the reason in English, without the status. Empty if there is no reason yet.
@@ -314,4 +303,15 @@ fn ground_kinds(case: &Inspection) -> Vec<&'static str> {
         }
     }
     kinds
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{Circumstance as Control, HeadlineAudience as Reader};
+
+#[doc(hidden)]
+impl Headline {
+    pub fn of_verdict(tier: Tier, cause: Cause) -> Self {
+        Self::from_verdict(tier, cause)
+    }
 }

@@ -18,18 +18,6 @@ use crate::policy::{Policy, Tier};
 use crate::rescan::GrantedRescan;
 use crate::scans::RecordedScan;
 
-#[doc(hidden)]
-pub use self::Circumstance as Control;
-#[doc(hidden)]
-pub use self::CitedEvidence as Decisive;
-#[doc(hidden)]
-pub use self::HeadlineAudience as Reader;
-#[doc(hidden)]
-pub use self::ImageRegion as Place;
-#[doc(hidden)]
-pub use self::SourceObservation as Observed;
-#[doc(hidden)]
-pub use self::format_probability as chance;
 pub use decisive::{Cause, CitedEvidence, SourceObservation};
 pub use english::{format_probability, threat};
 pub use headline::{Circumstance, Headline, HeadlineAudience, Status, headline};
@@ -65,9 +53,6 @@ pub struct SourceSummary {
     pub findings: Vec<Finding>,
 }
 
-#[doc(hidden)]
-pub use self::SourceSummary as View;
-
 /// The breakdown of one family's score. The prior and the terms add up to the score exactly.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ScoreBreakdown {
@@ -92,9 +77,6 @@ pub struct ScoreBreakdown {
     pub exam_ppm: u32,
 }
 
-#[doc(hidden)]
-pub use self::ScoreBreakdown as Sum;
-
 /// One source's contribution to a score.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ScoreTerm {
@@ -107,9 +89,6 @@ pub struct ScoreTerm {
     /// The contribution, in milli-decibans.
     pub adds: i32,
 }
-
-#[doc(hidden)]
-pub use self::ScoreTerm as Term;
 
 /// Explains an inspection's leading scan, or else its conclusion, given the policy that produced it. Returns `None` if
 /// there is neither.
@@ -249,9 +228,6 @@ pub fn describe_rescan(rescan: &GrantedRescan) -> String {
     format!("Rescan with {}, because {reason}.", rescan.with.describe())
 }
 
-#[doc(hidden)]
-pub use self::describe_rescan as why_again;
-
 /// Describes a reason in English.
 pub fn describe_reason(reason: &Reason) -> String {
     match reason {
@@ -283,9 +259,6 @@ pub fn describe_reason(reason: &Reason) -> String {
         },
     }
 }
-
-#[doc(hidden)]
-pub use self::describe_reason as describe;
 
 fn counterfactuals(policy: &Policy, verdict: &Verdict, sums: &[ScoreBreakdown]) -> Vec<String> {
     let tier = verdict.tier;
@@ -376,9 +349,6 @@ pub fn format_decibans(milli: i64) -> String {
     format!("{sign}{}.{:03}", magnitude / 1000, magnitude % 1000)
 }
 
-#[doc(hidden)]
-pub use self::format_decibans as decibans;
-
 /// Returns whether the prior and the terms add up to the score.
 pub fn adds_up(sum: &ScoreBreakdown) -> bool {
     let total: i64 = i64::from(sum.prior) + sum.terms.iter().map(|term| i64::from(term.adds)).sum::<i64>();
@@ -394,3 +364,12 @@ pub fn score_line(scores: &Weights) -> String {
         .collect::<Vec<_>>()
         .join(", ")
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    Circumstance as Control, CitedEvidence as Decisive, HeadlineAudience as Reader, ImageRegion as Place,
+    ScoreBreakdown as Sum, ScoreTerm as Term, SourceObservation as Observed, SourceSummary as View,
+    describe_reason as describe, describe_rescan as why_again, format_decibans as decibans,
+    format_probability as chance,
+};

@@ -43,9 +43,6 @@ pub struct ImageRegion {
     pub pixels: Option<[u32; 4]>,
 }
 
-#[doc(hidden)]
-pub use self::ImageRegion as Place;
-
 impl ImageRegion {
     /// Parses a detail such as `denser: +21 kg, ... 0.32 x 0.26 m at 4.96 m from the front, 1.66 m below the roof`.
     pub fn parse(detail: &str) -> Option<Self> {
@@ -76,11 +73,6 @@ impl ImageRegion {
             pixels: parse_pixels(after),
         })
     }
-
-    #[doc(hidden)]
-    pub fn of(detail: &str) -> Option<Self> {
-        Self::parse(detail)
-    }
 }
 
 /// Parses a decimal number of metres into millimetres, clamping negative values to 0.
@@ -102,6 +94,17 @@ fn parse_pixels(text: &str) -> Option<[u32; 4]> {
     };
     let ((column, row), (right, bottom)) = (corner(first)?, corner(last)?);
     Some([column, row, right.checked_sub(column)?, bottom.checked_sub(row)?])
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ImageRegion as Place;
+
+#[doc(hidden)]
+impl ImageRegion {
+    pub fn of(detail: &str) -> Option<Self> {
+        Self::parse(detail)
+    }
 }
 
 #[cfg(test)]

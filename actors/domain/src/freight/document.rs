@@ -8,8 +8,6 @@ use crate::freight::manifest::Manifest;
 /// Prefix of a container list's `format`.
 pub const LIST_FORMAT_PREFIX: &str = "container-list/";
 
-#[doc(hidden)]
-pub use self::LIST_FORMAT_PREFIX as LIST_FORMAT;
 /// Prefix of the `format` of every cargo manifest other than CUSCAR. Requires cluster version 6.
 ///
 /// Clients can name their formats freely, so the prefix includes the product name to avoid collisions in existing logs.
@@ -62,11 +60,6 @@ impl DocumentKind {
             Self::Declaration
         }
     }
-
-    #[doc(hidden)]
-    pub fn of_format(format: &str) -> Self {
-        Self::from_format(format)
-    }
 }
 
 /// Rejects a format that older nodes would misclassify as a declaration.
@@ -111,11 +104,6 @@ impl<'a> MessageReference<'a> {
         format!("{}@{}{}", numbers.join(">"), tag(issuer), voyage.unwrap_or_default())
     }
 
-    #[doc(hidden)]
-    pub fn write(numbers: &[&str], issuer: &str, voyage: Option<&str>) -> String {
-        Self::format(numbers, issuer, voyage)
-    }
-
     /// Parses a reference produced by [`Self::format`].
     pub fn parse(reference: &'a str) -> Option<Self> {
         let (numbers, tags) = reference.rsplit_once('@')?;
@@ -125,11 +113,6 @@ impl<'a> MessageReference<'a> {
             sender,
             voyage,
         })
-    }
-
-    #[doc(hidden)]
-    pub fn read(reference: &'a str) -> Option<Self> {
-        Self::parse(reference)
     }
 
     /// Returns the document numbers.
@@ -152,6 +135,27 @@ impl<'a> MessageReference<'a> {
         self.sender == other.sender
             && self.voyage.zip(other.voyage).is_none_or(|(one, other)| one == other)
             && self.numbers().any(|number| other.numbers().any(|one| one == number))
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::LIST_FORMAT_PREFIX as LIST_FORMAT;
+
+#[doc(hidden)]
+impl DocumentKind {
+    pub fn of_format(format: &str) -> Self {
+        Self::from_format(format)
+    }
+}
+
+#[doc(hidden)]
+impl<'a> MessageReference<'a> {
+    pub fn write(numbers: &[&str], issuer: &str, voyage: Option<&str>) -> String {
+        Self::format(numbers, issuer, voyage)
+    }
+    pub fn read(reference: &'a str) -> Option<Self> {
+        Self::parse(reference)
     }
 }
 

@@ -244,11 +244,6 @@ impl Iso6346 {
             found: bytes.get(10).map(|digit| digit - b'0'),
         }
     }
-
-    #[doc(hidden)]
-    pub fn of(id: &str) -> Self {
-        Self::parse(id)
-    }
 }
 
 /// Computes the ISO 6346 check digit of four letters and six digits: the sum of value x 2^position, mod 11, mod 10.
@@ -269,6 +264,14 @@ fn character_value(byte: u8) -> u32 {
             let plain = u32::from(letter - b'A') + 10;
             plain + (plain - 1) / 10
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Iso6346 {
+    pub fn of(id: &str) -> Self {
+        Self::parse(id)
     }
 }
 

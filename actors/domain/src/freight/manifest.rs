@@ -124,11 +124,6 @@ impl PartyRole {
             _ => Self::Agent,
         }
     }
-
-    #[doc(hidden)]
-    pub fn in_words_of(self, version: Version) -> Self {
-        self.for_version(version)
-    }
 }
 
 /// A party's details from a document. They are transmitted and erased as a single [`Personal`] value.
@@ -151,11 +146,6 @@ impl<'a> PartyDetails<'a> {
         let mut parts = value.splitn(3, Self::SEPARATOR);
         let [name, address, country] = std::array::from_fn(|_| parts.next().unwrap_or_default());
         Self { name, address, country }
-    }
-
-    #[doc(hidden)]
-    pub fn of(value: &'a str) -> Self {
-        Self::parse(value)
     }
 
     /// Encodes the details for [`Self::parse`]. Returns just the name if the other fields are empty.
@@ -374,3 +364,18 @@ impl Announcement {
 }
 
 canonical!(struct Announcement { equipment, terminal, ready_at, due_at, priority, manifest, findings });
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl PartyRole {
+    pub fn in_words_of(self, version: Version) -> Self {
+        self.for_version(version)
+    }
+}
+
+#[doc(hidden)]
+impl<'a> PartyDetails<'a> {
+    pub fn of(value: &'a str) -> Self {
+        Self::parse(value)
+    }
+}

@@ -205,11 +205,6 @@ impl BillNo {
             || self.without_carrier_code().as_ref() == Some(other)
             || other.without_carrier_code().as_ref() == Some(self)
     }
-
-    #[doc(hidden)]
-    pub fn may_be(&self, other: &Self) -> bool {
-        self.is_compatible_with(other)
-    }
 }
 
 impl fmt::Display for BillNo {
@@ -437,6 +432,14 @@ impl Routing {
 fn fill_if_empty(text: &mut Text, other: &Text) {
     if text.is_empty() {
         text.clone_from(other);
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl BillNo {
+    pub fn may_be(&self, other: &Self) -> bool {
+        self.is_compatible_with(other)
     }
 }
 

@@ -40,11 +40,6 @@ impl Ledger {
         self.grants.keys().filter(|grant| grant.is_port_wide_admin()).count()
     }
 
-    #[doc(hidden)]
-    pub fn administrators(&self) -> usize {
-        self.administrator_count()
-    }
-
     /// Returns a grant that gives `name` one of `roles` in `scope`. If `scope` is `None`, a grant at any terminal
     /// matches.
     pub fn grant_for(&self, name: &Name, roles: &[Role], scope: Option<&Scope>) -> Option<&Grant> {
@@ -245,6 +240,14 @@ impl Ledger {
             return Err(Refusal::new(RefusalReason::LastAdministrator, "grant", detail));
         }
         Decision::event(Event::RoleRevoked { grant, reason })
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn administrators(&self) -> usize {
+        self.administrator_count()
     }
 }
 

@@ -597,11 +597,6 @@ impl Ledger {
         self.verdict_with_drift(case, policy, &self.drift_charts.drifting())
     }
 
-    #[doc(hidden)]
-    pub fn verdict_of(&self, case: &Inspection, policy: &Policy) -> Verdict {
-        self.compute_verdict(case, policy)
-    }
-
     pub(super) fn verdict_with_drift(&self, case: &Inspection, policy: &Policy, drifting: &[ChartKey]) -> Verdict {
         let verdict = case.compute_verdict(self.fusion_rule(), policy, &case.evidence_set(), self.now, drifting);
         if self.is_rule_active(Rule::AllPassesCount) {
@@ -665,4 +660,12 @@ fn require_stage(case: &Inspection, condition: bool, expected: &str) -> Result<(
         "inspection",
         format!("{} is {}; it would have to be {expected}", case.no, case.stage),
     ))
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn verdict_of(&self, case: &Inspection, policy: &Policy) -> Verdict {
+        self.compute_verdict(case, policy)
+    }
 }

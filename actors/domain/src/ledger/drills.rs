@@ -74,11 +74,6 @@ impl Ledger {
         })
     }
 
-    #[doc(hidden)]
-    pub fn keeps_from_drills(&self, now: Timestamp) -> Option<String> {
-        self.drill_blocker(now)
-    }
-
     /// Returns a person other than `leader` who has approved this plan, if any.
     ///
     /// # Errors
@@ -95,11 +90,6 @@ impl Ledger {
             )),
             approval => Ok(approval.map(|candidate| candidate.by.clone())),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn approver(&self, leader: &Principal, plan: &str, now: Timestamp) -> Result<Option<Principal>, String> {
-        self.drill_approver(leader, plan, now)
     }
 
     pub(super) fn begin_drill(
@@ -189,6 +179,17 @@ fn check_plan(name: &str, plan: &str) -> Result<(), Refusal> {
         );
     }
     Ok(())
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn keeps_from_drills(&self, now: Timestamp) -> Option<String> {
+        self.drill_blocker(now)
+    }
+    pub fn approver(&self, leader: &Principal, plan: &str, now: Timestamp) -> Result<Option<Principal>, String> {
+        self.drill_approver(leader, plan, now)
+    }
 }
 
 #[cfg(test)]

@@ -46,11 +46,6 @@ impl Ledger {
         matches!(stage, Stage::Released | Stage::Observed) && self.is_frozen()
     }
 
-    #[doc(hidden)]
-    pub fn freezes(&self, stage: Stage) -> bool {
-        self.is_blocked_by_freeze(stage)
-    }
-
     /// Returns the stage reported to clients.
     pub fn stage_for_clients(&self, stage: Stage) -> Stage {
         if self.is_blocked_by_freeze(stage) {
@@ -58,11 +53,6 @@ impl Ledger {
         } else {
             stage
         }
-    }
-
-    #[doc(hidden)]
-    pub fn shown_stage(&self, stage: Stage) -> Stage {
-        self.stage_for_clients(stage)
     }
 
     /// Returns the inspection as reported to clients. A freeze hides its clearance and any unused permit.
@@ -75,11 +65,6 @@ impl Ledger {
             shown.to_mut().visit.permit = None;
         }
         shown
-    }
-
-    #[doc(hidden)]
-    pub fn shown<'a>(&self, case: &'a Inspection) -> Cow<'a, Inspection> {
-        self.inspection_for_clients(case)
     }
 
     /// Applies `stage_for_clients` to a response, which may have been cached by the former cluster.
@@ -284,4 +269,18 @@ impl Ledger {
 
 fn has_unused_permit(case: &Inspection) -> bool {
     case.visit.permit.is_some() && !case.visit.is_in_transit()
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn freezes(&self, stage: Stage) -> bool {
+        self.is_blocked_by_freeze(stage)
+    }
+    pub fn shown_stage(&self, stage: Stage) -> Stage {
+        self.stage_for_clients(stage)
+    }
+    pub fn shown<'a>(&self, case: &'a Inspection) -> Cow<'a, Inspection> {
+        self.inspection_for_clients(case)
+    }
 }

@@ -24,11 +24,6 @@ impl Ledger {
         blockers
     }
 
-    #[doc(hidden)]
-    pub fn release_gate(&self, case: &Inspection) -> Vec<Blocker> {
-        self.release_blockers(case)
-    }
-
     /// Like `release_blockers`, but ignores the freeze.
     pub(super) fn case_blockers(&self, case: &Inspection) -> Vec<Blocker> {
         if case.stage == Stage::Released && self.reconciles_reports() && !case.is_exercise() {
@@ -284,5 +279,13 @@ impl Ledger {
         let detail = format!("{cause} arrived after {equipment} had left; see {no}");
         let key = AlarmKey::Late(equipment.clone());
         self.raise_or_renew_alarm(key, position.entry, position.at, detail);
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn release_gate(&self, case: &Inspection) -> Vec<Blocker> {
+        self.release_blockers(case)
     }
 }

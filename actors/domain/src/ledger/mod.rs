@@ -69,20 +69,6 @@ use crate::log::event::{Actor, Event, LEAF_MAX, Leaf};
 use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
 use crate::screening::drift::DriftAlarm;
 
-#[doc(hidden)]
-pub use self::AgencyHoldRecord as StopRecord;
-#[doc(hidden)]
-pub use self::CaseReplay as Excerpt;
-#[doc(hidden)]
-pub use self::DrawVerifiedLeaf as Proved;
-#[doc(hidden)]
-pub use self::NO_SHOW_BACKOFF_MS as NO_SHOW_AGAIN_MS;
-#[doc(hidden)]
-pub use self::SELECTION_CARRY_OVER_MS as CARRIED_MS;
-#[doc(hidden)]
-pub use self::UnmetCriterion as Checkpoint;
-#[doc(hidden)]
-pub use self::UpgradeBlocker as Behind;
 pub use crate::log::transitions::NO_SHOW_BACKOFF_MS;
 pub use crate::sensing::device_mark::DeviceMark;
 pub use access::Scope;
@@ -104,22 +90,13 @@ pub use visits::{AgencyHoldRecord, LiftRequest};
 /// response or, for an announcement, at the container's departure.
 pub const RESPONSE_RETENTION_MS: u64 = 24 * 3600 * 1000;
 
-#[doc(hidden)]
-pub use self::RESPONSE_RETENTION_MS as ANSWERS_KEPT_MS;
-
 /// If log time is more than this many milliseconds ahead of the leader's clock, it came from a faulty clock and is
 /// reset. Smaller differences are normal clock skew between leaders, even if the port's clock runs a few hundred times
 /// faster than real time.
 pub const LOG_TIME_RESET_THRESHOLD_MS: u64 = 30 * 60 * 1000;
 
-#[doc(hidden)]
-pub use self::LOG_TIME_RESET_THRESHOLD_MS as TIME_AHEAD_MS;
-
 /// Number of outcomes cached per actor, which also limits its in-flight commands.
 pub const CACHED_OUTCOMES_PER_ACTOR: u64 = 64;
-
-#[doc(hidden)]
-pub use self::CACHED_OUTCOMES_PER_ACTOR as OUTCOMES_KEPT;
 
 /// The result of applying a command.
 #[derive(Debug, Clone, PartialEq)]
@@ -131,9 +108,6 @@ pub struct ApplyResult {
     /// The log entries that follow `entry`, such as drift alarms or one for each container that a hold stops.
     pub alarms: Vec<LogEntry>,
 }
-
-#[doc(hidden)]
-pub use self::ApplyResult as Application;
 
 impl ApplyResult {
     /// Returns all new log entries, in order.
@@ -448,6 +422,15 @@ impl Ledger {
         }
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    AgencyHoldRecord as StopRecord, ApplyResult as Application, CACHED_OUTCOMES_PER_ACTOR as OUTCOMES_KEPT,
+    CaseReplay as Excerpt, DrawVerifiedLeaf as Proved, LOG_TIME_RESET_THRESHOLD_MS as TIME_AHEAD_MS,
+    NO_SHOW_BACKOFF_MS as NO_SHOW_AGAIN_MS, RESPONSE_RETENTION_MS as ANSWERS_KEPT_MS,
+    SELECTION_CARRY_OVER_MS as CARRIED_MS, UnmetCriterion as Checkpoint, UpgradeBlocker as Behind,
+};
 
 #[cfg(test)]
 mod tests {

@@ -22,17 +22,12 @@ use crate::screening::selection::{Draw, Selection};
 use crate::screening::visit::Closure;
 use crate::sensing::model::Model;
 
-#[doc(hidden)]
-pub use self::CaseReplay as Excerpt;
 pub use excerpt::CaseReplay;
 
 /// A leaf whose random draw, if any, has been verified against its proof. This is the slowest check and is stateless,
 /// so callers can run it in parallel.
 #[derive(Debug, Clone)]
 pub struct DrawVerifiedLeaf(Leaf);
-
-#[doc(hidden)]
-pub use self::DrawVerifiedLeaf as Proved;
 
 impl DrawVerifiedLeaf {
     /// Verifies the draw of a leaf.
@@ -109,11 +104,6 @@ impl Replay {
             .extend(alarms.map(|alarm| Event::DriftAlarmed { alarm }));
         self.expected_events.extend(ledger.rollback_due());
         Ok(())
-    }
-
-    #[doc(hidden)]
-    pub fn follow(&mut self, DrawVerifiedLeaf(leaf): DrawVerifiedLeaf, hash: Digest) -> Result<(), String> {
-        self.verify_and_apply((leaf), hash)
     }
 }
 
@@ -392,4 +382,15 @@ fn compare_with_logged(decision: Result<Decision, Refusal>, logged: &Event) -> R
         _ if derived.kind() == logged.kind() => format!("the rules give a {} entry with other details", logged.kind()),
         _ => format!("the rules give a {} entry here", derived.kind()),
     })
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{CaseReplay as Excerpt, DrawVerifiedLeaf as Proved};
+
+#[doc(hidden)]
+impl Replay {
+    pub fn follow(&mut self, DrawVerifiedLeaf(leaf): DrawVerifiedLeaf, hash: Digest) -> Result<(), String> {
+        self.verify_and_apply((leaf), hash)
+    }
 }

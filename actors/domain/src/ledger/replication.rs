@@ -18,11 +18,6 @@ impl Ledger {
         self.replication_factor.map_or(DEFAULT_REPLICAS, usize::from)
     }
 
-    #[doc(hidden)]
-    pub fn copies(&self) -> usize {
-        self.replication_factor()
-    }
-
     pub(super) fn set_zone(&self, node: NodeId, zone: &str) -> Result<Decision, Refusal> {
         self.check_enrolled(node)?;
         if !zone.is_empty() {
@@ -49,5 +44,13 @@ impl Ledger {
             true => Decision::no_change(Answer::Done),
             false => Decision::event(Event::CopiesSet { copies, reason }),
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn copies(&self) -> usize {
+        self.replication_factor()
     }
 }

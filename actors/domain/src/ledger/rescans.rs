@@ -34,11 +34,6 @@ impl Ledger {
         self.has_lane_for_rescan(case, rescan.with).then_some(rescan)
     }
 
-    #[doc(hidden)]
-    pub fn second_look_due(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Option<RescanPolicy> {
-        self.required_rescan(case, policy, verdict)
-    }
-
     /// Whether a container is eligible for a rescan because its scans replaced its first pass. Suspicious scans are
     /// excluded: they need an officer whatever a rescan shows.
     pub(super) fn may_rescan_after_scans(&self, case: &Inspection) -> bool {
@@ -58,11 +53,6 @@ impl Ledger {
         case.second_look
             .as_ref()
             .is_some_and(|rescan| is_waiting && (now >= rescan.ends || !self.has_lane_for_rescan(case, rescan.with)))
-    }
-
-    #[doc(hidden)]
-    pub fn gave_up_second_look(&self, case: &Inspection, now: Timestamp) -> bool {
-        self.should_abandon_rescan(case, now)
     }
 
     fn has_lane_for_rescan(&self, case: &Inspection, sensor: Modality) -> bool {
@@ -100,5 +90,16 @@ impl Ledger {
             verdict,
             ends: self.now.plus_millis(u64::from(rescan.wait_s) * 1_000),
         })
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn second_look_due(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Option<RescanPolicy> {
+        self.required_rescan(case, policy, verdict)
+    }
+    pub fn gave_up_second_look(&self, case: &Inspection, now: Timestamp) -> bool {
+        self.should_abandon_rescan(case, now)
     }
 }

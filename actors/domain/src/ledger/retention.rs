@@ -23,11 +23,6 @@ impl Ledger {
         self.deletion_cursors.get(&fate).copied().unwrap_or(EntryNo(0))
     }
 
-    #[doc(hidden)]
-    pub fn swept(&self, fate: Fate) -> EntryNo {
-        self.deletion_cursor(fate)
-    }
-
     /// Whether any readings were ever deleted.
     pub fn has_deleted_readings(&self) -> bool {
         !self.deletion_cursors.is_empty()
@@ -103,6 +98,14 @@ impl Ledger {
             inspections: inspections.to_vec(),
             archived,
         })
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn swept(&self, fate: Fate) -> EntryNo {
+        self.deletion_cursor(fate)
     }
 }
 

@@ -17,8 +17,6 @@ use crate::log::command::RolloutCommand;
 use crate::log::event::Event;
 use crate::screening::rollout::{BandTest, Canary, Evaluation, FairnessCheck, Requirements, Side, Tally};
 
-#[doc(hidden)]
-pub use self::UnmetCriterion as Checkpoint;
 pub use promotion_criteria::UnmetCriterion;
 pub use runs::COMPARISONS_MAX;
 
@@ -144,3 +142,7 @@ impl Ledger {
         }
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::UnmetCriterion as Checkpoint;

@@ -22,11 +22,6 @@ impl Ledger {
             .is_some_and(|enrolment| enrolment.drained || enrolment.removed || self.is_standby(node))
     }
 
-    #[doc(hidden)]
-    pub fn carries_nothing(&self, node: NodeId) -> bool {
-        self.is_excluded_from_placement(node)
-    }
-
     /// Whether a node should hand over its actors: it is excluded from placement, and an eligible node is up.
     pub fn should_hand_over_actors(&self, node: NodeId) -> bool {
         self.is_excluded_from_placement(node)
@@ -35,20 +30,10 @@ impl Ledger {
                 .any(|(other, record)| record.up && !self.is_excluded_from_placement(other))
     }
 
-    #[doc(hidden)]
-    pub fn gives_away(&self, node: NodeId) -> bool {
-        self.should_hand_over_actors(node)
-    }
-
     /// Returns the id and roster entry of the node whose data directory has this incarnation.
     pub fn node_by_incarnation(&self, incarnation: Incarnation) -> Option<(NodeId, &Enrolment)> {
         self.roster()
             .find(|(_, enrolment)| enrolment.incarnation == Some(incarnation))
-    }
-
-    #[doc(hidden)]
-    pub fn node_of(&self, incarnation: Incarnation) -> Option<(NodeId, &Enrolment)> {
-        self.node_by_incarnation(incarnation)
     }
 
     /// Returns the next node id that is greater than `above` and than every id ever used.
@@ -57,5 +42,19 @@ impl Ledger {
         let enrolled = highest(self.roster.get_max().map(|(node, _)| node));
         let seen = highest(self.nodes.get_max().map(|(node, _)| node));
         NodeId(enrolled.max(seen).max(above.0).saturating_add(1))
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn carries_nothing(&self, node: NodeId) -> bool {
+        self.is_excluded_from_placement(node)
+    }
+    pub fn gives_away(&self, node: NodeId) -> bool {
+        self.should_hand_over_actors(node)
+    }
+    pub fn node_of(&self, incarnation: Incarnation) -> Option<(NodeId, &Enrolment)> {
+        self.node_by_incarnation(incarnation)
     }
 }

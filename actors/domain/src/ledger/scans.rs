@@ -242,11 +242,6 @@ impl Ledger {
         self.is_rule_active(Rule::ScansAreRecorded) && (is_decided || is_undeclared) && has_room && !case.is_exercise()
     }
 
-    #[doc(hidden)]
-    pub fn takes_repeat_pass(&self, case: &Inspection) -> bool {
-        self.accepts_repeat_pass(case)
-    }
-
     /// Records a lane's repeat pass as a scan, even if the container's exit has since been reported. `evidence` is
     /// empty if the pass was aborted.
     pub(super) fn record_repeat_pass(
@@ -547,5 +542,13 @@ pub(super) fn stage_after_scan(case: &Inspection, suspicion: Tier) -> Stage {
         Tier::Review => Stage::UnderReview,
         Tier::Release if only_scanned && case.is_unidentified() => Stage::UnderReview,
         Tier::Release => case.stage,
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn takes_repeat_pass(&self, case: &Inspection) -> bool {
+        self.accepts_repeat_pass(case)
     }
 }

@@ -137,11 +137,6 @@ impl Ledger {
         self.former_cluster
     }
 
-    #[doc(hidden)]
-    pub fn former(&self) -> Option<ClusterId> {
-        self.former_cluster()
-    }
-
     /// Returns a copy of the ledger for restoring into a new cluster.
     ///
     /// The copy has no cluster id, and accepts no other command, until
@@ -157,11 +152,6 @@ impl Ledger {
         }
     }
 
-    #[doc(hidden)]
-    pub fn detached(&self) -> Self {
-        self.clone_for_restore()
-    }
-
     /// Returns the active cluster version, or 0 before bootstrap. Use [`is_rule_active`](Self::is_rule_active) to gate
     /// version-dependent behaviour.
     pub fn version(&self) -> u32 {
@@ -171,11 +161,6 @@ impl Ledger {
     /// Returns the number of the last applied command.
     pub fn last_command_no(&self) -> CommandNo {
         self.command_no
-    }
-
-    #[doc(hidden)]
-    pub fn number(&self) -> CommandNo {
-        self.last_command_no()
     }
 
     /// Returns the log time: the latest timestamp of any applied command.
@@ -193,11 +178,6 @@ impl Ledger {
         self.fenced_command_count
     }
 
-    #[doc(hidden)]
-    pub fn fenced(&self) -> u64 {
-        self.fenced_command_count()
-    }
-
     /// Returns every policy ever added, sorted by digest.
     pub fn policies(&self) -> impl Iterator<Item = (&Digest, &Arc<Policy>)> {
         self.policies.iter()
@@ -206,11 +186,6 @@ impl Ledger {
     /// Returns the policy with this digest.
     pub fn policy_by_digest(&self, digest: &Digest) -> Option<&Arc<Policy>> {
         self.policies.get(digest)
-    }
-
-    #[doc(hidden)]
-    pub fn policy_of(&self, digest: &Digest) -> Option<&Arc<Policy>> {
-        self.policy_by_digest(digest)
     }
 
     /// Returns the active policy and its digest, or `None` before bootstrap.
@@ -232,11 +207,6 @@ impl Ledger {
     /// Returns the drift charts.
     pub fn drift_charts(&self) -> &Charts {
         &self.drift_charts
-    }
-
-    #[doc(hidden)]
-    pub fn charts(&self) -> &Charts {
-        self.drift_charts()
     }
 
     /// Returns the alarms.
@@ -270,11 +240,6 @@ impl Ledger {
         (self.response_cache.len(), self.tombstones.len())
     }
 
-    #[doc(hidden)]
-    pub fn answered_count(&self) -> (usize, usize) {
-        self.response_and_tombstone_counts()
-    }
-
     /// Returns the open inspection of a container.
     pub fn open_inspection(&self, equipment: &EquipmentId) -> Option<&Arc<Inspection>> {
         self.cases.get_by_equipment(equipment)
@@ -294,11 +259,6 @@ impl Ledger {
         self.legacy_parties.get(&no).map_or(&[], Vec::as_slice)
     }
 
-    #[doc(hidden)]
-    pub fn personal(&self, no: InspectionNo) -> &[Party] {
-        self.legacy_parties(no)
-    }
-
     /// Returns all lanes, sorted by id.
     pub fn lanes(&self) -> impl Iterator<Item = (LaneId, &Lane)> {
         self.lanes.iter().map(|(id, lane)| (*id, lane))
@@ -312,11 +272,6 @@ impl Ledger {
     /// Returns the log entry with the reason a lane was opened or closed, if one was given.
     pub fn lane_switch_entry(&self, id: LaneId) -> Option<EntryNo> {
         self.lane_switch_entries.get(&id).copied()
-    }
-
-    #[doc(hidden)]
-    pub fn lane_switched(&self, id: LaneId) -> Option<EntryNo> {
-        self.lane_switch_entry(id)
     }
 
     /// Returns the terminals that have lanes, sorted and deduplicated.
@@ -350,5 +305,37 @@ impl Ledger {
     /// Returns the position up to which a device's readings have been consumed.
     pub fn device_mark(&self, device: &DeviceId) -> Option<DeviceMark> {
         self.device_marks.get(device).copied()
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn former(&self) -> Option<ClusterId> {
+        self.former_cluster()
+    }
+    pub fn detached(&self) -> Self {
+        self.clone_for_restore()
+    }
+    pub fn number(&self) -> CommandNo {
+        self.last_command_no()
+    }
+    pub fn fenced(&self) -> u64 {
+        self.fenced_command_count()
+    }
+    pub fn policy_of(&self, digest: &Digest) -> Option<&Arc<Policy>> {
+        self.policy_by_digest(digest)
+    }
+    pub fn charts(&self) -> &Charts {
+        self.drift_charts()
+    }
+    pub fn answered_count(&self) -> (usize, usize) {
+        self.response_and_tombstone_counts()
+    }
+    pub fn personal(&self, no: InspectionNo) -> &[Party] {
+        self.legacy_parties(no)
+    }
+    pub fn lane_switched(&self, id: LaneId) -> Option<EntryNo> {
+        self.lane_switch_entry(id)
     }
 }

@@ -30,8 +30,6 @@ pub(super) use sharing::Sharing;
 /// days.
 pub const SELECTION_CARRY_OVER_MS: u64 = 90 * 24 * 3600 * 1000;
 
-#[doc(hidden)]
-pub use self::SELECTION_CARRY_OVER_MS as CARRIED_MS;
 /// The maximum number of holds. Applies separately to legal holds.
 pub const HOLDS_MAX: usize = 100_000;
 
@@ -111,11 +109,6 @@ impl Ledger {
         [self.targeting.today, self.targeting.earlier_day]
     }
 
-    #[doc(hidden)]
-    pub fn selection_days(&self) -> [DailyCounts; 2] {
-        self.daily_selection_stats()
-    }
-
     /// Returns the inspections under a legal hold, each with the entry that placed the hold.
     pub fn legal_holds(&self) -> impl Iterator<Item = (InspectionNo, EntryNo)> {
         self.targeting.legal_holds.iter().map(|(no, entry)| (*no, *entry))
@@ -188,5 +181,16 @@ impl Ledger {
             Some(summary) => Ok(summary),
             None => self.require_inspection(no).map(InspectionSummary::of),
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::SELECTION_CARRY_OVER_MS as CARRIED_MS;
+
+#[doc(hidden)]
+impl Ledger {
+    pub fn selection_days(&self) -> [DailyCounts; 2] {
+        self.daily_selection_stats()
     }
 }

@@ -24,9 +24,6 @@ pub struct UpgradeBlocker {
     pub version: Version,
 }
 
-#[doc(hidden)]
-pub use self::UpgradeBlocker as Behind;
-
 impl UpgradeBlocker {
     /// Returns the refusal that explains why the upgrade cannot finish.
     pub fn refusal(&self) -> Refusal {
@@ -65,11 +62,6 @@ impl Ledger {
         self.version >= rule.since().number()
     }
 
-    #[doc(hidden)]
-    pub fn holds(&self, rule: Rule) -> bool {
-        self.is_rule_active(rule)
-    }
-
     /// Returns the fusion rule of the active cluster version.
     pub fn fusion_rule(&self) -> FusionRule {
         FusionRule::of_version(self.version)
@@ -100,11 +92,6 @@ impl Ledger {
             .collect()
     }
 
-    #[doc(hidden)]
-    pub fn behind(&self, version: Version, others: impl IntoIterator<Item = NodeId>) -> Vec<UpgradeBlocker> {
-        self.upgrade_blockers(version, others)
-    }
-
     /// Checks that every member can decode `command`. Called before the command is appended to the log, where it would
     /// halt members that cannot decode it, and again when it is applied.
     ///
@@ -121,22 +108,12 @@ impl Ledger {
         self.check_required_version(command.required_version(), finishes_upgrade)
     }
 
-    #[doc(hidden)]
-    pub fn admits(&self, command: &CommandBody) -> Result<(), Refusal> {
-        self.check_command_supported(command)
-    }
-
     /// Like `check_command_supported`, for content that is opaque to the ledger, such as a model.
     ///
     /// # Errors
     /// Fails if the upgrade to `version` has not been finished.
     pub fn check_version_active(&self, version: Version) -> Result<(), Refusal> {
         self.check_required_version(version, false)
-    }
-
-    #[doc(hidden)]
-    pub fn admits_version(&self, version: Version) -> Result<(), Refusal> {
-        self.check_version_active(version)
     }
 
     fn check_required_version(&self, version: Version, finishes_upgrade: bool) -> Result<(), Refusal> {
@@ -166,6 +143,26 @@ impl Ledger {
             number if number <= self.version => Decision::no_change(Answer::Done),
             version => Decision::event(Event::VersionActivated { version }),
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::UpgradeBlocker as Behind;
+
+#[doc(hidden)]
+impl Ledger {
+    pub fn holds(&self, rule: Rule) -> bool {
+        self.is_rule_active(rule)
+    }
+    pub fn behind(&self, version: Version, others: impl IntoIterator<Item = NodeId>) -> Vec<UpgradeBlocker> {
+        self.upgrade_blockers(version, others)
+    }
+    pub fn admits(&self, command: &CommandBody) -> Result<(), Refusal> {
+        self.check_command_supported(command)
+    }
+    pub fn admits_version(&self, version: Version) -> Result<(), Refusal> {
+        self.check_version_active(version)
     }
 }
 

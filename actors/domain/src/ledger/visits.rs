@@ -30,8 +30,6 @@ use crate::log::event::{Actor, Event, events_outside};
 use crate::log::outcome::{AnnouncedField, Answer, Applied, Outcome};
 use crate::log::transitions::LogPosition;
 
-#[doc(hidden)]
-pub use self::AgencyHoldRecord as StopRecord;
 pub(super) use agency_holds::AgencyHolds;
 pub use agency_holds::{AgencyHoldRecord, LiftRequest};
 pub(super) use history::{EndReason, EndedVisit, History};
@@ -309,3 +307,7 @@ impl Ledger {
         }
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::AgencyHoldRecord as StopRecord;

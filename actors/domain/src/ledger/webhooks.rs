@@ -34,11 +34,6 @@ impl Ledger {
         })
     }
 
-    #[doc(hidden)]
-    pub fn known_webhook(&self, name: &WebhookName) -> Result<&Webhook, Refusal> {
-        self.require_webhook(name)
-    }
-
     /// Whether a logged event is a release that no longer applies, because the container was blocked again or its visit
     /// has ended.
     pub fn is_superseded_release(&self, event: &Event) -> bool {
@@ -210,5 +205,13 @@ impl Ledger {
             self.alarms.remove(&alarm);
             self.raise_or_renew_alarm(alarm, position.entry, position.at, detail);
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn known_webhook(&self, name: &WebhookName) -> Result<&Webhook, Refusal> {
+        self.require_webhook(name)
     }
 }

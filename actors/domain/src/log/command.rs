@@ -18,8 +18,6 @@ mod webhook;
 use crate::base::codec::canonical;
 use crate::base::id::Timestamp;
 
-#[doc(hidden)]
-pub use self::InspectionSummary as Summary;
 pub use actor::{AbortCause, ActorBody, ActorCommand};
 pub use cluster::ClusterCommand;
 pub use document::{DocumentCommand, ReportCommand, Revision, StoredDocument};
@@ -55,11 +53,6 @@ impl Command {
         let at = at.0.to_be_bytes();
         bytes[..at.len()].copy_from_slice(&at);
     }
-
-    #[doc(hidden)]
-    pub fn stamp(bytes: &mut [u8], at: Timestamp) {
-        Self::set_encoded_timestamp(bytes, at)
-    }
 }
 
 /// A command's payload, by type of sender.
@@ -74,3 +67,14 @@ pub enum CommandBody {
 }
 
 canonical!(enum CommandBody { 1 => External(command), 2 => Actor(command), 3 => Cluster(command) });
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::InspectionSummary as Summary;
+
+#[doc(hidden)]
+impl Command {
+    pub fn stamp(bytes: &mut [u8], at: Timestamp) {
+        Self::set_encoded_timestamp(bytes, at)
+    }
+}

@@ -88,9 +88,6 @@ pub fn open_inspection(entry: EntryNo, leaf: Leaf) -> Option<Inspection> {
     ))
 }
 
-#[doc(hidden)]
-pub use self::open_inspection as open;
-
 /// Applies the next log entry that has `case` among its subjects.
 pub fn apply_entry(case: &mut Inspection, entry: EntryNo, leaf: Leaf) {
     let position = log_position(entry, &leaf);
@@ -100,9 +97,6 @@ pub fn apply_entry(case: &mut Inspection, entry: EntryNo, leaf: Leaf) {
     }
 }
 
-#[doc(hidden)]
-pub use self::apply_entry as advance;
-
 fn log_position(entry: EntryNo, leaf: &Leaf) -> LogPosition {
     LogPosition {
         entry,
@@ -110,3 +104,7 @@ fn log_position(entry: EntryNo, leaf: &Leaf) -> LogPosition {
         at: leaf.at,
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{apply_entry as advance, open_inspection as open};

@@ -32,9 +32,6 @@ use crate::sensing::evidence::Evidence;
 /// The delay before a no-show container is called up again, in milliseconds of log time.
 pub const NO_SHOW_BACKOFF_MS: u64 = 15 * 60 * 1000;
 
-#[doc(hidden)]
-pub use self::NO_SHOW_BACKOFF_MS as NO_SHOW_AGAIN_MS;
-
 /// An event's position and timestamp in the log.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct LogPosition {
@@ -490,3 +487,7 @@ impl Inspection {
             }));
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::NO_SHOW_BACKOFF_MS as NO_SHOW_AGAIN_MS;

@@ -22,9 +22,6 @@ pub enum ClearanceProgress {
     Released,
 }
 
-#[doc(hidden)]
-pub use self::ClearanceProgress as Progress;
-
 impl ClearanceProgress {
     /// Returns the progress of an open inspection.
     pub fn of(ledger: &Ledger, case: &Inspection) -> Self {
@@ -129,5 +126,6 @@ pub fn vessel_calls(ledger: &Ledger, visible: impl Fn(&Inspection) -> bool) -> V
     calls
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::vessel_calls as calls;
+pub use self::{ClearanceProgress as Progress, vessel_calls as calls};

@@ -13,16 +13,10 @@ use crate::log::command::ClusterCommand;
 /// Maximum clock skew against the other nodes, in milliseconds. A node beyond it issues no timestamps and is reported.
 pub const MAX_CLOCK_SKEW_MS: u64 = 2_000;
 
-#[doc(hidden)]
-pub use self::MAX_CLOCK_SKEW_MS as CLOCK_OFF_MS;
-
 /// Whether a disk is nearly full: less than 10 % and less than 20 GB are free. Arguments are in bytes.
 pub fn is_disk_nearly_full(free: u64, total: u64) -> bool {
     free < total / 10 && free < 20_000_000_000
 }
-
-#[doc(hidden)]
-pub use self::is_disk_nearly_full as is_running_full;
 
 /// The health of a node's host.
 #[derive(Debug, Clone, Copy, Default)]
@@ -32,9 +26,6 @@ pub struct HostHealth {
     /// Free and total disk space, in bytes.
     pub disk: Option<(u64, u64)>,
 }
-
-#[doc(hidden)]
-pub use self::HostHealth as Condition;
 
 /// The current clock, disk and lane alarm conditions, each with a description.
 pub fn host_and_lane_alarm_causes(
@@ -65,9 +56,6 @@ pub fn host_and_lane_alarm_causes(
     causes
 }
 
-#[doc(hidden)]
-pub use self::host_and_lane_alarm_causes as causes;
-
 /// The health of a node's storage of raw readings.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct ReadingStorageHealth {
@@ -76,9 +64,6 @@ pub struct ReadingStorageHealth {
     /// Whether the node's last archive write failed.
     pub archive_fails: bool,
 }
-
-#[doc(hidden)]
-pub use self::ReadingStorageHealth as Storage;
 
 /// The current alarm conditions of raw readings, each with a description.
 pub fn reading_alarm_causes(
@@ -105,9 +90,6 @@ pub fn reading_alarm_causes(
     causes
 }
 
-#[doc(hidden)]
-pub use self::reading_alarm_causes as storage_causes;
-
 /// The current alarm conditions of the nodes' stores, each with a description. A node reports at most one fault for each store.
 pub fn store_fault_alarm_causes(
     ledger: &Ledger,
@@ -123,9 +105,6 @@ pub fn store_fault_alarm_causes(
     causes.retain(|key, _| key.min_version().number() <= ledger.version());
     causes
 }
-
-#[doc(hidden)]
-pub use self::store_fault_alarm_causes as store_causes;
 
 /// Returns the commands that raise and clear health alarms. Debounced: two consecutive checks must agree.
 pub fn alarm_commands(
@@ -155,5 +134,10 @@ pub fn alarm_commands(
     raised.chain(cleared).collect()
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::alarm_commands as changes;
+pub use self::{
+    HostHealth as Condition, MAX_CLOCK_SKEW_MS as CLOCK_OFF_MS, ReadingStorageHealth as Storage,
+    alarm_commands as changes, host_and_lane_alarm_causes as causes, is_disk_nearly_full as is_running_full,
+    reading_alarm_causes as storage_causes, store_fault_alarm_causes as store_causes,
+};

@@ -14,18 +14,11 @@ use crate::cluster::placement::rendezvous_score;
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event};
 
-#[doc(hidden)]
-pub use self::DEFAULT_REPLICAS as COPIES;
-#[doc(hidden)]
-pub use self::MAX_REPLICAS as COPIES_MAX;
 pub use crate::cluster::replicas::{DEFAULT_REPLICAS, MAX_REPLICAS, check_zone};
 
 /// A node that is down for longer than this, in milliseconds of the port's clock, loses its replicas to other nodes. Shorter than
 /// the time to a second disk failure, longer than a reboot.
 pub const MAX_DOWNTIME_MS: u64 = 10 * 60 * 1000;
-
-#[doc(hidden)]
-pub use self::MAX_DOWNTIME_MS as AWAY_MAX_MS;
 
 /// The version of the first binary that accepts replicas of readings.
 const REPLICATION_MIN_VERSION: Version = Version::V2;
@@ -47,9 +40,6 @@ pub fn eligible_nodes(ledger: &Ledger, now: Timestamp) -> Vec<NodeId> {
         .collect()
 }
 
-#[doc(hidden)]
-pub use self::eligible_nodes as keepers;
-
 /// Sorts nodes by their rendezvous hash for an inspection, highest first. [`Layout::preference_list`] also considers
 /// zones.
 pub fn rank_nodes(inspection: InspectionNo, nodes: &[NodeId]) -> Vec<NodeId> {
@@ -57,9 +47,6 @@ pub fn rank_nodes(inspection: InspectionNo, nodes: &[NodeId]) -> Vec<NodeId> {
     ranked.sort_by_cached_key(|node| Reverse((rendezvous_score(&inspection, *node), *node)));
     ranked
 }
-
-#[doc(hidden)]
-pub use self::rank_nodes as ranked;
 
 /// The inputs of replica placement.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -100,11 +87,6 @@ impl Layout {
     pub fn filter_nodes(mut self, keep: impl Fn(NodeId) -> bool) -> Self {
         self.nodes.retain(|(node, _)| keep(*node));
         self
-    }
-
-    #[doc(hidden)]
-    pub fn only(self, keep: impl Fn(NodeId) -> bool) -> Self {
-        self.filter_nodes(keep)
     }
 
     /// Returns the nodes, sorted by id.
@@ -152,11 +134,6 @@ impl Layout {
         rounds.into_iter().map(|(_, node)| node).collect()
     }
 
-    #[doc(hidden)]
-    pub fn ranked(&self, inspection: InspectionNo) -> Vec<NodeId> {
-        self.preference_list(inspection)
-    }
-
     /// Returns whether `nodes` could hold all replicas of a reading, given their number and zones. If so, a reading may
     /// be unavailable while all of them are down.
     pub fn can_hold_all_copies(&self, nodes: &[NodeId]) -> bool {
@@ -179,9 +156,6 @@ pub enum ReadingEvent {
     /// An inspection was closed at this time; from then on the port's retention rules apply to its readings.
     Closed(InspectionNo, Timestamp),
 }
-
-#[doc(hidden)]
-pub use self::ReadingEvent as Mention;
 
 /// Returns a log entry's effect on raw readings, if any. Skips unrelated events without decoding them.
 ///
@@ -215,9 +189,6 @@ pub fn decode_reading_event(leaf: &[u8]) -> Result<Option<ReadingEvent>, CodecEr
     }))
 }
 
-#[doc(hidden)]
-pub use self::decode_reading_event as mentioned;
-
 /// The readings that a log entry references, with their inspection; `None` if it references none.
 ///
 /// # Errors
@@ -227,6 +198,23 @@ pub fn readings_of(leaf: &[u8]) -> Result<Option<(InspectionNo, Vec<Digest>)>, C
         Some(ReadingEvent::Recorded(inspection, digests)) => Some((inspection, digests)),
         _ => None,
     })
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    DEFAULT_REPLICAS as COPIES, MAX_DOWNTIME_MS as AWAY_MAX_MS, MAX_REPLICAS as COPIES_MAX, ReadingEvent as Mention,
+    decode_reading_event as mentioned, eligible_nodes as keepers, rank_nodes as ranked,
+};
+
+#[doc(hidden)]
+impl Layout {
+    pub fn only(self, keep: impl Fn(NodeId) -> bool) -> Self {
+        self.filter_nodes(keep)
+    }
+    pub fn ranked(&self, inspection: InspectionNo) -> Vec<NodeId> {
+        self.preference_list(inspection)
+    }
 }
 
 #[cfg(test)]

@@ -12,8 +12,6 @@ use crate::screening::policy::Policy;
 use crate::sensing::evidence::{Ability, Score, ThreatFamily};
 use crate::sensing::gas::{Gas, GasReading};
 
-#[doc(hidden)]
-pub use self::CarbonDioxideResult as CarbonDioxide;
 pub use cargo::CarbonDioxideResult;
 pub use declared::{add_gas_hazard_references, gas_hazards_in};
 
@@ -275,8 +273,14 @@ impl Inspection {
             measurements,
         }
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::CarbonDioxideResult as CarbonDioxide;
+
+#[doc(hidden)]
+impl Inspection {
     pub fn air(&self, policy: &Policy, now: Timestamp) -> AirAssessment<'_> {
         self.assess_air(policy, now)
     }

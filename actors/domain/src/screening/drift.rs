@@ -62,9 +62,6 @@ pub struct Cusum {
     pub since: Timestamp,
 }
 
-#[doc(hidden)]
-pub use self::Cusum as Sum;
-
 canonical!(struct Cusum { nats, run, since });
 
 impl Cusum {
@@ -128,9 +125,6 @@ pub struct ActiveDriftAlarm {
     pub at: Timestamp,
 }
 
-#[doc(hidden)]
-pub use self::ActiveDriftAlarm as Standing;
-
 canonical!(struct ActiveDriftAlarm { alarm, entry, at });
 
 /// A conclusion, as input to the charts.
@@ -147,9 +141,6 @@ pub struct DriftObservation<'a> {
     /// The verdict on that evidence.
     pub verdict: &'a Verdict,
 }
-
-#[doc(hidden)]
-pub use self::DriftObservation as Observed;
 
 /// All drift charts and their active alarms. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -220,16 +211,6 @@ impl Charts {
         alarms
     }
 
-    #[doc(hidden)]
-    pub fn observe_with(
-        &mut self,
-        baseline: &DriftBaseline,
-        kinds: &[SensorKind],
-        observation: &DriftObservation<'_>,
-    ) -> Vec<DriftAlarm> {
-        self.observe_with_sensor_kinds(baseline, kinds, observation)
-    }
-
     fn update_chart(
         &mut self,
         baseline: &DriftBaseline,
@@ -276,11 +257,6 @@ impl Charts {
             .insert(alarm.chart.clone(), ActiveDriftAlarm { alarm, entry, at });
     }
 
-    #[doc(hidden)]
-    pub fn stand(&mut self, alarm: DriftAlarm, entry: EntryNo, at: Timestamp) {
-        self.activate_alarm(alarm, entry, at)
-    }
-
     /// Resets a chart and clears its alarm.
     pub fn reset(&mut self, key: &ChartKey) {
         self.charts.remove(key);
@@ -305,29 +281,14 @@ impl Charts {
         }
     }
 
-    #[doc(hidden)]
-    pub fn keep_devices(&mut self, keep: impl FnMut(&DeviceId) -> bool) {
-        self.retain_devices(keep)
-    }
-
     /// Returns the sorted keys of all charts with an active alarm.
     pub fn drifting(&self) -> Vec<ChartKey> {
         self.active_alarms.keys().cloned().collect()
     }
 
-    #[doc(hidden)]
-    pub fn adrift(&self) -> Vec<ChartKey> {
-        self.drifting()
-    }
-
     /// Returns a chart's active alarm, if any.
     pub fn active_alarm(&self, key: &ChartKey) -> Option<&ActiveDriftAlarm> {
         self.active_alarms.get(key)
-    }
-
-    #[doc(hidden)]
-    pub fn standing(&self, key: &ChartKey) -> Option<&ActiveDriftAlarm> {
-        self.active_alarm(key)
     }
 
     /// Returns a chart, or `None` if it has no observations since the last reset.
@@ -349,11 +310,6 @@ impl DriftBaseline {
             ChartKey::Declarations | ChartKey::Share(_) => self.port_tier,
         }
     }
-
-    #[doc(hidden)]
-    pub fn tier(&self, chart: &ChartKey) -> Tier {
-        self.min_tier_for(chart)
-    }
 }
 
 impl Share {
@@ -374,11 +330,6 @@ impl Share {
             Self::Hiding => verdict.lacks_required_evidence() && suggests_threat(evidence, verdict),
         }
     }
-
-    #[doc(hidden)]
-    pub fn counts(self, evidence: &[&Evidence], verdict: &Verdict) -> bool {
-        self.includes(evidence, verdict)
-    }
 }
 
 /// Returns whether the usable evidence at the verdict's sample has a positive total weight for any family.
@@ -397,9 +348,6 @@ pub fn charted_weight(evidence: &Evidence, verdict: &Verdict) -> Option<i32> {
     Some(weights.0.iter().fold(0_i32, |sum, weight| sum.saturating_add(*weight)))
 }
 
-#[doc(hidden)]
-pub use self::charted_weight as weight;
-
 /// Returns the weights at the verdict's sample, or `None` if the source had not reported by then or was shielded.
 fn usable_weights(evidence: &Evidence, verdict: &Verdict) -> Option<Weights> {
     let step = evidence.step_at(verdict.at_sample)?;
@@ -415,6 +363,48 @@ fn increments(baseline: &DriftBaseline, reference: &WeightBaseline, sum: i32) ->
         scaled_offset.div_euclid(deviation) - i64::from(reference.rise_toll),
         (-scaled_offset).div_euclid(deviation) - i64::from(reference.fall_toll),
     ]
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ActiveDriftAlarm as Standing, Cusum as Sum, DriftObservation as Observed, charted_weight as weight};
+
+#[doc(hidden)]
+impl Charts {
+    pub fn observe_with(
+        &mut self,
+        baseline: &DriftBaseline,
+        kinds: &[SensorKind],
+        observation: &DriftObservation<'_>,
+    ) -> Vec<DriftAlarm> {
+        self.observe_with_sensor_kinds(baseline, kinds, observation)
+    }
+    pub fn stand(&mut self, alarm: DriftAlarm, entry: EntryNo, at: Timestamp) {
+        self.activate_alarm(alarm, entry, at)
+    }
+    pub fn keep_devices(&mut self, keep: impl FnMut(&DeviceId) -> bool) {
+        self.retain_devices(keep)
+    }
+    pub fn adrift(&self) -> Vec<ChartKey> {
+        self.drifting()
+    }
+    pub fn standing(&self, key: &ChartKey) -> Option<&ActiveDriftAlarm> {
+        self.active_alarm(key)
+    }
+}
+
+#[doc(hidden)]
+impl DriftBaseline {
+    pub fn tier(&self, chart: &ChartKey) -> Tier {
+        self.min_tier_for(chart)
+    }
+}
+
+#[doc(hidden)]
+impl Share {
+    pub fn counts(self, evidence: &[&Evidence], verdict: &Verdict) -> bool {
+        self.includes(evidence, verdict)
+    }
 }
 
 #[cfg(test)]

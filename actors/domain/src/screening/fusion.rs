@@ -28,9 +28,6 @@ pub use stopping::{FusionRule, first_stop, judge};
 /// How far a device's clock may be ahead of log time, in milliseconds of the port's clock.
 pub const MAX_DEVICE_CLOCK_SKEW_MS: u64 = 10 * 60 * 1000;
 
-#[doc(hidden)]
-pub use self::MAX_DEVICE_CLOCK_SKEW_MS as CLOCKS_APART_MS;
-
 /// Applies unless the policy has its own rule for this finding, which is emitted since cluster version 3.
 const DEFAULT_GAMMA_RULE: FindingRule = FindingRule {
     code: FindingCode::GammaUnexplained,
@@ -64,11 +61,6 @@ impl Contribution {
     pub fn amount_for(&self, family: ThreatFamily) -> i32 {
         let custom = self.adds_custom.iter().find(|(candidate, _)| *candidate == family);
         custom.map_or(self.adds.for_family(family), |(_, amount)| *amount)
-    }
-
-    #[doc(hidden)]
-    pub fn adds_to(&self, family: ThreatFamily) -> i32 {
-        self.amount_for(family)
     }
 }
 
@@ -191,11 +183,6 @@ impl Verdict {
         !self.stopped && self.reasons.iter().any(is_unmet)
     }
 
-    #[doc(hidden)]
-    pub fn unseen(&self) -> bool {
-        self.lacks_required_evidence()
-    }
-
     /// Compares two verdicts, ignoring the age of stale evidence. That age grows between proposing and applying a
     /// verdict, which must not cause a refusal.
     pub fn eq_ignoring_age(&self, other: &Self) -> bool {
@@ -209,11 +196,6 @@ impl Verdict {
             verdict
         };
         without_ages(self) == without_ages(other)
-    }
-
-    #[doc(hidden)]
-    pub fn agrees_with(&self, other: &Self) -> bool {
-        self.eq_ignoring_age(other)
     }
 }
 
@@ -234,9 +216,6 @@ pub struct FusionCase<'a> {
     /// readings were compared with different goods.
     pub findings: &'a [Finding],
 }
-
-#[doc(hidden)]
-pub use self::FusionCase as Case;
 
 /// Returns the policy's rescan settings if the evidence includes a rescan.
 fn rescan_settings(policy: &Policy, case: &FusionCase<'_>) -> Option<RescanPolicy> {
@@ -265,9 +244,6 @@ pub fn applicable_requirements<'a>(
             .any(|item| item.commodity_code.starts_with(prefix.as_str())),
     })
 }
-
-#[doc(hidden)]
-pub use self::applicable_requirements as required_of;
 
 /// Returns each source's contribution as of `sample`. Omits sources that had not reported by then.
 pub fn contributions(policy: &Policy, evidence: &[&Evidence], sample: SampleNo) -> Vec<Contribution> {
@@ -305,9 +281,6 @@ pub fn contributions(policy: &Policy, evidence: &[&Evidence], sample: SampleNo) 
 pub fn step_weights(policy: &Policy, evidence: &Evidence, step: &Step) -> Weights {
     calibrated_weights(policy, evidence).unwrap_or(step.weights)
 }
-
-#[doc(hidden)]
-pub use self::step_weights as weights;
 
 /// The weights of a custom sensor kind for the built-in families.
 fn calibrated_weights(policy: &Policy, evidence: &Evidence) -> Option<Weights> {
@@ -531,5 +504,29 @@ fn unmet_requirement(
                 tier,
             })
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    FusionCase as Case, MAX_DEVICE_CLOCK_SKEW_MS as CLOCKS_APART_MS, applicable_requirements as required_of,
+    step_weights as weights,
+};
+
+#[doc(hidden)]
+impl Contribution {
+    pub fn adds_to(&self, family: ThreatFamily) -> i32 {
+        self.amount_for(family)
+    }
+}
+
+#[doc(hidden)]
+impl Verdict {
+    pub fn unseen(&self) -> bool {
+        self.lacks_required_evidence()
+    }
+    pub fn agrees_with(&self, other: &Self) -> bool {
+        self.eq_ignoring_age(other)
     }
 }

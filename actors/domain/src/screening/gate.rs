@@ -206,11 +206,6 @@ impl Blocker {
         matches!(self.on_release(), OnRelease::TakesTwo | OnRelease::EmergencyOnly)
     }
 
-    #[doc(hidden)]
-    pub fn emergency_overrides(self) -> bool {
-        self.is_overridable_in_emergency()
-    }
-
     /// Returns whether this is a workflow step that selections and conclusions route a container through. All other
     /// blockers persist after those steps, and after a waiver.
     pub(crate) fn is_workflow_step(self) -> bool {
@@ -484,11 +479,6 @@ impl Inspection {
                 .any(|declaration| declares_goods(declaration))
     }
 
-    #[doc(hidden)]
-    pub fn lacks_goods(&self) -> bool {
-        self.lacks_goods_declaration()
-    }
-
     pub(crate) fn lacks_house_bills(&self) -> bool {
         house_bills::are_missing(self.individual_declarations()) && !self.is_exercise()
     }
@@ -504,5 +494,20 @@ impl Inspection {
         self.findings
             .iter()
             .any(|finding| finding.code == FindingCode::LeftUnreleased)
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Blocker {
+    pub fn emergency_overrides(self) -> bool {
+        self.is_overridable_in_emergency()
+    }
+}
+
+#[doc(hidden)]
+impl Inspection {
+    pub fn lacks_goods(&self) -> bool {
+        self.lacks_goods_declaration()
     }
 }

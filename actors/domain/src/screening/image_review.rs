@@ -15,8 +15,6 @@ pub use crate::screening::policy::image_review::ImageReviewPolicy;
 /// The maximum number of reviews assigned to an analyst: the current review and the next.
 pub const ASSIGNED_REVIEWS_MAX: usize = 2;
 
-#[doc(hidden)]
-pub use self::ASSIGNED_REVIEWS_MAX as HELD_MAX;
 /// The maximum number of marks per reading.
 pub const MARKS_MAX: usize = 32;
 
@@ -225,11 +223,6 @@ impl ImageReview {
         self.combined_verdict().err().filter(|_| self.settled.is_none())
     }
 
-    #[doc(hidden)]
-    pub fn awaits(&self) -> Option<Round> {
-        self.pending_round()
-    }
-
     /// Returns whether the verdict is suspicious or unreadable and has not been overruled.
     pub fn is_adverse(&self) -> bool {
         self.outcome > Some(ImageVerdict::Clear) && !self.overruled
@@ -285,5 +278,16 @@ impl DutyEnd {
             Self::TimedOut => "timed_out",
             Self::Revoked => "revoked",
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ASSIGNED_REVIEWS_MAX as HELD_MAX;
+
+#[doc(hidden)]
+impl ImageReview {
+    pub fn awaits(&self) -> Option<Round> {
+        self.pending_round()
     }
 }

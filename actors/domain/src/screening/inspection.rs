@@ -306,11 +306,6 @@ impl Inspection {
         self.compute_verdict(FusionRule::UpToFirstStop, policy, evidence, now, drifting)
     }
 
-    #[doc(hidden)]
-    pub fn judged(&self, policy: &Policy, evidence: &[u32], now: Timestamp, drifting: &[ChartKey]) -> Verdict {
-        self.compute_legacy_verdict(policy, evidence, now, drifting)
-    }
-
     /// Computes a policy's verdict on the evidence at the given indices. `drifting` lists the charts with an active
     /// alarm.
     pub fn compute_verdict(
@@ -340,18 +335,6 @@ impl Inspection {
             Some(conclusion) if conclusion.verdict.tier > Tier::Release => self.with_mandatory_findings(verdict),
             _ => verdict,
         }
-    }
-
-    #[doc(hidden)]
-    pub fn judged_by(
-        &self,
-        rule: FusionRule,
-        policy: &Policy,
-        evidence: &[u32],
-        now: Timestamp,
-        drifting: &[ChartKey],
-    ) -> Verdict {
-        self.compute_verdict(rule, policy, evidence, now, drifting)
     }
 
     /// Turns a release into a review if a called-up pass has a finding that needs an officer under every policy.
@@ -392,11 +375,6 @@ impl Inspection {
         modalities
     }
 
-    #[doc(hidden)]
-    pub fn needs(&self, policy: &Policy) -> Vec<Modality> {
-        self.required_modalities(policy)
-    }
-
     /// Builds the fusion input for this evidence.
     pub fn as_fusion_case<'a>(
         &'a self,
@@ -412,16 +390,6 @@ impl Inspection {
             adrift: drifting,
             findings: &self.findings,
         }
-    }
-
-    #[doc(hidden)]
-    pub fn as_case<'a>(
-        &'a self,
-        evidence: &'a [&'a Evidence],
-        now: Timestamp,
-        drifting: &'a [ChartKey],
-    ) -> FusionCase<'a> {
-        self.as_fusion_case(evidence, now, drifting)
     }
 
     /// Returns whether the visit has not ended yet.
@@ -440,11 +408,6 @@ impl Inspection {
         is_exercise(&self.findings)
     }
 
-    #[doc(hidden)]
-    pub fn is_simulated(&self) -> bool {
-        self.is_exercise()
-    }
-
     /// Returns whether the case may still need a ruling and has none yet.
     pub fn is_undecided(&self) -> bool {
         let is_settled = matches!(
@@ -459,11 +422,6 @@ impl Inspection {
     pub fn is_disclosed_exercise(&self) -> bool {
         Exercise::from_findings(&self.findings)
             .is_some_and(|exercise| !(exercise.unmarked && self.is_undecided()) || self.radiation_alarm().is_some())
-    }
-
-    #[doc(hidden)]
-    pub fn is_known_exercise(&self) -> bool {
-        self.is_disclosed_exercise()
     }
 
     /// Returns the index of the latest manifest evidence.
@@ -492,11 +450,6 @@ impl Inspection {
             several => several,
         }
     }
-
-    #[doc(hidden)]
-    pub fn each_declaration(&self) -> &[PackedManifest] {
-        self.individual_declarations()
-    }
 }
 
 impl Inspection {
@@ -505,22 +458,12 @@ impl Inspection {
         self.attention.facts.unwrap_or(self.version)
     }
 
-    #[doc(hidden)]
-    pub fn facts(&self) -> CommandNo {
-        self.facts_version()
-    }
-
     /// Returns the officer's reservation, unless it has expired by `now`.
     pub fn active_reservation(&self, now: Timestamp) -> Option<&Reservation> {
         self.attention
             .reservation
             .as_ref()
             .filter(|reservation| now < reservation.ends)
-    }
-
-    #[doc(hidden)]
-    pub fn reserved(&self, now: Timestamp) -> Option<&Reservation> {
-        self.active_reservation(now)
     }
 
     /// Returns the deadline for an officer's ruling. There is no deadline between an officer's hold or referral and the
@@ -565,11 +508,6 @@ impl Inspection {
         Some(departure_cutoff.map_or(window_end, |departure_cutoff| departure_cutoff.min(window_end)))
     }
 
-    #[doc(hidden)]
-    pub fn decide_by(&self) -> Option<Timestamp> {
-        self.ruling_deadline()
-    }
-
     /// Returns the four-eyes ruling that awaits another officer, unless it has expired by `now`.
     pub fn pending_ruling(&self, now: Timestamp) -> Option<&Awaited> {
         self.attention
@@ -577,8 +515,53 @@ impl Inspection {
             .as_ref()
             .filter(|pending| now < pending.expires_at())
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Inspection {
+    pub fn judged(&self, policy: &Policy, evidence: &[u32], now: Timestamp, drifting: &[ChartKey]) -> Verdict {
+        self.compute_legacy_verdict(policy, evidence, now, drifting)
+    }
+    pub fn judged_by(
+        &self,
+        rule: FusionRule,
+        policy: &Policy,
+        evidence: &[u32],
+        now: Timestamp,
+        drifting: &[ChartKey],
+    ) -> Verdict {
+        self.compute_verdict(rule, policy, evidence, now, drifting)
+    }
+    pub fn needs(&self, policy: &Policy) -> Vec<Modality> {
+        self.required_modalities(policy)
+    }
+    pub fn as_case<'a>(
+        &'a self,
+        evidence: &'a [&'a Evidence],
+        now: Timestamp,
+        drifting: &'a [ChartKey],
+    ) -> FusionCase<'a> {
+        self.as_fusion_case(evidence, now, drifting)
+    }
+    pub fn is_simulated(&self) -> bool {
+        self.is_exercise()
+    }
+    pub fn is_known_exercise(&self) -> bool {
+        self.is_disclosed_exercise()
+    }
+    pub fn each_declaration(&self) -> &[PackedManifest] {
+        self.individual_declarations()
+    }
+    pub fn facts(&self) -> CommandNo {
+        self.facts_version()
+    }
+    pub fn reserved(&self, now: Timestamp) -> Option<&Reservation> {
+        self.active_reservation(now)
+    }
+    pub fn decide_by(&self) -> Option<Timestamp> {
+        self.ruling_deadline()
+    }
     pub fn awaited(&self, now: Timestamp) -> Option<&Awaited> {
         self.pending_ruling(now)
     }

@@ -24,18 +24,6 @@ use crate::base::version::Version;
 use crate::freight::exchange::ExchangeRates;
 use crate::sensing::evidence::{Modality, ThreatFamily};
 
-#[doc(hidden)]
-pub use self::CALIBRATION_POINTS_MAX as POINTS_MAX;
-#[doc(hidden)]
-pub use self::DriftBaseline as Watch;
-#[doc(hidden)]
-pub use self::ShareBaseline as ShareReference;
-#[doc(hidden)]
-pub use self::TraderHistory as History;
-#[doc(hidden)]
-pub use self::WEIGHT_SUM_LIMIT as SUM_LIMIT;
-#[doc(hidden)]
-pub use self::WeightBaseline as WeightReference;
 pub use check::{CALIBRATION_POINTS_MAX, InvalidPolicy, NAME_MAX, RULES_MAX};
 pub use differences::{Difference, Response};
 pub use drift_baseline::{DriftBaseline, Share, ShareBaseline, WEIGHT_SUM_LIMIT, WeightBaseline};
@@ -161,9 +149,6 @@ pub struct EarlyStopping {
     pub exam_margin: i32,
 }
 
-#[doc(hidden)]
-pub use self::EarlyStopping as Stopping;
-
 canonical!(struct EarlyStopping { least_samples, release_margin, exam_margin });
 
 /// One point of the table that maps scores to probabilities.
@@ -261,9 +246,6 @@ pub struct Policy {
 /// The fusion algorithm version that this binary implements: see [`crate::fusion`].
 pub const FUSION_ALGORITHM_VERSION: u16 = 1;
 
-#[doc(hidden)]
-pub use self::FUSION_ALGORITHM_VERSION as ALGORITHM;
-
 /// The maximum magnitude of a prior or threshold, in milli-decibans. Far above any sensible value, but low enough that
 /// sums of weights cannot overflow.
 pub const ODDS_LIMIT: u32 = 1_000_000;
@@ -296,11 +278,6 @@ impl Policy {
         }
     }
 
-    #[doc(hidden)]
-    pub fn since(&self) -> Version {
-        self.min_version()
-    }
-
     /// Returns a modality's coefficient in thousandths, or 0 if it is unlisted.
     pub fn coefficient_permille(&self, modality: Modality) -> i32 {
         self.coefficients
@@ -309,22 +286,12 @@ impl Policy {
             .map_or(0, |c| c.permille)
     }
 
-    #[doc(hidden)]
-    pub fn permille(&self, modality: Modality) -> i32 {
-        self.coefficient_permille(modality)
-    }
-
     /// Returns the minimum tier for a finding, if the policy has a rule for it.
     pub fn tier_for_finding(&self, code: FindingCode) -> Option<Tier> {
         self.findings
             .iter()
             .find(|rule| rule.code == code)
             .map(|rule| rule.tier)
-    }
-
-    #[doc(hidden)]
-    pub fn tier_of(&self, code: FindingCode) -> Option<Tier> {
-        self.tier_for_finding(code)
     }
 
     /// Seconds after which evidence of a modality is stale.
@@ -384,11 +351,6 @@ impl Policy {
             watch.shares.sort_by_key(|entry| entry.share);
         }
         self
-    }
-
-    #[doc(hidden)]
-    pub fn in_order(self) -> Self {
-        self.normalized()
     }
 
     /// Returns a new cluster's initial policy.
@@ -490,8 +452,30 @@ impl Policy {
             gases: Vec::new(),
         }
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    CALIBRATION_POINTS_MAX as POINTS_MAX, DriftBaseline as Watch, EarlyStopping as Stopping,
+    FUSION_ALGORITHM_VERSION as ALGORITHM, ShareBaseline as ShareReference, TraderHistory as History,
+    WEIGHT_SUM_LIMIT as SUM_LIMIT, WeightBaseline as WeightReference,
+};
+
+#[doc(hidden)]
+impl Policy {
+    pub fn since(&self) -> Version {
+        self.min_version()
+    }
+    pub fn permille(&self, modality: Modality) -> i32 {
+        self.coefficient_permille(modality)
+    }
+    pub fn tier_of(&self, code: FindingCode) -> Option<Tier> {
+        self.tier_for_finding(code)
+    }
+    pub fn in_order(self) -> Self {
+        self.normalized()
+    }
     pub fn first() -> Self {
         Self::initial()
     }

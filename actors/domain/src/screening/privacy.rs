@@ -6,8 +6,6 @@ use crate::base::id::{Digest, InspectionNo};
 /// The maximum number of records that one command may erase.
 pub const ERASE_BATCH_MAX: usize = 1000;
 
-#[doc(hidden)]
-pub use self::ERASE_BATCH_MAX as ERASED_MAX;
 /// The longest retention period, in days.
 pub const RETENTION_DAYS_MAX: u32 = 36_500;
 
@@ -34,3 +32,7 @@ impl Default for PrivacyRetention {
         }
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ERASE_BATCH_MAX as ERASED_MAX;

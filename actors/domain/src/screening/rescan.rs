@@ -10,8 +10,6 @@ use crate::screening::fusion::{FusionCase, Reason, Verdict};
 use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::Modality;
 
-#[doc(hidden)]
-pub use self::RescanPolicy as LookAgain;
 pub use crate::screening::policy::rescan::RescanPolicy;
 
 /// A granted rescan.
@@ -30,9 +28,6 @@ pub struct GrantedRescan {
     /// The log entry that granted it.
     pub entry: EntryNo,
 }
-
-#[doc(hidden)]
-pub use self::GrantedRescan as SecondLook;
 
 canonical!(struct GrantedRescan { with, after, verdict, at, ends, entry });
 
@@ -56,5 +51,6 @@ pub fn recommend_rescan(policy: &Policy, case: &FusionCase<'_>, verdict: &Verdic
         .then_some(rescan)
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::recommend_rescan as worth_another;
+pub use self::{GrantedRescan as SecondLook, RescanPolicy as LookAgain, recommend_rescan as worth_another};

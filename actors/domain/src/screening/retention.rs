@@ -20,19 +20,12 @@ pub const DAYS_MAX: u32 = 36_500;
 /// The maximum free-space target, as a percentage of a disk.
 pub const FREE_PERCENT_MAX: u8 = 50;
 
-#[doc(hidden)]
-pub use self::FREE_PERCENT_MAX as FREE_MAX;
 /// The maximum number of inspections whose readings one log entry deletes.
 pub const DELETION_BATCH_MAX: usize = 1000;
 
-#[doc(hidden)]
-pub use self::DELETION_BATCH_MAX as DELETED_MAX;
 /// Grace period after departure, in milliseconds of log time. Enquiries are likely during this period, so readings are
 /// not deleted to free space.
 pub const DELETION_GRACE_MS: u64 = 3600 * 1000;
-
-#[doc(hidden)]
-pub use self::DELETION_GRACE_MS as FRESH_MS;
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
@@ -154,11 +147,6 @@ impl Retention {
         Some((DeletionRule::Age { days }, Timestamp(cutoff)))
     }
 
-    #[doc(hidden)]
-    pub fn by_age(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
-        self.age_rule(fate, now)
-    }
-
     /// Returns the low-space rule for `fate` and its cutoff. Seized containers are exempt.
     pub fn low_space_rule(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
         let percent = self.free_percent.filter(|_| fate != Fate::Seized)?;
@@ -166,20 +154,10 @@ impl Retention {
         Some((DeletionRule::Space { percent }, Timestamp(cutoff)))
     }
 
-    #[doc(hidden)]
-    pub fn by_space(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
-        self.low_space_rule(fate, now)
-    }
-
     /// Returns whether a disk's free space is below the target.
     pub fn is_low_on_space(&self, free: u64, total: u64) -> bool {
         let percent = u64::from(self.free_percent.unwrap_or(0));
         free < total / 100 * percent
-    }
-
-    #[doc(hidden)]
-    pub fn is_short(&self, free: u64, total: u64) -> bool {
-        self.is_low_on_space(free, total)
     }
 
     /// Returns the first out-of-range field and an error message.
@@ -200,11 +178,6 @@ impl Retention {
             .free_percent
             .is_some_and(|percent| !(1..=FREE_PERCENT_MAX).contains(&percent));
         out_of_range.then(|| ("free_percent", format!("expected 1 to {FREE_PERCENT_MAX}")))
-    }
-
-    #[doc(hidden)]
-    pub fn fault(&self) -> Option<(&'static str, String)> {
-        self.invalid_field()
     }
 }
 
@@ -238,8 +211,28 @@ impl fmt::Display for DeletionRule {
 /// Deletion progress per outcome: inspections closed before the given log entry no longer have readings.
 pub type SweepCursors = OrdMap<Fate, EntryNo>;
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::SweepCursors as Swept;
+pub use self::{
+    DELETION_BATCH_MAX as DELETED_MAX, DELETION_GRACE_MS as FRESH_MS, FREE_PERCENT_MAX as FREE_MAX,
+    SweepCursors as Swept,
+};
+
+#[doc(hidden)]
+impl Retention {
+    pub fn by_age(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
+        self.age_rule(fate, now)
+    }
+    pub fn by_space(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
+        self.low_space_rule(fate, now)
+    }
+    pub fn is_short(&self, free: u64, total: u64) -> bool {
+        self.is_low_on_space(free, total)
+    }
+    pub fn fault(&self) -> Option<(&'static str, String)> {
+        self.invalid_field()
+    }
+}
 
 #[cfg(test)]
 mod tests {

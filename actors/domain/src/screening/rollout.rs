@@ -16,8 +16,6 @@ use crate::screening::policy::CERTAIN_PPM;
 use crate::screening::scans::FIRST_SCAN_PASS;
 use crate::sensing::evidence::{Evidence, Modality};
 
-#[doc(hidden)]
-pub use self::MAX_RETAINED_DISAGREEMENTS as DISAGREEMENTS_KEPT;
 pub use band::{Band, BandTest, Side};
 pub use comparison::{Comparison, MAX_RETAINED_DISAGREEMENTS, Tally};
 pub use reference::{REFERENCE_RESULTS_MAX, ReferenceOutcome, ReferenceResult, RowProblem};
@@ -42,11 +40,6 @@ impl Canary {
     /// number, time or text cannot be chosen to steer the result. An auditor can recompute it from the log.
     pub fn selects(&self, run: EntryNo, case: &Inspection) -> bool {
         case.pass_complete && self.selects_on_lanes(run, case, case.stage.lane().as_slice())
-    }
-
-    #[doc(hidden)]
-    pub fn takes(&self, run: EntryNo, case: &Inspection) -> bool {
-        self.selects(run, case)
     }
 
     /// Like [`Self::selects`], for a container that is ready for its conclusion and was measured on `lanes`. The canary
@@ -104,11 +97,6 @@ impl Requirements {
             || self.shadow_containers < before.shadow_containers
             || self.fairness_containers < before.fairness_containers
     }
-
-    #[doc(hidden)]
-    pub fn lowers(&self, before: &Self) -> bool {
-        self.is_weaker_than(before)
-    }
 }
 
 /// The result of an offline policy evaluation, as reported by the proposer.
@@ -156,9 +144,6 @@ pub struct CanaryAssessment {
     pub evidence: Vec<Evidence>,
 }
 
-#[doc(hidden)]
-pub use self::CanaryAssessment as Assessment;
-
 canonical!(struct CanaryAssessment { run, policy, entry, at, evidence });
 
 /// An inspection's rollout state. Empty before cluster version 3.
@@ -187,11 +172,6 @@ impl Inspection {
             }
             _ => Cow::Borrowed(self),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn as_judged_by(&self, policy: Digest) -> Cow<'_, Self> {
-        self.with_evidence_for_policy(policy)
     }
 
     /// Returns a copy with reinterpreted evidence. Each item replaces the member of the evidence set with the same
@@ -246,5 +226,30 @@ impl Inspection {
             let recorded = &self.evidence[*position].evidence;
             recorded.modality == evidence.modality && recorded.readings == evidence.readings
         })
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{CanaryAssessment as Assessment, MAX_RETAINED_DISAGREEMENTS as DISAGREEMENTS_KEPT};
+
+#[doc(hidden)]
+impl Canary {
+    pub fn takes(&self, run: EntryNo, case: &Inspection) -> bool {
+        self.selects(run, case)
+    }
+}
+
+#[doc(hidden)]
+impl Requirements {
+    pub fn lowers(&self, before: &Self) -> bool {
+        self.is_weaker_than(before)
+    }
+}
+
+#[doc(hidden)]
+impl Inspection {
+    pub fn as_judged_by(&self, policy: Digest) -> Cow<'_, Self> {
+        self.with_evidence_for_policy(policy)
     }
 }

@@ -8,20 +8,13 @@ use crate::base::codec::{canonical, to_bytes};
 use crate::base::id::{CommandNo, Digest, InspectionNo, Principal, Timestamp};
 use crate::screening::adjudication::{Adjudication, Ruling};
 
-#[doc(hidden)]
-pub use self::FourEyesRule as TwoOfficers;
 pub use crate::screening::policy::four_eyes::FourEyesRule;
 
 /// A ruling that awaits another officer expires after one shift, in milliseconds.
 pub const PENDING_RULING_TTL_MS: u64 = 8 * 3600 * 1000;
 
-#[doc(hidden)]
-pub use self::PENDING_RULING_TTL_MS as WAITS_MS;
 /// The maximum duration of a reservation, in milliseconds.
 pub const MAX_RESERVATION_MS: u64 = 3600 * 1000;
-
-#[doc(hidden)]
-pub use self::MAX_RESERVATION_MS as RESERVED_MAX_MS;
 
 /// An officer's temporary lock on a case, which stops others from starting work on it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,11 +80,6 @@ impl Awaited {
         }
     }
 
-    #[doc(hidden)]
-    pub fn ends(&self) -> Timestamp {
-        self.expires_at()
-    }
-
     /// Returns the other officer's ruling, which `officer` must adopt to concede a disagreement.
     pub(crate) fn concession(&self, officer: &Principal) -> Option<Ruling> {
         match self {
@@ -108,11 +96,6 @@ impl Awaited {
             Self::Third { first, second, .. } => first.by == *officer || second.by == *officer,
         }
     }
-
-    #[doc(hidden)]
-    pub fn has(&self, officer: &Principal) -> bool {
-        self.has_ruling_by(officer)
-    }
 }
 
 /// The reservation and four-eyes state of an open case.
@@ -126,7 +109,21 @@ pub struct RulingState {
     pub facts: Option<CommandNo>,
 }
 
-#[doc(hidden)]
-pub use self::RulingState as Attention;
-
 canonical!(struct RulingState { reservation, awaited, facts });
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    FourEyesRule as TwoOfficers, MAX_RESERVATION_MS as RESERVED_MAX_MS, PENDING_RULING_TTL_MS as WAITS_MS,
+    RulingState as Attention,
+};
+
+#[doc(hidden)]
+impl Awaited {
+    pub fn ends(&self) -> Timestamp {
+        self.expires_at()
+    }
+    pub fn has(&self, officer: &Principal) -> bool {
+        self.has_ruling_by(officer)
+    }
+}

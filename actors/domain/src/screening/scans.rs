@@ -114,9 +114,6 @@ pub enum ScanFlaw {
     Damaged,
 }
 
-#[doc(hidden)]
-pub use self::ScanFlaw as Flaw;
-
 impl ScanFlaw {
     /// Returns the name used in the API.
     pub fn as_str(self) -> &'static str {
@@ -504,11 +501,6 @@ impl Inspection {
         })
     }
 
-    #[doc(hidden)]
-    pub fn rests_on(&self, scan: &RecordedScan) -> bool {
-        self.conclusion_uses_scan(scan)
-    }
-
     /// Returns whether an automatic release used a scan that is too old for the arrival time reported later.
     pub(crate) fn is_released_on_outdated_scan(&self) -> bool {
         let is_automatic = self.stage == Stage::Released && self.adjudications.is_empty();
@@ -629,8 +621,17 @@ impl Inspection {
         needs.retain(|need| need.is_measured() && available.iter().all(|evidence| evidence.modality != *need));
         needs
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ScanFlaw as Flaw;
+
+#[doc(hidden)]
+impl Inspection {
+    pub fn rests_on(&self, scan: &RecordedScan) -> bool {
+        self.conclusion_uses_scan(scan)
+    }
     pub fn sensors_lacking(&self, policy: &Policy) -> Vec<Modality> {
         self.missing_sensors(policy)
     }

@@ -26,9 +26,6 @@ pub struct WaitingContainer {
     pub needs: Vec<Modality>,
 }
 
-#[doc(hidden)]
-pub use self::WaitingContainer as Waiting;
-
 /// A lane eligible for assignments: open, placed on a node and controlled by the scheduler.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CandidateLane {
@@ -46,9 +43,6 @@ pub struct CandidateLane {
     pub slot_free: bool,
 }
 
-#[doc(hidden)]
-pub use self::CandidateLane as Candidate;
-
 /// Tuning parameters of the planner.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PlannerConfig {
@@ -59,9 +53,6 @@ pub struct PlannerConfig {
     /// The maximum number of containers considered per plan.
     pub horizon: usize,
 }
-
-#[doc(hidden)]
-pub use self::PlannerConfig as PlanRules;
 
 impl Default for PlannerConfig {
     /// In simulation (8 lanes, three seeds), these ageing and penalty values keep both lateness and the longest wait
@@ -146,6 +137,10 @@ pub fn plan(
 fn pass_ms(lane: &CandidateLane) -> u64 {
     u64::from(lane.pass_s) * 1000
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{CandidateLane as Candidate, PlannerConfig as PlanRules, WaitingContainer as Waiting};
 
 #[cfg(test)]
 mod tests {

@@ -114,9 +114,6 @@ pub struct Query {
 impl Query {
     /// The shortest part of a container number that can be searched for.
     pub const MIN_CONTAINER_FRAGMENT_LEN: usize = 3;
-
-    #[doc(hidden)]
-    pub const CONTAINER_MIN: usize = Self::MIN_CONTAINER_FRAGMENT_LEN;
 }
 
 /// Returns the threat families suspected or found, and the nuclides and substances that detectors identified.
@@ -188,4 +185,10 @@ fn reasons(case: &Inspection) -> impl Iterator<Item = Reason> {
         let reasons = one.without_outstanding_controls().reasons.into_iter();
         reasons.filter(move |reason| !(one.stopped && matches!(reason, Reason::Missing { .. })))
     })
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Query {
+    pub const CONTAINER_MIN: usize = Self::MIN_CONTAINER_FRAGMENT_LEN;
 }

@@ -4,12 +4,6 @@ mod budget;
 pub mod draw;
 mod state;
 
-#[doc(hidden)]
-pub use self::DailyCounts as Day;
-#[doc(hidden)]
-pub use self::RISK_WINDOW_LEN as WINDOW;
-#[doc(hidden)]
-pub use self::TraderHistory as History;
 pub use self::budget::{Budget, DailyCounts, RISK_WINDOW_LEN};
 pub use self::draw::Draw;
 pub use self::state::Targeting;
@@ -78,11 +72,6 @@ impl Controls {
             examine: channel == Channel::Examination,
             sensors: Vec::new(),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn of(channel: Channel) -> Self {
-        Self::for_channel(channel)
     }
 
     /// Returns the channel of the strictest control.
@@ -174,9 +163,6 @@ pub enum BudgetCategory {
     Mandatory,
 }
 
-#[doc(hidden)]
-pub use self::BudgetCategory as Basis;
-
 /// A container's selection, accumulated since its announcement.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Selection {
@@ -222,11 +208,6 @@ impl Selection {
         channels.max()
     }
 
-    #[doc(hidden)]
-    pub fn drawn(&self) -> Option<Channel> {
-        self.drawn_channel()
-    }
-
     /// Returns how the selection counts against the budget, or `None` without a scan or examination.
     pub fn budget_category(&self) -> Option<BudgetCategory> {
         if self.drawn_channel().is_some() {
@@ -236,11 +217,6 @@ impl Selection {
         } else {
             (self.channel() >= Channel::Scan).then_some(BudgetCategory::Mandatory)
         }
-    }
-
-    #[doc(hidden)]
-    pub fn basis(&self) -> Option<BudgetCategory> {
-        self.budget_category()
     }
 
     /// The rules that match.
@@ -265,11 +241,6 @@ impl Selection {
             Ground::NotChecked(partner) => Some(partner),
             _ => None,
         })
-    }
-
-    #[doc(hidden)]
-    pub fn unchecked(&self) -> impl Iterator<Item = &ListName> {
-        self.unchecked_partners()
     }
 
     /// Returns the inputs that an auditor needs to reproduce the selection.
@@ -299,9 +270,6 @@ pub struct SelectionInputs {
     pub unchecked: Vec<ListName>,
 }
 
-#[doc(hidden)]
-pub use self::SelectionInputs as Inputs;
-
 canonical!(struct SelectionInputs { proof, history, hits, unscreened, unchecked });
 
 /// An officer's order that a container must not leave. It belongs to the container number, so it outlasts a withdrawal.
@@ -327,4 +295,31 @@ pub fn manifest_risk(policy: &Policy, weights: Weights) -> i32 {
         false => weights.0.into_iter().map(i64::from).sum(),
     };
     i32::try_from(risk * i64::from(policy.coefficient_permille(Modality::Manifest)) / 1000).unwrap_or(0)
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    BudgetCategory as Basis, DailyCounts as Day, RISK_WINDOW_LEN as WINDOW, SelectionInputs as Inputs,
+    TraderHistory as History,
+};
+
+#[doc(hidden)]
+impl Controls {
+    pub fn of(channel: Channel) -> Self {
+        Self::for_channel(channel)
+    }
+}
+
+#[doc(hidden)]
+impl Selection {
+    pub fn drawn(&self) -> Option<Channel> {
+        self.drawn_channel()
+    }
+    pub fn basis(&self) -> Option<BudgetCategory> {
+        self.budget_category()
+    }
+    pub fn unchecked(&self) -> impl Iterator<Item = &ListName> {
+        self.unchecked_partners()
+    }
 }

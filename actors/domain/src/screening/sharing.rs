@@ -29,9 +29,6 @@ pub struct ShareTerms {
     pub secret: Digest,
 }
 
-#[doc(hidden)]
-pub use self::ShareTerms as Terms;
-
 canonical!(struct ShareTerms { list, grantee, quota, key, secret });
 
 /// A shared watch list and its usage counters.
@@ -49,9 +46,6 @@ pub struct SharedList {
     pub total: u64,
 }
 
-#[doc(hidden)]
-pub use self::SharedList as Share;
-
 canonical!(struct SharedList { terms, rotations, day, used, total });
 
 impl SharedList {
@@ -67,11 +61,6 @@ impl SharedList {
     /// Identifiers that may still be queried on the day of `now`.
     pub fn remaining_quota(&self, now: Timestamp) -> u32 {
         self.terms.quota.saturating_sub(self.used_at(now))
-    }
-
-    #[doc(hidden)]
-    pub fn remaining(&self, now: Timestamp) -> u32 {
-        self.remaining_quota(now)
     }
 }
 
@@ -143,5 +132,16 @@ impl Change {
         if let ChangeKind::Grant(terms) = &mut self.kind {
             (terms.key, terms.secret) = ([0; 32], Digest([0; 32]));
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ShareTerms as Terms, SharedList as Share};
+
+#[doc(hidden)]
+impl SharedList {
+    pub fn remaining(&self, now: Timestamp) -> u32 {
+        self.remaining_quota(now)
     }
 }

@@ -11,8 +11,6 @@ mod registry;
 
 use thiserror::Error;
 
-#[doc(hidden)]
-pub use self::ApprovalRequest as Request;
 pub use self::evaluate::{Evaluation, STEPS_MAX, Unknown};
 pub use self::expr::{BinaryOp, Expr, Quantifier, Type, UnaryOp};
 pub use self::field::{Field, VISIBLE_FINDINGS};
@@ -25,9 +23,6 @@ use crate::screening::inspection::Inspection;
 pub const DEPTH_MAX: usize = 32;
 /// The maximum size of an encoded tree, in bytes.
 pub const MAX_ENCODED_BYTES: usize = 16 * 1024;
-
-#[doc(hidden)]
-pub use self::MAX_ENCODED_BYTES as ENCODED_MAX;
 
 /// A boolean expression that is well typed and within the limits. Constructing and decoding both check this.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -88,3 +83,7 @@ pub enum InvalidCondition {
     #[error("a list is too short or not in ascending order")]
     List,
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ApprovalRequest as Request, MAX_ENCODED_BYTES as ENCODED_MAX};

@@ -72,20 +72,10 @@ impl ThreatFamily {
         }
     }
 
-    #[doc(hidden)]
-    pub fn custom(self) -> Option<CustomName> {
-        self.custom_name()
-    }
-
     /// The built-in family of this name, or else a custom one.
     pub fn from_name(name: CustomName) -> Self {
         let built_in = Self::ALL.into_iter().find(|family| family.as_str() == name.as_str());
         built_in.unwrap_or(Self::Custom(name))
-    }
-
-    #[doc(hidden)]
-    pub fn named(name: CustomName) -> Self {
-        Self::from_name(name)
     }
 
     /// Returns the keyword of a built-in family, or `custom`. Use [`Self::name`] to distinguish custom families.
@@ -158,22 +148,12 @@ impl Weights {
         self.0.get(family.index()).copied().unwrap_or(0)
     }
 
-    #[doc(hidden)]
-    pub fn of(self, family: ThreatFamily) -> i32 {
-        self.for_family(family)
-    }
-
     /// Returns a copy with the weight of one built-in family replaced.
     pub fn with_weight(mut self, family: ThreatFamily, milli_decibans: i32) -> Self {
         if let Some(weight) = self.0.get_mut(family.index()) {
             *weight = milli_decibans;
         }
         self
-    }
-
-    #[doc(hidden)]
-    pub fn with(self, family: ThreatFamily, milli_decibans: i32) -> Self {
-        self.with_weight(family, milli_decibans)
     }
 }
 
@@ -218,9 +198,6 @@ pub struct SampleFinding {
     /// The finding.
     pub finding: Finding,
 }
-
-#[doc(hidden)]
-pub use self::SampleFinding as Noted;
 
 canonical!(struct SampleFinding { sample, finding });
 
@@ -312,20 +289,10 @@ impl Evidence {
         self.steps.last()
     }
 
-    #[doc(hidden)]
-    pub fn total(&self) -> Option<&Step> {
-        self.final_step()
-    }
-
     /// Returns the last step at or before `sample`, if any.
     pub fn step_at(&self, sample: SampleNo) -> Option<&Step> {
         let count = self.steps.partition_point(|step| step.sample <= sample);
         count.checked_sub(1).and_then(|index| self.steps.get(index))
-    }
-
-    #[doc(hidden)]
-    pub fn at(&self, sample: SampleNo) -> Option<&Step> {
-        self.step_at(sample)
     }
 
     /// Validates the evidence. Fails on missing or unordered steps, out-of-range weights, exceeded size limits or
@@ -375,5 +342,39 @@ impl Evidence {
             return invalid("its first reading comes after its last".to_owned());
         }
         Ok(())
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::SampleFinding as Noted;
+
+#[doc(hidden)]
+impl ThreatFamily {
+    pub fn custom(self) -> Option<CustomName> {
+        self.custom_name()
+    }
+    pub fn named(name: CustomName) -> Self {
+        Self::from_name(name)
+    }
+}
+
+#[doc(hidden)]
+impl Weights {
+    pub fn of(self, family: ThreatFamily) -> i32 {
+        self.for_family(family)
+    }
+    pub fn with(self, family: ThreatFamily, milli_decibans: i32) -> Self {
+        self.with_weight(family, milli_decibans)
+    }
+}
+
+#[doc(hidden)]
+impl Evidence {
+    pub fn total(&self) -> Option<&Step> {
+        self.final_step()
+    }
+    pub fn at(&self, sample: SampleNo) -> Option<&Step> {
+        self.step_at(sample)
     }
 }

@@ -104,11 +104,6 @@ impl Gas {
         self.as_str() == "oxygen"
     }
 
-    #[doc(hidden)]
-    pub fn has_minimum(self) -> bool {
-        self.limit_is_minimum()
-    }
-
     /// The highest safe concentration of a gas whose limit is a minimum.
     pub fn max_safe_concentration(self) -> Option<Score> {
         self.limit_is_minimum().then_some(OXYGEN_MAX)
@@ -203,5 +198,13 @@ impl GasReading {
             return Err(format!("{}: {reason}", reading.gas));
         }
         Ok(())
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Gas {
+    pub fn has_minimum(self) -> bool {
+        self.limit_is_minimum()
     }
 }

@@ -38,9 +38,6 @@ impl DeviceKind {
         words
     };
 
-    #[doc(hidden)]
-    pub const WORDS: [&'static str; Modality::ALL.len()] = Self::KEYWORDS;
-
     /// Returns the keyword of a built-in kind, or `custom`. `Display` includes the custom name.
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -142,11 +139,6 @@ impl LaneSpec {
         self.terminal == other.terminal && self.scheduled == other.scheduled && devices(self) == devices(other)
     }
 
-    #[doc(hidden)]
-    pub fn measures_as(&self, other: &Self) -> bool {
-        self.is_pass_compatible_with(other)
-    }
-
     /// Validates the configuration.
     pub fn check(&self) -> Result<(), InvalidId> {
         let invalid = |reason: &str| Err(InvalidId::new("lane", &self.id.to_string(), reason));
@@ -195,3 +187,16 @@ impl Lane {
 }
 
 canonical!(struct Lane { spec, open, next, current, entry });
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl DeviceKind {
+    pub const WORDS: [&'static str; Modality::ALL.len()] = Self::KEYWORDS;
+}
+
+#[doc(hidden)]
+impl LaneSpec {
+    pub fn measures_as(&self, other: &Self) -> bool {
+        self.is_pass_compatible_with(other)
+    }
+}

@@ -71,11 +71,6 @@ impl Modality {
         }
     }
 
-    #[doc(hidden)]
-    pub fn custom(self) -> Option<CustomName> {
-        self.custom_name()
-    }
-
     /// Returns the instrument's name as a noun phrase, for use in sentences.
     pub fn describe(self) -> String {
         match self {
@@ -104,11 +99,6 @@ impl Modality {
         )
     }
 
-    #[doc(hidden)]
-    pub fn scans_the_length(self) -> bool {
-        self.needs_full_pass()
-    }
-
     /// Returns the first cluster version that supports this modality.
     pub fn min_version(self) -> Version {
         match self {
@@ -116,11 +106,6 @@ impl Modality {
             Self::Custom(_) => Version::V3,
             _ => Version::V1,
         }
-    }
-
-    #[doc(hidden)]
-    pub fn since(self) -> Version {
-        self.min_version()
     }
 }
 
@@ -140,6 +125,20 @@ impl FromStr for Modality {
             let known = Self::ALL.map(Self::as_str).join(", ");
             InvalidId::new("modality", text, format!("known are {known}"))
         })
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Modality {
+    pub fn custom(self) -> Option<CustomName> {
+        self.custom_name()
+    }
+    pub fn scans_the_length(self) -> bool {
+        self.needs_full_pass()
+    }
+    pub fn since(self) -> Version {
+        self.min_version()
     }
 }
 

@@ -15,18 +15,6 @@ use crate::freight::equipment::EquipmentId;
 use crate::sensing::evidence::{Ability, Modality, Score};
 use crate::sensing::gas::GasReading;
 
-#[doc(hidden)]
-pub use self::CAPTURE_SKEW_MAX_MS as CAPTURE_OFF_MAX_MS;
-#[doc(hidden)]
-pub use self::CaptureTimeBounds as CaptureTimes;
-#[doc(hidden)]
-pub use self::CurrentPass as InLane;
-#[doc(hidden)]
-pub use self::FlatFieldCalibration as References;
-#[doc(hidden)]
-pub use self::ReadingRejection as Untaken;
-#[doc(hidden)]
-pub use self::SendingDevice as Sender;
 pub use detector::{DETECTORS_MAX, DetectorDescription, DetectorMaterial, EnergyWindow, WINDOWS_MAX};
 pub use image::{
     AbilityAssessment, AlarmDecision, BoundingBox, EnergyImage, FlatFieldCalibration, ImageStrip, RowRange,
@@ -150,11 +138,6 @@ impl ReadingContent {
             other => other,
         };
         self.modality().is_none_or(|own| own == kind)
-    }
-
-    #[doc(hidden)]
-    pub fn is_of(&self, modality: Modality) -> bool {
-        self.is_valid_for(modality)
     }
 
     /// Returns whether the content is captured before a pass: a background, a blank swab or a document.
@@ -291,9 +274,6 @@ pub struct OcrCandidate {
     pub confidence_permille: u32,
 }
 
-#[doc(hidden)]
-pub use self::OcrCandidate as Candidate;
-
 /// A camera's result for the door seal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SealReading {
@@ -405,6 +385,21 @@ pub struct MagneticSensor {
     pub noise_pt: u32,
     /// Magnitude of the field at each sample, in picotesla.
     pub field_pt: Vec<i64>,
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    CAPTURE_SKEW_MAX_MS as CAPTURE_OFF_MAX_MS, CaptureTimeBounds as CaptureTimes, CurrentPass as InLane,
+    FlatFieldCalibration as References, OcrCandidate as Candidate, ReadingRejection as Untaken,
+    SendingDevice as Sender,
+};
+
+#[doc(hidden)]
+impl ReadingContent {
+    pub fn is_of(&self, modality: Modality) -> bool {
+        self.is_valid_for(modality)
+    }
 }
 
 #[cfg(test)]

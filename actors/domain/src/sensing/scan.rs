@@ -217,9 +217,6 @@ pub struct ImageSetup {
     pub low_endpoint_kev: Option<u32>,
 }
 
-#[doc(hidden)]
-pub use self::ImageSetup as Setup;
-
 canonical!(struct ImageSetup { order, column_um, row_um, endpoint_kev, low_endpoint_kev });
 
 /// A perceptual hash of an image, which survives a change of format, compression or contrast.
@@ -297,21 +294,11 @@ impl Scan {
         files.filter_map(|file| file.stored)
     }
 
-    #[doc(hidden)]
-    pub fn readings(&self) -> impl Iterator<Item = Digest> {
-        self.reading_digests()
-    }
-
     /// Returns the digests of the scan's records in the personal data store.
     pub fn personal_data_digests(&self) -> impl Iterator<Item = Digest> {
         let files = self.files.iter().filter(|file| file.kind.is_personal());
         let files = files.filter_map(|file| file.stored);
         self.record.into_iter().chain(self.names.iter().copied()).chain(files)
-    }
-
-    #[doc(hidden)]
-    pub fn personal(&self) -> impl Iterator<Item = Digest> {
-        self.personal_data_digests()
     }
 
     /// Returns whether binaries older than 0.6.0 would fail to decode this scan.
@@ -430,11 +417,6 @@ impl Scan {
             .iter()
             .find(|finding| finding.code == FindingCode::ScanUnreadable)
     }
-
-    #[doc(hidden)]
-    pub fn unreadable(&self) -> Option<&Finding> {
-        self.unreadable_finding()
-    }
 }
 
 /// The interpreters' output for a scan.
@@ -453,9 +435,6 @@ pub fn placeholder_number(scan: Digest, position: u8) -> EquipmentId {
     let text = format!("NOID{:.12}{:X}", scan.to_string(), position & 0xf);
     EquipmentId::new(&text).expect("17 letters and digits")
 }
-
-#[doc(hidden)]
-pub use self::placeholder_number as placeholder;
 
 /// Returns the [`Scan::named`] value of a joined record: a placeholder whose position is out of range for submitted
 /// records.
@@ -483,6 +462,23 @@ pub(crate) fn edit_distance(left: &EquipmentId, right: &EquipmentId) -> usize {
         }
     }
     row[right.len()]
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ImageSetup as Setup, placeholder_number as placeholder};
+
+#[doc(hidden)]
+impl Scan {
+    pub fn readings(&self) -> impl Iterator<Item = Digest> {
+        self.reading_digests()
+    }
+    pub fn personal(&self) -> impl Iterator<Item = Digest> {
+        self.personal_data_digests()
+    }
+    pub fn unreadable(&self) -> Option<&Finding> {
+        self.unreadable_finding()
+    }
 }
 
 #[cfg(test)]

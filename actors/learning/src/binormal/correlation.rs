@@ -54,11 +54,6 @@ impl Correlation {
         self.rows.get(i).and_then(|row| row.get(j)).copied().unwrap_or(0.0)
     }
 
-    #[doc(hidden)]
-    pub fn of(&self, i: usize, j: usize) -> f64 {
-        self.between(i, j)
-    }
-
     /// Returns the submatrix for `sensors`, in the given order. A principal submatrix is always positive definite.
     pub fn submatrix(&self, sensors: &[usize]) -> Result<Self, NotPositiveDefinite> {
         Self::new(
@@ -69,19 +64,9 @@ impl Correlation {
         )
     }
 
-    #[doc(hidden)]
-    pub fn part(&self, sensors: &[usize]) -> Result<Self, NotPositiveDefinite> {
-        self.submatrix(sensors)
-    }
-
     /// Transforms independent standard normal values z into correlated values L z.
     pub fn correlate(&self, independent: &[f64]) -> Vec<f64> {
         self.factor.rows().iter().map(|line| dot(line, independent)).collect()
-    }
-
-    #[doc(hidden)]
-    pub fn mix(&self, independent: &[f64]) -> Vec<f64> {
-        self.correlate(independent)
     }
 
     /// Computes R^-1 v by forward and backward substitution.
@@ -130,6 +115,20 @@ pub struct NaiveSum {
 /// Returns the dot product, ignoring extra elements of the longer slice.
 pub(crate) fn dot(a: &[f64], b: &[f64]) -> f64 {
     a.iter().zip(b).map(|(a, b)| a * b).sum()
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Correlation {
+    pub fn of(&self, i: usize, j: usize) -> f64 {
+        self.between(i, j)
+    }
+    pub fn part(&self, sensors: &[usize]) -> Result<Self, NotPositiveDefinite> {
+        self.submatrix(sensors)
+    }
+    pub fn mix(&self, independent: &[f64]) -> Vec<f64> {
+        self.correlate(independent)
+    }
 }
 
 #[cfg(test)]

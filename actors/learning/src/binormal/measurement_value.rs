@@ -30,9 +30,6 @@ pub struct MeasurementValue {
     pub value: f64,
 }
 
-#[doc(hidden)]
-pub use self::MeasurementValue as Look;
-
 impl MeasurementValue {
     /// Evaluates a measurement by a sensor with `d_prime`, given a `prior` probability of a threat.
     ///
@@ -53,8 +50,14 @@ impl MeasurementValue {
             value: cost_now - cost_after - costs.look,
         }
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::MeasurementValue as Look;
+
+#[doc(hidden)]
+impl MeasurementValue {
     pub fn at(prior: f64, d_prime: f64, costs: Costs) -> Self {
         Self::evaluate(prior, d_prime, costs)
     }

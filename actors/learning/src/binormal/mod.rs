@@ -10,21 +10,16 @@ mod rates;
 mod sequential;
 mod shielding;
 
-#[doc(hidden)]
-pub use self::MeanMeasurements as MeanLooks;
-#[doc(hidden)]
-pub use self::MeasurementValue as Look;
-#[doc(hidden)]
-pub use self::SequentialTest as Sequential;
-#[doc(hidden)]
-pub use self::SequentialTestResults as Simulated;
-#[doc(hidden)]
-pub use self::ShieldedScoring as Hidden;
-#[doc(hidden)]
-pub use self::pd_with_shielding as hidden_pd;
 pub use correlation::{Correlation, NaiveSum, NotPositiveDefinite};
 pub use measurement_value::{Costs, MeasurementValue};
 pub use normal::{cdf, quantile, tail};
 pub use rates::{auc, bound_after_no_miss, d_prime, decibans, misses_allowed, pd, positives_needed, ppv};
 pub use sequential::{MeanMeasurements, SequentialTest, SequentialTestResults};
 pub use shielding::{ShieldedScoring, pd_with_shielding};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    MeanMeasurements as MeanLooks, MeasurementValue as Look, SequentialTest as Sequential,
+    SequentialTestResults as Simulated, ShieldedScoring as Hidden, pd_with_shielding as hidden_pd,
+};

@@ -15,9 +15,6 @@ pub struct SequentialTest {
     pub d_prime: f64,
 }
 
-#[doc(hidden)]
-pub use self::SequentialTest as Sequential;
-
 /// The mean number of measurements that a test takes.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct MeanMeasurements {
@@ -26,9 +23,6 @@ pub struct MeanMeasurements {
     /// Mean for containers with a threat.
     pub threat: f64,
 }
-
-#[doc(hidden)]
-pub use self::MeanMeasurements as MeanLooks;
 
 impl SequentialTest {
     /// Returns Wald's bounds on the summed log-likelihood ratio, in nats: ln(beta / (1 - alpha)) and ln((1 - beta) /
@@ -50,21 +44,11 @@ impl SequentialTest {
         }
     }
 
-    #[doc(hidden)]
-    pub fn mean_looks(&self) -> MeanMeasurements {
-        self.mean_measurements()
-    }
-
     /// Returns the number of measurements that a fixed-size test needs for the same error rates: ((z(1 - alpha) + z(1 -
     /// beta)) / d')^2.
     pub fn fixed_size_measurements(&self) -> f64 {
         let root = (quantile(self.alpha) + quantile(self.beta)) / self.d_prime;
         root * root
-    }
-
-    #[doc(hidden)]
-    pub fn fixed_looks(&self) -> f64 {
-        self.fixed_size_measurements()
     }
 
     /// Simulates the test on `containers` clear containers and as many threats. Measurements of one container have
@@ -111,8 +95,19 @@ pub struct SequentialTestResults {
     pub missed: f64,
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::SequentialTestResults as Simulated;
+pub use self::{MeanMeasurements as MeanLooks, SequentialTest as Sequential, SequentialTestResults as Simulated};
+
+#[doc(hidden)]
+impl SequentialTest {
+    pub fn mean_looks(&self) -> MeanMeasurements {
+        self.mean_measurements()
+    }
+    pub fn fixed_looks(&self) -> f64 {
+        self.fixed_size_measurements()
+    }
+}
 
 #[cfg(test)]
 mod tests {

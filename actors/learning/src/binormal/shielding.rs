@@ -12,9 +12,6 @@ pub enum ShieldedScoring {
     ReadAsClear,
 }
 
-#[doc(hidden)]
-pub use self::ShieldedScoring as Hidden;
-
 /// Returns the overall detection probability at the single log-likelihood-ratio threshold that gives an overall rate of
 /// `false_positive`.
 ///
@@ -52,8 +49,9 @@ pub fn pd_with_shielding(
     (1.0 - shielded_share) * unshielded_pd + shielded_share * shielded_pd
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::pd_with_shielding as hidden_pd;
+pub use self::{ShieldedScoring as Hidden, pd_with_shielding as hidden_pd};
 
 #[cfg(test)]
 mod tests {

@@ -38,8 +38,6 @@ use portcullis_domain::policy::{InvalidPolicy, Policy};
 use portcullis_domain::reading::ReadingContent;
 use thiserror::Error;
 
-#[doc(hidden)]
-pub use self::assign_shipment_ids as shipments;
 use crate::Estimate;
 use crate::recorded::{Rate, UnreadableFile};
 use external::RetryingScorer;
@@ -77,9 +75,6 @@ pub enum BasePolicy {
     Own(Policy),
 }
 
-#[doc(hidden)]
-pub use self::BasePolicy as Base;
-
 /// Commissioning settings.
 #[derive(Debug, Clone)]
 pub struct Options {
@@ -111,9 +106,6 @@ pub struct CommissionOutput {
     /// The evaluation results.
     pub report: Report,
 }
-
-#[doc(hidden)]
-pub use self::CommissionOutput as Commissioned;
 
 /// An error that prevents commissioning from producing a policy.
 #[derive(Debug, Error)]
@@ -413,3 +405,7 @@ pub fn percent(share: f64) -> String {
     };
     format!("{:.decimals$} %", share * 100.0)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{BasePolicy as Base, CommissionOutput as Commissioned, assign_shipment_ids as shipments};

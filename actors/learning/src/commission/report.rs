@@ -104,9 +104,6 @@ pub struct LoadRates {
     pub threats: Option<HoldRates>,
 }
 
-#[doc(hidden)]
-pub use self::LoadRates as ByLoad;
-
 /// Hold rates by cause. The counts of `found` and `not_seen` sum to that of `held`.
 #[derive(Debug, Clone, Copy, Serialize)]
 #[non_exhaustive]
@@ -118,9 +115,6 @@ pub struct HoldRates {
     /// Held only because a sensor had no clear view.
     pub not_seen: Rate,
 }
-
-#[doc(hidden)]
-pub use self::HoldRates as Holds;
 
 /// A summary of the input data.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -153,9 +147,6 @@ pub struct DataSummary {
     pub unused: Vec<String>,
 }
 
-#[doc(hidden)]
-pub use self::DataSummary as Data;
-
 /// A duplicate or near-duplicate file.
 #[derive(Debug, Clone, Serialize)]
 pub struct DuplicateFile {
@@ -164,9 +155,6 @@ pub struct DuplicateFile {
     /// The original.
     pub of: String,
 }
-
-#[doc(hidden)]
-pub use self::DuplicateFile as Copied;
 
 /// A reason why compliant containers are held.
 #[derive(Debug, Clone, Serialize)]
@@ -178,9 +166,6 @@ pub struct HoldReasonCount {
     /// Name of the first such container.
     pub example: String,
 }
-
-#[doc(hidden)]
-pub use self::HoldReasonCount as Cause;
 
 /// A summary of a trained image model.
 #[derive(Debug, Clone, Serialize)]
@@ -201,9 +186,6 @@ pub struct TrainingSummary {
     pub end_walls: usize,
 }
 
-#[doc(hidden)]
-pub use self::TrainingSummary as Training;
-
 /// The hold rate of a named group of containers.
 #[derive(Debug, Clone, Serialize)]
 pub struct GroupRate {
@@ -212,9 +194,6 @@ pub struct GroupRate {
     /// The fraction of the group that is held.
     pub held: Rate,
 }
-
-#[doc(hidden)]
-pub use self::GroupRate as Named;
 
 /// Detection rate as a function of hold rate.
 #[derive(Debug, Clone, Serialize)]
@@ -262,9 +241,6 @@ pub struct PortalReport {
     pub injected: Vec<InjectionResult>,
 }
 
-#[doc(hidden)]
-pub use self::PortalReport as Portal;
-
 /// The detection rate for one injected nuclide at one strength.
 #[derive(Debug, Clone, Serialize)]
 pub struct InjectionResult {
@@ -275,9 +251,6 @@ pub struct InjectionResult {
     /// The fraction of passes that are held.
     pub held: Rate,
 }
-
-#[doc(hidden)]
-pub use self::InjectionResult as Injected;
 
 /// Results for an external algorithm.
 #[derive(Debug, Clone, Serialize)]
@@ -293,9 +266,6 @@ pub struct AlgorithmReport {
     pub curves: Vec<Curve>,
 }
 
-#[doc(hidden)]
-pub use self::AlgorithmReport as External;
-
 /// A family's thresholds above its prior, in decibans.
 #[derive(Debug, Clone, Serialize)]
 pub struct ThresholdChange {
@@ -306,9 +276,6 @@ pub struct ThresholdChange {
     /// The review and examination thresholds of the new policy.
     pub after: [f64; 2],
 }
-
-#[doc(hidden)]
-pub use self::ThresholdChange as Thresholds;
 
 /// The expected benefit of collecting more data.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -321,9 +288,6 @@ pub struct DataCollectionAdvice {
     pub advice: Vec<String>,
 }
 
-#[doc(hidden)]
-pub use self::DataCollectionAdvice as MoreData;
-
 /// The exact confidence interval of the hold rate at a hypothetical sample size.
 #[derive(Debug, Clone, Serialize)]
 pub struct IntervalForecast {
@@ -334,9 +298,6 @@ pub struct IntervalForecast {
     /// Upper bound.
     pub high: f64,
 }
-
-#[doc(hidden)]
-pub use self::IntervalForecast as Outlook;
 
 /// A scan with its verdict.
 #[derive(Debug, Clone, Serialize)]
@@ -392,3 +353,12 @@ impl GroupRate {
         })
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    AlgorithmReport as External, DataCollectionAdvice as MoreData, DataSummary as Data, DuplicateFile as Copied,
+    GroupRate as Named, HoldRates as Holds, HoldReasonCount as Cause, InjectionResult as Injected,
+    IntervalForecast as Outlook, LoadRates as ByLoad, PortalReport as Portal, ThresholdChange as Thresholds,
+    TrainingSummary as Training,
+};

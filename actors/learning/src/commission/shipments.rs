@@ -85,9 +85,6 @@ pub fn assign_shipment_ids<E>(
     Ok((0..containers.len()).map(|index| shipments.root(index)).collect())
 }
 
-#[doc(hidden)]
-pub use self::assign_shipment_ids as shipments;
-
 /// The training set and the assignment of its shipments to cross-validation folds.
 #[derive(Debug, Clone)]
 pub(super) struct Split {
@@ -150,6 +147,10 @@ pub(super) fn shuffled<T>(mut items: Vec<T>, seed: u64) -> Vec<T> {
     }
     items
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::assign_shipment_ids as shipments;
 
 #[cfg(test)]
 mod tests {

@@ -103,19 +103,9 @@ impl Container {
         self.class == COMPLIANT
     }
 
-    #[doc(hidden)]
-    pub fn is_honest(&self) -> bool {
-        self.is_compliant()
-    }
-
     /// Returns whether the container has a confirmed find. An analyst's verdict alone does not count.
     pub fn has_confirmed_find(&self) -> bool {
         is_find(&self.class)
-    }
-
-    #[doc(hidden)]
-    pub fn is_find(&self) -> bool {
-        self.has_confirmed_find()
     }
 
     /// Returns whether an analyst marked the container suspicious and there is no examination result.
@@ -213,4 +203,15 @@ pub(super) fn strips_of(readings: &[ReadingContent]) -> Vec<ImageStrip> {
         _ => None,
     });
     strips.collect()
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Container {
+    pub fn is_honest(&self) -> bool {
+        self.is_compliant()
+    }
+    pub fn is_find(&self) -> bool {
+        self.has_confirmed_find()
+    }
 }

@@ -101,9 +101,6 @@ pub struct FamilyMetrics {
     pub examined: Estimate,
 }
 
-#[doc(hidden)]
-pub use self::FamilyMetrics as FamilyMeasure;
-
 /// Evaluates a policy. `progress` receives the number of completed containers and the total.
 pub fn fusion(input: &FusionInput<'_>, progress: &dyn Fn(u64, u64)) -> FusionReport {
     let world = input.world;
@@ -214,3 +211,7 @@ pub(super) fn by_family(results: &[ScoredContainer]) -> BTreeMap<&'static str, F
         })
         .collect()
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::FamilyMetrics as FamilyMeasure;

@@ -52,9 +52,6 @@ pub struct RescanReport {
     pub by_share: Vec<RescanTradeoff>,
 }
 
-#[doc(hidden)]
-pub use self::RescanReport as SecondLooks;
-
 /// Results at one rescan rate.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct RescanTradeoff {
@@ -65,9 +62,6 @@ pub struct RescanTradeoff {
     /// The fraction of threats that are released.
     pub missed: Estimate,
 }
-
-#[doc(hidden)]
-pub use self::RescanTradeoff as AtShare;
 
 /// Evaluates a policy on labelled containers. If `claims` is `None`, the claimed rates are predicted from the policy's
 /// calibration table.
@@ -164,3 +158,7 @@ fn evaluate_rescans(policy: &Policy, containers: &[LabelledSample]) -> Option<Re
         by_share: by_share.to_vec(),
     })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{RescanReport as SecondLooks, RescanTradeoff as AtShare};

@@ -84,9 +84,6 @@ pub struct PolicyMetrics {
     pub ppv: Estimate,
 }
 
-#[doc(hidden)]
-pub use self::PolicyMetrics as Measure;
-
 /// Computes the metrics. If `claims` is `None`, the claimed rates are predicted from the policy's calibration table.
 pub(super) fn compute_metrics(results: &[ScoredContainer], claims: Option<&ClaimedRates>) -> PolicyMetrics {
     let mut tally = ErrorRates::default();
@@ -156,3 +153,7 @@ fn lane_minutes(results: &[ScoredContainer]) -> LaneMinutes {
         .map_or(0.0, |result| result.minutes);
     LaneMinutes { mean, p95 }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::PolicyMetrics as Measure;

@@ -14,14 +14,6 @@ mod published_rates;
 mod ranking;
 mod sensors;
 
-#[doc(hidden)]
-pub use self::AblationResult as WithoutSensor;
-#[doc(hidden)]
-pub use self::FamilyMetrics as FamilyMeasure;
-#[doc(hidden)]
-pub use self::PolicyMetrics as Measure;
-#[doc(hidden)]
-pub use self::PublishedComparison as Practice;
 pub use drift::Drift;
 pub use fusion::{FamilyMetrics, FusionInput, FusionReport, fusion};
 pub use lanes::{LanesReport, lanes};
@@ -29,3 +21,10 @@ pub use metrics::{LaneMinutes, PolicyMetrics};
 pub use nqr::{NqrReport, NqrTrials, nqr};
 pub use published_rates::PublishedComparison;
 pub use sensors::{AblationResult, SensorsReport, sensors};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    AblationResult as WithoutSensor, FamilyMetrics as FamilyMeasure, PolicyMetrics as Measure,
+    PublishedComparison as Practice,
+};

@@ -18,9 +18,6 @@ pub struct PublishedComparison {
     pub missed_here: f64,
 }
 
-#[doc(hidden)]
-pub use self::PublishedComparison as Practice;
-
 /// From summer 2011 to spring 2012, US customs targeting rules rated as high risk 6.3 % of the shipments later found to
 /// carry a threat, and 3.6 % of the others. Source: U.S. Government Accountability Office, GAO-13-9 (2012), as reported
 /// by FierceGovernmentIT on 28 November 2012.
@@ -42,3 +39,7 @@ pub(super) fn compare(results: &[ScoredContainer]) -> Vec<PublishedComparison> {
         })
         .collect()
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::PublishedComparison as Practice;

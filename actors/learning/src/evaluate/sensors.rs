@@ -69,9 +69,6 @@ pub struct AblationResult {
     pub found_at_5_percent: Estimate,
 }
 
-#[doc(hidden)]
-pub use self::AblationResult as WithoutSensor;
-
 struct SampledContainer {
     seed: u64,
     container: LabelledSample,
@@ -183,6 +180,10 @@ fn threshold(mut scores: Vec<(i32, f64)>) -> i32 {
     });
     last.map_or(i32::MAX, |(score, _)| score)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::AblationResult as WithoutSensor;
 
 #[cfg(test)]
 mod tests {

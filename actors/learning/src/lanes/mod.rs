@@ -21,8 +21,6 @@ use crate::images::Image;
 use crate::parallel;
 use crate::policy::LabelledSample;
 
-#[doc(hidden)]
-pub use self::ConcealmentKind as Hiding;
 pub use crate::concealment::ConcealmentKind;
 pub use declarations::declarations;
 pub use scenario::Scenario;
@@ -45,9 +43,6 @@ pub struct SampleSpec {
     /// How unevenly the goods are packed, as a percentage of the default.
     pub clutter_percent: u32,
 }
-
-#[doc(hidden)]
-pub use self::SampleSpec as Drawing;
 
 impl SampleSpec {
     /// Creates a specification with the default clutter.
@@ -185,6 +180,10 @@ fn map_visits<T: Send>(
     };
     Ok(parallel::map(plan.visits(), &label, progress))
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ConcealmentKind as Hiding, SampleSpec as Drawing};
 
 #[cfg(test)]
 mod tests {

@@ -46,11 +46,6 @@ impl Scenario {
         self.spec
     }
 
-    #[doc(hidden)]
-    pub fn drawing(self) -> SampleSpec {
-        self.sample_spec()
-    }
-
     /// Returns the simulated devices that produce this scenario's readings.
     pub fn source(self, sensors: SensorSet) -> ReadingSource {
         let source = ReadingSource::new(self.spec.seed, sensors).with_cargo(self.cargo);
@@ -67,6 +62,14 @@ impl Scenario {
             manifest.size_type = format!("{size}R1").into();
         }
         visit
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Scenario {
+    pub fn drawing(self) -> SampleSpec {
+        self.sample_spec()
     }
 }
 

@@ -59,9 +59,6 @@ pub struct LabelledSample {
     pub at: Timestamp,
 }
 
-#[doc(hidden)]
-pub use self::LabelledSample as Labelled;
-
 /// Targets and settings for training a policy.
 #[derive(Debug, Clone)]
 pub struct LearnOptions {
@@ -131,9 +128,6 @@ pub struct ClaimedRates {
     pub needless_exam: Estimate,
 }
 
-#[doc(hidden)]
-pub use self::ClaimedRates as Claims;
-
 /// A trained policy and its evaluation.
 #[derive(Debug, Clone)]
 pub struct Learned {
@@ -191,9 +185,6 @@ pub fn learn_from_scenario(
     learn(&samples, options, progress)
 }
 
-#[doc(hidden)]
-pub use self::learn_from_scenario as learn_in;
-
 /// Draws a stratified sample of labelled containers from `world`.
 pub(crate) fn draw_samples(world: &World, containers: u64, seed: u64) -> Vec<LabelledSample> {
     StratifiedSample::new(world, containers, 24.0, seed)
@@ -209,3 +200,7 @@ pub(crate) fn draw_samples(world: &World, containers: u64, seed: u64) -> Vec<Lab
         })
         .collect()
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ClaimedRates as Claims, LabelledSample as Labelled, learn_from_scenario as learn_in};

@@ -68,9 +68,6 @@ pub struct RecordingSet {
     pub unused: Vec<String>,
 }
 
-#[doc(hidden)]
-pub use self::RecordingSet as Folder;
-
 /// A container listed in a declaration file.
 struct DeclaredContainer {
     file: String,
@@ -301,6 +298,10 @@ fn container_number(file: &str) -> Option<String> {
     };
     words.find(is_number).map(str::to_ascii_uppercase)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::RecordingSet as Folder;
 
 #[cfg(test)]
 mod tests {

@@ -10,8 +10,6 @@ use portcullis_detectors::table::{Row, Table, TableError};
 /// Class of a compliant recording, with no threat and no radiation source.
 pub const COMPLIANT: &str = "none";
 
-#[doc(hidden)]
-pub use self::COMPLIANT as HONEST;
 /// Class of a scan that an analyst flagged but that has no examination result. Counts as neither compliant nor a find.
 pub const SUSPICIOUS: &str = "suspicious";
 /// Class of a scan that an analyst could not read. Counts as neither compliant nor a find.
@@ -53,9 +51,6 @@ pub enum RecordingKind {
     /// A side-view X-ray image.
     Image,
 }
-
-#[doc(hidden)]
-pub use self::RecordingKind as Kind;
 
 /// A row of the labels table, describing one file.
 #[derive(Debug, Clone)]
@@ -106,11 +101,6 @@ impl Label {
             shipment: None,
             marks: Vec::new(),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn of_file(file: String, kind: RecordingKind) -> Self {
-        Self::for_file(file, kind)
     }
 }
 
@@ -269,6 +259,17 @@ impl<'t> Cells<'t> {
             value,
             expected,
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{COMPLIANT as HONEST, RecordingKind as Kind};
+
+#[doc(hidden)]
+impl Label {
+    pub fn of_file(file: String, kind: RecordingKind) -> Self {
+        Self::for_file(file, kind)
     }
 }
 

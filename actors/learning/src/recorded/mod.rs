@@ -16,8 +16,6 @@ use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::reading::ReadingContent;
 use serde::Serialize;
 
-#[doc(hidden)]
-pub use self::GroupRates as Group;
 use crate::recording::{Background, Recording};
 use crate::scan_file::Scan;
 use crate::screening::{Screening, ScreeningInput, screen_with_scorer};
@@ -62,9 +60,6 @@ pub struct ScoredFile {
     pub findings: Vec<&'static str>,
 }
 
-#[doc(hidden)]
-pub use self::ScoredFile as Scored;
-
 /// A file that could not be read.
 #[derive(Debug, Clone, Serialize)]
 pub struct UnreadableFile {
@@ -73,9 +68,6 @@ pub struct UnreadableFile {
     /// The error message.
     pub error: String,
 }
-
-#[doc(hidden)]
-pub use self::UnreadableFile as Unreadable;
 
 /// Scores the labelled files. Calls `progress` with the completed and total counts.
 pub fn evaluate(
@@ -123,9 +115,6 @@ pub fn evaluate_with_scorer(
         unreadable,
     }
 }
-
-#[doc(hidden)]
-pub use self::evaluate_with_scorer as evaluate_with;
 
 pub(crate) fn load_readings(folder: &Path, label: &Label) -> Result<(Modality, Vec<ReadingContent>), UnreadableFile> {
     if label.kind == RecordingKind::Image {
@@ -198,6 +187,12 @@ fn nuclides_in(text: &str) -> impl Iterator<Item = &str> {
             && digits.parse::<u16>().is_ok()
     })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    GroupRates as Group, ScoredFile as Scored, UnreadableFile as Unreadable, evaluate_with_scorer as evaluate_with,
+};
 
 #[cfg(test)]
 mod tests {

@@ -58,9 +58,6 @@ pub struct GroupRates {
     pub identified_others: Option<Rate>,
 }
 
-#[doc(hidden)]
-pub use self::GroupRates as Group;
-
 type Row<'a> = (&'a Label, ScoredFile);
 
 pub(super) fn group_rates(rows: &[Row<'_>], detector_of: impl Fn(&Label) -> &str) -> Vec<GroupRates> {
@@ -119,3 +116,7 @@ fn identification_rate(rows: &[&Row<'_>], in_library: bool) -> Option<Rate> {
             .any(|expected| scored.nuclides.iter().any(|name| normalize(name) == expected))
     }))
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::GroupRates as Group;

@@ -116,5 +116,6 @@ pub fn evaluate_model(model: &RiskModel, test: &[Record], fit_s: f64, seed: u64)
     }
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::evaluate_model as measure;

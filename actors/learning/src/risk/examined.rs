@@ -27,9 +27,6 @@ pub struct ExaminedContainer {
     pub probability: f64,
 }
 
-#[doc(hidden)]
-pub use self::ExaminedContainer as Examined;
-
 /// The input of [`train_weighted`](super::train_weighted).
 #[derive(Debug, Clone, Default)]
 pub struct TrainingSet {
@@ -86,16 +83,6 @@ impl TrainingSet {
         }
         set
     }
-
-    #[doc(hidden)]
-    pub fn of(
-        examined: &[ExaminedContainer],
-        family: Option<ThreatFamily>,
-        currency: Option<&str>,
-        rates: Option<&ExchangeRates>,
-    ) -> Self {
-        Self::from_examined(examined, family, currency, rates)
-    }
 }
 
 fn most_common_currency(examined: &[ExaminedContainer]) -> Option<&str> {
@@ -116,6 +103,22 @@ fn convert_price(price: u64, from: &str, to: &str, rates: Option<&ExchangeRates>
     let per_base = |currency| rates?.per_base(currency, at).map(u128::from);
     let price = (u128::from(price) * per_base(to)?).checked_div(per_base(from)?)?;
     Some(u64::try_from(price).unwrap_or(u64::MAX).max(1))
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ExaminedContainer as Examined;
+
+#[doc(hidden)]
+impl TrainingSet {
+    pub fn of(
+        examined: &[ExaminedContainer],
+        family: Option<ThreatFamily>,
+        currency: Option<&str>,
+        rates: Option<&ExchangeRates>,
+    ) -> Self {
+        Self::from_examined(examined, family, currency, rates)
+    }
 }
 
 #[cfg(test)]

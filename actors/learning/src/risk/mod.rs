@@ -20,16 +20,15 @@ mod records;
 mod train;
 mod weighting;
 
-#[doc(hidden)]
-pub use self::ExaminedContainer as Examined;
-#[doc(hidden)]
-pub use self::evaluate_model as measure;
-#[doc(hidden)]
-pub use self::parse_records as records_from;
-#[doc(hidden)]
-pub use self::train_with_validation as train_with;
 pub use evaluate::{CriticalReport, RiskReport, evaluate, evaluate_model};
 pub use examined::{ExaminedContainer, TrainingSet};
 pub use metrics::Interval;
 pub use records::{COLUMNS, Record, RecordsError, parse_records, read_records};
 pub use train::{TrainError, TrainOptions, train, train_weighted, train_with_validation};
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    ExaminedContainer as Examined, evaluate_model as measure, parse_records as records_from,
+    train_with_validation as train_with,
+};

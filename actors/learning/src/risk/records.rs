@@ -172,9 +172,6 @@ pub fn parse_records(input: impl Read, name: &str) -> Result<Vec<Record>, Record
     Ok(records)
 }
 
-#[doc(hidden)]
-pub use self::parse_records as records_from;
-
 /// Rejects mixed currencies, because the model compares prices without conversion.
 fn check_currency(table: &Table, file: &str) -> Result<(), RecordsError> {
     let Some(column) = table.column(CURRENCY_COLUMN) else {
@@ -388,6 +385,10 @@ fn normalize_case(records: &mut [Record]) {
         }
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::parse_records as records_from;
 
 #[cfg(test)]
 mod tests {

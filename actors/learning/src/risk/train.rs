@@ -219,9 +219,6 @@ pub fn train_with_validation(
     fit_final_model(&training, settings, options, progress)
 }
 
-#[doc(hidden)]
-pub use self::train_with_validation as train_with;
-
 /// Records with inverse-probability weights. The weights are normalised to a mean of 1, so that limits expressed in
 /// rows still apply.
 struct WeightedSample<'a> {
@@ -436,3 +433,7 @@ fn to_model(
         trees,
     })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::train_with_validation as train_with;

@@ -62,11 +62,6 @@ impl LaneModel {
             })
             .collect()
     }
-
-    #[doc(hidden)]
-    pub fn mixed(count: usize) -> Vec<Self> {
-        Self::mixed_lanes(count)
-    }
 }
 
 /// Generates bursty traffic in which 25 % of containers have a deadline and 30 % need more than an X-ray image.
@@ -199,4 +194,12 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
         arrival.due_ms = arrival.due_ms.map(|due| due.saturating_sub(first));
     }
     Ok(arrivals)
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl LaneModel {
+    pub fn mixed(count: usize) -> Vec<Self> {
+        Self::mixed_lanes(count)
+    }
 }

@@ -19,9 +19,6 @@ pub enum DispatchStrategy {
     TwoChoices,
 }
 
-#[doc(hidden)]
-pub use self::DispatchStrategy as Sending;
-
 impl DispatchStrategy {
     /// All strategies, starting with the cluster's planner.
     pub(super) const ALL: [Self; 4] = [Self::Planner, Self::FirstCome, Self::ShortestQueue, Self::TwoChoices];
@@ -116,3 +113,7 @@ fn dispatch_first_come(simulation: &mut Simulation<'_>) {
         }
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::DispatchStrategy as Sending;

@@ -10,8 +10,6 @@ mod port;
 
 use serde::Serialize;
 
-#[doc(hidden)]
-pub use self::DispatchStrategy as Sending;
 pub use arrivals::{Arrival, ArrivalsError, LaneModel, Traffic, read};
 pub use dispatch::DispatchStrategy;
 
@@ -30,9 +28,6 @@ pub struct DispatchReport {
     pub moves: f64,
 }
 
-#[doc(hidden)]
-pub use self::DispatchReport as SendingReport;
-
 /// Waiting time statistics, in minutes.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct WaitStats {
@@ -43,9 +38,6 @@ pub struct WaitStats {
     /// The 99th percentile.
     pub p99: f64,
 }
-
-#[doc(hidden)]
-pub use self::WaitStats as Waits;
 
 /// Simulation results for all dispatch strategies.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -82,8 +74,11 @@ pub fn compare_strategies(runs: &[(u64, Vec<Arrival>)], lanes: &[LaneModel]) -> 
     }
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::compare_strategies as schedule;
+pub use self::{
+    DispatchReport as SendingReport, DispatchStrategy as Sending, WaitStats as Waits, compare_strategies as schedule,
+};
 
 #[cfg(test)]
 mod tests {

@@ -13,12 +13,6 @@ mod report;
 use portcullis_domain::selection::{CERTAIN_PPM, SelectionPolicy};
 use thiserror::Error;
 
-#[doc(hidden)]
-pub use self::DailyScans as Day;
-#[doc(hidden)]
-pub use self::ScanShareVariation as Spread;
-#[doc(hidden)]
-pub use self::StrategyResult as Run;
 pub use self::pattern::Pattern;
 use self::replay::{InitialState, ScoredTraffic, Strategy, replay};
 pub use self::report::{
@@ -163,3 +157,7 @@ impl Settings {
 fn split_by_day(records: &[Record]) -> impl Iterator<Item = &[Record]> {
     records.chunk_by(|a, b| a.date == b.date)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{DailyScans as Day, ScanShareVariation as Spread, StrategyResult as Run};

@@ -128,9 +128,6 @@ pub struct StrategyResult {
     pub not_retrained: u32,
 }
 
-#[doc(hidden)]
-pub use self::StrategyResult as Run;
-
 impl StrategyResult {
     fn new(records: &[Record], injected: &[usize], replay: &Replay) -> Self {
         let picks = &replay.picks;
@@ -179,9 +176,6 @@ pub struct DailyScans {
     pub scanned: usize,
 }
 
-#[doc(hidden)]
-pub use self::DailyScans as Day;
-
 /// How the scanned share varies between periods.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ScanShareVariation {
@@ -196,9 +190,6 @@ pub struct ScanShareVariation {
     /// The highest scanned share.
     pub highest: f64,
 }
-
-#[doc(hidden)]
-pub use self::ScanShareVariation as Spread;
 
 impl BudgetUse {
     pub(super) fn new(records: &[Record], replay: &Replay, budget: f64) -> Self {
@@ -286,3 +277,7 @@ fn sample_estimate(records: &[Record], picks: &[Pick]) -> Estimate {
     let frauds = sample().filter(|pick| records[pick.index].fraud).count();
     Estimate::exact(frauds as u64, sample().count() as u64)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{DailyScans as Day, ScanShareVariation as Spread, StrategyResult as Run};

@@ -82,17 +82,6 @@ impl Examples {
         Ok(examples)
     }
 
-    #[doc(hidden)]
-    pub fn of(
-        strips: &[ImageStrip],
-        manifest: &Manifest,
-        shipment: u64,
-        scans: usize,
-        seed: u64,
-    ) -> Result<Self, SiteError> {
-        Self::from_compliant_scan(strips, manifest, shipment, scans, seed)
-    }
-
     /// Extracts examples from a scan with a real find inside `bounds`. Without `bounds`, training assumes that the
     /// object is in the most suspicious region.
     ///
@@ -105,16 +94,6 @@ impl Examples {
         bounds: Option<Bounds>,
     ) -> Result<Self, SiteError> {
         Self::from_marks(strips, manifest, shipment, bounds.as_slice(), true)
-    }
-
-    #[doc(hidden)]
-    pub fn of_find(
-        strips: &[ImageStrip],
-        manifest: &Manifest,
-        shipment: u64,
-        bounds: Option<Bounds>,
-    ) -> Result<Self, SiteError> {
-        Self::from_find(strips, manifest, shipment, bounds)
     }
 
     /// Like `from_find`, with any number of marks. Marks not `confirmed` by an examination are used for training but
@@ -147,11 +126,6 @@ impl Examples {
     /// Fails if no container is found in the scan.
     pub fn references_only(strips: &[ImageStrip], manifest: &Manifest, shipment: u64) -> Result<Self, SiteError> {
         Self::without_candidates(&projection::interpret_strips(strips), manifest, shipment)
-    }
-
-    #[doc(hidden)]
-    pub fn of_goods(strips: &[ImageStrip], manifest: &Manifest, shipment: u64) -> Result<Self, SiteError> {
-        Self::references_only(strips, manifest, shipment)
     }
 
     /// Returns the scan's imaging conditions.
@@ -242,4 +216,29 @@ fn area([left, top, right, bottom]: Bounds) -> f32 {
 
 fn intersection_area(a: Bounds, b: Bounds) -> f32 {
     area([a[0].max(b[0]), a[1].max(b[1]), a[2].min(b[2]), a[3].min(b[3])])
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Examples {
+    pub fn of(
+        strips: &[ImageStrip],
+        manifest: &Manifest,
+        shipment: u64,
+        scans: usize,
+        seed: u64,
+    ) -> Result<Self, SiteError> {
+        Self::from_compliant_scan(strips, manifest, shipment, scans, seed)
+    }
+    pub fn of_find(
+        strips: &[ImageStrip],
+        manifest: &Manifest,
+        shipment: u64,
+        bounds: Option<Bounds>,
+    ) -> Result<Self, SiteError> {
+        Self::from_find(strips, manifest, shipment, bounds)
+    }
+    pub fn of_goods(strips: &[ImageStrip], manifest: &Manifest, shipment: u64) -> Result<Self, SiteError> {
+        Self::references_only(strips, manifest, shipment)
+    }
 }

@@ -17,9 +17,6 @@ pub enum Observation {
     Failed,
 }
 
-#[doc(hidden)]
-pub use self::Observation as Look;
-
 /// A simulated container with its ground truth.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Container {
@@ -121,6 +118,10 @@ fn weight(d_prime: f64, score: f64) -> i32 {
     let limit = f64::from(WEIGHT_LIMIT);
     (nats * MILLI_DECIBANS_PER_NAT).floor().clamp(-limit, limit) as i32
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::Observation as Look;
 
 #[cfg(test)]
 mod tests {

@@ -20,12 +20,6 @@ use portcullis_domain::text_file::{self, TextDecodeError};
 
 use crate::binormal::Correlation;
 
-#[doc(hidden)]
-pub use self::Observation as Look;
-#[doc(hidden)]
-pub use self::StratifiedSample as Stratified;
-#[doc(hidden)]
-pub use self::WeightedContainer as Drawn;
 pub use container::{Container, Observation};
 pub use sampling::{StratifiedSample, WeightedContainer};
 
@@ -152,11 +146,6 @@ impl World {
         self.threat_share.iter().sum()
     }
 
-    #[doc(hidden)]
-    pub fn threats(&self) -> f64 {
-        self.total_threat_share()
-    }
-
     /// Returns a copy with uncorrelated sensors, which is the assumption behind naively summing evidence.
     pub fn with_independent_sensors(&self) -> Self {
         let size = self.sensors.len();
@@ -167,11 +156,6 @@ impl World {
         }
     }
 
-    #[doc(hidden)]
-    pub fn independent(&self) -> Self {
-        self.with_independent_sensors()
-    }
-
     /// Returns a copy without sensor drift or adversarial shielding. Policies are trained on this baseline.
     pub fn baseline(&self) -> Self {
         let mut baseline = self.clone();
@@ -180,11 +164,6 @@ impl World {
             sensor.drift_per_hour = 0.0;
         }
         baseline
-    }
-
-    #[doc(hidden)]
-    pub fn unchanged(&self) -> Self {
-        self.baseline()
     }
 
     /// Returns the sample number at which each sensor's result becomes available. Sensors take one sample each, in
@@ -204,11 +183,6 @@ impl World {
             .collect()
     }
 
-    #[doc(hidden)]
-    pub fn samples(&self) -> Vec<SampleNo> {
-        self.sensor_sample_numbers()
-    }
-
     /// Returns the lane time up to and including sample `through`, in minutes.
     pub fn lane_minutes(&self, through: SampleNo) -> f64 {
         let seconds: f64 = self
@@ -221,11 +195,6 @@ impl World {
         seconds / 60.0
     }
 
-    #[doc(hidden)]
-    pub fn minutes(&self, through: SampleNo) -> f64 {
-        self.lane_minutes(through)
-    }
-
     /// Returns the last sample number of a complete pass.
     pub fn last_sample(&self) -> SampleNo {
         self.sensor_sample_numbers().into_iter().max().unwrap_or(SampleNo(0))
@@ -234,4 +203,27 @@ impl World {
 
 pub(crate) fn family_value(values: &ByFamily, family: ThreatFamily) -> f64 {
     values.get(family.index()).copied().unwrap_or(0.0)
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{Observation as Look, StratifiedSample as Stratified, WeightedContainer as Drawn};
+
+#[doc(hidden)]
+impl World {
+    pub fn threats(&self) -> f64 {
+        self.total_threat_share()
+    }
+    pub fn independent(&self) -> Self {
+        self.with_independent_sensors()
+    }
+    pub fn unchanged(&self) -> Self {
+        self.baseline()
+    }
+    pub fn samples(&self) -> Vec<SampleNo> {
+        self.sensor_sample_numbers()
+    }
+    pub fn minutes(&self, through: SampleNo) -> f64 {
+        self.lane_minutes(through)
+    }
 }

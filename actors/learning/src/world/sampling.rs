@@ -17,9 +17,6 @@ pub struct WeightedContainer {
     pub weight: f64,
 }
 
-#[doc(hidden)]
-pub use self::WeightedContainer as Drawn;
-
 /// A stratified sample of a scenario. Half the containers are compliant, a quarter are threats in proportion to their
 /// prevalence, and a quarter are threats split evenly across families so that rare families can be evaluated. Weights
 /// restore the true proportions.
@@ -32,9 +29,6 @@ pub struct StratifiedSample<'a> {
     threats: [u64; 6],
     containers: u64,
 }
-
-#[doc(hidden)]
-pub use self::StratifiedSample as Stratified;
 
 impl<'a> StratifiedSample<'a> {
     /// Creates a sample of size `containers`, spread over the first `hours` hours after calibration.
@@ -122,3 +116,7 @@ fn sample_content(shares: &ByFamily, mut uniform: f64) -> Option<ThreatFamily> {
         uniform < 0.0
     })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{StratifiedSample as Stratified, WeightedContainer as Drawn};

@@ -49,9 +49,6 @@ pub struct TrackedInspection {
     pub(super) recommendations: Vec<Option<Tier>>,
 }
 
-#[doc(hidden)]
-pub use self::TrackedInspection as Tracked;
-
 impl Timeline {
     /// Creates an empty timeline for a container that is ready at `ready_at`.
     pub fn new(ready_at: Timestamp) -> Self {
@@ -165,6 +162,10 @@ impl TrackedInspection {
         (!self.case.is_exercise()).then(|| Facts::from_tracked(self))
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::TrackedInspection as Tracked;
 
 #[cfg(test)]
 mod tests {

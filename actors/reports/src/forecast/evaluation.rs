@@ -78,11 +78,6 @@ impl Accuracy {
     pub fn relative_interval_width(&self) -> f64 {
         self.relative_to_actual(self.width)
     }
-
-    #[doc(hidden)]
-    pub fn width(&self) -> f64 {
-        self.relative_interval_width()
-    }
 }
 
 /// Evaluates one-month-ahead forecasts on the last `months` values of each monthly series.
@@ -99,9 +94,6 @@ pub fn monthly_accuracy(series: &[Vec<f64>], months: usize) -> Result<Accuracy, 
     }
     Ok(accuracy)
 }
-
-#[doc(hidden)]
-pub use self::monthly_accuracy as by_month;
 
 /// Simulates one port per seed, and evaluates four weeks of shift forecasts at each horizon in [`SHIFTS_AHEAD`].
 pub fn shift_accuracy(seeds: impl Iterator<Item = u64>) -> [Accuracy; 3] {
@@ -135,9 +127,6 @@ pub fn shift_accuracy(seeds: impl Iterator<Item = u64>) -> [Accuracy; 3] {
     accuracy
 }
 
-#[doc(hidden)]
-pub use self::shift_accuracy as by_shift;
-
 /// Runs trend detection on one simulated month per seed. In the last ten days, smuggling is added to `injected_share`
 /// of one route's containers.
 pub fn trend_detection(seeds: impl Iterator<Item = u64>, injected_share: f64) -> Detection {
@@ -158,5 +147,13 @@ pub fn trend_detection(seeds: impl Iterator<Item = u64>, injected_share: f64) ->
     detection
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::trend_detection as routes;
+pub use self::{monthly_accuracy as by_month, shift_accuracy as by_shift, trend_detection as routes};
+
+#[doc(hidden)]
+impl Accuracy {
+    pub fn width(&self) -> f64 {
+        self.relative_interval_width()
+    }
+}

@@ -13,8 +13,6 @@ mod trends;
 use portcullis_domain::id::Timestamp;
 
 use self::arrivals::{Arrival, ArrivalCounts, ShiftSchedule};
-#[doc(hidden)]
-pub use self::forecast_next as next_value;
 pub use self::smoothing::{Prediction, forecast_next};
 use self::trends::{Rise, Trends};
 use crate::document::Document;
@@ -180,3 +178,7 @@ fn with_match_counts(source: &dyn Source, now: Timestamp, rises: Vec<Rise>) -> R
     }
     Ok(counted)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::forecast_next as next_value;

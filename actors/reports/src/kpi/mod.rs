@@ -15,8 +15,6 @@ use self::tally::Tally;
 use crate::document::Document;
 use crate::source::{Error, Source};
 
-#[doc(hidden)]
-pub use self::scanner_section as scanners;
 pub use costs::CostRates;
 pub use scanners::scanner_section;
 pub use scope::{Comparison, Request};
@@ -65,6 +63,10 @@ pub fn report(
         sections,
     })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::scanner_section as scanners;
 
 #[cfg(test)]
 mod tests;

@@ -43,5 +43,6 @@ pub fn scanner_section(ledger: &Ledger, period: Period, now: Timestamp) -> Optio
     })
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::scanner_section as scanners;

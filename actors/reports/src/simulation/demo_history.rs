@@ -37,9 +37,6 @@ pub struct DemoHistory {
     pub key_record: Digest,
 }
 
-#[doc(hidden)]
-pub use self::DemoHistory as Past;
-
 impl std::fmt::Debug for DemoHistory {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "the past of seed {}, {}", self.seed, self.period)
@@ -58,9 +55,6 @@ pub fn write_demo_history(
 ) -> Result<Ledger, SimulationError> {
     write_demo_history_with(history, cluster, None, write)
 }
-
-#[doc(hidden)]
-pub use self::write_demo_history as write_past;
 
 /// Like `write_demo_history`, but takes realistic goods from `cargo`. Finds and recent scans then have images, which
 /// the caller must store.
@@ -117,9 +111,6 @@ pub fn write_demo_history_with(
     port.send_external("supervisor", ExternalBody::AcknowledgeAlarm { alarm, reason })?;
     Ok(port.driver.ledger)
 }
-
-#[doc(hidden)]
-pub use self::write_demo_history_with as write_past_with;
 
 /// Adopts a policy under which analysts read every scan, and a third of the scans twice.
 fn enable_image_review(port: &mut SimulatedPort<'_>) -> Result<(), SimulationError> {
@@ -186,6 +177,10 @@ fn delete_readings(port: &mut SimulatedPort<'_>) -> Result<(), SimulationError> 
     }
     port.send_external(PRINCIPAL, set_retention(original))
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{DemoHistory as Past, write_demo_history as write_past, write_demo_history_with as write_past_with};
 
 #[cfg(test)]
 mod tests {

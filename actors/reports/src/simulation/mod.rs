@@ -15,20 +15,6 @@ use portcullis_domain::id::Timestamp;
 
 use crate::period::{DAY_MS, Period};
 
-#[doc(hidden)]
-pub use self::DemoHistory as Past;
-#[doc(hidden)]
-pub use self::GroundTruth as Truth;
-#[doc(hidden)]
-pub use self::LeafSink as Sink;
-#[doc(hidden)]
-pub use self::SimulationError as Refused;
-#[doc(hidden)]
-pub use self::SimulationOutcome as History;
-#[doc(hidden)]
-pub use self::write_demo_history as write_past;
-#[doc(hidden)]
-pub use self::write_demo_history_with as write_past_with;
 pub use cargo::Cargo;
 pub use demo_history::{DemoHistory, write_demo_history, write_demo_history_with};
 pub use evaluation::{Settings, evaluate};
@@ -83,6 +69,13 @@ impl Scenario {
         self.period.until.plus_millis(DAY_MS)
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    DemoHistory as Past, GroundTruth as Truth, LeafSink as Sink, SimulationError as Refused,
+    SimulationOutcome as History, write_demo_history as write_past, write_demo_history_with as write_past_with,
+};
 
 #[cfg(test)]
 mod tests;

@@ -35,9 +35,6 @@ const IMAGE_WEIGHT: [i32; 3] = [0, 30_000, 60_000];
 #[error("the simulated port cannot continue: {0}")]
 pub struct SimulationError(String);
 
-#[doc(hidden)]
-pub use self::SimulationError as Refused;
-
 /// The final state of a simulation.
 #[derive(Debug)]
 pub struct SimulationOutcome {
@@ -46,9 +43,6 @@ pub struct SimulationOutcome {
     /// The ground truth.
     pub truth: GroundTruth,
 }
-
-#[doc(hidden)]
-pub use self::SimulationOutcome as History;
 
 pub(super) struct SimulatedPort<'a> {
     pub(super) driver: LedgerDriver,
@@ -66,9 +60,6 @@ pub(super) struct SimulatedPort<'a> {
 
 /// A callback that receives each encoded leaf of the log. Returning an error stops the simulation.
 pub type LeafSink<'a> = dyn FnMut(Vec<u8>) -> Result<(), Box<dyn std::error::Error + Send + Sync>> + 'a;
-
-#[doc(hidden)]
-pub use self::LeafSink as Sink;
 
 impl From<InvalidId> for SimulationError {
     fn from(error: InvalidId) -> Self {
@@ -424,3 +415,7 @@ impl<'a> SimulatedPort<'a> {
 fn will_be_examined(container: &Container, case: &Inspection) -> bool {
     container.opened || case.targeting.examination_due
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{LeafSink as Sink, SimulationError as Refused, SimulationOutcome as History};

@@ -86,9 +86,6 @@ pub struct GroundTruth {
     pub holding: Vec<f32>,
 }
 
-#[doc(hidden)]
-pub use self::GroundTruth as Truth;
-
 impl Container {
     /// Returns `(reviewed, examined)`, given whether the container was scanned and whether it was drawn for
     /// examination.
@@ -288,3 +285,7 @@ fn fact_row(container: &Container, selection: SelectionSummary) -> Option<Facts>
         .collect();
     Some(facts)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::GroundTruth as Truth;

@@ -16,9 +16,6 @@ pub fn normal_upper_quantile(tail: f64) -> f64 {
     -bisect(tail, (-40.0, 40.0), |x| erfc(-x / std::f64::consts::SQRT_2) / 2.0)
 }
 
-#[doc(hidden)]
-pub use self::normal_upper_quantile as normal_upper;
-
 /// Computes the CDF of Beta(a, b) from its continued fraction (DLMF 8.17.22), using Lentz's method.
 pub fn beta_cdf(a: f64, b: f64, x: f64) -> f64 {
     if x <= 0.0 || x >= 1.0 {
@@ -75,9 +72,6 @@ pub fn student_upper_quantile(degrees: f64, tail: f64) -> f64 {
     sqrt(degrees * (1.0 / beta_quantile(degrees / 2.0, 0.5, 2.0 * tail) - 1.0))
 }
 
-#[doc(hidden)]
-pub use self::student_upper_quantile as student_upper;
-
 /// Returns the probability of at least `events` successes in `trials` trials with success probability `rate`. This is
 /// the p-value of an exact one-sided test.
 pub fn binomial_tail(events: u64, trials: u64, rate: f64) -> f64 {
@@ -87,3 +81,7 @@ pub fn binomial_tail(events: u64, trials: u64, rate: f64) -> f64 {
         _ => beta_cdf(events as f64, (trials - events + 1) as f64, rate),
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{normal_upper_quantile as normal_upper, student_upper_quantile as student_upper};

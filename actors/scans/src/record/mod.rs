@@ -18,12 +18,6 @@ use portcullis_documents::tree::{Node, Path};
 use portcullis_domain::scan::{CONTAINERS_MAX, FileKind};
 use serde::Deserialize;
 
-#[doc(hidden)]
-pub use self::container_numbers_in as numbers_in;
-#[doc(hidden)]
-pub use self::glob_matches as matches;
-#[doc(hidden)]
-pub use self::kind_from_extension as kind_of;
 pub use self::log::{LOG_HEAD_BYTES, LogReader, LogRecord};
 use self::measurement::{DecimalMarkSetting, MassUnit};
 pub use self::names::{
@@ -367,6 +361,10 @@ impl Record {
         self.mentioned.truncate(CONTAINERS_MAX);
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{container_numbers_in as numbers_in, glob_matches as matches, kind_from_extension as kind_of};
 
 #[cfg(test)]
 mod tests;

@@ -1,7 +1,5 @@
 //! Extracts file kinds, container numbers and dates from file names, paths and record fields.
 
-#[doc(hidden)]
-pub use self::glob_matches as matches;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 pub use portcullis_documents::tree::glob_matches;
@@ -23,9 +21,6 @@ pub fn kind_from_extension(name: &str) -> FileKind {
         _ => FileKind::Raw,
     }
 }
-
-#[doc(hidden)]
-pub use self::kind_from_extension as kind_of;
 
 /// Finds the container numbers in a text: three letters, `U` and seven digits, with optional separators. Check digits
 /// need not be valid.
@@ -56,9 +51,6 @@ pub fn container_numbers_in(text: &str) -> Vec<String> {
     numbers.dedup();
     numbers
 }
-
-#[doc(hidden)]
-pub use self::container_numbers_in as numbers_in;
 
 /// Finds the container numbers in a file's name, falling back to the nearest parent directory whose name has any.
 pub fn container_numbers_in_path(path: &str) -> Vec<String> {
@@ -163,3 +155,7 @@ pub(super) fn date_in(name: &str) -> Option<Date> {
     // A time of day such as 201105 can look like the start of an earlier date.
     starts.filter_map(date_at).max()
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{container_numbers_in as numbers_in, glob_matches as matches, kind_from_extension as kind_of};

@@ -31,9 +31,6 @@ pub enum CoilAccess {
     TakenOut,
 }
 
-#[doc(hidden)]
-pub use self::CoilAccess as Access;
-
 /// Spectrometer parameters for one carrier frequency.
 #[derive(Debug, Clone, Copy)]
 struct CarrierSettings {
@@ -67,9 +64,6 @@ const SETTINGS: [CarrierSettings; 3] = [
 
 /// Number of carrier frequencies that the station measures.
 pub const CARRIER_COUNT: u32 = SETTINGS.len() as u32;
-
-#[doc(hidden)]
-pub use self::CARRIER_COUNT as CARRIERS;
 
 const SAMPLE_RATE_HZ: f64 = 100_000.0;
 /// Number of samples recorded before the first pulse.
@@ -344,3 +338,7 @@ impl Phasor {
         self.current = [cos * by_cos - sin * by_sin, cos * by_sin + sin * by_cos];
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{CARRIER_COUNT as CARRIERS, CoilAccess as Access};

@@ -23,9 +23,6 @@ pub enum PortalType {
     Plastic,
 }
 
-#[doc(hidden)]
-pub use self::PortalType as Portal;
-
 /// The energy windows of a plastic panel.
 const WINDOWS_KEV: [(f64, f64); 4] = [(20.0, 180.0), (180.0, 560.0), (560.0, 1_120.0), (1_120.0, 3_000.0)];
 /// Share of the background in each window. Plastic records Compton electrons, so most counts from any source have low
@@ -341,6 +338,10 @@ fn simulate_counts(rng: &mut SeededRng, detector: &Detector, rate_cps: f64, real
         description: Default::default(),
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::PortalType as Portal;
 
 #[cfg(test)]
 mod tests {

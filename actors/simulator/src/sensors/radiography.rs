@@ -10,10 +10,6 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::{FlatFieldCalibration, ImageStrip};
 
-#[doc(hidden)]
-pub use self::ExportedImage as Export;
-#[doc(hidden)]
-pub use self::ScanCondition as Condition;
 use self::blocks::BlockScan;
 pub(crate) use self::realistic::RealisticScan;
 pub use self::realistic::{ExportedImage, HiddenObject, PixelBox, ScanCondition, ScanTruth};
@@ -33,9 +29,6 @@ pub enum CargoModel {
     /// Flat rectangles in a parallel beam, without a vehicle: for comparison and quick tests.
     Blocks,
 }
-
-#[doc(hidden)]
-pub use self::CargoModel as Cargo;
 
 /// The viewing direction of an X-ray portal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -110,3 +103,7 @@ fn references(seed: u64, view: View, rows: u32) -> FlatFieldCalibration {
     }
     references
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{CargoModel as Cargo, ExportedImage as Export, ScanCondition as Condition};

@@ -21,8 +21,6 @@ use crate::storage::encoding::invalid;
 /// Maximum size of a blob, in bytes.
 pub const MAX_BLOB_BYTES: usize = 32 << 20;
 
-#[doc(hidden)]
-pub use self::MAX_BLOB_BYTES as BLOB_BYTES;
 pub(super) const HEADER_BYTES: usize = MAGIC.len() + 1 + 8;
 const MAGIC: &[u8; 4] = b"PBLP";
 
@@ -185,3 +183,7 @@ fn parse_record_header(mut bytes: &[u8]) -> Option<(Digest, u32)> {
     bytes.copy_to_slice(&mut digest);
     (bytes.try_get_u32().ok()? == checksum).then_some((Digest(digest), length))
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::MAX_BLOB_BYTES as BLOB_BYTES;

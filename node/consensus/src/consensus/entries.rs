@@ -75,8 +75,11 @@ impl Consensus {
             }
         })
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Consensus {
     pub fn follow(&self, from: u64) -> impl Stream<Item = Result<(u64, Bytes), ReadError>> + Send + use<> {
         self.stream_entries(from)
     }

@@ -26,18 +26,10 @@ pub struct LogCoverage {
     pub missing: u64,
 }
 
-#[doc(hidden)]
-pub use self::LogCoverage as Holding;
-
 impl LogCoverage {
     /// Returns whether the node has every bundle.
     pub fn is_complete(&self) -> bool {
         self.missing == 0
-    }
-
-    #[doc(hidden)]
-    pub fn is_whole(&self) -> bool {
-        self.is_complete()
     }
 }
 
@@ -49,11 +41,6 @@ impl Consensus {
             bundles: bundles.count(),
             missing: bundles.missing_count(),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn holding(&self) -> LogCoverage {
-        self.log_coverage()
     }
 
     /// Checks that the decision log would be safe with only these voters. A majority of them must have every bundle
@@ -88,11 +75,6 @@ impl Consensus {
         ))
     }
 
-    #[doc(hidden)]
-    pub async fn log_survives_with(&self, voters: &BTreeSet<u64>, max_wait: Duration) -> Result<(), String> {
-        self.check_log_coverage(voters, max_wait).await
-    }
-
     /// Queries how much of the decision log a member has on disk.
     ///
     /// # Errors
@@ -118,8 +100,27 @@ impl Consensus {
             }
         })
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::LogCoverage as Holding;
+
+#[doc(hidden)]
+impl LogCoverage {
+    pub fn is_whole(&self) -> bool {
+        self.is_complete()
+    }
+}
+
+#[doc(hidden)]
+impl Consensus {
+    pub fn holding(&self) -> LogCoverage {
+        self.log_coverage()
+    }
+    pub async fn log_survives_with(&self, voters: &BTreeSet<u64>, max_wait: Duration) -> Result<(), String> {
+        self.check_log_coverage(voters, max_wait).await
+    }
     pub fn holding_of(&self, node: u64, max_wait: Duration) -> BoxFuture<'_, Result<LogCoverage, String>> {
         self.log_coverage_of(node, max_wait)
     }

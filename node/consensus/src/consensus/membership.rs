@@ -54,11 +54,6 @@ impl Consensus {
         self.peers().resolve_address(node, registered)
     }
 
-    #[doc(hidden)]
-    pub fn address_now(&self, node: u64, registered: String) -> String {
-        self.resolve_address(node, registered)
-    }
-
     /// Records that a member was discovered at `address` instead of its `registered` address. The override applies
     /// until the registered address changes.
     pub fn override_address(&self, node: u64, registered: String, address: String) {
@@ -70,19 +65,9 @@ impl Consensus {
         });
     }
 
-    #[doc(hidden)]
-    pub fn found_at(&self, node: u64, registered: String, address: String) {
-        self.override_address(node, registered, address)
-    }
-
     /// Subscribes to the address overrides, a map from node id to registered and discovered address.
     pub fn address_overrides(&self) -> watch::Receiver<BTreeMap<u64, (String, String)>> {
         self.peers().address_overrides().subscribe()
-    }
-
-    #[doc(hidden)]
-    pub fn found(&self) -> watch::Receiver<BTreeMap<u64, (String, String)>> {
-        self.address_overrides()
     }
 
     /// Subscribes to the membership applied by this replica, which is empty until the node joins a cluster.
@@ -116,11 +101,6 @@ impl Consensus {
             let added = self.raft().add_learner(node, member, false);
             map_change_result(timeout(max_wait, added).await, max_wait)
         })
-    }
-
-    #[doc(hidden)]
-    pub fn introduce(&self, node: u64, member: Member, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
-        self.add_learner_no_wait(node, member, max_wait)
     }
 
     /// Promotes a learner to voter. Leader only.
@@ -164,11 +144,6 @@ impl Consensus {
         })
     }
 
-    #[doc(hidden)]
-    pub fn expel(&self, node: u64, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
-        self.remove_learner(node, max_wait)
-    }
-
     /// Changes a member's registered address. The caller must have verified that it belongs to the same node. Leader
     /// only.
     ///
@@ -188,11 +163,6 @@ impl Consensus {
             )
             .await
         })
-    }
-
-    #[doc(hidden)]
-    pub fn readdress(&self, node: u64, member: Member, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
-        self.set_member_address(node, member, max_wait)
     }
 
     /// Replaces the voter set. All of `voters` must already be members, and former voters leave the cluster. Leader
@@ -342,5 +312,28 @@ fn map_change_result<T>(
         Ok(Err(RaftError::APIError(error))) => Err(ChangeError::Refused(error.to_string())),
         Ok(Err(RaftError::Fatal(fatal))) => Err(ChangeError::Stopped(fatal.to_string())),
         Err(_) => Err(ChangeError::Deadline { waited }),
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Consensus {
+    pub fn address_now(&self, node: u64, registered: String) -> String {
+        self.resolve_address(node, registered)
+    }
+    pub fn found_at(&self, node: u64, registered: String, address: String) {
+        self.override_address(node, registered, address)
+    }
+    pub fn found(&self) -> watch::Receiver<BTreeMap<u64, (String, String)>> {
+        self.address_overrides()
+    }
+    pub fn introduce(&self, node: u64, member: Member, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
+        self.add_learner_no_wait(node, member, max_wait)
+    }
+    pub fn expel(&self, node: u64, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
+        self.remove_learner(node, max_wait)
+    }
+    pub fn readdress(&self, node: u64, member: Member, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
+        self.set_member_address(node, member, max_wait)
     }
 }

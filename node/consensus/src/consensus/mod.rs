@@ -136,19 +136,9 @@ impl Consensus {
         Box::pin(async move { self.inner.proposer.queue.reserve(commands, bytes).await })
     }
 
-    #[doc(hidden)]
-    pub fn room(&self, commands: usize, bytes: usize) -> BoxFuture<'_, QueuePermit> {
-        self.reserve_queue(commands, bytes)
-    }
-
     /// Like [`Consensus::reserve_queue`], but returns `None` instead of waiting.
     pub fn try_reserve_queue(&self, commands: usize, bytes: usize) -> Option<QueuePermit> {
         self.inner.proposer.queue.try_reserve(commands, bytes)
-    }
-
-    #[doc(hidden)]
-    pub fn room_now(&self, commands: usize, bytes: usize) -> Option<QueuePermit> {
-        self.try_reserve_queue(commands, bytes)
     }
 
     /// Like [`Consensus::propose`], with an explicit timeout.
@@ -174,30 +164,15 @@ impl Consensus {
         self.inner.replica.ledger.read(read)
     }
 
-    #[doc(hidden)]
-    pub fn peek<T>(&self, read: impl FnOnce(&Ledger) -> T) -> T {
-        self.with_ledger(read)
-    }
-
     /// Subscribes to the number of entries in the decision log.
     pub fn watch_log_size(&self) -> watch::Receiver<u64> {
         self.inner.replica.log_size.subscribe()
-    }
-
-    #[doc(hidden)]
-    pub fn changes(&self) -> watch::Receiver<u64> {
-        self.watch_log_size()
     }
 
     /// Subscribes to the last applied Raft index plus one. This also advances for Raft entries that add nothing to the
     /// decision log.
     pub fn watch_applied(&self) -> watch::Receiver<u64> {
         self.inner.replica.applied.subscribe()
-    }
-
-    #[doc(hidden)]
-    pub fn applied(&self) -> watch::Receiver<u64> {
-        self.watch_applied()
     }
 
     /// Subscribes to leadership changes.
@@ -208,11 +183,6 @@ impl Consensus {
     /// Returns whether this node considers itself the leader.
     pub fn is_leader(&self) -> bool {
         self.inner.leadership.borrow().leader == Some(self.inner.node)
-    }
-
-    #[doc(hidden)]
-    pub fn leads(&self) -> bool {
-        self.is_leader()
     }
 
     /// This node's id.
@@ -239,11 +209,6 @@ impl Consensus {
         Box::pin(async move { snapshotting::take(&self.inner.raft, &self.inner.replica).await })
     }
 
-    #[doc(hidden)]
-    pub fn snapshot(&self) -> BoxFuture<'_, Result<(), ChangeError>> {
-        self.take_snapshot()
-    }
-
     /// Resolves with the reason for a fatal error, such as a disk failure, a damaged file or a diverged replica. The
     /// process must then exit.
     pub fn wait_for_fatal_error(&self) -> impl Future<Output = String> + Send + use<> {
@@ -261,19 +226,9 @@ impl Consensus {
         }
     }
 
-    #[doc(hidden)]
-    pub fn fatal(&self) -> impl Future<Output = String> + Send + use<> {
-        self.wait_for_fatal_error()
-    }
-
     /// Reports a fatal error detected outside this crate, such as a log root that differs from the majority's.
     pub fn report_fatal_error(&self, reason: impl Into<String>) {
         self.inner.replica.set_fatal(reason);
-    }
-
-    #[doc(hidden)]
-    pub fn stop_for(&self, reason: impl Into<String>) {
-        self.report_fatal_error(reason)
     }
 
     /// Stops all tasks and unlocks the data directory. Pending proposals fail with [`ProposeError::Unknown`] or
@@ -353,5 +308,37 @@ impl Consensus {
     fn raft_bytes(&self) -> u64 {
         let storage = self.inner.storage.lock().unwrap_or_else(PoisonError::into_inner);
         storage.as_ref().map_or(0, |storage| storage.log.disk_bytes())
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Consensus {
+    pub fn room(&self, commands: usize, bytes: usize) -> BoxFuture<'_, QueuePermit> {
+        self.reserve_queue(commands, bytes)
+    }
+    pub fn room_now(&self, commands: usize, bytes: usize) -> Option<QueuePermit> {
+        self.try_reserve_queue(commands, bytes)
+    }
+    pub fn peek<T>(&self, read: impl FnOnce(&Ledger) -> T) -> T {
+        self.with_ledger(read)
+    }
+    pub fn changes(&self) -> watch::Receiver<u64> {
+        self.watch_log_size()
+    }
+    pub fn applied(&self) -> watch::Receiver<u64> {
+        self.watch_applied()
+    }
+    pub fn leads(&self) -> bool {
+        self.is_leader()
+    }
+    pub fn snapshot(&self) -> BoxFuture<'_, Result<(), ChangeError>> {
+        self.take_snapshot()
+    }
+    pub fn fatal(&self) -> impl Future<Output = String> + Send + use<> {
+        self.wait_for_fatal_error()
+    }
+    pub fn stop_for(&self, reason: impl Into<String>) {
+        self.report_fatal_error(reason)
     }
 }

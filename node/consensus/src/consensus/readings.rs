@@ -41,15 +41,6 @@ impl Consensus {
         })
     }
 
-    #[doc(hidden)]
-    pub fn keep_readings(
-        &self,
-        inspection: InspectionNo,
-        readings: Vec<(Digest, Bytes)>,
-    ) -> BoxFuture<'_, Result<(), ReadError>> {
-        self.store_readings(inspection, readings)
-    }
-
     /// Returns the readings stored under `digest`, from this node or a peer, or `None` if no node has them. An
     /// installed scanner's image may be returned as [`DerivedReadings`](crate::DerivedReadings).
     ///
@@ -77,29 +68,14 @@ impl Consensus {
         })
     }
 
-    #[doc(hidden)]
-    pub fn reading_here(&self, digest: Digest) -> BoxFuture<'_, Result<Option<Bytes>, ReadError>> {
-        self.local_reading(digest)
-    }
-
     /// Returns the nodes that currently store readings, sorted by id.
     pub fn reading_replicas(&self) -> Vec<NodeId> {
         self.readings().replica_nodes()
     }
 
-    #[doc(hidden)]
-    pub fn keepers(&self) -> Vec<NodeId> {
-        self.reading_replicas()
-    }
-
     /// Returns the nodes that store readings, their zones, and the number of copies.
     pub fn replica_layout(&self) -> Layout {
         self.readings().layout()
-    }
-
-    #[doc(hidden)]
-    pub fn layout(&self) -> Layout {
-        self.replica_layout()
     }
 
     /// Returns a page of the readings that no node has, sorted by digest and starting after `after`.
@@ -145,11 +121,6 @@ impl Consensus {
         self.readings().replication_status()
     }
 
-    #[doc(hidden)]
-    pub fn copies(&self) -> ReadingReplicationStatus {
-        self.reading_replication_status()
-    }
-
     /// Queries a member's replication status. Returns `None` if its binary does not replicate readings.
     ///
     /// # Errors
@@ -168,15 +139,6 @@ impl Consensus {
                 .await?
                 .map(replication_status_from_proto))
         })
-    }
-
-    #[doc(hidden)]
-    pub fn copies_of(
-        &self,
-        node: NodeId,
-        max_wait: Duration,
-    ) -> BoxFuture<'_, Result<Option<ReadingReplicationStatus>, String>> {
-        self.reading_replication_status_of(node, max_wait)
     }
 
     async fn request_replication_status(
@@ -231,16 +193,6 @@ impl Consensus {
             }
         })
     }
-
-    #[doc(hidden)]
-    pub fn readings_moved_from(
-        &self,
-        leaving: NodeId,
-        entries: u64,
-        max_wait: Duration,
-    ) -> BoxFuture<'_, Result<(), String>> {
-        self.check_readings_moved_from(leaving, entries, max_wait)
-    }
 }
 
 pub(super) fn replication_status_to_proto(status: ReadingReplicationStatus) -> pb::GetCopiesResponse {
@@ -263,5 +215,44 @@ fn replication_status_from_proto(status: pb::GetCopiesResponse) -> ReadingReplic
         missing: status.missing,
         alone: status.alone,
         lost: status.lost,
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Consensus {
+    pub fn keep_readings(
+        &self,
+        inspection: InspectionNo,
+        readings: Vec<(Digest, Bytes)>,
+    ) -> BoxFuture<'_, Result<(), ReadError>> {
+        self.store_readings(inspection, readings)
+    }
+    pub fn reading_here(&self, digest: Digest) -> BoxFuture<'_, Result<Option<Bytes>, ReadError>> {
+        self.local_reading(digest)
+    }
+    pub fn keepers(&self) -> Vec<NodeId> {
+        self.reading_replicas()
+    }
+    pub fn layout(&self) -> Layout {
+        self.replica_layout()
+    }
+    pub fn copies(&self) -> ReadingReplicationStatus {
+        self.reading_replication_status()
+    }
+    pub fn copies_of(
+        &self,
+        node: NodeId,
+        max_wait: Duration,
+    ) -> BoxFuture<'_, Result<Option<ReadingReplicationStatus>, String>> {
+        self.reading_replication_status_of(node, max_wait)
+    }
+    pub fn readings_moved_from(
+        &self,
+        leaving: NodeId,
+        entries: u64,
+        max_wait: Duration,
+    ) -> BoxFuture<'_, Result<(), String>> {
+        self.check_readings_moved_from(leaving, entries, max_wait)
     }
 }

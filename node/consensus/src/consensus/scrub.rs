@@ -80,11 +80,6 @@ impl Consensus {
         self.readings().blobs().damaged_count()
     }
 
-    #[doc(hidden)]
-    pub fn damaged_readings(&self) -> usize {
-        self.damaged_reading_count()
-    }
-
     /// Queues damaged readings, and those whose pack is missing, to be copied again or counted as lost.
     pub fn repair_readings(&self) -> BoxFuture<'_, ()> {
         Box::pin(self.readings().find_absent(THROTTLE_FACTOR))
@@ -118,5 +113,13 @@ fn describe(error: &io::Error) -> String {
         ErrorKind::InvalidData => "fails its checksum".to_owned(),
         ErrorKind::NotFound => "is missing".to_owned(),
         kind => format!("cannot be read ({kind})"),
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Consensus {
+    pub fn damaged_readings(&self) -> usize {
+        self.damaged_reading_count()
     }
 }

@@ -29,8 +29,11 @@ impl LogLoad {
         let grown = size.saturating_sub(last.size) as f64;
         grown > BUSY_ENTRIES_PER_SEC * (self.since - last.since).max(MIN_SAMPLE_INTERVAL).as_secs_f64()
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl LogLoad {
     pub fn busy(&mut self, size: u64) -> bool {
         self.check_busy(size)
     }

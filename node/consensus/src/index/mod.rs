@@ -62,9 +62,6 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 /// A blocking function that opens an index store in a directory.
 pub type StoreOpener = Arc<dyn Fn(&Path) -> io::Result<Arc<dyn StateStore>> + Send + Sync>;
 
-#[doc(hidden)]
-pub use self::StoreOpener as OpenStore;
-
 /// Returns the opener for the sled store used in production.
 pub fn sled_opener() -> StoreOpener {
     Arc::new(|folder| {
@@ -364,3 +361,7 @@ async fn sleep_until(at: Option<Instant>) {
         None => std::future::pending().await,
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::StoreOpener as OpenStore;

@@ -23,8 +23,6 @@ pub type Connector = Arc<dyn Fn(&str, Option<u64>) -> Channel + Send + Sync>;
 /// Maximum size of a message between nodes, in bytes.
 pub const MAX_MESSAGE_BYTES: usize = 16 << 20;
 
-#[doc(hidden)]
-pub use self::MAX_MESSAGE_BYTES as MESSAGE_BYTES;
 /// Maximum chunk size for snapshots, bundles and blobs. Small, because some timeouts apply per chunk.
 pub(crate) const PIECE_BYTES: usize = 128 << 10;
 
@@ -258,8 +256,9 @@ pub fn tuned_endpoint(address: &str) -> Endpoint {
         .initial_connection_window_size(32 << 20)
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::tuned_endpoint as tuned;
+pub use self::{MAX_MESSAGE_BYTES as MESSAGE_BYTES, tuned_endpoint as tuned};
 
 #[cfg(test)]
 mod tests {

@@ -22,9 +22,6 @@ pub struct QueuePermit {
     _permit: Option<OwnedSemaphorePermit>,
 }
 
-#[doc(hidden)]
-pub use self::QueuePermit as Room;
-
 /// The producing end of the proposal queue.
 pub(crate) struct Queue {
     commands: mpsc::UnboundedSender<PendingCommand>,
@@ -121,6 +118,10 @@ impl SlotPool {
         u32::try_from(by_size.max(commands)).unwrap_or(u32::MAX)
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::QueuePermit as Room;
 
 #[cfg(test)]
 mod tests {

@@ -59,9 +59,6 @@ pub struct ReadingReplicationStatus {
     pub lost: u64,
 }
 
-#[doc(hidden)]
-pub use self::ReadingReplicationStatus as Copies;
-
 /// A node's reading store. Clones share its state.
 #[derive(Clone)]
 pub(crate) struct ReadingStore(Arc<Inner>);
@@ -145,3 +142,7 @@ impl ReadingStore {
         replica.ledger.read(layout)
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ReadingReplicationStatus as Copies;

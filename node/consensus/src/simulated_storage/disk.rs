@@ -32,9 +32,6 @@ pub enum DiskCall {
     Read,
 }
 
-#[doc(hidden)]
-pub use self::DiskCall as Call;
-
 /// Sync latency, drawn uniformly from a range.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Latency {
@@ -188,9 +185,6 @@ pub struct SimulatedDisk {
     generation: Option<u64>,
 }
 
-#[doc(hidden)]
-pub use self::SimulatedDisk as ModelDisk;
-
 impl SimulatedDisk {
     /// A handle for a process that starts now. A crash invalidates it.
     pub fn process_handle(&self) -> Self {
@@ -200,22 +194,12 @@ impl SimulatedDisk {
         }
     }
 
-    #[doc(hidden)]
-    pub fn process(&self) -> Self {
-        self.process_handle()
-    }
-
     /// Adds latency to syncs, measured by `clock`.
     pub fn enable_latency(&self, latency: Latency, clock: fn() -> Duration, seed: u64) {
         let mut contents = self.lock();
         contents.latency = latency;
         contents.clock = Some(clock);
         contents.random = Random(seed);
-    }
-
-    #[doc(hidden)]
-    pub fn slow(&self, latency: Latency, clock: fn() -> Duration, seed: u64) {
-        self.enable_latency(latency, clock, seed)
     }
 
     /// Changes the sync latency and keeps the clock.
@@ -228,11 +212,6 @@ impl SimulatedDisk {
         let mut contents = self.lock();
         contents.generation += 1;
         contents.locked = Weak::new();
-    }
-
-    #[doc(hidden)]
-    pub fn kill(&self) {
-        self.kill_process()
     }
 
     /// Simulates power loss. Processes and their open files are dead; the seed decides which unsynced data survives.
@@ -299,11 +278,6 @@ impl SimulatedDisk {
         self.lock().capacity = capacity;
     }
 
-    #[doc(hidden)]
-    pub fn limit(&self, capacity: Option<u64>) {
-        self.set_capacity(capacity)
-    }
-
     /// Clears the injected failures and the capacity limit.
     pub fn heal(&self) {
         let mut contents = self.lock();
@@ -317,30 +291,15 @@ impl SimulatedDisk {
         self.lock().failure_count
     }
 
-    #[doc(hidden)]
-    pub fn failed(&self) -> u64 {
-        self.failure_count()
-    }
-
     /// Number of calls of this kind so far.
     pub fn call_count(&self, call: DiskCall) -> u64 {
         self.lock().calls[call as usize]
-    }
-
-    #[doc(hidden)]
-    pub fn calls(&self, call: DiskCall) -> u64 {
-        self.call_count(call)
     }
 
     /// Bytes in all files.
     pub fn used_bytes(&self) -> u64 {
         let contents = self.lock();
         contents.files.values().map(|file| lock(file).len() as u64).sum()
-    }
-
-    #[doc(hidden)]
-    pub fn used(&self) -> u64 {
-        self.used_bytes()
     }
 
     /// All files.
@@ -533,5 +492,34 @@ impl DiskFile for Handle {
     }
     fn sync(&mut self) -> io::Result<()> {
         self.sync_data()
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{DiskCall as Call, SimulatedDisk as ModelDisk};
+
+#[doc(hidden)]
+impl SimulatedDisk {
+    pub fn process(&self) -> Self {
+        self.process_handle()
+    }
+    pub fn slow(&self, latency: Latency, clock: fn() -> Duration, seed: u64) {
+        self.enable_latency(latency, clock, seed)
+    }
+    pub fn kill(&self) {
+        self.kill_process()
+    }
+    pub fn limit(&self, capacity: Option<u64>) {
+        self.set_capacity(capacity)
+    }
+    pub fn failed(&self) -> u64 {
+        self.failure_count()
+    }
+    pub fn calls(&self, call: DiskCall) -> u64 {
+        self.call_count(call)
+    }
+    pub fn used(&self) -> u64 {
+        self.used_bytes()
     }
 }

@@ -7,12 +7,6 @@ mod store;
 #[cfg(test)]
 mod tests;
 
-#[doc(hidden)]
-pub use self::DiskCall as Call;
-#[doc(hidden)]
-pub use self::SimulatedDisk as ModelDisk;
-#[doc(hidden)]
-pub use self::SimulatedStore as ModelStore;
 pub use disk::{DiskCall, Latency, SimulatedDisk};
 pub use store::SimulatedStore;
 
@@ -38,3 +32,7 @@ impl Random {
         self.next().checked_rem(end).unwrap_or(0)
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{DiskCall as Call, SimulatedDisk as ModelDisk, SimulatedStore as ModelStore};

@@ -41,9 +41,6 @@ pub struct SimulatedStore {
     contents: Arc<Mutex<Contents>>,
 }
 
-#[doc(hidden)]
-pub use self::SimulatedStore as ModelStore;
-
 impl SimulatedStore {
     /// Simulates power loss: some of the newest unflushed batches are lost.
     pub fn crash(&self, seed: u64) {
@@ -119,6 +116,10 @@ impl StateStore for SimulatedStore {
         self.lock().bytes
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::SimulatedStore as ModelStore;
 
 #[cfg(test)]
 mod tests {

@@ -18,9 +18,6 @@ pub enum RootComparison {
     Unknown,
 }
 
-#[doc(hidden)]
-pub use self::RootComparison as Agreement;
-
 /// Recent (size, root) pairs in ascending size. A pair is recorded after each Raft entry, so all replicas record the
 /// same sizes.
 #[derive(Debug, Default)]
@@ -48,6 +45,10 @@ impl RecentRoots {
         }
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::RootComparison as Agreement;
 
 #[cfg(test)]
 mod tests {

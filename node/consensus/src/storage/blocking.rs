@@ -25,11 +25,6 @@ impl Blocking {
         SIMULATED_LATENCY.set(SIMULATED_LATENCY.get().map(|total| total + time));
     }
 
-    #[doc(hidden)]
-    pub fn took(time: Duration) {
-        Self::add_latency(time)
-    }
-
     /// Returns the latency accumulated by the running inline closure, which is how far it is ahead of the clock.
     pub(crate) fn accumulated_latency() -> Duration {
         SIMULATED_LATENCY.get().unwrap_or_default()
@@ -57,6 +52,14 @@ pub(crate) async fn run_inline<T>(work: impl FnOnce() -> T) -> T {
         tokio::time::sleep(latency).await;
     }
     result
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Blocking {
+    pub fn took(time: Duration) {
+        Self::add_latency(time)
+    }
 }
 
 #[cfg(test)]

@@ -266,9 +266,6 @@ pub fn data_folder_owner(disk: &dyn Disk, folder: &Path) -> Option<(ClusterId, N
     Some((value("cluster ")?.parse().ok()?, NodeId(value("node ")?.parse().ok()?)))
 }
 
-#[doc(hidden)]
-pub use self::data_folder_owner as owner_of;
-
 /// Removes temporary files left by a crash.
 fn remove_temp_files(disk: &Arc<dyn Disk>, folder: &Path) -> Result<(), DataFolderError> {
     let io_error = |doing, path: &Path| {
@@ -355,6 +352,10 @@ fn check_node_meta(
     }
     Ok(())
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::data_folder_owner as owner_of;
 
 #[cfg(test)]
 mod tests {

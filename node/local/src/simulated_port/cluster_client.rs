@@ -13,8 +13,6 @@ use tonic::transport::Channel;
 /// Timeout of one call.
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(3);
 
-#[doc(hidden)]
-pub use self::CALL_TIMEOUT as CALL_WITHIN;
 /// Timeout of a status request.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 /// Write attempts per node.
@@ -48,11 +46,6 @@ impl Nodes {
         known.map_or_else(|| channel(address), |(_, channel)| channel.clone())
     }
 
-    #[doc(hidden)]
-    pub fn at(&self, address: &str) -> Channel {
-        self.channel_to(address)
-    }
-
     /// Returns the cluster status from the first node that responds.
     pub async fn status(&self) -> Result<pb::GetStatusResponse, Status> {
         self.call_with_failover(&pb::GetStatusRequest {}, 1, STATUS_TIMEOUT)
@@ -66,11 +59,6 @@ impl Nodes {
             all.push(call(channel, &pb::GetNodeStatusRequest {}, CALL_TIMEOUT).await);
         }
         all
-    }
-
-    #[doc(hidden)]
-    pub async fn each(&self) -> Vec<Result<pb::GetNodeStatusResponse, Status>> {
-        self.node_statuses().await
     }
 
     /// Tries each node in turn, up to `rounds` times. Returns the first successful response, or the last error.
@@ -151,9 +139,6 @@ pub fn lane_host(lane: u32, status: &pb::GetStatusResponse) -> Option<u64> {
         .map(|placed| placed.node)
 }
 
-#[doc(hidden)]
-pub use self::lane_host as host_of;
-
 async fn list_inspections(channel: &Channel) -> Result<Vec<pb::Inspection>, Status> {
     let mut all = Vec::new();
     let mut page_token = String::new();
@@ -171,5 +156,19 @@ async fn list_inspections(channel: &Channel) -> Result<Vec<pb::Inspection>, Stat
             return Ok(all);
         }
         page_token = page.next_page_token;
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{CALL_TIMEOUT as CALL_WITHIN, lane_host as host_of};
+
+#[doc(hidden)]
+impl Nodes {
+    pub fn at(&self, address: &str) -> Channel {
+        self.channel_to(address)
+    }
+    pub async fn each(&self) -> Vec<Result<pb::GetNodeStatusResponse, Status>> {
+        self.node_statuses().await
     }
 }

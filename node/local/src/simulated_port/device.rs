@@ -55,9 +55,6 @@ pub struct SimulatedPort {
     pub done: Option<mpsc::UnboundedSender<(InspectionNo, Instant)>>,
 }
 
-#[doc(hidden)]
-pub use self::SimulatedPort as Port;
-
 impl SimulatedPort {
     /// Creates a port with `containers` generated visits. `lanes` gives the number of lanes and their devices.
     pub fn new(
@@ -99,11 +96,6 @@ impl SimulatedPort {
         }
     }
 
-    #[doc(hidden)]
-    pub fn playing(plan: PortPlan, outfit: SensorSet, clock: PortClock, nodes: Nodes, stop: CancellationToken) -> Self {
-        Self::from_plan(plan, outfit, clock, nodes, stop)
-    }
-
     /// Sets the cargo shown in the X-ray images.
     pub fn with_cargo(self, cargo: CargoModel) -> Self {
         Self {
@@ -120,20 +112,10 @@ impl SimulatedPort {
         }
     }
 
-    #[doc(hidden)]
-    pub fn in_scene(self, drill: Arc<DrillCoordinator>) -> Self {
-        self.with_drill(drill)
-    }
-
     /// Sends the inspection number and the time to `sender` whenever a device has sent its last message for a pass.
     pub fn with_pass_end_sender(mut self, sender: mpsc::UnboundedSender<(InspectionNo, Instant)>) -> Self {
         self.done = Some(sender);
         self
-    }
-
-    #[doc(hidden)]
-    pub fn telling(self, done: mpsc::UnboundedSender<(InspectionNo, Instant)>) -> Self {
-        self.with_pass_end_sender(done)
     }
 
     fn notify_pass_ended(&self, inspection: InspectionNo) {
@@ -393,5 +375,22 @@ impl Device {
         if let Some(active) = self.active_pass.take() {
             active.task.abort();
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::SimulatedPort as Port;
+
+#[doc(hidden)]
+impl SimulatedPort {
+    pub fn playing(plan: PortPlan, outfit: SensorSet, clock: PortClock, nodes: Nodes, stop: CancellationToken) -> Self {
+        Self::from_plan(plan, outfit, clock, nodes, stop)
+    }
+    pub fn in_scene(self, drill: Arc<DrillCoordinator>) -> Self {
+        self.with_drill(drill)
+    }
+    pub fn telling(self, done: mpsc::UnboundedSender<(InspectionNo, Instant)>) -> Self {
+        self.with_pass_end_sender(done)
     }
 }

@@ -26,9 +26,6 @@ pub struct DrillCoordinator {
     barrier_orders: Mutex<Vec<EquipmentId>>,
 }
 
-#[doc(hidden)]
-pub use self::DrillCoordinator as Scene;
-
 impl DrillCoordinator {
     /// Creates a coordinator, optionally with a fault for the sensors of one modality.
     pub fn new(sensor_fault: Option<(Modality, DetectorFault)>) -> Self {
@@ -50,11 +47,6 @@ impl DrillCoordinator {
         self.faulty_passes.load(Ordering::Relaxed)
     }
 
-    #[doc(hidden)]
-    pub fn spoiled(&self) -> u32 {
-        self.faulty_passes()
-    }
-
     /// Waits until the simulation next reaches `moment`, and pauses it there until [`DrillCoordinator::resume`].
     /// Returns `false` if the simulation finishes first.
     pub async fn pause_at(&self, moment: FaultTrigger) -> bool {
@@ -65,30 +57,15 @@ impl DrillCoordinator {
             .is_some()
     }
 
-    #[doc(hidden)]
-    pub async fn hold(&self, moment: FaultTrigger) -> bool {
-        self.pause_at(moment).await
-    }
-
     /// Lets the lanes continue.
     pub fn resume(&self) {
         self.resumed.cancel();
-    }
-
-    #[doc(hidden)]
-    pub fn go_on(&self) {
-        self.resume()
     }
 
     /// Waits for the first lane to scan and returns its ID, or `None` if the simulation finishes first.
     pub async fn wait_for_first_lane(&self) -> Option<LaneId> {
         self.over.run_until_cancelled(self.scanned.cancelled()).await?;
         self.first_lane.get().copied()
-    }
-
-    #[doc(hidden)]
-    pub async fn lane(&self) -> Option<LaneId> {
-        self.wait_for_first_lane().await
     }
 
     /// Reports that the simulation has reached `moment`. Returns immediately unless the drill has requested a pause
@@ -98,11 +75,6 @@ impl DrillCoordinator {
             self.pause_reached.cancel();
             self.resumed.cancelled().await;
         }
-    }
-
-    #[doc(hidden)]
-    pub async fn reach(&self, moment: FaultTrigger) {
-        self.pause_if_requested(moment).await
     }
 
     /// Called after a detector of `lane` sends a reading, while its pass is still open.
@@ -128,5 +100,28 @@ impl DrillCoordinator {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .clone()
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::DrillCoordinator as Scene;
+
+#[doc(hidden)]
+impl DrillCoordinator {
+    pub fn spoiled(&self) -> u32 {
+        self.faulty_passes()
+    }
+    pub async fn hold(&self, moment: FaultTrigger) -> bool {
+        self.pause_at(moment).await
+    }
+    pub fn go_on(&self) {
+        self.resume()
+    }
+    pub async fn lane(&self) -> Option<LaneId> {
+        self.wait_for_first_lane().await
+    }
+    pub async fn reach(&self, moment: FaultTrigger) {
+        self.pause_if_requested(moment).await
     }
 }

@@ -20,20 +20,6 @@ mod parties;
 mod terminal;
 mod watch;
 
-#[doc(hidden)]
-pub use self::CALL_TIMEOUT as CALL_WITHIN;
-#[doc(hidden)]
-pub use self::DrillCoordinator as Scene;
-#[doc(hidden)]
-pub use self::SimulatedPort as Port;
-#[doc(hidden)]
-pub use self::WatchedEvent as Happened;
-#[doc(hidden)]
-pub use self::follow_log as follow;
-#[doc(hidden)]
-pub use self::lane_host as host_of;
-#[doc(hidden)]
-pub use self::with_party_names as with_names;
 pub use cluster_client::{CALL_TIMEOUT, Nodes, demo_context, lane_host};
 pub use device::{SimulatedPort, start_devices};
 pub use drill_coordinator::DrillCoordinator;
@@ -45,3 +31,10 @@ pub use watch::{WatchedEvent, follow_log};
 
 /// The terminal of the demo and of benchmarks.
 pub const TERMINAL: &str = "T1";
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    CALL_TIMEOUT as CALL_WITHIN, DrillCoordinator as Scene, SimulatedPort as Port, WatchedEvent as Happened,
+    follow_log as follow, lane_host as host_of, with_party_names as with_names,
+};

@@ -52,9 +52,6 @@ pub fn with_party_names(visit: &Visit, importer: Option<&str>) -> Visit {
     visit
 }
 
-#[doc(hidden)]
-pub use self::with_party_names as with_names;
-
 fn company_name(role: PartyRole, code: &str) -> String {
     let number: usize = code.trim_start_matches(char::is_alphabetic).parse().unwrap_or(0);
     let trade = match role {
@@ -64,3 +61,7 @@ fn company_name(role: PartyRole, code: &str) -> String {
     };
     format!("{} {trade}", SURNAMES[number % SURNAMES.len()])
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::with_party_names as with_names;

@@ -38,9 +38,6 @@ pub struct WatchedEvent {
     pub grounds: Option<Vec<String>>,
 }
 
-#[doc(hidden)]
-pub use self::WatchedEvent as Happened;
-
 fn decided_tier(details: &Details) -> Option<pb::Tier> {
     match details {
         Details::Concluded(concluded) => concluded.conclusion.as_ref().map(pb::Conclusion::tier),
@@ -79,9 +76,6 @@ pub fn follow_log(nodes: Nodes, first_entry: u64, stop: CancellationToken) -> mp
     });
     receiver
 }
-
-#[doc(hidden)]
-pub use self::follow_log as follow;
 
 async fn watch_node(
     nodes: &Nodes,
@@ -127,3 +121,7 @@ async fn watch_node(
         *token = next.resume_token;
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{WatchedEvent as Happened, follow_log as follow};

@@ -159,11 +159,6 @@ impl Store {
         })?;
         self.checkpoint().map(drop)
     }
-
-    #[doc(hidden)]
-    pub fn forget_log(&mut self) -> Result<(), Error> {
-        self.reset_log_state()
-    }
 }
 
 /// Links a record to an inspection. This runs for every party of every announcement, so it looks up the commitment only
@@ -256,5 +251,13 @@ fn apply(sql: &mut Statements<'_>, at: i64, change: &Change) -> Result<(), Error
             .into_iter()
             .try_for_each(|statement| sql.run(statement, [record]))
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Store {
+    pub fn forget_log(&mut self) -> Result<(), Error> {
+        self.reset_log_state()
     }
 }

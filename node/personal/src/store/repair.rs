@@ -21,30 +21,15 @@ impl Store {
         )
     }
 
-    #[doc(hidden)]
-    pub fn wanted(&self, after: i64, max: u32) -> Result<Vec<(i64, Digest)>, Error> {
-        self.missing_records(after, max)
-    }
-
     /// Counts the [missing](Self::missing_records) records.
     pub fn missing_count(&self) -> Result<u64, Error> {
         self.missing_count_through(i64::MAX)
-    }
-
-    #[doc(hidden)]
-    pub fn wanted_count(&self) -> Result<u64, Error> {
-        self.missing_count()
     }
 
     /// Counts the missing records up to and including `position`.
     pub fn missing_count_through(&self, position: i64) -> Result<u64, Error> {
         let count = "SELECT count(*) FROM record WHERE cell IS NULL AND erased = 0 AND no <= ?";
         Ok(self.db.query_row(count, [position], |row| row.get::<_, i64>(0))? as u64)
-    }
-
-    #[doc(hidden)]
-    pub fn wanted_through(&self, position: i64) -> Result<u64, Error> {
-        self.missing_count_through(position)
     }
 
     /// The position of the newest record, whether stored, missing or erased; 0 if there is none.
@@ -67,11 +52,6 @@ impl Store {
         Ok(absent)
     }
 
-    #[doc(hidden)]
-    pub fn lacking(&self, ids: &[Digest]) -> Result<Vec<Digest>, Error> {
-        self.absent_among(ids)
-    }
-
     /// Checks every record against its commitment. Drops corrupt records, as [`Self::get`] does, and returns their
     /// count.
     pub fn scrub(&mut self) -> Result<u64, Error> {
@@ -90,5 +70,22 @@ impl Store {
                 damaged += u64::from(self.get(id)? == Lookup::Missing);
             }
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Store {
+    pub fn wanted(&self, after: i64, max: u32) -> Result<Vec<(i64, Digest)>, Error> {
+        self.missing_records(after, max)
+    }
+    pub fn wanted_count(&self) -> Result<u64, Error> {
+        self.missing_count()
+    }
+    pub fn wanted_through(&self, position: i64) -> Result<u64, Error> {
+        self.missing_count_through(position)
+    }
+    pub fn lacking(&self, ids: &[Digest]) -> Result<Vec<Digest>, Error> {
+        self.absent_among(ids)
     }
 }

@@ -30,8 +30,6 @@ const WRONG_CLUSTER_RETRY_DELAY: Duration = Duration::from_millis(250);
 /// Path of the Prometheus endpoint. Requires permission to read the node's status.
 pub const METRICS_PATH: &str = "/metrics";
 
-#[doc(hidden)]
-pub use self::METRICS_PATH as METRICS;
 /// The method whose permission also covers the metrics endpoint.
 const METRICS_PERMISSION_METHOD: &str = "/portcullis.v1.ClusterService/GetNodeStatus";
 
@@ -62,11 +60,6 @@ impl Guard {
             proxies: proxies.into(),
             ..self
         }
-    }
-
-    #[doc(hidden)]
-    pub fn behind(self, proxies: &[IpAddr]) -> Self {
-        self.with_trusted_proxies(proxies)
     }
 
     /// Rejects public API calls that are addressed to a different cluster.
@@ -237,6 +230,17 @@ fn redirect_to_https(request: &Request<Body>) -> Response<Body> {
         response.headers_mut().insert(LOCATION, location);
     }
     response
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::METRICS_PATH as METRICS;
+
+#[doc(hidden)]
+impl Guard {
+    pub fn behind(self, proxies: &[IpAddr]) -> Self {
+        self.with_trusted_proxies(proxies)
+    }
 }
 
 #[cfg(test)]

@@ -35,9 +35,6 @@ pub fn accept_tls(
     authenticate_incoming(incoming, identity, allow_plaintext, connections, Monitor::default())
 }
 
-#[doc(hidden)]
-pub use self::accept_tls as greeted;
-
 /// Like [`accept_tls`], and reports refused certificates as security events.
 pub(crate) fn authenticate_incoming(
     mut incoming: Incoming,
@@ -140,3 +137,7 @@ async fn handshake(
     let permit = connections.try_acquire(&peer).map_err(std::io::Error::other)?;
     Ok(Connection::new(stream, peer).with_permit(permit).abort_on(revoked))
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::accept_tls as greeted;

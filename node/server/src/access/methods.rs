@@ -29,9 +29,6 @@ pub enum Callers {
     Roles(&'static [Role]),
 }
 
-#[doc(hidden)]
-pub use self::Callers as Who;
-
 /// Roles that read containers, lanes and alarms.
 const READERS: &[Role] = &[
     Viewer,
@@ -468,9 +465,6 @@ pub fn is_grpc_path(path: &str) -> bool {
     path.starts_with("/portcullis.") || path.starts_with("/grpc.")
 }
 
-#[doc(hidden)]
-pub use self::is_grpc_path as is_call;
-
 /// Returns whether a person may call the method on a partitioned node, which may have missed recent revocations.
 pub fn is_allowed_when_partitioned(path: &str) -> bool {
     matches!(
@@ -486,9 +480,6 @@ pub fn is_allowed_when_partitioned(path: &str) -> bool {
         )
     )
 }
-
-#[doc(hidden)]
-pub use self::is_allowed_when_partitioned as is_about_health;
 
 /// Returns whether a method reports on containers of all terminals, and is therefore denied to terminal-scoped readers.
 pub(super) fn reads_all_terminals(path: &str) -> bool {
@@ -521,9 +512,6 @@ pub fn is_allowed_for_nodes(path: &str) -> bool {
     }
 }
 
-#[doc(hidden)]
-pub use self::is_allowed_for_nodes as is_for_nodes;
-
 /// Returns the fully qualified name of the method at `path`, if it is in the table.
 pub fn qualified_name(path: &str) -> Option<&'static str> {
     static NAMES: std::sync::OnceLock<Vec<String>> = std::sync::OnceLock::new();
@@ -538,18 +526,12 @@ pub fn qualified_name(path: &str) -> Option<&'static str> {
     Some(&names[row])
 }
 
-#[doc(hidden)]
-pub use self::qualified_name as known;
-
 /// Returns the permitted callers of the method at `path`, or `None` if it is not in the table.
 pub fn allowed_callers(path: &str) -> Option<Callers> {
     let method = path.strip_prefix("/portcullis.v1.")?;
     let row = METHODS.binary_search_by_key(&method, |(name, _)| name).ok()?;
     Some(METHODS[row].1)
 }
-
-#[doc(hidden)]
-pub use self::allowed_callers as who;
 
 /// The roles that place and lift an agency's holds.
 pub(crate) fn agency_roles(agency: Agency) -> &'static [Role] {
@@ -707,8 +689,12 @@ pub fn callers_for_command(body: &ExternalBody) -> Callers {
     allowed_callers(&format!("/portcullis.v1.{method}")).unwrap_or(Callers::Roles(&[]))
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::callers_for_command as of_command;
+pub use self::{
+    Callers as Who, allowed_callers as who, callers_for_command as of_command, is_allowed_for_nodes as is_for_nodes,
+    is_allowed_when_partitioned as is_about_health, is_grpc_path as is_call, qualified_name as known,
+};
 
 #[cfg(test)]
 mod tests {

@@ -38,16 +38,6 @@ use portcullis_wire::status;
 use tokio::sync::watch;
 use tonic::{Code, Status};
 
-#[doc(hidden)]
-pub use self::Authentication as Proof;
-#[doc(hidden)]
-pub use self::CallRateLimiter as Calls;
-#[doc(hidden)]
-pub use self::ConnectionLimiter as Connections;
-#[doc(hidden)]
-pub use self::METRICS_PATH as METRICS;
-#[doc(hidden)]
-pub use self::accept_tls as greeted;
 pub use self::first_admin::grant_first_administrator;
 pub use self::guard::{Guard, METRICS_PATH};
 pub use self::handshake::accept_tls;
@@ -73,9 +63,6 @@ const RAFT_PREFIX: &str = "/portcullis.internal.v1.Raft/";
 /// Metadata key that marks a request as forwarded by another node, which has authenticated its principal.
 pub const FORWARDED_HEADER: &str = "portcullis-passed-on";
 
-#[doc(hidden)]
-pub use self::FORWARDED_HEADER as PASSED_ON;
-
 /// The identity of a caller, which handlers extract from the request.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Caller {
@@ -94,18 +81,10 @@ pub struct AuthContext {
     session: Option<Digest>,
 }
 
-#[doc(hidden)]
-pub use self::AuthContext as Known;
-
 impl Caller {
     /// The caller of a request.
     pub fn from_request<T>(request: &tonic::Request<T>) -> Self {
         Self::from_parts(request.extensions(), request.metadata())
-    }
-
-    #[doc(hidden)]
-    pub fn of<T>(request: &tonic::Request<T>) -> Self {
-        Self::from_request(request)
     }
 
     /// Not generic, so that it is compiled once instead of once for each gRPC method.
@@ -130,11 +109,6 @@ impl Caller {
         }
     }
 
-    #[doc(hidden)]
-    pub fn speaks_for(&self, node: NodeId) -> Result<(), Status> {
-        self.require_node(node)
-    }
-
     /// Checks that the caller may attach as `device`. A device may attach only as itself; for other callers, the guard
     /// has already checked the role.
     ///
@@ -147,11 +121,6 @@ impl Caller {
             }
             _ => Ok(()),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn attaches_as(&self, device: &DeviceId) -> Result<(), Status> {
-        self.authorize_device(device)
     }
 
     /// Returns the log principal, such as `node-1.root`, for a caller with a node's certificate. No role gives access
@@ -169,11 +138,6 @@ impl Caller {
             Authentication::Proved(name) if name.kind != NameKind::Node => Some(name),
             _ => None,
         }
-    }
-
-    #[doc(hidden)]
-    pub fn proved(&self) -> Option<&Name> {
-        self.authenticated_name()
     }
 
     /// Returns the principal to record in the log. An authenticated name overrides `claimed`. Otherwise the claim is
@@ -454,11 +418,6 @@ impl Access {
         allowed.map(|(method, _)| (*method).to_owned()).collect()
     }
 
-    #[doc(hidden)]
-    pub fn methods_of(&self, caller: &Caller) -> Vec<String> {
-        self.allowed_methods(caller)
-    }
-
     /// Resolves with an error status once the caller's session ends or the caller is no longer authorized for `path`.
     pub async fn until_unauthorized(self, caller: Caller, path: &'static str) -> Status {
         let Some(name) = caller.authenticated_name() else {
@@ -477,11 +436,6 @@ impl Access {
             }
             tokio::time::sleep(REAUTHORIZE_INTERVAL).await;
         }
-    }
-
-    #[doc(hidden)]
-    pub async fn ended(self, caller: Caller, path: &'static str) -> Status {
-        self.until_unauthorized(caller, path).await
     }
 
     /// Returns whether `name` is this node's configured administrator and the cluster has no administrator yet.
@@ -509,11 +463,6 @@ impl Access {
                 false => Err(denied(&missing_role_message(ledger, name, &[Role::Device]))),
             }
         })
-    }
-
-    #[doc(hidden)]
-    pub fn attaches_to(&self, caller: &Caller, lane: LaneId) -> Result<(), Status> {
-        self.authorize_lane(caller, lane)
     }
 
     /// Sets the command's principal from the caller's identity, and checks the caller's role at every terminal that the
@@ -559,11 +508,6 @@ impl Access {
         })
     }
 
-    #[doc(hidden)]
-    pub fn sign(&self, caller: &Caller, command: &mut ExternalCommand) -> Result<(), Status> {
-        self.authorize_command(caller, command)
-    }
-
     fn log_denial(&self, who: &str, what: &str, why: &str) {
         if let Some(more) = self.log_throttle.try_acquire() {
             tracing::warn!(who, what, why, more, "a call was refused");
@@ -598,6 +542,45 @@ pub(crate) fn missing_role_message(ledger: &Ledger, name: &Name, roles: &[Role])
 fn join_roles(roles: &[Role]) -> String {
     let names: Vec<_> = roles.iter().map(|role| role.as_str()).collect();
     names.join(", ")
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    AuthContext as Known, Authentication as Proof, CallRateLimiter as Calls, ConnectionLimiter as Connections,
+    FORWARDED_HEADER as PASSED_ON, METRICS_PATH as METRICS, accept_tls as greeted,
+};
+
+#[doc(hidden)]
+impl Caller {
+    pub fn of<T>(request: &tonic::Request<T>) -> Self {
+        Self::from_request(request)
+    }
+    pub fn speaks_for(&self, node: NodeId) -> Result<(), Status> {
+        self.require_node(node)
+    }
+    pub fn attaches_as(&self, device: &DeviceId) -> Result<(), Status> {
+        self.authorize_device(device)
+    }
+    pub fn proved(&self) -> Option<&Name> {
+        self.authenticated_name()
+    }
+}
+
+#[doc(hidden)]
+impl Access {
+    pub fn methods_of(&self, caller: &Caller) -> Vec<String> {
+        self.allowed_methods(caller)
+    }
+    pub async fn ended(self, caller: Caller, path: &'static str) -> Status {
+        self.until_unauthorized(caller, path).await
+    }
+    pub fn attaches_to(&self, caller: &Caller, lane: LaneId) -> Result<(), Status> {
+        self.authorize_lane(caller, lane)
+    }
+    pub fn sign(&self, caller: &Caller, command: &mut ExternalCommand) -> Result<(), Status> {
+        self.authorize_command(caller, command)
+    }
 }
 
 #[cfg(test)]

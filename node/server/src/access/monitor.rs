@@ -70,11 +70,6 @@ impl Monitor {
         self.record_event(Threat::Denied, &subject, &address(peer), detail, DENIED_CALL_THRESHOLD);
     }
 
-    #[doc(hidden)]
-    pub fn denied(&self, peer: &Peer, detail: &str) {
-        self.record_denial(peer, detail)
-    }
-
     /// Records a reading that was replayed, or not signed by the device that it claims to come from.
     pub fn record_forgery(&self, device: &str, reason: &str) {
         self.record_event(
@@ -86,19 +81,9 @@ impl Monitor {
         );
     }
 
-    #[doc(hidden)]
-    pub fn forged(&self, device: &str, reason: &str) {
-        self.record_forgery(device, reason)
-    }
-
     /// Records that `name` read a case or raw readings. `limit` reads within the window raise an alarm.
     pub fn record_read(&self, name: &str, limit: u32) {
         self.record_event(Threat::BulkRead, name, "", "", limit);
-    }
-
-    #[doc(hidden)]
-    pub fn read(&self, name: &str, limit: u32) {
-        self.record_read(name, limit)
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -145,11 +130,6 @@ impl Monitor {
         };
         let help = "Authentication failures, denied calls, forged readings, and reads that count towards a bulk read.";
         MetricFamily::counter("portcullis_security_events", help).with_points(Threat::ALL.map(sample))
-    }
-
-    #[doc(hidden)]
-    pub fn figure(&self) -> MetricFamily {
-        self.metric()
     }
 
     /// Proposes pending alarms to the ledger until `stop` is cancelled. Alarms stay pending while there is no quorum.
@@ -202,6 +182,23 @@ fn address(peer: &Peer) -> String {
     peer.address
         .map(|address| address.ip().to_canonical().to_string())
         .unwrap_or_default()
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Monitor {
+    pub fn denied(&self, peer: &Peer, detail: &str) {
+        self.record_denial(peer, detail)
+    }
+    pub fn forged(&self, device: &str, reason: &str) {
+        self.record_forgery(device, reason)
+    }
+    pub fn read(&self, name: &str, limit: u32) {
+        self.record_read(name, limit)
+    }
+    pub fn figure(&self) -> MetricFamily {
+        self.metric()
+    }
 }
 
 #[cfg(test)]

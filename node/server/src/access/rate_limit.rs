@@ -43,9 +43,6 @@ pub struct CallRateLimiter {
     buckets: Arc<Mutex<HashMap<LimitKey, (f64, Instant)>>>,
 }
 
-#[doc(hidden)]
-pub use self::CallRateLimiter as Calls;
-
 impl CallRateLimiter {
     /// Allows each caller this many calls a second.
     pub fn new(per_second: u32) -> Self {
@@ -63,19 +60,9 @@ impl CallRateLimiter {
         })
     }
 
-    #[doc(hidden)]
-    pub fn take(&self, peer: &Peer) -> Result<(), Duration> {
-        self.try_acquire(peer)
-    }
-
     /// Charges a penalty for a refused call, to slow down retries.
     pub fn penalize(&self, peer: &Peer) {
         let _ = self.update(peer, |tokens| Ok(tokens - self.per_second / REFUSED_PER_SECOND));
-    }
-
-    #[doc(hidden)]
-    pub fn refused(&self, peer: &Peer) {
-        self.penalize(peer)
     }
 
     /// Refills the caller's bucket and applies `update` to its tokens. An error leaves the bucket unchanged.
@@ -106,9 +93,6 @@ pub struct ConnectionLimiter {
     open: Arc<Mutex<HashMap<LimitKey, Arc<Semaphore>>>>,
 }
 
-#[doc(hidden)]
-pub use self::ConnectionLimiter as Connections;
-
 impl ConnectionLimiter {
     /// Allows each caller this many connections.
     pub fn new(per_caller: usize) -> Self {
@@ -126,11 +110,6 @@ impl ConnectionLimiter {
             proxies: proxies.into(),
             ..self
         }
-    }
-
-    #[doc(hidden)]
-    pub fn behind(self, proxies: &[IpAddr]) -> Self {
-        self.with_trusted_proxies(proxies)
     }
 
     fn limit_for(&self, key: &LimitKey) -> usize {
@@ -160,11 +139,6 @@ impl ConnectionLimiter {
             .map(Some)
             .map_err(|_| TooManyConnections)
     }
-
-    #[doc(hidden)]
-    pub fn take(&self, peer: &Peer) -> Result<Option<OwnedSemaphorePermit>, TooManyConnections> {
-        self.try_acquire(peer)
-    }
 }
 
 /// The caller has reached its connection limit.
@@ -172,8 +146,29 @@ impl ConnectionLimiter {
 #[error("the caller has reached its connection limit (limits.connections_each)")]
 pub struct TooManyConnections;
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::TooManyConnections as TooMany;
+pub use self::{CallRateLimiter as Calls, ConnectionLimiter as Connections, TooManyConnections as TooMany};
+
+#[doc(hidden)]
+impl CallRateLimiter {
+    pub fn take(&self, peer: &Peer) -> Result<(), Duration> {
+        self.try_acquire(peer)
+    }
+    pub fn refused(&self, peer: &Peer) {
+        self.penalize(peer)
+    }
+}
+
+#[doc(hidden)]
+impl ConnectionLimiter {
+    pub fn behind(self, proxies: &[IpAddr]) -> Self {
+        self.with_trusted_proxies(proxies)
+    }
+    pub fn take(&self, peer: &Peer) -> Result<Option<OwnedSemaphorePermit>, TooManyConnections> {
+        self.try_acquire(peer)
+    }
+}
 
 #[cfg(test)]
 mod tests {

@@ -30,9 +30,6 @@ pub struct MissingPersonalRecords {
     pub acknowledged: u64,
 }
 
-#[doc(hidden)]
-pub use self::MissingPersonalRecords as PersonalGap;
-
 impl MissingPersonalRecords {
     fn new(missing: u64, reader: &HistoryReader) -> Self {
         let counts = reader.ledger().alarms().iter().filter_map(|(key, alarm)| match key {
@@ -300,3 +297,7 @@ pub(super) fn restore(backup: &Path, manifest: &Manifest, data_dir: &Path) -> an
     }
     Ok(damage)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::MissingPersonalRecords as PersonalGap;

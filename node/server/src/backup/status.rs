@@ -38,9 +38,6 @@ pub fn note_success(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
     write(&data_dir.join(LAST_SUCCESS_FILE), at_ms)
 }
 
-#[doc(hidden)]
-pub use self::note_success as note_made;
-
 /// Records that a successful backup went to another site.
 ///
 /// # Errors
@@ -93,9 +90,6 @@ pub fn last_success_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u64> {
     read(disk, &data_dir.join(LAST_SUCCESS_FILE))
 }
 
-#[doc(hidden)]
-pub use self::last_success_ms as last_made_ms;
-
 /// The time of the last successful backup to another site.
 pub fn last_off_site_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u64> {
     read(disk, &data_dir.join(LAST_OFF_SITE_FILE))
@@ -109,3 +103,7 @@ pub(crate) fn last_restore_test_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u
 pub(crate) fn restore_test_failed(disk: &dyn Disk, data_dir: &Path) -> bool {
     read(disk, &data_dir.join(TEST_FAILED_FILE)) == Some(1)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{last_success_ms as last_made_ms, note_success as note_made};

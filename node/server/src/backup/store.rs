@@ -37,10 +37,6 @@ use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt as _};
 use portcullis_config::ArchiveSection;
 use portcullis_domain::id::{ClusterId, Digest};
 
-#[doc(hidden)]
-pub use self::BackupRecord as Stored;
-#[doc(hidden)]
-pub use self::UploadReport as Made;
 pub use self::backup_record::BackupRecord;
 use self::backup_record::RecordError;
 pub use self::upload::UploadReport;
@@ -341,3 +337,7 @@ async fn retry_once<T, F: Future<Output = object_store::Result<T>>>(
         result => result,
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{BackupRecord as Stored, UploadReport as Made};

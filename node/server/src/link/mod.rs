@@ -48,9 +48,6 @@ pub struct LinkIdentity {
     pub boot: BootId,
 }
 
-#[doc(hidden)]
-pub use self::LinkIdentity as Speaker;
-
 /// Holds this process's actor host. Empty before the actors start and while they restart.
 pub type HostSlot = Arc<ArcSwapOption<Host>>;
 
@@ -68,9 +65,6 @@ pub struct RemoteAttachment {
     closed: CancellationToken,
     reason: Arc<OnceLock<DeviceReason>>,
 }
-
-#[doc(hidden)]
-pub use self::RemoteAttachment as RemotePort;
 
 impl Links {
     /// Dials every neighbour and maintains the streams until `stop` is cancelled.
@@ -149,11 +143,6 @@ impl RemoteAttachment {
         self.closed.cancelled().await;
         self.reason.get().cloned().unwrap_or(DeviceReason::LaneHostLost)
     }
-
-    #[doc(hidden)]
-    pub async fn gone(&self) -> DeviceReason {
-        self.wait_detached().await
-    }
 }
 
 impl Drop for RemoteAttachment {
@@ -203,4 +192,15 @@ fn credit_frame(class: TrafficClass, count: u32) -> pb::LinkFrame {
 
 fn close_frame(attachment: u64, reason: DeviceReason) -> pb::LinkFrame {
     encode_frame(&Frame::DeviceClose { attachment, reason })
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{LinkIdentity as Speaker, RemoteAttachment as RemotePort};
+
+#[doc(hidden)]
+impl RemoteAttachment {
+    pub async fn gone(&self) -> DeviceReason {
+        self.wait_detached().await
+    }
 }

@@ -15,20 +15,11 @@ use std::time::Duration;
 
 use portcullis_config::{LoginSection, PortClock};
 
-#[doc(hidden)]
-pub use self::LoginError as Failed;
-#[doc(hidden)]
-pub use self::LoginStatus as Finished;
-#[doc(hidden)]
-pub use self::PendingLogin as Begun;
 pub use self::provider::{Account, LoginError, LoginStatus, PendingLogin, Provider};
 
 /// This node's identity provider and session settings. Clones share state.
 #[derive(Debug, Clone)]
 pub struct LoginSettings(Arc<Inner>);
-
-#[doc(hidden)]
-pub use self::LoginSettings as Logins;
 
 #[derive(Debug)]
 struct Inner {
@@ -63,17 +54,21 @@ impl LoginSettings {
         )
     }
 
-    #[doc(hidden)]
-    pub fn lasts(&self) -> (u64, u64) {
-        self.session_limits_ms()
-    }
-
     /// Converts a wall-clock duration to milliseconds of port time.
     pub fn to_port_time_ms(&self, real: Duration) -> u64 {
         self.0.clock.port_ms(real)
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{LoginError as Failed, LoginSettings as Logins, LoginStatus as Finished, PendingLogin as Begun};
+
+#[doc(hidden)]
+impl LoginSettings {
+    pub fn lasts(&self) -> (u64, u64) {
+        self.session_limits_ms()
+    }
     pub fn port_ms(&self, real: Duration) -> u64 {
         self.to_port_time_ms(real)
     }

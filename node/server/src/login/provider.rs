@@ -54,9 +54,6 @@ pub struct PendingLogin {
     pub expires_s: u32,
 }
 
-#[doc(hidden)]
-pub use self::PendingLogin as Begun;
-
 /// The result of an attempt to finish a login.
 #[derive(Debug, PartialEq, Eq)]
 pub enum LoginStatus {
@@ -67,9 +64,6 @@ pub enum LoginStatus {
     /// Authorization is still pending, and the client must poll less often.
     SlowDown,
 }
-
-#[doc(hidden)]
-pub use self::LoginStatus as Finished;
 
 /// An account at the provider.
 #[derive(Debug, PartialEq, Eq)]
@@ -90,9 +84,6 @@ pub enum LoginError {
     /// This login attempt was rejected.
     Login(String),
 }
-
-#[doc(hidden)]
-pub use self::LoginError as Failed;
 
 impl Provider {
     pub(super) fn new(section: ProviderSection) -> anyhow::Result<Self> {
@@ -182,11 +173,6 @@ impl Provider {
             interval_s: number("interval", 5).max(1),
             expires_s: number("expires_in", 600),
         })
-    }
-
-    #[doc(hidden)]
-    pub async fn begin_elsewhere(&self) -> Result<PendingLogin, LoginError> {
-        self.begin_device_flow().await
     }
 
     /// Exchanges the grant for tokens and identifies the user. `code` and `state` come from the browser's redirect.
@@ -429,6 +415,17 @@ fn error_message(response: &JsonResponse) -> String {
         (true, _) => format!("status {}", response.status),
         (false, true) => error,
         (false, false) => format!("{error}, {description}"),
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{LoginError as Failed, LoginStatus as Finished, PendingLogin as Begun};
+
+#[doc(hidden)]
+impl Provider {
+    pub async fn begin_elsewhere(&self) -> Result<PendingLogin, LoginError> {
+        self.begin_device_flow().await
     }
 }
 

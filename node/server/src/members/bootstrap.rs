@@ -61,9 +61,6 @@ pub async fn run_bootstrap(cluster: ClusterId, consensus: Consensus, heartbeats:
     }
 }
 
-#[doc(hidden)]
-pub use self::run_bootstrap as found;
-
 /// The newest cluster version that all initial members support, among those whose heartbeat has arrived.
 fn common_version(consensus: &Consensus, heartbeats: &Heartbeats) -> Version {
     let members = consensus.members().into_keys();
@@ -122,3 +119,7 @@ fn bootstrap_commands(cluster: ClusterId, ledger: &Ledger, version: Version) -> 
     }
     commands
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::run_bootstrap as found;

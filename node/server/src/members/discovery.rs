@@ -87,9 +87,6 @@ pub async fn discover_peers(
     }
 }
 
-#[doc(hidden)]
-pub use self::discover_peers as find;
-
 /// Drops a member's discovered address once it responds at its recorded one, as when DNS has caught up with a new pod.
 async fn return_to_recorded_addresses(cluster: ClusterId, consensus: &Consensus, connector: &Connector) {
     let members = consensus.membership().borrow().clone();
@@ -110,3 +107,7 @@ async fn probe_node_id(candidate: &str, cluster: ClusterId, connector: &Connecto
     let status = response.ok()?.ok()?.into_inner();
     (status.cluster_id == cluster.to_string()).then_some(status.node?.id)
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::discover_peers as find;

@@ -47,9 +47,6 @@ pub struct Joined {
     pub neighbours: Neighbours,
 }
 
-#[doc(hidden)]
-pub use self::Joined as Taken;
-
 /// Sends join requests to `seeds` until a member accepts or permanently refuses.
 ///
 /// # Errors
@@ -117,9 +114,6 @@ pub async fn request_join(applicant: &Applicant, address: &str, connector: &Conn
     })
 }
 
-#[doc(hidden)]
-pub use self::request_join as ask;
-
 /// Fails if the member's binary predates standbys, because it would ignore the flag and add a voter.
 async fn check_supports_standbys(address: &str, connector: &Connector) -> Result<(), Status> {
     let mut client = ClusterServiceClient::new(connector(address, None));
@@ -149,6 +143,10 @@ fn is_permanent_failure(status: &Status) -> bool {
         _ => false,
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{Joined as Taken, request_join as ask};
 
 #[cfg(test)]
 mod tests {

@@ -52,9 +52,6 @@ pub async fn apply_configured_lanes(
     }
 }
 
-#[doc(hidden)]
-pub use self::apply_configured_lanes as take_over_lanes;
-
 /// Defines `lanes` in the cluster, retrying lanes that are busy with a container.
 ///
 /// `changed` is false if the file was already applied or the node is new. In that case only lanes that never existed
@@ -116,6 +113,10 @@ async fn define_lane(consensus: &Consensus, ledger: &Ledger, spec: &LaneSpec) ->
     let command = config_command(request, None, ExternalBody::DefineLane(spec.clone()))?;
     consensus.propose(vec![command]).await.pop()?.ok()
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::apply_configured_lanes as take_over_lanes;
 
 #[cfg(test)]
 mod tests {

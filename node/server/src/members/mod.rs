@@ -11,18 +11,6 @@ pub(crate) mod removal;
 mod standby;
 mod zone;
 
-#[doc(hidden)]
-pub use self::Joined as Taken;
-#[doc(hidden)]
-pub use self::apply_configured_lanes as take_over_lanes;
-#[doc(hidden)]
-pub use self::discover_peers as find;
-#[doc(hidden)]
-pub use self::reconcile_membership as bring_in_line;
-#[doc(hidden)]
-pub use self::request_join as ask;
-#[doc(hidden)]
-pub use self::run_bootstrap as found;
 pub use bootstrap::run_bootstrap;
 pub use discovery::discover_peers;
 pub use enrolling::enrol;
@@ -32,3 +20,10 @@ pub(crate) use reconciler::reconcile;
 pub use reconciler::reconcile_membership;
 pub(crate) use standby::measure_lag;
 pub use zone::report_zone;
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    Joined as Taken, apply_configured_lanes as take_over_lanes, discover_peers as find,
+    reconcile_membership as bring_in_line, request_join as ask, run_bootstrap as found,
+};

@@ -48,9 +48,6 @@ pub async fn reconcile_membership(me: NodeId, consensus: Consensus, heartbeats: 
     reconcile(me, consensus, heartbeats, None, stop).await;
 }
 
-#[doc(hidden)]
-pub use self::reconcile_membership as bring_in_line;
-
 /// Reconciles the membership while this node leads, until `stop` is cancelled.
 pub(crate) async fn reconcile(
     me: NodeId,
@@ -235,6 +232,10 @@ async fn execute(step: &Step, consensus: &Consensus, heartbeats: &Heartbeats) ->
         },
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::reconcile_membership as bring_in_line;
 
 #[cfg(test)]
 mod tests {

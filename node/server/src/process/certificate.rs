@@ -72,9 +72,6 @@ pub fn load_identity(config: &mut NodeConfig) -> anyhow::Result<Option<Identity>
     Ok(Some(identity))
 }
 
-#[doc(hidden)]
-pub use self::load_identity as identify;
-
 /// Gives a node without `node.id` the id of its certificate. If that is not among `cluster.peers`, the node joins through them.
 fn adopt_certificate_id(config: &mut NodeConfig, id: NodeId) -> anyhow::Result<()> {
     config.node.id = id;
@@ -239,3 +236,7 @@ pub fn warnings(identity: &Identity) -> Vec<String> {
     }
     warnings
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::load_identity as identify;

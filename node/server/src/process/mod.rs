@@ -21,8 +21,6 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 pub use self::certificate::{load_identity, warnings as certificate_warnings};
-#[doc(hidden)]
-pub use self::load_identity as identify;
 use self::startup::{ServerTask, Startup};
 use crate::heartbeat::Heartbeats;
 use crate::link::HostSlot;
@@ -52,9 +50,6 @@ pub enum ExitReason {
     /// The node is a standby, and `cluster promote` needs its data directory.
     Promoting,
 }
-
-#[doc(hidden)]
-pub use self::ExitReason as Ended;
 
 /// A running node.
 pub struct Process {
@@ -282,3 +277,7 @@ pub fn run_on<'a>(
         }
     })
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ExitReason as Ended, load_identity as identify};

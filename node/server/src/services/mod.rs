@@ -111,9 +111,6 @@ pub struct GrpcServices {
     webhooks: crate::webhooks::Webhooks,
 }
 
-#[doc(hidden)]
-pub use self::GrpcServices as Gateway;
-
 /// The node components that the services depend on.
 pub struct ServiceDependencies {
     /// The cluster's id.
@@ -165,9 +162,6 @@ pub struct ServiceDependencies {
     /// Cancelled on shutdown, which ends every stream.
     pub stop: CancellationToken,
 }
-
-#[doc(hidden)]
-pub use self::ServiceDependencies as Parts;
 
 impl GrpcServices {
     /// Creates the services and starts the personal data store and the selector. Also starts the search index if the
@@ -329,11 +323,6 @@ impl GrpcServices {
         let _ = self.core.trace_export.set((traces, collector));
     }
 
-    #[doc(hidden)]
-    pub fn send_traces(&self, traces: InspectionTracer, collector: Collector) {
-        self.export_traces_to(traces, collector)
-    }
-
     /// Returns this node's personal data store.
     pub(crate) fn personal_data(&self) -> PersonalData {
         self.core.personal.clone()
@@ -344,13 +333,22 @@ impl GrpcServices {
         self.metrics.collect()
     }
 
-    #[doc(hidden)]
-    pub fn figures(&self) -> Vec<MetricFamily> {
-        self.collect_metrics()
-    }
-
     /// Checks whether clients and load balancers should use this node. The error gives the reason if not.
     pub fn is_ready(&self) -> Result<(), String> {
         self.metrics.check_ready()
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{GrpcServices as Gateway, ServiceDependencies as Parts};
+
+#[doc(hidden)]
+impl GrpcServices {
+    pub fn send_traces(&self, traces: InspectionTracer, collector: Collector) {
+        self.export_traces_to(traces, collector)
+    }
+    pub fn figures(&self) -> Vec<MetricFamily> {
+        self.collect_metrics()
     }
 }

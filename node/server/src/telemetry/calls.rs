@@ -21,9 +21,6 @@ const BUCKET_BOUNDS_SECS: &[f64] = &[
 #[derive(Debug, Clone, Default)]
 pub struct RpcDurations(Arc<Mutex<BTreeMap<(&'static str, &'static str), HistogramData>>>);
 
-#[doc(hidden)]
-pub use self::RpcDurations as Durations;
-
 impl RpcDurations {
     fn record(&self, method: &'static str, status: &'static str, seconds: f64) {
         let mut histograms = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -46,11 +43,6 @@ impl RpcDurations {
             ];
             metric.with_histogram(labels, histogram.clone())
         })
-    }
-
-    #[doc(hidden)]
-    pub fn figure(&self) -> MetricFamily {
-        self.metric()
     }
 }
 
@@ -121,8 +113,16 @@ pub fn status_code_name(code: Code) -> &'static str {
     }
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::status_code_name as word;
+pub use self::{RpcDurations as Durations, status_code_name as word};
+
+#[doc(hidden)]
+impl RpcDurations {
+    pub fn figure(&self) -> MetricFamily {
+        self.metric()
+    }
+}
 
 #[cfg(test)]
 mod tests {

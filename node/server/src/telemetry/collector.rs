@@ -114,20 +114,10 @@ impl Collector {
         (self.wall_clock)() * 1_000_000
     }
 
-    #[doc(hidden)]
-    pub fn now(&self) -> u64 {
-        self.now_ns()
-    }
-
     /// Queues a span for export without blocking. Drops the span if the queue is full.
     pub fn send_span(&self, span: Span) {
         let full = self.spans.as_ref().is_some_and(|spans| spans.try_send(span).is_err());
         self.count_dropped(u64::from(full));
-    }
-
-    #[doc(hidden)]
-    pub fn send(&self, span: Span) {
-        self.send_span(span)
     }
 
     /// Queues a log line for export without blocking. Drops the line if the queue is full.
@@ -137,11 +127,6 @@ impl Collector {
             .as_ref()
             .is_some_and(|lines| lines.try_send((line, self.now_ns(), trace)).is_err());
         self.count_dropped(u64::from(full));
-    }
-
-    #[doc(hidden)]
-    pub fn tell(&self, line: LogLine, trace: Option<[u8; 16]>) {
-        self.send_log(line, trace)
     }
 
     /// Returns the number of dropped spans and log lines.
@@ -245,5 +230,19 @@ impl Shared {
                 shared.export(&exporter, request, 0).await;
             }
         });
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Collector {
+    pub fn now(&self) -> u64 {
+        self.now_ns()
+    }
+    pub fn send(&self, span: Span) {
+        self.send_span(span)
+    }
+    pub fn tell(&self, line: LogLine, trace: Option<[u8; 16]>) {
+        self.send_log(line, trace)
     }
 }

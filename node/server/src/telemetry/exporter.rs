@@ -34,9 +34,6 @@ pub struct Exporters {
     pub warnings: BTreeSet<String>,
 }
 
-#[doc(hidden)]
-pub use self::Exporters as Export;
-
 impl std::fmt::Debug for Exporters {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Export")
@@ -297,6 +294,10 @@ impl Exporter {
             .map_err(|_| Failure::permanent("the response is not OTLP; check the collector's URL"))
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::Exporters as Export;
 
 #[cfg(test)]
 mod tests {

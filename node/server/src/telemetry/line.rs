@@ -19,9 +19,6 @@ pub struct LogLine {
     pub about: Vec<(&'static str, String)>,
 }
 
-#[doc(hidden)]
-pub use self::LogLine as Line;
-
 impl LogLine {
     pub(super) fn from_event(event: &Event<'_>) -> Self {
         let metadata = event.metadata();
@@ -55,3 +52,7 @@ impl Visit for LogLine {
         self.record_str(field, &format!("{value:?}"));
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::LogLine as Line;

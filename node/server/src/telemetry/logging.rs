@@ -25,9 +25,6 @@ static LOG_EXPORT: ArcSwapOption<(InspectionTracer, Collector)> = ArcSwapOption:
 #[derive(Debug)]
 pub struct LogFilterHandle(reload::Handle<EnvFilter, Registry>);
 
-#[doc(hidden)]
-pub use self::LogFilterHandle as Lines;
-
 impl LogFilterHandle {
     /// Replaces the log filter.
     ///
@@ -35,11 +32,6 @@ impl LogFilterHandle {
     /// Fails if the filter cannot be parsed.
     pub fn set_filter(&self, filter: &str) -> anyhow::Result<()> {
         Ok(self.0.reload(parse_filter(filter)?)?)
-    }
-
-    #[doc(hidden)]
-    pub fn choose(&self, filter: &str) -> anyhow::Result<()> {
-        self.set_filter(filter)
     }
 }
 
@@ -68,9 +60,6 @@ pub fn init_logging(log: &LogSection) -> anyhow::Result<LogFilterHandle> {
     let _ = subscriber.with(ExportLayer::default()).try_init();
     Ok(LogFilterHandle(handle))
 }
-
-#[doc(hidden)]
-pub use self::init_logging as start;
 
 fn append_text_field(line: &mut String, name: &str, value: &str) {
     line.truncate(line.trim_end().len());
@@ -175,5 +164,13 @@ pub fn init_cli_logging() {
         .try_init();
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::init_cli_logging as start_quiet;
+pub use self::{LogFilterHandle as Lines, init_cli_logging as start_quiet, init_logging as start};
+
+#[doc(hidden)]
+impl LogFilterHandle {
+    pub fn choose(&self, filter: &str) -> anyhow::Result<()> {
+        self.set_filter(filter)
+    }
+}

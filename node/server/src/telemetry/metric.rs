@@ -18,9 +18,6 @@ pub enum MetricKind {
     Histogram,
 }
 
-#[doc(hidden)]
-pub use self::MetricKind as Kind;
-
 /// A metric family.
 #[derive(Debug, Clone, PartialEq)]
 pub struct MetricFamily {
@@ -35,9 +32,6 @@ pub struct MetricFamily {
     /// One data point for each label set.
     pub points: Vec<Point>,
 }
-
-#[doc(hidden)]
-pub use self::MetricFamily as Figure;
 
 /// A data point: a value and its labels.
 #[derive(Debug, Clone, PartialEq)]
@@ -68,9 +62,6 @@ pub struct HistogramData {
     exemplars: Vec<Option<(f64, String)>>,
 }
 
-#[doc(hidden)]
-pub use self::HistogramData as Spread;
-
 impl HistogramData {
     /// Creates an empty histogram. `bounds` must be in ascending order.
     pub fn with_bounds(bounds: &'static [f64]) -> Self {
@@ -80,11 +71,6 @@ impl HistogramData {
             sum: 0.0,
             exemplars: vec![None; bounds.len() + 1],
         }
-    }
-
-    #[doc(hidden)]
-    pub fn over(bounds: &'static [f64]) -> Self {
-        Self::with_bounds(bounds)
     }
 
     /// Records a value. If `trace_id` is given, the value becomes its bucket's exemplar.
@@ -131,21 +117,11 @@ impl MetricFamily {
         Self { unit, ..self }
     }
 
-    #[doc(hidden)]
-    pub fn in_unit(self, unit: &'static str) -> Self {
-        self.with_unit(unit)
-    }
-
     /// Adds a value without labels.
     #[must_use]
     #[expect(clippy::cast_precision_loss, reason = "rounding above 2^53 is acceptable")]
     pub fn with_value(self, value: u64) -> Self {
         self.with_point(Vec::new(), value as f64)
-    }
-
-    #[doc(hidden)]
-    pub fn is(self, value: u64) -> Self {
-        self.with_value(value)
     }
 
     /// Adds a value with these labels.
@@ -154,11 +130,6 @@ impl MetricFamily {
         let value = Value::Number(value);
         self.points.push(Point { labels, value });
         self
-    }
-
-    #[doc(hidden)]
-    pub fn at(self, labels: Vec<(&'static str, String)>, value: f64) -> Self {
-        self.with_point(labels, value)
     }
 
     /// Adds these labelled values.
@@ -170,22 +141,12 @@ impl MetricFamily {
         self
     }
 
-    #[doc(hidden)]
-    pub fn with(self, points: impl IntoIterator<Item = (Vec<(&'static str, String)>, f64)>) -> Self {
-        self.with_points(points)
-    }
-
     /// Adds a histogram with these labels.
     #[must_use]
     pub fn with_histogram(mut self, labels: Vec<(&'static str, String)>, histogram: HistogramData) -> Self {
         let value = Value::Spread(histogram);
         self.points.push(Point { labels, value });
         self
-    }
-
-    #[doc(hidden)]
-    pub fn spread(self, labels: Vec<(&'static str, String)>, spread: HistogramData) -> Self {
-        self.with_histogram(labels, spread)
     }
 }
 
@@ -199,9 +160,6 @@ pub fn render_openmetrics(metrics: &[MetricFamily]) -> String {
     text.push_str("# EOF\n");
     text
 }
-
-#[doc(hidden)]
-pub use self::render_openmetrics as text;
 
 fn write_metric(text: &mut String, metric: &MetricFamily) -> std::fmt::Result {
     let MetricFamily { name, unit, help, .. } = metric;
@@ -275,6 +233,36 @@ fn write_labels(text: &mut String, labels: &[(&str, String)], bound: Option<&str
         text.push('}');
     }
     Ok(())
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{HistogramData as Spread, MetricFamily as Figure, MetricKind as Kind, render_openmetrics as text};
+
+#[doc(hidden)]
+impl HistogramData {
+    pub fn over(bounds: &'static [f64]) -> Self {
+        Self::with_bounds(bounds)
+    }
+}
+
+#[doc(hidden)]
+impl MetricFamily {
+    pub fn in_unit(self, unit: &'static str) -> Self {
+        self.with_unit(unit)
+    }
+    pub fn is(self, value: u64) -> Self {
+        self.with_value(value)
+    }
+    pub fn at(self, labels: Vec<(&'static str, String)>, value: f64) -> Self {
+        self.with_point(labels, value)
+    }
+    pub fn with(self, points: impl IntoIterator<Item = (Vec<(&'static str, String)>, f64)>) -> Self {
+        self.with_points(points)
+    }
+    pub fn spread(self, labels: Vec<(&'static str, String)>, spread: HistogramData) -> Self {
+        self.with_histogram(labels, spread)
+    }
 }
 
 #[cfg(test)]

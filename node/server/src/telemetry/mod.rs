@@ -25,16 +25,8 @@ mod repeats;
 pub mod trace;
 pub mod trace_export;
 
-#[doc(hidden)]
-pub use self::Exporters as Export;
-#[doc(hidden)]
-pub use self::LogFilterHandle as Lines;
 pub use self::environment::with_environment;
 pub use self::exporter::Exporters;
-#[doc(hidden)]
-pub use self::init_cli_logging as start_quiet;
-#[doc(hidden)]
-pub use self::init_logging as start;
 pub use self::logging::{LogFilterHandle, init_cli_logging, init_logging};
 
 /// The former path of [`metric`].
@@ -46,3 +38,7 @@ pub mod figure {
 pub mod journeys {
     pub use super::trace_export::*;
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{Exporters as Export, LogFilterHandle as Lines, init_cli_logging as start_quiet, init_logging as start};

@@ -50,9 +50,6 @@ fn examination_label(found: bool) -> &'static str {
 #[derive(Debug, Clone)]
 pub struct PortMetrics(Arc<Mutex<Counters>>);
 
-#[doc(hidden)]
-pub use self::PortMetrics as Port;
-
 #[derive(Debug)]
 struct Counters {
     /// Determines which inspections have an exported trace that can serve as an exemplar.
@@ -187,11 +184,6 @@ impl PortMetrics {
                 &counters.turn_time,
             ),
         ]
-    }
-
-    #[doc(hidden)]
-    pub fn figures(&self) -> Vec<MetricFamily> {
-        self.metrics()
     }
 }
 
@@ -335,5 +327,16 @@ impl Counters {
         if let Some(visit) = self.open_visits.get_mut(&inspection) {
             change(visit);
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::PortMetrics as Port;
+
+#[doc(hidden)]
+impl PortMetrics {
+    pub fn figures(&self) -> Vec<MetricFamily> {
+        self.metrics()
     }
 }

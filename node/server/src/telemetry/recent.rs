@@ -38,6 +38,7 @@ pub fn redact_person_names(text: &str) -> String {
     redacted
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::redact_person_names as without_people;
 

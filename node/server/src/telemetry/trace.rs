@@ -52,25 +52,14 @@ pub struct InspectionTracer {
     pub releases_percent: u8,
 }
 
-#[doc(hidden)]
-pub use self::InspectionTracer as Traces;
-
 /// Maps each placement epoch to the node that ran the actor. Epochs are unique across actors.
 pub type NodesByEpoch = BTreeMap<Epoch, NodeId>;
-
-#[doc(hidden)]
-pub use self::NodesByEpoch as Homes;
 
 impl InspectionTracer {
     /// Returns the id of an inspection's root span.
     pub fn root_span_id(&self, no: InspectionNo) -> SpanId {
         let digest = self.digest(&[&no.0.to_be_bytes()]);
         (trace_id_from(&digest), span_id_from(&digest))
-    }
-
-    #[doc(hidden)]
-    pub fn root(&self, no: InspectionNo) -> SpanId {
-        self.root_span_id(no)
     }
 
     /// Returns an inspection's trace id in hexadecimal.
@@ -82,11 +71,6 @@ impl InspectionTracer {
             .collect()
     }
 
-    #[doc(hidden)]
-    pub fn id(&self, no: InspectionNo) -> String {
-        self.trace_id_hex(no)
-    }
-
     /// Returns whether an inspection is traced: always, unless it was `released` immediately, in which case
     /// `releases_percent` applies. All nodes reach the same decision.
     pub fn is_sampled(&self, no: InspectionNo, released: bool) -> bool {
@@ -94,19 +78,9 @@ impl InspectionTracer {
         !released || hash_prefix * 100 < u32::from(self.releases_percent) << 16
     }
 
-    #[doc(hidden)]
-    pub fn keeps(&self, no: InspectionNo, released: bool) -> bool {
-        self.is_sampled(no, released)
-    }
-
     /// Converts a time on the port's clock to wall-clock nanoseconds since the Unix epoch.
     pub fn to_unix_nanos(&self, at: Timestamp) -> u64 {
         self.clock.real_nanos(at)
-    }
-
-    #[doc(hidden)]
-    pub fn nanos(&self, at: Timestamp) -> u64 {
-        self.to_unix_nanos(at)
     }
 
     /// Creates a child of an inspection's root span. The caller sets its times.
@@ -127,11 +101,6 @@ impl InspectionTracer {
             links: Vec::new(),
             failed: None,
         }
-    }
-
-    #[doc(hidden)]
-    pub fn step(&self, no: InspectionNo, name: &'static str, entry: EntryNo) -> Span {
-        self.child_span(no, name, entry)
     }
 
     /// Creates a span that ends at a log entry, attributed to the node of that entry's actor.
@@ -217,11 +186,6 @@ impl InspectionTracer {
         spans
     }
 
-    #[doc(hidden)]
-    pub fn screening(&self, no: InspectionNo, entries: &[(EntryNo, Leaf)], nodes: &NodesByEpoch) -> Vec<Span> {
-        self.screening_spans(no, entries, nodes)
-    }
-
     /// Creates the replication span of a conclusion, from the leader's timestamp `at` until `node` received the entry
     /// at wall-clock time `received_ns`.
     pub fn commit_span(&self, no: InspectionNo, entry: EntryNo, at: Timestamp, node: NodeId, received_ns: u64) -> Span {
@@ -231,11 +195,6 @@ impl InspectionTracer {
         (span.id.1, span.node) = (span_id_from(&digest), Some(node));
         (span.begin, span.end) = (self.to_unix_nanos(at), received_ns);
         span
-    }
-
-    #[doc(hidden)]
-    pub fn commit(&self, no: InspectionNo, entry: EntryNo, at: Timestamp, node: NodeId, received_ns: u64) -> Span {
-        self.commit_span(no, entry, at, node, received_ns)
     }
 
     /// Creates a span for a ruling, departure or visit closure. These follow a long wait, so each gets a separate trace
@@ -256,11 +215,6 @@ impl InspectionTracer {
         span.about.extend(attributes);
         span.links.push(self.root_span_id(no));
         Some(span)
-    }
-
-    #[doc(hidden)]
-    pub fn later(&self, no: InspectionNo, entry: EntryNo, leaf: &Leaf) -> Option<Span> {
-        self.follow_up_span(no, entry, leaf)
     }
 
     fn digest(&self, parts: &[&[u8]]) -> Digest {
@@ -284,15 +238,44 @@ pub fn parse_traceparent(traceparent: &str) -> Option<SpanId> {
     (is_sampled && id.0 != [0; 16] && id.1 != [0; 8]).then_some(id)
 }
 
-#[doc(hidden)]
-pub use self::parse_traceparent as caller;
-
 fn trace_id_from(digest: &Digest) -> [u8; 16] {
     std::array::from_fn(|at| digest.0[at])
 }
 
 fn span_id_from(digest: &Digest) -> [u8; 8] {
     std::array::from_fn(|at| digest.0[16 + at])
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{InspectionTracer as Traces, NodesByEpoch as Homes, parse_traceparent as caller};
+
+#[doc(hidden)]
+impl InspectionTracer {
+    pub fn root(&self, no: InspectionNo) -> SpanId {
+        self.root_span_id(no)
+    }
+    pub fn id(&self, no: InspectionNo) -> String {
+        self.trace_id_hex(no)
+    }
+    pub fn keeps(&self, no: InspectionNo, released: bool) -> bool {
+        self.is_sampled(no, released)
+    }
+    pub fn nanos(&self, at: Timestamp) -> u64 {
+        self.to_unix_nanos(at)
+    }
+    pub fn step(&self, no: InspectionNo, name: &'static str, entry: EntryNo) -> Span {
+        self.child_span(no, name, entry)
+    }
+    pub fn screening(&self, no: InspectionNo, entries: &[(EntryNo, Leaf)], nodes: &NodesByEpoch) -> Vec<Span> {
+        self.screening_spans(no, entries, nodes)
+    }
+    pub fn commit(&self, no: InspectionNo, entry: EntryNo, at: Timestamp, node: NodeId, received_ns: u64) -> Span {
+        self.commit_span(no, entry, at, node, received_ns)
+    }
+    pub fn later(&self, no: InspectionNo, entry: EntryNo, leaf: &Leaf) -> Option<Span> {
+        self.follow_up_span(no, entry, leaf)
+    }
 }
 
 #[cfg(test)]

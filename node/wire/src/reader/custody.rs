@@ -64,11 +64,6 @@ impl Whereabouts {
         })
     }
 
-    #[doc(hidden)]
-    pub fn announced(event: &Event) -> Option<Self> {
-        Self::from_announcement(event)
-    }
-
     /// Applies the inspection's next event. Reapplying the most recent event has no effect.
     pub fn apply(&mut self, entry: EntryNo, event: &Event) {
         self.update_permit(entry, event);
@@ -80,11 +75,6 @@ impl Whereabouts {
         self.may_leave =
             event.clearance_change().unwrap_or(self.may_leave) && !matches!(event, Event::LeftUnreleased { .. });
         self.closed |= event.closed_inspection().is_some();
-    }
-
-    #[doc(hidden)]
-    pub fn follow(&mut self, entry: EntryNo, event: &Event) {
-        self.apply(entry, event)
     }
 
     fn update_permit(&mut self, entry: EntryNo, event: &Event) {
@@ -147,5 +137,16 @@ impl Whereabouts {
                 may_leave: self.may_leave,
             },
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Whereabouts {
+    pub fn announced(event: &Event) -> Option<Self> {
+        Self::from_announcement(event)
+    }
+    pub fn follow(&mut self, entry: EntryNo, event: &Event) {
+        self.apply(entry, event)
     }
 }

@@ -21,8 +21,6 @@ pub const FILE_BYTES_MAX: usize = 30 << 20;
 /// The maximum number of files per record for each interpreted kind, such as images.
 pub const INTERPRETED_FILES_MAX: usize = 4;
 
-#[doc(hidden)]
-pub use self::INTERPRETED_FILES_MAX as INTERPRETED_MAX;
 /// The maximum length of each of a record's lists of alarms, failures and problems.
 pub const REMARKS_MAX: usize = 8;
 /// The maximum length of a licence plate, staff name or remark.
@@ -271,6 +269,10 @@ impl Submission {
         [SIGNING_CONTEXT, &names.0, &public].concat()
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::INTERPRETED_FILES_MAX as INTERPRETED_MAX;
 
 #[cfg(test)]
 mod tests {

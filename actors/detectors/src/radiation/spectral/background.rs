@@ -84,11 +84,6 @@ impl SpectralBackground {
         })
     }
 
-    #[doc(hidden)]
-    pub fn of(slice: Slice, gross: Option<Background>, origin: BackgroundOrigin) -> Option<Self> {
-        Self::from_slice(slice, gross, origin)
-    }
-
     /// Returns the number of bins.
     pub fn bins(&self) -> usize {
         self.rates.len()
@@ -150,11 +145,6 @@ impl SpectralBackground {
         self.slice.first.max(slice.first)..self.slice.end.min(slice.end)
     }
 
-    #[doc(hidden)]
-    pub fn common(&self, slice: &Slice) -> std::ops::Range<usize> {
-        self.common_bins(slice)
-    }
-
     /// Returns the counts per second of one detector's live time.
     pub fn cps(&self) -> f64 {
         self.slice.cps()
@@ -173,11 +163,6 @@ impl SpectralBackground {
     /// Returns the gross-count background, if available.
     pub fn gross_background(&self) -> Option<&Background> {
         self.gross.as_ref()
-    }
-
-    #[doc(hidden)]
-    pub fn gross(&self) -> Option<&Background> {
-        self.gross_background()
     }
 }
 
@@ -225,4 +210,18 @@ pub(super) fn estimate_continuum(slice: &Slice, peak_bins: usize) -> Vec<f64> {
     // Correct for bias: clipping follows the troughs of the noise, whose standard deviation is 1/2 after taking the
     // square root.
     roots.into_iter().map(|root| root * root + 0.5 * root).collect()
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl SpectralBackground {
+    pub fn of(slice: Slice, gross: Option<Background>, origin: BackgroundOrigin) -> Option<Self> {
+        Self::from_slice(slice, gross, origin)
+    }
+    pub fn common(&self, slice: &Slice) -> std::ops::Range<usize> {
+        self.common_bins(slice)
+    }
+    pub fn gross(&self) -> Option<&Background> {
+        self.gross_background()
+    }
 }

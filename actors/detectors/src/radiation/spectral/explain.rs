@@ -15,8 +15,6 @@ use crate::interpretation::{WEIGHT_CAP, log_sum_exp, milli_decibans};
 /// hundreds of templates.
 pub const NUCLIDE_PENALTY: f64 = 9.0;
 
-#[doc(hidden)]
-pub use self::NUCLIDE_PENALTY as PRICE;
 /// Minimum natural log-likelihood ratio of a gamma alarm with no benign explanation: 13 decibans.
 pub(super) const UNEXPLAINED_LOG_RATIO: f64 = 1.3 * LN_10;
 /// The log Bayes factor above which a gamma alarm is raised.
@@ -65,9 +63,6 @@ pub struct IdentifiedNuclide {
     pub counts: f64,
 }
 
-#[doc(hidden)]
-pub use self::IdentifiedNuclide as Named;
-
 /// The result of analysing a spectrum.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Explanation {
@@ -100,19 +95,9 @@ impl Explanation {
         self.class != NuclideClass::Background
     }
 
-    #[doc(hidden)]
-    pub fn alarms(&self) -> bool {
-        self.raises_alarm()
-    }
-
     /// Returns whether `nuclide` was identified.
     pub fn identifies(&self, nuclide: &str) -> bool {
         self.nuclides.iter().any(|identified| identified.nuclide == nuclide)
-    }
-
-    #[doc(hidden)]
-    pub fn names(&self, nuclide: &str) -> bool {
-        self.identifies(nuclide)
     }
 
     /// Returns a one-line summary of the nuclides and their counts.
@@ -415,4 +400,18 @@ fn class_of(nuclides: &[IdentifiedNuclide]) -> NuclideClass {
     threat
         .or(classes.into_iter().next())
         .unwrap_or(NuclideClass::Background)
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{IdentifiedNuclide as Named, NUCLIDE_PENALTY as PRICE};
+
+#[doc(hidden)]
+impl Explanation {
+    pub fn alarms(&self) -> bool {
+        self.raises_alarm()
+    }
+    pub fn names(&self, nuclide: &str) -> bool {
+        self.identifies(nuclide)
+    }
 }

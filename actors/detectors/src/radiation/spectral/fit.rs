@@ -161,11 +161,6 @@ impl<'t> Observation<'t> {
         self.counts[self.bins.clone()].iter().sum()
     }
 
-    #[doc(hidden)]
-    pub fn gross(&self) -> f64 {
-        self.gross_counts()
-    }
-
     /// Returns the width of a peak, in bins.
     pub(super) fn peak_bins(&self) -> usize {
         self.model.calibration.peak_bins(&self.templates().grid)
@@ -175,11 +170,6 @@ impl<'t> Observation<'t> {
     pub fn fit_background(&self) -> Fit {
         let expected: f64 = self.model.background[self.bins.clone()].iter().sum();
         self.fit((self.gross_counts() / expected).min(1.0), Vec::new())
-    }
-
-    #[doc(hidden)]
-    pub fn background(&self) -> Fit {
-        self.fit_background()
     }
 
     /// Fits the background and these templates, starting from the given counts.
@@ -444,4 +434,15 @@ fn background_discount(counts: f64, expected: f64, variance: f64) -> f64 {
     };
     let binomial = log - (counts + shape) * libm::log1p(difference / (expected + shape));
     (binomial / (log - difference)).clamp(MIN_WEIGHT, 1.0)
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl<'t> Observation<'t> {
+    pub fn gross(&self) -> f64 {
+        self.gross_counts()
+    }
+    pub fn background(&self) -> Fit {
+        self.fit_background()
+    }
 }

@@ -38,6 +38,7 @@ pub fn find_radioactive_goods(manifest: &Manifest) -> Option<(&'static str, &'st
     })
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::find_radioactive_goods as radiating;
 

@@ -77,5 +77,6 @@ pub fn find_by_name(name: &str) -> Option<&'static Nuclide> {
     })
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::find_by_name as named;

@@ -102,11 +102,6 @@ impl Rebinning {
         self.first_bin..self.end_bin
     }
 
-    #[doc(hidden)]
-    pub fn covered(&self) -> Range<usize> {
-        self.covered_bins()
-    }
-
     /// Rebins integer channel counts and adds them to `binned`. Does nothing if the number of channels does not match.
     pub fn add(&self, counts: &[u32], binned: &mut [f64]) {
         let sum = |counts: &[u32]| counts.iter().map(|count| u64::from(*count)).sum::<u64>() as f64;
@@ -153,6 +148,14 @@ impl Rebinning {
                 *bin += partial.share * (*count).into();
             }
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Rebinning {
+    pub fn covered(&self) -> Range<usize> {
+        self.covered_bins()
     }
 }
 

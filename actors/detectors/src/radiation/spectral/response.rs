@@ -106,11 +106,6 @@ impl Detector {
         Some(Self { fwhm_662_kev, ..kind })
     }
 
-    #[doc(hidden)]
-    pub fn declared(description: &DetectorDescription) -> Option<Self> {
-        Self::from_description(description)
-    }
-
     /// Returns the detector type whose nominal FWHM at 662 keV is closest to the given value.
     pub fn from_resolution(fwhm_662_kev: f64) -> Self {
         match fwhm_662_kev {
@@ -121,20 +116,10 @@ impl Detector {
         }
     }
 
-    #[doc(hidden)]
-    pub fn of_resolution(fwhm_662_kev: f64) -> Self {
-        Self::from_resolution(fwhm_662_kev)
-    }
-
     /// Guesses sodium iodide or germanium from the channel width. Germanium channels are rarely wider than 0.5 keV, and
     /// scintillator channels are rarely that narrow.
     pub fn from_channel_width(kev: f64) -> Self {
         if kev < 0.75 { Self::HPGE } else { Self::NAI }
-    }
-
-    #[doc(hidden)]
-    pub fn of_channel_width(kev: f64) -> Self {
-        Self::from_channel_width(kev)
     }
 
     /// Returns a peak's FWHM in keV, from a noise term and a term that grows with the square root of the energy.
@@ -215,4 +200,18 @@ impl Detector {
 fn mean_transfer(kev: f64) -> f64 {
     let a = kev / ELECTRON_KEV;
     kev * a / (1.0 + 2.0 * a) * (1.0 + 0.15 * a / (1.0 + a))
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Detector {
+    pub fn declared(description: &DetectorDescription) -> Option<Self> {
+        Self::from_description(description)
+    }
+    pub fn of_resolution(fwhm_662_kev: f64) -> Self {
+        Self::from_resolution(fwhm_662_kev)
+    }
+    pub fn of_channel_width(kev: f64) -> Self {
+        Self::from_channel_width(kev)
+    }
 }

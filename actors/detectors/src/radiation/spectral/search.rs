@@ -28,11 +28,6 @@ impl Observation<'_> {
         fits.max_by(|a, b| self.penalised_score(a, 0.0).total_cmp(&self.penalised_score(b, 0.0)))
     }
 
-    #[doc(hidden)]
-    pub fn extended(&self, fit: &Fit, allowed: impl Fn(NuclideClass) -> bool) -> Option<Fit> {
-        self.best_extension(fit, allowed)
-    }
-
     /// Returns one fit per shortlisted candidate, each adding a nuclide to `fit`.
     pub(super) fn extensions(&self, fit: &Fit, allowed: impl Fn(NuclideClass) -> bool) -> Vec<Fit> {
         let fitted = self.nuclides(fit);
@@ -113,11 +108,6 @@ impl Observation<'_> {
             }
         }
         best
-    }
-
-    #[doc(hidden)]
-    pub fn relaxed(&self, fit: &Fit) -> Fit {
-        self.refit_with_best_shielding(fit)
     }
 
     /// Adds a second template of an already fitted nuclide if that improves the penalised log-likelihood.
@@ -224,5 +214,16 @@ impl Observation<'_> {
             seen.push(nuclide);
         }
         fit.log_likelihood - self.penalty_factor * cost
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Observation<'_> {
+    pub fn extended(&self, fit: &Fit, allowed: impl Fn(NuclideClass) -> bool) -> Option<Fit> {
+        self.best_extension(fit, allowed)
+    }
+    pub fn relaxed(&self, fit: &Fit) -> Fit {
+        self.refit_with_best_shielding(fit)
     }
 }

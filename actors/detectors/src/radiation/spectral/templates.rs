@@ -60,13 +60,8 @@ impl Shielding {
     /// [`Shielding::THIN_STEEL_AND_LEAD`].
     pub const BASIC: [Self; 5] = [Self::None, Self::Light, Self::Steel, Self::Heavy, Self::Peaks];
 
-    #[doc(hidden)]
-    pub const ALL: [Self; 5] = Self::BASIC;
     /// The thin steel and lead shieldings.
     pub const THIN_STEEL_AND_LEAD: [Self; 5] = [Self::Wall, Self::Plate, Self::Lead, Self::Holder, Self::Cask];
-
-    #[doc(hidden)]
-    pub const FURTHER: [Self; 5] = Self::THIN_STEEL_AND_LEAD;
 
     /// Returns the label used in reports.
     pub fn as_str(self) -> &'static str {
@@ -401,4 +396,11 @@ fn support(shape: &[f64]) -> Range<usize> {
     let first = shape.iter().position(|share| *share > 0.0).unwrap_or(0);
     let end = shape.iter().rposition(|share| *share > 0.0).map_or(0, |last| last + 1);
     first..end.max(first)
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Shielding {
+    pub const ALL: [Self; 5] = Self::BASIC;
+    pub const FURTHER: [Self; 5] = Self::THIN_STEEL_AND_LEAD;
 }

@@ -18,8 +18,6 @@ use crate::radiography::outline::Bounds;
 /// Number of features per candidate.
 pub const CANDIDATE_FEATURE_COUNT: usize = 7 + 3 * MEASURES + 30 + 13 + 5 + 3 * 2 + 4 * 3 + MATCH_FEATURES;
 
-#[doc(hidden)]
-pub use self::CANDIDATE_FEATURE_COUNT as FEATURES;
 /// A feature is stored as `asinh(value) * FEATURE_SCALE`.
 const FEATURE_SCALE: f32 = 4_096.0;
 /// Container fittings are visible only within this distance of either end.
@@ -232,3 +230,7 @@ fn outline_features(field: &Field, window: &Window) -> [f32; 4] {
     rises.sort_unstable_by(f32::total_cmp);
     [falls[1], falls[RAYS / 4 + 1], falls[RAYS / 2 + 1], rises[RAYS / 2 + 1]]
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::CANDIDATE_FEATURE_COUNT as FEATURES;

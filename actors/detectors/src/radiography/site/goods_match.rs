@@ -13,13 +13,9 @@ use crate::tree::{put_list, take_list};
 /// Maximum number of reference scans in a model.
 pub const MAX_REFERENCE_SCANS: usize = 20_000;
 
-#[doc(hidden)]
-pub use self::MAX_REFERENCE_SCANS as REFERENCES_MAX;
 /// Minimum number of reference scans needed to assess a heading.
 pub const MIN_SCANS_PER_HEADING: usize = 3;
 
-#[doc(hidden)]
-pub use self::MIN_SCANS_PER_HEADING as HEADING_MIN;
 /// Share of the mass that a heading needs to represent the whole load.
 const DOMINANT_MASS_SHARE: f64 = 0.8;
 /// Number of nearest references over which distances are averaged.
@@ -44,9 +40,6 @@ pub struct GoodsMatcher {
     /// Minimum score for a mismatch finding, in thousandths.
     pub mismatch: i32,
 }
-
-#[doc(hidden)]
-pub use self::GoodsMatcher as GoodsMatch;
 
 /// Returns the four-digit Harmonised System heading of most of the declared mass, or `None` if the goods are mixed,
 /// uncoded or absent.
@@ -156,3 +149,9 @@ impl Canonical for GoodsMatcher {
         })
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    GoodsMatcher as GoodsMatch, MAX_REFERENCE_SCANS as REFERENCES_MAX, MIN_SCANS_PER_HEADING as HEADING_MIN,
+};

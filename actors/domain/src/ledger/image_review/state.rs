@@ -178,11 +178,6 @@ impl Ledger {
         self.image_reviews.duties.iter()
     }
 
-    #[doc(hidden)]
-    pub fn duties(&self) -> impl Iterator<Item = (&Principal, &Duty)> {
-        self.analysts_on_duty()
-    }
-
     /// Returns the analyst's duty, if they are on duty.
     pub fn duty(&self, analyst: &Principal) -> Option<&Duty> {
         self.image_reviews.duties.get(analyst)
@@ -223,5 +218,13 @@ impl Ledger {
             disputed: self.image_reviews.disputed.len(),
             oldest: self.open_reviews().next().map(|open| open.review.opened_at),
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn duties(&self) -> impl Iterator<Item = (&Principal, &Duty)> {
+        self.analysts_on_duty()
     }
 }

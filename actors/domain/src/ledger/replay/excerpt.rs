@@ -20,9 +20,6 @@ pub struct CaseReplay {
     ledger: Ledger,
 }
 
-#[doc(hidden)]
-pub use self::CaseReplay as Excerpt;
-
 impl CaseReplay {
     /// Returns the state after the entries replayed so far.
     pub fn ledger(&self) -> &Ledger {
@@ -49,11 +46,6 @@ impl CaseReplay {
             ledger.evolve(entry, leaf);
         }
         Ok(())
-    }
-
-    #[doc(hidden)]
-    pub fn follow(&mut self, entry: EntryNo, DrawVerifiedLeaf(leaf): DrawVerifiedLeaf) -> Result<(), String> {
-        self.verify_and_apply(entry, (leaf))
     }
 }
 
@@ -280,4 +272,15 @@ fn drifting_charts(verdict: &Verdict) -> Vec<ChartKey> {
     }));
     charts.sort_unstable();
     charts
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::CaseReplay as Excerpt;
+
+#[doc(hidden)]
+impl CaseReplay {
+    pub fn follow(&mut self, entry: EntryNo, DrawVerifiedLeaf(leaf): DrawVerifiedLeaf) -> Result<(), String> {
+        self.verify_and_apply(entry, (leaf))
+    }
 }

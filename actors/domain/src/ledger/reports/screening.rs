@@ -100,11 +100,6 @@ impl PartyRole {
         let should_store = (role.is_some() && !is_code) || !references_in(value).is_empty();
         should_store.then(|| role.filter(|role| *role == Self::Carrier).unwrap_or(Self::Other))
     }
-
-    #[doc(hidden)]
-    pub fn of_routine_text(role: Option<Self>, value: &str) -> Option<Self> {
-        Self::for_routine_text(role, value)
-    }
 }
 
 impl Manifest {
@@ -133,6 +128,14 @@ impl Finding {
             None if findings.len() < FINDINGS_MAX => findings.push(self),
             None => {}
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl PartyRole {
+    pub fn of_routine_text(role: Option<Self>, value: &str) -> Option<Self> {
+        Self::for_routine_text(role, value)
     }
 }
 

@@ -42,11 +42,6 @@ impl Ledger {
             .filter(move |case| is_stopped_by(case, cause))
     }
 
-    #[doc(hidden)]
-    pub fn stopped_by(&self, cause: &Cause) -> impl Iterator<Item = &Arc<Inspection>> {
-        self.inspections_stopped_by(cause)
-    }
-
     pub(in crate::ledger) fn withdraw_cause(
         &self,
         by: &Principal,
@@ -237,5 +232,13 @@ fn is_stopped_by(case: &Inspection, cause: &Cause) -> bool {
         }
         Cause::Scan(_) => false,
         Cause::List(name) => case.open_hits().any(|hit| hit.list == *name),
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn stopped_by(&self, cause: &Cause) -> impl Iterator<Item = &Arc<Inspection>> {
+        self.inspections_stopped_by(cause)
     }
 }

@@ -36,11 +36,6 @@ impl Ledger {
                 .is_none()
     }
 
-    #[doc(hidden)]
-    pub fn awaits_assessment(&self, case: &Inspection) -> bool {
-        self.awaits_canary_assessment(case)
-    }
-
     /// Returns the lanes that measured a container. Empty if the container is not ready for its conclusion or cannot be
     /// assessed.
     fn measuring_lanes_if_ready(&self, case: &Inspection) -> Vec<LaneId> {
@@ -159,5 +154,13 @@ fn check_reinterpreted(case: &Inspection, item: &Evidence, earlier_items: &[Evid
         refuse("it drops a finding about refused or missing readings")
     } else {
         Ok(())
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn awaits_assessment(&self, case: &Inspection) -> bool {
+        self.awaits_canary_assessment(case)
     }
 }

@@ -37,9 +37,6 @@ pub enum UnmetCriterion {
     Disparities(u32),
 }
 
-#[doc(hidden)]
-pub use self::UnmetCriterion as Checkpoint;
-
 impl fmt::Display for UnmetCriterion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
@@ -102,11 +99,6 @@ impl Ledger {
         .into_iter()
         .filter_map(|(unmet, criterion)| unmet.then_some(criterion))
         .collect()
-    }
-
-    #[doc(hidden)]
-    pub fn unmet_checkpoints(&self, policy: &Digest, by: Option<&Principal>, now: Timestamp) -> Vec<UnmetCriterion> {
-        self.unmet_promotion_criteria(policy, by, now)
     }
 
     /// Refuses a policy that does not meet the promotion criteria, unless this is a rollback.
@@ -233,4 +225,15 @@ fn check_evaluation(evaluation: &Evaluation) -> Result<(), Refusal> {
     };
     let field = format!("evaluation.{field}");
     Err(Refusal::new(RefusalReason::InvalidArgument, field, detail))
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::UnmetCriterion as Checkpoint;
+
+#[doc(hidden)]
+impl Ledger {
+    pub fn unmet_checkpoints(&self, policy: &Digest, by: Option<&Principal>, now: Timestamp) -> Vec<UnmetCriterion> {
+        self.unmet_promotion_criteria(policy, by, now)
+    }
 }

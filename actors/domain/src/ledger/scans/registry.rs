@@ -68,11 +68,6 @@ impl Scanner {
         self.spec.quiet_ms > 0 && now.millis_since(since) > self.spec.quiet_ms
     }
 
-    #[doc(hidden)]
-    pub fn is_quiet(&self, now: Timestamp) -> bool {
-        self.is_inactive(now)
-    }
-
     /// Returns the number of scans captured in the hours that overlap the period.
     pub fn scan_count(&self, from: Timestamp, until: Timestamp) -> u64 {
         let hours = from.0 / HOUR_MS..until.0.max(from.0).div_ceil(HOUR_MS);
@@ -80,11 +75,6 @@ impl Scanner {
             .range(hours)
             .map(|(_, count)| u64::from(*count))
             .sum()
-    }
-
-    #[doc(hidden)]
-    pub fn volume(&self, from: Timestamp, until: Timestamp) -> u64 {
-        self.scan_count(from, until)
     }
 
     /// Returns the gaps that last at least the inactivity limit, clipped to the period. Gaps are based on capture time,
@@ -333,11 +323,6 @@ impl Ledger {
         })
     }
 
-    #[doc(hidden)]
-    pub fn known_scanner(&self, id: &DeviceId) -> Result<&Scanner, Refusal> {
-        self.require_scanner(id)
-    }
-
     pub(super) fn define_scanner(&self, spec: ScannerSpec) -> Result<Decision, Refusal> {
         let existing = self.scanner(&spec.id);
         if existing.is_some_and(|existing| existing.spec == spec) {
@@ -354,5 +339,23 @@ impl Ledger {
             return refuse(RefusalReason::TooMany, "scanner", detail);
         }
         lane.map_or(Ok(()), |lane| self.check_lane_accepts_scanner(lane, spec))
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Scanner {
+    pub fn is_quiet(&self, now: Timestamp) -> bool {
+        self.is_inactive(now)
+    }
+    pub fn volume(&self, from: Timestamp, until: Timestamp) -> u64 {
+        self.scan_count(from, until)
+    }
+}
+
+#[doc(hidden)]
+impl Ledger {
+    pub fn known_scanner(&self, id: &DeviceId) -> Result<&Scanner, Refusal> {
+        self.require_scanner(id)
     }
 }

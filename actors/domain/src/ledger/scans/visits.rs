@@ -107,11 +107,6 @@ impl Ledger {
         self.inspection(self.inspections_with_scan(id).find(|other| *other != no)?)
     }
 
-    #[doc(hidden)]
-    pub fn sharing_scan(&self, id: Digest, no: InspectionNo) -> Option<&Arc<Inspection>> {
-        self.other_inspection_in_scan(id, no)
-    }
-
     /// Returns the visits that scan `id` is attached to but that match none of `named`, the container numbers in its
     /// latest revision.
     pub fn misattached_visits(&self, id: Digest, named: &[EquipmentId]) -> Vec<(InspectionNo, EquipmentId)> {
@@ -133,11 +128,6 @@ impl Ledger {
             })
             .map(|slot| (slot.inspection, slot.equipment.clone()))
             .collect()
-    }
-
-    #[doc(hidden)]
-    pub fn misattached(&self, id: Digest, named: &[EquipmentId]) -> Vec<(InspectionNo, EquipmentId)> {
-        self.misattached_visits(id, named)
     }
 
     /// Returns the announced containers that an unannounced case's scans may show, each with the number of characters
@@ -310,5 +300,16 @@ impl Ledger {
             closure,
             cleared: false,
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Ledger {
+    pub fn sharing_scan(&self, id: Digest, no: InspectionNo) -> Option<&Arc<Inspection>> {
+        self.other_inspection_in_scan(id, no)
+    }
+    pub fn misattached(&self, id: Digest, named: &[EquipmentId]) -> Vec<(InspectionNo, EquipmentId)> {
+        self.misattached_visits(id, named)
     }
 }

@@ -48,9 +48,6 @@ pub struct AgencyHoldRecord {
     pub lift: Option<LiftRequest>,
 }
 
-#[doc(hidden)]
-pub use self::AgencyHoldRecord as StopRecord;
-
 canonical!(struct AgencyHoldRecord { stop, lift });
 
 /// The latest find on a bill.
@@ -129,11 +126,6 @@ impl Ledger {
     /// Returns the active agency holds: first those on containers, sorted by number, then those on bills.
     pub fn agency_holds(&self) -> impl Iterator<Item = &AgencyHoldRecord> {
         self.agency_holds.records.values()
-    }
-
-    #[doc(hidden)]
-    pub fn stops(&self) -> impl Iterator<Item = &AgencyHoldRecord> {
-        self.agency_holds()
     }
 
     /// Returns the holds on a bill. From cluster version 5, numbers match even if one of them omits the carrier code.
@@ -505,5 +497,16 @@ impl Ledger {
                 false => stops.by_container.insert(equipment, keys),
             };
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::AgencyHoldRecord as StopRecord;
+
+#[doc(hidden)]
+impl Ledger {
+    pub fn stops(&self) -> impl Iterator<Item = &AgencyHoldRecord> {
+        self.agency_holds()
     }
 }

@@ -62,11 +62,6 @@ impl CommandBody {
         by_kind.max(newest.unwrap_or(Version::V1))
     }
 
-    #[doc(hidden)]
-    pub fn needs(&self) -> Version {
-        self.required_version()
-    }
-
     fn variant_version(&self) -> Version {
         use {ActorBody as A, ClusterCommand as C, DocumentCommand as D, ExternalBody as E, VisitCommand as V};
         match self {
@@ -372,11 +367,6 @@ impl CommandBody {
                 .for_each(|sample_finding| downgrade(&mut sample_finding.finding));
         }
     }
-
-    #[doc(hidden)]
-    pub fn word_findings_for(&mut self, version: Version) {
-        self.downgrade_to(version)
-    }
 }
 
 fn needs_version_4(declaration: &PackedManifest) -> bool {
@@ -422,6 +412,17 @@ fn truncate_descriptions(version: Version, declaration: Option<&mut PackedManife
     findings.truncate(FINDINGS_MAX - 1);
     let detail = format!("cut at {TEXT_MAX} bytes; the whole text needs cluster version 3");
     findings.push(Finding::new(FindingCode::ValueUnreadable, "description", detail));
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl CommandBody {
+    pub fn needs(&self) -> Version {
+        self.required_version()
+    }
+    pub fn word_findings_for(&mut self, version: Version) {
+        self.downgrade_to(version)
+    }
 }
 
 #[cfg(test)]

@@ -216,9 +216,6 @@ pub struct InspectionSummary {
     pub withdrawn: bool,
 }
 
-#[doc(hidden)]
-pub use self::InspectionSummary as Summary;
-
 canonical!(struct InspectionSummary { equipment, rules, hits, found, records, photos, seized, withdrawn });
 
 impl InspectionSummary {
@@ -239,3 +236,7 @@ impl InspectionSummary {
         }
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::InspectionSummary as Summary;

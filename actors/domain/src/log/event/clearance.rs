@@ -148,8 +148,11 @@ impl Event {
             | events_in!(Webhook) => None,
         }
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Event {
     pub fn clearance(&self) -> Option<bool> {
         self.clearance_change()
     }

@@ -28,11 +28,6 @@ impl Event {
         }
     }
 
-    #[doc(hidden)]
-    pub fn closes(&self) -> Option<InspectionNo> {
-        self.closed_inspection()
-    }
-
     /// Returns the full policy embedded in this event, if any.
     pub fn policy(&self) -> Option<&Arc<Policy>> {
         match self {
@@ -82,5 +77,13 @@ impl Event {
         Timestamp::skip(reader)?;
         Actor::skip(reader)?;
         Ok(CONFIGURATION_TAGS.contains(&u8::take(reader)?))
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Event {
+    pub fn closes(&self) -> Option<InspectionNo> {
+        self.closed_inspection()
     }
 }

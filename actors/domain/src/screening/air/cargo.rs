@@ -35,9 +35,6 @@ pub enum CarbonDioxideResult {
     Excess(Score),
 }
 
-#[doc(hidden)]
-pub use self::CarbonDioxideResult as CarbonDioxide;
-
 impl CarbonDioxideResult {
     /// Compares a measurement with the declared goods.
     pub fn assess(gases: &[GasReading], manifest: &Manifest) -> Self {
@@ -53,11 +50,6 @@ impl CarbonDioxideResult {
             true => Self::Explained,
             false => Self::Excess(excess),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn of(gases: &[GasReading], manifest: &Manifest) -> Self {
-        Self::assess(gases, manifest)
     }
 
     /// The unexplained excess in ppm, which is the score of a gas analyser.
@@ -98,4 +90,15 @@ fn emits_carbon_dioxide(item: &GoodsItem) -> bool {
         |word: &str| words(EMITTING_WORDS).any(|keyword| matches!(word.strip_prefix(keyword), Some("" | "s" | "es")));
     words(EMITTING_CODES).any(|prefix| item.commodity_code.starts_with(prefix))
         || (item.commodity_code.is_empty() && words(&text).any(is_listed))
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::CarbonDioxideResult as CarbonDioxide;
+
+#[doc(hidden)]
+impl CarbonDioxideResult {
+    pub fn of(gases: &[GasReading], manifest: &Manifest) -> Self {
+        Self::assess(gases, manifest)
+    }
 }

@@ -13,8 +13,6 @@ pub const RULES_MAX: usize = 64;
 /// The maximum number of points in a calibration table.
 pub const CALIBRATION_POINTS_MAX: usize = 1024;
 
-#[doc(hidden)]
-pub use self::CALIBRATION_POINTS_MAX as POINTS_MAX;
 /// The length of the longest Harmonised System code, including national digits.
 const COMMODITY_PREFIX_MAX: usize = 12;
 /// The maximum coefficient of a modality, in thousandths.
@@ -301,6 +299,10 @@ impl Policy {
         }
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::CALIBRATION_POINTS_MAX as POINTS_MAX;
 
 #[cfg(test)]
 mod tests {

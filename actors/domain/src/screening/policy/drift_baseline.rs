@@ -15,8 +15,6 @@ use crate::sensing::evidence::{Modality, WEIGHT_LIMIT};
 /// The largest absolute sum of the six weights of a piece of evidence, in milli-decibans.
 pub const WEIGHT_SUM_LIMIT: i32 = 6 * WEIGHT_LIMIT;
 
-#[doc(hidden)]
-pub use self::WEIGHT_SUM_LIMIT as SUM_LIMIT;
 /// The largest shift that may be monitored, in thousandths of a standard deviation: a larger one is obvious without a chart.
 const SHIFT_MAX: u32 = 5_000;
 /// Valid alarm limits, in micro-nats. A lower one is reached by chance every few containers, a higher one never.
@@ -45,9 +43,6 @@ pub struct DriftBaseline {
     pub port_tier: Tier,
 }
 
-#[doc(hidden)]
-pub use self::DriftBaseline as Watch;
-
 canonical!(struct DriftBaseline { shift_permille, limit, weights, shares, device_tier, port_tier });
 
 /// The baseline distribution of a modality's evidence weight, summed over all families, in milli-decibans. Excludes
@@ -70,9 +65,6 @@ pub struct WeightBaseline {
     /// The allowance of the downward chart.
     pub fall_toll: u32,
 }
-
-#[doc(hidden)]
-pub use self::WeightBaseline as WeightReference;
 
 canonical!(struct WeightBaseline { modality, low, high, mean, deviation, rise_toll, fall_toll });
 
@@ -134,20 +126,12 @@ pub struct ShareBaseline {
     pub toll: u32,
 }
 
-#[doc(hidden)]
-pub use self::ShareBaseline as ShareReference;
-
 canonical!(struct ShareBaseline { share, ppm, hit, toll });
 
 impl DriftBaseline {
     /// The baseline of a modality, if it is monitored.
     pub fn weight_baseline(&self, modality: Modality) -> Option<&WeightBaseline> {
         self.weights.iter().find(|entry| entry.modality == modality)
-    }
-
-    #[doc(hidden)]
-    pub fn weight(&self, modality: Modality) -> Option<&WeightBaseline> {
-        self.weight_baseline(modality)
     }
 
     pub(super) fn check(&self) -> CheckResult {
@@ -245,6 +229,20 @@ impl ShareBaseline {
             );
         }
         Ok(())
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    DriftBaseline as Watch, ShareBaseline as ShareReference, WEIGHT_SUM_LIMIT as SUM_LIMIT,
+    WeightBaseline as WeightReference,
+};
+
+#[doc(hidden)]
+impl DriftBaseline {
+    pub fn weight(&self, modality: Modality) -> Option<&WeightBaseline> {
+        self.weight_baseline(modality)
     }
 }
 

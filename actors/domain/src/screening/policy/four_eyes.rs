@@ -13,9 +13,6 @@ pub struct FourEyesRule {
     pub ruling: Ruling,
 }
 
-#[doc(hidden)]
-pub use self::FourEyesRule as TwoOfficers;
-
 canonical!(struct FourEyesRule { concluded, ruling });
 
 impl FourEyesRule {
@@ -24,7 +21,13 @@ impl FourEyesRule {
         concluded: Tier::Exam,
         ruling: Ruling::Release,
     };
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::FourEyesRule as TwoOfficers;
+
+#[doc(hidden)]
+impl FourEyesRule {
     pub const LETTING_GO: Self = Self::RELEASE_DESPITE_EXAM;
 }

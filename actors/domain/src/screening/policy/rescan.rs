@@ -19,9 +19,6 @@ pub struct RescanPolicy {
     pub wait_s: u32,
 }
 
-#[doc(hidden)]
-pub use self::RescanPolicy as LookAgain;
-
 canonical!(struct RescanPolicy { with, from, lowers, makes_up_for, wait_s });
 
 impl RescanPolicy {
@@ -30,8 +27,14 @@ impl RescanPolicy {
         let mut evidence = evidence.iter();
         evidence.any(|item| item.modality == self.with && item.final_step().is_some())
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::RescanPolicy as LookAgain;
+
+#[doc(hidden)]
+impl RescanPolicy {
     pub fn is_among(&self, evidence: &[&Evidence]) -> bool {
         self.has_rescan_in(evidence)
     }

@@ -51,9 +51,6 @@ pub struct TraderHistory {
     pub found: u32,
 }
 
-#[doc(hidden)]
-pub use self::TraderHistory as History;
-
 canonical!(struct TraderHistory { visits, examined, found });
 
 impl SelectionPolicy {
@@ -139,6 +136,10 @@ fn milli_decibans(value: u64) -> i64 {
     }
     (log2 * 30_103 / 10) >> FRACTION_BITS
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::TraderHistory as History;
 
 #[cfg(test)]
 mod tests {

@@ -218,11 +218,6 @@ impl Policy {
         evidence.modality.custom_name().is_none() || kind().is_some_and(|kind| kind.accepts(evidence))
     }
 
-    #[doc(hidden)]
-    pub fn accepts(&self, evidence: &Evidence) -> bool {
-        self.accepts_evidence(evidence)
-    }
-
     /// Returns the weight that the marker vapours in `evidence` add to `family`. Markers share a source, so only the
     /// largest weight is used.
     pub(crate) fn weight_of_markers(&self, evidence: &Evidence, family: ThreatFamily) -> i32 {
@@ -275,11 +270,6 @@ impl Policy {
             replace(&mut watch.weights, baselines, |entry| entry.modality);
         }
         self
-    }
-
-    #[doc(hidden)]
-    pub fn with_custom_of(self, other: &Self) -> Self {
-        self.with_custom_settings_from(other)
     }
 
     pub(super) fn check_sensor_kinds(&self) -> CheckResult {
@@ -354,5 +344,16 @@ impl Policy {
             .chain(self.required.iter().map(|entry| ("required", entry.modality)))
             .chain(self.maximum_ages.iter().map(|entry| ("maximum_ages", entry.modality)))
             .chain(baselines.map(|entry| ("watch.weights", entry.modality)))
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Policy {
+    pub fn accepts(&self, evidence: &Evidence) -> bool {
+        self.accepts_evidence(evidence)
+    }
+    pub fn with_custom_of(self, other: &Self) -> Self {
+        self.with_custom_settings_from(other)
     }
 }

@@ -15,9 +15,6 @@ use crate::sensing::evidence::{Modality, ThreatFamily};
 /// The number of recent disagreements that the ledger retains per run. The log has all of them.
 pub const MAX_RETAINED_DISAGREEMENTS: usize = 200;
 
-#[doc(hidden)]
-pub use self::MAX_RETAINED_DISAGREEMENTS as DISAGREEMENTS_KEPT;
-
 /// One container's tier under each policy, based on evidence alone. Holds and selections apply under both policies and
 /// are ignored.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,18 +70,6 @@ impl Comparison {
                 .is_some_and(|verdict| case.lowers_nuclear_tier(policy, &active, verdict)),
             reason: stricter.and_then(|verdict| verdict.reasons.first().cloned()),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn of(
-        case: &Inspection,
-        entry: EntryNo,
-        at: Timestamp,
-        policy: &Policy,
-        active: &Verdict,
-        candidate: Option<&Verdict>,
-    ) -> Self {
-        Self::from_verdicts(case, entry, at, policy, active, candidate)
     }
 }
 
@@ -232,8 +217,28 @@ impl Tally {
     pub fn disagreement_count(&self) -> u64 {
         self.count(|active, candidate| active != candidate)
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::MAX_RETAINED_DISAGREEMENTS as DISAGREEMENTS_KEPT;
+
+#[doc(hidden)]
+impl Comparison {
+    pub fn of(
+        case: &Inspection,
+        entry: EntryNo,
+        at: Timestamp,
+        policy: &Policy,
+        active: &Verdict,
+        candidate: Option<&Verdict>,
+    ) -> Self {
+        Self::from_verdicts(case, entry, at, policy, active, candidate)
+    }
+}
+
+#[doc(hidden)]
+impl Tally {
     pub fn disagreed(&self) -> u64 {
         self.disagreement_count()
     }

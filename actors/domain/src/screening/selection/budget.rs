@@ -13,8 +13,6 @@ use crate::base::id::Timestamp;
 /// The size of the sliding window of recent risks.
 pub const RISK_WINDOW_LEN: usize = 2048;
 
-#[doc(hidden)]
-pub use self::RISK_WINDOW_LEN as WINDOW;
 /// While credit is at its limit, each container evicts this many old risks, down to `MIN_RISK_WINDOW_LEN`.
 const EVICTION_BATCH: usize = 32;
 const MIN_RISK_WINDOW_LEN: usize = 64;
@@ -79,11 +77,6 @@ impl Budget {
         self.spend(category);
     }
 
-    #[doc(hidden)]
-    pub fn count(&mut self, policy: &SelectionPolicy, risk: i32, category: Option<BudgetCategory>) {
-        self.record_container(policy, risk, category)
-    }
-
     /// Charges the budget for the scan of an already counted container.
     pub fn spend(&mut self, category: Option<BudgetCategory>) {
         if matches!(category, Some(BudgetCategory::Random | BudgetCategory::Risk)) {
@@ -109,9 +102,6 @@ pub struct DailyCounts {
     pub mandatory: u64,
 }
 
-#[doc(hidden)]
-pub use self::DailyCounts as Day;
-
 canonical!(struct DailyCounts { start, containers, budget_ppm, random, risk, mandatory });
 
 impl DailyCounts {
@@ -123,19 +113,9 @@ impl DailyCounts {
         }
     }
 
-    #[doc(hidden)]
-    pub fn of(at: Timestamp) -> Self {
-        Self::for_day(at)
-    }
-
     /// Whether mandatory selections alone exceed the budget.
     pub fn is_over_budget(&self) -> bool {
         self.mandatory.saturating_mul(CERTAIN_PPM.into()) > self.budget_ppm
-    }
-
-    #[doc(hidden)]
-    pub fn is_exceeded(&self) -> bool {
-        self.is_over_budget()
     }
 
     pub(crate) fn add(&mut self, category: Option<BudgetCategory>) {
@@ -145,6 +125,27 @@ impl DailyCounts {
             Some(BudgetCategory::Mandatory) => self.mandatory += 1,
             None => {}
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{DailyCounts as Day, RISK_WINDOW_LEN as WINDOW};
+
+#[doc(hidden)]
+impl Budget {
+    pub fn count(&mut self, policy: &SelectionPolicy, risk: i32, category: Option<BudgetCategory>) {
+        self.record_container(policy, risk, category)
+    }
+}
+
+#[doc(hidden)]
+impl DailyCounts {
+    pub fn of(at: Timestamp) -> Self {
+        Self::for_day(at)
+    }
+    pub fn is_exceeded(&self) -> bool {
+        self.is_over_budget()
     }
 }
 

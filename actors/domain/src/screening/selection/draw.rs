@@ -105,11 +105,6 @@ impl Draw {
             tie: uniform(8),
         })
     }
-
-    #[doc(hidden)]
-    pub fn verified(key: PublicKey, equipment: &EquipmentId, visit: InspectionNo, proof: Proof) -> Option<Self> {
-        Self::from_proof(key, equipment, visit, proof)
-    }
 }
 
 /// Returns the channel that `random_value` selects, if any. A container drawn for an examination is also scanned.
@@ -121,8 +116,16 @@ pub fn sampled_channel(policy: &SelectionPolicy, random_value: u32) -> Option<Ch
     }
 }
 
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::sampled_channel as sample;
+
+#[doc(hidden)]
+impl Draw {
+    pub fn verified(key: PublicKey, equipment: &EquipmentId, visit: InspectionNo, proof: Proof) -> Option<Self> {
+        Self::from_proof(key, equipment, visit, proof)
+    }
+}
 
 #[cfg(test)]
 mod tests {

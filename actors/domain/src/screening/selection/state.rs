@@ -72,11 +72,6 @@ impl Targeting {
         Some(!record.examination.finds.is_empty())
     }
 
-    #[doc(hidden)]
-    pub fn found(&self) -> Option<bool> {
-        self.examination_has_finds()
-    }
-
     pub(crate) fn is_on_hold(&self) -> bool {
         mutant!(HoldOverlooked, false, self.hold.is_some())
     }
@@ -156,11 +151,6 @@ impl Inspection {
             && self.targeting.examinations.is_empty()
     }
 
-    #[doc(hidden)]
-    pub fn is_on_documents(&self) -> bool {
-        self.is_decided_without_lane_or_officer()
-    }
-
     /// Returns this container's probability of being examined, in millionths, for inverse probability weighting of its
     /// outcome.
     ///
@@ -228,11 +218,6 @@ impl Verdict {
         verdict.tier = verdict.reasons[0].tier();
         verdict
     }
-
-    #[doc(hidden)]
-    pub fn without_outstanding(&self) -> Self {
-        self.without_outstanding_controls()
-    }
 }
 
 /// Builds the requirement for a selected sensor from the policy's settings. If the policy has none, missing evidence
@@ -244,5 +229,27 @@ fn requirement(policy: &Policy, modality: Modality) -> Requirement {
         scope: Scope::Every,
         degraded_is_enough: configured.is_none_or(|required| required.degraded_is_enough),
         otherwise: configured.map_or(Tier::Review, |required| required.otherwise),
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Targeting {
+    pub fn found(&self) -> Option<bool> {
+        self.examination_has_finds()
+    }
+}
+
+#[doc(hidden)]
+impl Inspection {
+    pub fn is_on_documents(&self) -> bool {
+        self.is_decided_without_lane_or_officer()
+    }
+}
+
+#[doc(hidden)]
+impl Verdict {
+    pub fn without_outstanding(&self) -> Self {
+        self.without_outstanding_controls()
     }
 }

@@ -70,11 +70,6 @@ impl Field {
         self.name().starts_with("item.")
     }
 
-    #[doc(hidden)]
-    pub fn is_of_item(self) -> bool {
-        self.is_item_field()
-    }
-
     /// Returns whether this is a routing field. These require cluster version 4.
     pub(super) fn is_routing_field(self) -> bool {
         (Self::Direction..=Self::DischargePort).contains(&self)
@@ -129,3 +124,11 @@ pub const VISIBLE_FINDINGS: &[FindingCode] = &[
     FindingCode::RouteChanged,
     FindingCode::DocumentRefused,
 ];
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Field {
+    pub fn is_of_item(self) -> bool {
+        self.is_item_field()
+    }
+}

@@ -211,7 +211,8 @@ pub struct ApprovalRequest {
     pub ends: Timestamp,
 }
 
+canonical!(struct ApprovalRequest { equipment, by, reason, entry, ends });
+
+// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::ApprovalRequest as Request;
-
-canonical!(struct ApprovalRequest { equipment, by, reason, entry, ends });

@@ -63,9 +63,6 @@ pub struct FlatFieldCalibration {
     pub air: Vec<u16>,
 }
 
-#[doc(hidden)]
-pub use self::FlatFieldCalibration as References;
-
 /// A third-party algorithm's result for an image. Follows the semantics of a DICOS threat detection report (NEMA IIC 1)
 /// of type Machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -167,3 +164,7 @@ pub struct BoundingBox {
     /// The number of rows.
     pub height: u32,
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::FlatFieldCalibration as References;

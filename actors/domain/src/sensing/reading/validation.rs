@@ -12,9 +12,6 @@ use crate::sensing::lane::DeviceKind;
 /// Readings that precede a pass may be older.
 pub const CAPTURE_SKEW_MAX_MS: u64 = 5 * 60 * 1000;
 
-#[doc(hidden)]
-pub use self::CAPTURE_SKEW_MAX_MS as CAPTURE_OFF_MAX_MS;
-
 /// Why a reading is rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReadingRejection {
@@ -23,9 +20,6 @@ pub struct ReadingRejection {
     /// A human-readable explanation.
     pub detail: String,
 }
-
-#[doc(hidden)]
-pub use self::ReadingRejection as Untaken;
 
 impl ReadingRejection {
     /// Creates a rejection.
@@ -49,9 +43,6 @@ pub struct SendingDevice<'a> {
     /// The high-water mark of its readings.
     pub seen: DeviceMark,
 }
-
-#[doc(hidden)]
-pub use self::SendingDevice as Sender;
 
 impl SendingDevice<'_> {
     /// Checks that a reading belongs to this device and is newer than all seen so far.
@@ -83,11 +74,6 @@ impl SendingDevice<'_> {
         Err(ReadingRejection::new(DeviceReason::ReadingReplayed, detail))
     }
 
-    #[doc(hidden)]
-    pub fn check_new(&self, header: &ReadingHeader) -> Result<(), ReadingRejection> {
-        self.check_not_replayed(header)
-    }
-
     /// Checks that the device is configured for the reading's modality.
     ///
     /// # Errors
@@ -115,9 +101,6 @@ pub struct CaptureTimeBounds {
     /// The allowed clock skew: [`CAPTURE_SKEW_MAX_MS`], or more if an accelerated port clock magnifies message latency.
     pub off_max_ms: u64,
 }
-
-#[doc(hidden)]
-pub use self::CaptureTimeBounds as CaptureTimes;
 
 impl CaptureTimeBounds {
     /// Checks that a reading's capture time is plausible.
@@ -160,9 +143,6 @@ pub struct CurrentPass<'a> {
     pub equipment: &'a EquipmentId,
 }
 
-#[doc(hidden)]
-pub use self::CurrentPass as InLane;
-
 impl CurrentPass<'_> {
     /// Checks that a reading belongs to the current inspection and pass. The container number and pass are checked only
     /// if the header has them.
@@ -185,6 +165,20 @@ impl CurrentPass<'_> {
             }
             _ => Ok(()),
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    CAPTURE_SKEW_MAX_MS as CAPTURE_OFF_MAX_MS, CaptureTimeBounds as CaptureTimes, CurrentPass as InLane,
+    ReadingRejection as Untaken, SendingDevice as Sender,
+};
+
+#[doc(hidden)]
+impl SendingDevice<'_> {
+    pub fn check_new(&self, header: &ReadingHeader) -> Result<(), ReadingRejection> {
+        self.check_not_replayed(header)
     }
 }
 

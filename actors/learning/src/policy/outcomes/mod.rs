@@ -39,18 +39,12 @@ use crate::estimate::Proportion;
 /// Minimum number of randomly selected containers: 100 for each of the three splits.
 pub const RANDOM_SAMPLES_MIN: u64 = 300;
 
-#[doc(hidden)]
-pub use self::RANDOM_SAMPLES_MIN as RANDOM_MIN;
 /// Minimum number of examples needed to train a family's rule: ten per split.
 pub const FAMILY_EXAMPLES_MIN: u64 = 30;
 
-#[doc(hidden)]
-pub use self::FAMILY_EXAMPLES_MIN as FAMILY_MIN;
 /// Maximum line length, in bytes.
 pub const LINE_BYTES_MAX: usize = 1 << 20;
 
-#[doc(hidden)]
-pub use self::LINE_BYTES_MAX as LINE_MAX;
 /// Maximum number of non-blank lines.
 pub const LINES_MAX: usize = 5_000_000;
 
@@ -337,3 +331,7 @@ impl Outcomes {
         })
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{FAMILY_EXAMPLES_MIN as FAMILY_MIN, LINE_BYTES_MAX as LINE_MAX, RANDOM_SAMPLES_MIN as RANDOM_MIN};

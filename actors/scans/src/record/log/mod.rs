@@ -84,11 +84,6 @@ impl LogReader {
         }
     }
 
-    #[doc(hidden)]
-    pub fn take(&mut self, modified_ms: u64) -> Vec<LogRecord> {
-        self.take_records(modified_ms)
-    }
-
     /// Returns the records left after [`Self::take_records`], assuming that the file has stopped growing: a pass
     /// without an end marker, or a row without a line break.
     pub fn unfinished_records(&self, modified_ms: u64) -> Vec<LogRecord> {
@@ -152,4 +147,12 @@ impl LogRecord {
 
 fn record_id(prefix: &str, identity: &str) -> String {
     format!("{prefix}-{:.32}", Digest::of(identity.as_bytes()).to_string())
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl LogReader {
+    pub fn take(&mut self, modified_ms: u64) -> Vec<LogRecord> {
+        self.take_records(modified_ms)
+    }
 }

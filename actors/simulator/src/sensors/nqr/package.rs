@@ -69,11 +69,6 @@ impl Package {
         }
     }
 
-    #[doc(hidden)]
-    pub fn unloaded(seed: u64, visit: &Visit) -> Self {
-        Self::unloaded_from(seed, visit)
-    }
-
     /// Returns one reading for each of the seven carriers. `seed` and `label` determine the temperature (5 to 35 °C),
     /// the batch and all noise.
     pub fn readings(&self, seed: u64, label: &str) -> Vec<NqrWaveform> {
@@ -98,5 +93,13 @@ impl Package {
             record_waveform(setting, sensitivity, &load, &mut rng)
         };
         PACKAGE_SETTINGS.iter().map(reading).collect()
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Package {
+    pub fn unloaded(seed: u64, visit: &Visit) -> Self {
+        Self::unloaded_from(seed, visit)
     }
 }

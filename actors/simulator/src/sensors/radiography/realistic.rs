@@ -27,10 +27,6 @@ use std::ops::Range;
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::{EnergyImage, ImageStrip, RowRange};
 
-#[doc(hidden)]
-pub use self::ExportedImage as Export;
-#[doc(hidden)]
-pub use self::ScanCondition as Condition;
 use self::attenuation::Attenuation;
 use self::conditions::Conditions;
 pub use self::conditions::ScanCondition;
@@ -196,6 +192,10 @@ fn column_spans(rng: &mut SeededRng, scanned: Span, column_mm: f64) -> Vec<Span>
         .take_while(|column| column.to <= scanned.to)
         .collect()
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{ExportedImage as Export, ScanCondition as Condition};
 
 #[cfg(test)]
 mod tests {

@@ -106,11 +106,6 @@ impl Promotion {
         self.work.path().join(STAGING_DIR)
     }
 
-    #[doc(hidden)]
-    pub fn staged(&self) -> PathBuf {
-        self.staging_dir()
-    }
-
     /// Commits the promotion with one rename. A paused node then starts the new cluster.
     ///
     /// # Errors
@@ -135,5 +130,13 @@ async fn lock_when_closed(data_dir: &Path) -> anyhow::Result<Lock> {
             }
             locked => return locked.with_context(|| format!("locking {}", data_dir.display())),
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Promotion {
+    pub fn staged(&self) -> PathBuf {
+        self.staging_dir()
     }
 }

@@ -58,9 +58,6 @@ pub struct BackupRecord {
     pub(super) access_log_bytes: u64,
 }
 
-#[doc(hidden)]
-pub use self::BackupRecord as Stored;
-
 /// A snapshot as a chain of compressed deltas. The first, the base, is against an empty file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct DeltaChain {
@@ -171,6 +168,10 @@ pub(super) fn bundle_path(number: u64) -> String {
 pub(super) fn matches_digest_in_key(key: &str, content: &[u8]) -> bool {
     key.ends_with(&Digest::of(content).to_string())
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::BackupRecord as Stored;
 
 #[cfg(test)]
 mod tests {

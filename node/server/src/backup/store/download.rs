@@ -28,16 +28,6 @@ impl Store {
         Ok(content.filter(|content| blob_key(content) == digest))
     }
 
-    #[doc(hidden)]
-    pub async fn reading(
-        &self,
-        backup: &BackupRecord,
-        inspection: InspectionNo,
-        digest: Digest,
-    ) -> anyhow::Result<Option<Bytes>> {
-        self.download_reading(backup, inspection, digest).await
-    }
-
     /// Like [`download`](Self::download), but tolerates no damage.
     ///
     /// # Errors
@@ -46,11 +36,6 @@ impl Store {
         let damage = self.download(backup, to, true).await?;
         ensure!(damage.is_empty(), "{}; use another backup", damage.join("; "));
         Ok(())
-    }
-
-    #[doc(hidden)]
-    pub async fn fetch(&self, backup: &BackupRecord, to: &Path) -> anyhow::Result<()> {
-        self.download_strict(backup, to).await
     }
 
     /// Downloads a backup into a new directory, in the format that [`create`](crate::backup::create) writes. Returns
@@ -185,8 +170,22 @@ impl Store {
             .await?,
         )))
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Store {
+    pub async fn reading(
+        &self,
+        backup: &BackupRecord,
+        inspection: InspectionNo,
+        digest: Digest,
+    ) -> anyhow::Result<Option<Bytes>> {
+        self.download_reading(backup, inspection, digest).await
+    }
+    pub async fn fetch(&self, backup: &BackupRecord, to: &Path) -> anyhow::Result<()> {
+        self.download_strict(backup, to).await
+    }
     pub async fn log_after(
         &self,
         cluster: ClusterId,

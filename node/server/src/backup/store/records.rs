@@ -94,11 +94,6 @@ impl Store {
         Ok(backups)
     }
 
-    #[doc(hidden)]
-    pub async fn personal_sources(&self) -> anyhow::Result<Vec<BackupRecord>> {
-        self.personal_record_sources().await
-    }
-
     /// Fills a restored data directory's missing personal records from the store's other backups. Returns a message for
     /// each backup that supplied records or could not be read.
     ///
@@ -129,8 +124,14 @@ impl Store {
         }
         Ok(notes)
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Store {
+    pub async fn personal_sources(&self) -> anyhow::Result<Vec<BackupRecord>> {
+        self.personal_record_sources().await
+    }
     pub async fn complete(
         &self,
         restored: &mut Backup,

@@ -31,11 +31,6 @@ impl Store {
         })
     }
 
-    #[doc(hidden)]
-    pub async fn newest_of(&self, data_dir: &Path) -> anyhow::Result<BackupRecord> {
-        self.newest_backup_of(data_dir).await
-    }
-
     /// Restores a backup within `scratch`, opens the result without a network, and deletes it. Readings are verified but not written.
     ///
     /// # Errors
@@ -84,8 +79,14 @@ impl Store {
         let digests: Vec<u8> = readings.iter().flat_map(|digest| digest.0).collect();
         std::fs::write(cache.join(SUSPECT_FILE), digests).with_context(|| format!("writing to {}", cache.display()))
     }
+}
 
-    #[doc(hidden)]
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Store {
+    pub async fn newest_of(&self, data_dir: &Path) -> anyhow::Result<BackupRecord> {
+        self.newest_backup_of(data_dir).await
+    }
     pub fn suspect(&self, data_dir: &Path, readings: &[Digest]) -> anyhow::Result<()> {
         self.mark_for_reverification(data_dir, readings)
     }

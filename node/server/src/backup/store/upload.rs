@@ -41,9 +41,6 @@ pub struct UploadReport {
     pub damage: Vec<String>,
 }
 
-#[doc(hidden)]
-pub use self::UploadReport as Made;
-
 impl Store {
     /// Backs a data directory up, and verifies the objects that the backup shares with earlier ones. Unless personal data is damaged or
     /// missing, it then deletes older backups except the twelve newest and the last of each of `keep_days` days.
@@ -151,19 +148,6 @@ impl Store {
             lost_objects: progress.lost.iter().cloned().collect(),
             damage,
         })
-    }
-
-    #[doc(hidden)]
-    pub async fn make(
-        &self,
-        data_dir: &Path,
-        with_readings: bool,
-        keep_days: u32,
-        now_ms: u64,
-        nodes: &dyn RunningNodes,
-    ) -> anyhow::Result<UploadReport> {
-        self.create_backup(data_dir, with_readings, keep_days, now_ms, nodes)
-            .await
     }
 
     /// Writes the backup's record. Deletes it again if a lifecycle rule or another node's pruning has meanwhile removed
@@ -335,5 +319,24 @@ async fn read_newest_snapshot(data_dir: &Path, is_running: bool) -> anyhow::Resu
             Err(_) if is_running && Instant::now() < deadline => tokio::time::sleep(BUNDLE_POLL_INTERVAL).await,
             read => return read,
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::UploadReport as Made;
+
+#[doc(hidden)]
+impl Store {
+    pub async fn make(
+        &self,
+        data_dir: &Path,
+        with_readings: bool,
+        keep_days: u32,
+        now_ms: u64,
+        nodes: &dyn RunningNodes,
+    ) -> anyhow::Result<UploadReport> {
+        self.create_backup(data_dir, with_readings, keep_days, now_ms, nodes)
+            .await
     }
 }

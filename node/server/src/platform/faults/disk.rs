@@ -19,11 +19,6 @@ impl Faults {
         })
     }
 
-    #[doc(hidden)]
-    pub fn disk(&self, disk: Arc<dyn Disk>) -> Arc<dyn Disk> {
-        self.wrap_disk(disk)
-    }
-
     /// Applies any injected delay or error to a sync. Written data is never corrupted.
     fn before_sync(&self) -> io::Result<()> {
         if self
@@ -158,5 +153,13 @@ impl RandomAccess for FaultyFile<Arc<dyn RandomAccess>> {
     fn sync_data(&self) -> io::Result<()> {
         self.faults.before_sync()?;
         self.file.sync_data()
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+impl Faults {
+    pub fn disk(&self, disk: Arc<dyn Disk>) -> Arc<dyn Disk> {
+        self.wrap_disk(disk)
     }
 }

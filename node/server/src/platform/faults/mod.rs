@@ -28,8 +28,6 @@ use portcullis_domain::id::{EntryNo, NodeId};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-#[doc(hidden)]
-pub use self::PROCESS_FAULT_DELAY as ANSWERED;
 pub use self::process::{PROCESS_FAULT_DELAY, is_supervised};
 use crate::clock::WallClock;
 use crate::platform::{DiskSpace, DiskSpaceFn};
@@ -37,8 +35,6 @@ use crate::platform::{DiskSpace, DiskSpaceFn};
 /// The maximum duration of a fault, unless it is renewed.
 pub const MAX_FAULT_DURATION: Duration = Duration::from_secs(60);
 
-#[doc(hidden)]
-pub use self::MAX_FAULT_DURATION as LASTS_MAX;
 /// The maximum duration of a stall, which cannot be cancelled because the node handles no requests.
 pub const STALL_MAX: Duration = Duration::from_secs(20);
 const DRILL_POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -70,9 +66,6 @@ pub enum FaultEffect {
     /// Kills the process after the caller has deleted the personal data store.
     LoseStore,
 }
-
-#[doc(hidden)]
-pub use self::FaultEffect as Harm;
 
 impl FaultEffect {
     /// Whether some node must inject this effect to carry out the `planned` fault of a drill.
@@ -167,11 +160,6 @@ impl Faults {
         Some(number)
     }
 
-    #[doc(hidden)]
-    pub fn set(&self, number: u64, drill: EntryNo, effect: FaultEffect, duration: Duration) -> Option<u64> {
-        self.inject_or_renew(number, drill, effect, duration)
-    }
-
     fn record_trigger(&self, number: u64) {
         let mut faults = self.faults();
         let fault = faults.iter_mut().find(|fault| fault.number == number);
@@ -184,11 +172,6 @@ impl Faults {
             self.inner.stopped_drill.store(drill.0, Ordering::Release);
         }
         self.end_all_except(None)
-    }
-
-    #[doc(hidden)]
-    pub fn stop(&self, drill: Option<EntryNo>) -> u32 {
-        self.stop_drill(drill)
     }
 
     /// Whether `drill` was stopped on this node.
@@ -209,11 +192,6 @@ impl Faults {
             tracing::warn!(count, "drill: removed the injected faults from this node");
         }
         u32::try_from(count).unwrap_or(u32::MAX)
-    }
-
-    #[doc(hidden)]
-    pub fn end(&self, except: Option<EntryNo>) -> u32 {
-        self.end_all_except(except)
     }
 
     /// Ends the faults of drills that have finished according to the ledger, until `stop` is cancelled.
@@ -240,11 +218,6 @@ impl Faults {
         // Store while holding the lock, or a concurrently injected fault could be missed.
         self.inner.any_active.store(any, Ordering::Release);
         any
-    }
-
-    #[doc(hidden)]
-    pub fn any(&self) -> bool {
-        self.any_active()
     }
 
     /// Returns the active and recent faults, oldest first.
@@ -278,11 +251,6 @@ impl Faults {
         })
     }
 
-    #[doc(hidden)]
-    pub fn wall(&self, clock: WallClock) -> WallClock {
-        self.wrap_clock(clock)
-    }
-
     /// Wraps a disk space function so that drills can report the disk as full.
     pub fn wrap_disk_space(&self, real_space: DiskSpaceFn) -> DiskSpaceFn {
         let faults = self.clone();
@@ -295,14 +263,35 @@ impl Faults {
         })
     }
 
-    #[doc(hidden)]
-    pub fn space(&self, real_space: DiskSpaceFn) -> DiskSpaceFn {
-        self.wrap_disk_space(real_space)
-    }
-
     fn is_disk_full(&self) -> bool {
         self.trigger(|effect| (*effect == FaultEffect::FullDisk).then_some(()))
             .is_some()
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{FaultEffect as Harm, MAX_FAULT_DURATION as LASTS_MAX, PROCESS_FAULT_DELAY as ANSWERED};
+
+#[doc(hidden)]
+impl Faults {
+    pub fn set(&self, number: u64, drill: EntryNo, effect: FaultEffect, duration: Duration) -> Option<u64> {
+        self.inject_or_renew(number, drill, effect, duration)
+    }
+    pub fn stop(&self, drill: Option<EntryNo>) -> u32 {
+        self.stop_drill(drill)
+    }
+    pub fn end(&self, except: Option<EntryNo>) -> u32 {
+        self.end_all_except(except)
+    }
+    pub fn any(&self) -> bool {
+        self.any_active()
+    }
+    pub fn wall(&self, clock: WallClock) -> WallClock {
+        self.wrap_clock(clock)
+    }
+    pub fn space(&self, real_space: DiskSpaceFn) -> DiskSpaceFn {
+        self.wrap_disk_space(real_space)
     }
 }
 

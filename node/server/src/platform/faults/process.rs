@@ -8,8 +8,6 @@ use tokio::time::{Instant, sleep};
 /// The delay before a process fault takes effect, so that the response to the request is sent first.
 pub const PROCESS_FAULT_DELAY: Duration = Duration::from_millis(100);
 
-#[doc(hidden)]
-pub use self::PROCESS_FAULT_DELAY as ANSWERED;
 /// The exit code that shells and container engines show for SIGKILL.
 const SIGKILL_EXIT_CODE: i32 = 137;
 /// Declares that this process is restarted on exit. For supervisors that cannot be detected.
@@ -63,3 +61,7 @@ pub(super) fn stop() {
         let _ = kill_process(getpid(), Signal::TERM);
     });
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::PROCESS_FAULT_DELAY as ANSWERED;

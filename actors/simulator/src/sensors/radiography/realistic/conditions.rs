@@ -28,9 +28,6 @@ pub enum ScanCondition {
     EightBit,
 }
 
-#[doc(hidden)]
-pub use self::ScanCondition as Condition;
-
 impl ScanCondition {
     /// All conditions.
     pub const ALL: [Self; 6] = [
@@ -73,3 +70,7 @@ impl Conditions {
         }
     }
 }
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ScanCondition as Condition;

@@ -30,9 +30,6 @@ pub struct ExportedImage {
     pub empty: bool,
 }
 
-#[doc(hidden)]
-pub use self::ExportedImage as Export;
-
 impl ExportedImage {
     /// Renders the container and truck of `visit`, which must not conceal anything.
     pub fn render(seed: u64, visit: &Visit) -> Self {
@@ -71,11 +68,6 @@ impl ExportedImage {
             greys,
             empty: scan.scene.goods.is_empty() && scan.scene.second_container.is_none(),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn of(seed: u64, visit: &Visit) -> Self {
-        Self::render(seed, visit)
     }
 }
 
@@ -177,5 +169,16 @@ impl GreyMapper {
             let signal = (pulse * gain * transmission + dark + deviation * normal).max(0.0);
             *grey = (self.white * libm::powf(signal, self.gamma) + 0.5) as u8;
         }
+    }
+}
+
+// Former names, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::ExportedImage as Export;
+
+#[doc(hidden)]
+impl ExportedImage {
+    pub fn of(seed: u64, visit: &Visit) -> Self {
+        Self::render(seed, visit)
     }
 }
