@@ -258,7 +258,7 @@ macro_rules! label_id {
                 put_text(&self.0, out);
             }
             fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-                Self::new(from.text()?).map_err(|error| CodecError::Invalid {
+                Self::new(from.take_str()?).map_err(|error| CodecError::Invalid {
                     what: stringify!($name),
                     why: error.why,
                 })

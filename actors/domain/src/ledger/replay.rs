@@ -390,7 +390,7 @@ pub use self::{CaseReplay as Excerpt, DrawVerifiedLeaf as Proved};
 
 #[doc(hidden)]
 impl Replay {
-    pub fn follow(&mut self, DrawVerifiedLeaf(leaf): DrawVerifiedLeaf, hash: Digest) -> Result<(), String> {
-        self.verify_and_apply((leaf), hash)
+    pub fn follow(&mut self, leaf: DrawVerifiedLeaf, hash: Digest) -> Result<(), String> {
+        self.verify_and_apply(leaf, hash)
     }
 }

@@ -280,7 +280,7 @@ pub use self::CaseReplay as Excerpt;
 
 #[doc(hidden)]
 impl CaseReplay {
-    pub fn follow(&mut self, entry: EntryNo, DrawVerifiedLeaf(leaf): DrawVerifiedLeaf) -> Result<(), String> {
-        self.verify_and_apply(entry, (leaf))
+    pub fn follow(&mut self, entry: EntryNo, leaf: DrawVerifiedLeaf) -> Result<(), String> {
+        self.verify_and_apply(entry, leaf)
     }
 }
