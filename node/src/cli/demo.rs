@@ -1,4 +1,4 @@
-//! Arguments of `portcullis demo`, which [`crate::run_demo`] runs.
+//! Arguments of `portcullis demo`, which [`crate::demo`] runs.
 
 use std::path::PathBuf;
 

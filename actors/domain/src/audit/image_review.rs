@@ -2,7 +2,7 @@
 //! (invariant P19).
 //!
 //! If the policy requires every image to be read, the expected images are derived from the evidence. Under other
-//! policies, the choice of images is checked by [`Replay`](crate::ledger_with_inspections::Replay).
+//! policies, the choice of images is checked by [`Replay`](crate::ledger::Replay).
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! The one instruction that a terminal has to follow for a container. [`Ledger::instruction`](crate::ledger_with_inspections::Ledger::instruction)
+//! The one instruction that a terminal has to follow for a container. [`Ledger::instruction`](crate::ledger::Ledger::instruction)
 //! derives it from the release gate.
 
 use crate::base::id::LaneId;

@@ -124,7 +124,7 @@ pub(crate) async fn image(api: ApiClient, Path(inspection): Path<u64>, Query(que
     .await
 }
 
-/// Responds with a PNG, which is plain greyscale unless the query sets `full_depth` or `thumbnail`.
+/// Responds with a PNG, which is plain greyscale unless the query sets `deep` or `thumbnail`.
 pub(crate) async fn png_response(picture: Result<XrayPicture, Status>, params: &Fields) -> Response {
     let picture = match picture {
         Ok(picture) => picture,

@@ -126,7 +126,7 @@ impl Store {
         self.remote
     }
 
-    /// Returns the deletion protection that [`create`](Self::make) has detected so far.
+    /// Returns the deletion protection that [`create_backup`](Self::create_backup) has detected so far.
     pub fn protection(&self) -> Protection {
         self.protection_mut().clone()
     }

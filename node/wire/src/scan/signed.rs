@@ -10,7 +10,7 @@ use super::submission::{SIGNING_CONTEXT, Submission, revision_of};
 
 type StoredRecord = (Vec<String>, (Vec<u8>, Vec<u8>));
 
-/// The content that `Scan::record_path` commits to.
+/// The content that `Scan::record` commits to.
 #[derive(Debug, Clone, Default)]
 pub struct SignedRecord {
     /// The names of the record's files, in order.

@@ -195,7 +195,7 @@ impl Ledger {
         if already_required {
             return Decision::no_change(Answer::Done);
         }
-        // A referral happens after the draw and the scan, so bypass `Draft::add_fields`, which would change their
+        // A referral happens after the draw and the scan, so bypass `Draft::add`, which would change their
         // probabilities.
         if !draft.selection.grounds.contains(&Ground::Referral(channel)) {
             draft.selection.grounds.push(Ground::Referral(channel));

@@ -112,7 +112,7 @@ pub enum ActorBody {
     RecordPass {
         /// The visit, open or ended.
         inspection: InspectionNo,
-        /// The [`RecordTask::scan`](crate::ledger_with_inspections::RecordTask::scan) as decoded, with the visit's own copies of the files.
+        /// The [`RecordTask::scan`](crate::ledger::RecordTask::scan) as decoded, with the visit's own copies of the files.
         scan: Arc<Scan>,
         /// The record's evidence, compared with the visit's declarations.
         analysis: Analysis,

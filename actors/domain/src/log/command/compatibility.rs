@@ -19,7 +19,7 @@ impl CommandBody {
     /// Returns the cluster version that a binary must support to decode this command.
     ///
     /// A node halts at a logged command that it cannot decode, so the command must not be written while such a node
-    /// could be a member; see [`Ledger::check_command_supported`](crate::ledger_with_inspections::Ledger::check_command_supported).
+    /// could be a member; see [`Ledger::check_command_supported`](crate::ledger::Ledger::check_command_supported).
     pub fn required_version(&self) -> Version {
         let by_kind = self.variant_version();
         let by_findings = self.finding_codes().map(FindingCode::min_version).max();

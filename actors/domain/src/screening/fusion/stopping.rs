@@ -86,7 +86,7 @@ impl FusionRule {
 
     /// Returns the first sample, up to `through`, at which the pass may stop. The caller must ensure that every source
     /// has reported up to `through`, and that sources which [scan the container's
-    /// length](crate::evidence::Modality::scans_the_length) have finished.
+    /// length](crate::evidence::Modality::needs_full_pass) have finished.
     pub fn first_stop(self, policy: &Policy, case: &FusionCase<'_>, through: SampleNo) -> Option<SampleNo> {
         let min_sample = self.earliest_stop(policy, case);
         let thresholds = StopThresholds::of(policy);
