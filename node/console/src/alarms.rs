@@ -53,6 +53,22 @@ pub(crate) async fn set_instruction(
     }
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum AlarmAction {
+    Shelve,
+    Acknowledge,
+}
+
+impl AlarmAction {
+    fn parse(text: &str) -> Option<Self> {
+        match text {
+            "shelve" => Some(Self::Shelve),
+            "" | "acknowledge" => Some(Self::Acknowledge),
+            _ => None,
+        }
+    }
+}
+
 pub(crate) async fn acknowledge_or_shelve(
     api: ApiClient,
     frame: Frame,
@@ -62,8 +78,8 @@ pub(crate) async fn acknowledge_or_shelve(
     let (alarm, reason) = (fields.get("alarm").to_owned(), fields.get("reason").to_owned());
     let context = frame.request_context(fields.get("request"), fields.get("officer"));
     let mut alarms = api.alarms();
-    let result = match fields.get("what") {
-        "shelve" => {
+    let result = match AlarmAction::parse(fields.get("what")) {
+        Some(AlarmAction::Shelve) => {
             let until_ms = frame.now() + SHELVE_DURATION_MS;
             let request = pb::ShelveAlarmRequest {
                 context,
@@ -73,10 +89,11 @@ pub(crate) async fn acknowledge_or_shelve(
             };
             alarms.shelve_alarm(request).await.map(drop)
         }
-        _ => alarms
+        Some(AlarmAction::Acknowledge) => alarms
             .acknowledge_alarm(pb::AcknowledgeAlarmRequest { context, alarm, reason })
             .await
             .map(drop),
+        None => Err(tonic::Status::invalid_argument(say!("job-page-outdated"))),
     };
     match result {
         Ok(()) => Redirect::to("/alarms").into_response(),
@@ -147,5 +164,17 @@ fn render_safety_instruction(frame: &Frame, instruction: &Result<String, tonic::
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unknown_action_does_not_acknowledge_the_alarm() {
+        assert_eq!(AlarmAction::parse(""), Some(AlarmAction::Acknowledge));
+        assert_eq!(AlarmAction::parse("acknowledge"), Some(AlarmAction::Acknowledge));
+        assert_eq!(AlarmAction::parse("unknown"), None);
     }
 }

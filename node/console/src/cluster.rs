@@ -20,6 +20,24 @@ pub(crate) async fn live(frame: Frame) -> Response {
     html! { (frame.live_fragments()) (render_nodes(&frame)) }.into_response()
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum NodeAction {
+    Drain,
+    Undrain,
+    Lead,
+}
+
+impl NodeAction {
+    fn parse(text: &str) -> Option<Self> {
+        match text {
+            "drain" => Some(Self::Drain),
+            "undrain" => Some(Self::Undrain),
+            "lead" => Some(Self::Lead),
+            _ => None,
+        }
+    }
+}
+
 /// Drains or undrains a node, or transfers leadership to it.
 pub(crate) async fn apply_node_action(
     api: ApiClient,
@@ -29,16 +47,16 @@ pub(crate) async fn apply_node_action(
 ) -> Response {
     let context = frame.request_context(Fields(fields).get("request"), "");
     let mut cluster = api.cluster();
-    let result = match action.as_str() {
-        "drain" => cluster
+    let result = match NodeAction::parse(&action) {
+        Some(NodeAction::Drain) => cluster
             .drain_node(pb::DrainNodeRequest { context, node })
             .await
             .map(drop),
-        "undrain" => cluster
+        Some(NodeAction::Undrain) => cluster
             .undrain_node(pb::UndrainNodeRequest { context, node })
             .await
             .map(drop),
-        _ => {
+        Some(NodeAction::Lead) => {
             let node = Some(node);
             // Do not retry: if another node won the election, a retry would force it to step down.
             api.without_retries()
@@ -47,6 +65,7 @@ pub(crate) async fn apply_node_action(
                 .await
                 .map(drop)
         }
+        None => Err(tonic::Status::not_found(format!("{action:?} is not a node action"))),
     };
     match result {
         Ok(()) => Redirect::to("/cluster").into_response(),
@@ -196,5 +215,16 @@ fn actions(status: &pb::GetStatusResponse, node: &pb::Node) -> Markup {
     html! {
         (form(drain, &caption)) " "
         @if node.up && node.voter && !node.drained && status.leader != Some(node.id) { (form("lead", &say!("make-leader"))) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unknown_action_does_not_transfer_leadership() {
+        assert_eq!(NodeAction::parse("lead"), Some(NodeAction::Lead));
+        assert_eq!(NodeAction::parse("unknown"), None);
     }
 }

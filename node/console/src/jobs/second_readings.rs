@@ -70,13 +70,30 @@ fn with_new_share(mut policy: pb::Policy, digest: &str, draft: &FormDraft) -> Re
     Ok(policy)
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum PolicyAction {
+    Propose,
+    Activate,
+}
+
+impl PolicyAction {
+    fn parse(text: &str) -> Option<Self> {
+        match text {
+            "propose" => Some(Self::Propose),
+            "" | "activate" => Some(Self::Activate),
+            _ => None,
+        }
+    }
+}
+
 async fn apply_form(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Response, FormError> {
     let (policy, digest) = active_policy(api).await?;
     let (context, policy) = (
         draft.request_context(frame),
         Some(with_new_share(policy, &digest, draft)?),
     );
-    if draft.get("do") == "propose" {
+    let action = PolicyAction::parse(draft.get("do")).ok_or_else(|| FormError::Input(say!("job-page-outdated")))?;
+    if action == PolicyAction::Propose {
         let request = pb::ProposePolicyRequest {
             context,
             policy,
@@ -160,5 +177,12 @@ mod tests {
         for (digest, share) in [("cd", "10"), ("ab", "101"), ("ab", "-1"), ("ab", "")] {
             assert_eq!(edit(digest, share), None, "{digest} {share}");
         }
+    }
+
+    #[test]
+    fn unknown_action_does_not_activate_the_policy() {
+        assert_eq!(PolicyAction::parse(""), Some(PolicyAction::Activate));
+        assert_eq!(PolicyAction::parse("activate"), Some(PolicyAction::Activate));
+        assert_eq!(PolicyAction::parse("unknown"), None);
     }
 }

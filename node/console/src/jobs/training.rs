@@ -65,8 +65,25 @@ pub(super) async fn report(api: ApiClient, frame: Frame, Path(job): Path<u64>) -
     }
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum TrainingAction {
+    Cancel,
+    Start,
+}
+
+impl TrainingAction {
+    fn parse(text: &str) -> Option<Self> {
+        match text {
+            "cancel" => Some(Self::Cancel),
+            "" => Some(Self::Start),
+            _ => None,
+        }
+    }
+}
+
 async fn apply_form(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<(), FormError> {
-    if draft.get("do") == "cancel" {
+    let action = TrainingAction::parse(draft.get("do")).ok_or_else(|| FormError::Input(say!("job-page-outdated")))?;
+    if action == TrainingAction::Cancel {
         return cancel_job(api, frame, draft).await;
     }
     let rate = parse_decimal(draft.get("hold_rate"), 4).and_then(|ppm| u32::try_from(ppm).ok());
@@ -153,5 +170,11 @@ mod tests {
                 .contains("/policies/training/7/report")
         };
         assert!(is_offered("JobService/GetJobReport") && !is_offered("JobService/RequestTraining"));
+    }
+
+    #[test]
+    fn unknown_action_does_not_start_training() {
+        assert_eq!(TrainingAction::parse(""), Some(TrainingAction::Start));
+        assert_eq!(TrainingAction::parse("unknown"), None);
     }
 }
