@@ -227,6 +227,24 @@ pub(super) async fn fetch_inspection(
     cluster.call(&request).await
 }
 
+/// Resolves `target` to an inspection number. A container ID selects its latest inspection.
+pub(super) async fn resolve_latest(cluster: &Cluster, target: Target) -> Result<u64, Failure> {
+    if let Target::Inspection(number) = target {
+        return Ok(number);
+    }
+    let response = cluster.call(&latest_inspection_request(target)).await?;
+    Ok(response.inspection.unwrap_or_default().number)
+}
+
+/// Uses a quorum read, because a lagging node could return the container's previous visit.
+pub(super) fn latest_inspection_request(target: Target) -> v1::GetInspectionRequest {
+    v1::GetInspectionRequest {
+        target: Some(target),
+        consistency: v1::Consistency::Quorum.into(),
+        view: v1::InspectionView::Basic.into(),
+    }
+}
+
 /// Parses an inspection number or a container ID. With `as_container`, even all-digit text is a container ID.
 pub(super) fn parse_target(text: &str, as_container: bool) -> Result<Target, Failure> {
     if !as_container && let Ok(number) = text.parse::<InspectionNo>() {
@@ -399,5 +417,11 @@ insp-7      DM1234       held     exam            -       2026-03-01 12:00:00Z  
             text.contains("CHANNEL") && text.contains("in_pass, on hold  scan "),
             "{text}"
         );
+    }
+
+    #[test]
+    fn container_is_resolved_with_a_quorum_read() {
+        let request = latest_inspection_request(Target::EquipmentId("CSQU3054383".to_owned()));
+        assert_eq!(request.consistency(), v1::Consistency::Quorum);
     }
 }

@@ -207,7 +207,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
         } => {
             let (context, inspection) = (
                 build_context(&options, None)?,
-                resolve_inspection(cluster, &inspection).await?,
+                inspection::resolve_latest(cluster, inspection::parse_target(&inspection, false)?).await?,
             );
             let request = v1::SetLegalHoldRequest {
                 context: to_proto_context(&context),
@@ -276,7 +276,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
     Ok(Exit::Ok)
 }
 
-/// Resolves an inspection number or container ID to an inspection number.
+/// Resolves an inspection number or container ID with a local read, which may be stale.
 async fn resolve_inspection(cluster: &Cluster, text: &str) -> Result<u64, Failure> {
     match inspection::parse_target(text, false)? {
         Target::Inspection(number) => Ok(number),

@@ -7,7 +7,7 @@ use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::json;
 
 use super::bill::RelatedContainers;
-use super::inspection::fetch_inspection;
+use super::inspection::resolve_latest;
 use super::json::to_json;
 use super::request::{
     RequestOptions, build_context, print_receipt, print_receipt_with_details, require_visit_support, to_proto_context,
@@ -35,16 +35,6 @@ pub(super) struct RulingRequest {
     pub(super) ruling: Ruling,
     pub(super) reason: String,
     pub(super) emergency: bool,
-}
-
-async fn resolve_inspection(cluster: &Cluster, target: Target) -> Result<u64, Failure> {
-    match target {
-        Target::Inspection(number) => Ok(number),
-        container @ Target::EquipmentId(_) => {
-            let response = fetch_inspection(cluster, container, v1::InspectionView::Basic).await?;
-            Ok(response.inspection.unwrap_or_default().number)
-        }
-    }
 }
 
 /// Rejects `reason` if it is one of the console's preset reasons and contradicts the ruling or a recorded find.
@@ -76,7 +66,7 @@ pub(super) async fn adjudicate(
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = build_context(options, None)?;
-    let inspection = resolve_inspection(cluster, target).await?;
+    let inspection = resolve_latest(cluster, target).await?;
     let (ruling, new_state) = match args.ruling {
         Ruling::Release => (v1::Ruling::Release, "released"),
         Ruling::Hold => (v1::Ruling::Hold, "held"),
@@ -117,7 +107,7 @@ pub(super) async fn reserve(
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = build_context(options, None)?;
-    let inspection = resolve_inspection(cluster, target).await?;
+    let inspection = resolve_latest(cluster, target).await?;
     let request = v1::ReserveInspectionRequest {
         context: to_proto_context(&context),
         inspection,
@@ -140,7 +130,7 @@ pub(super) async fn authorize_removal(
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = build_context(options, None)?;
-    let inspection = resolve_inspection(cluster, target).await?;
+    let inspection = resolve_latest(cluster, target).await?;
     let request = v1::AuthorizeRemovalRequest {
         context: to_proto_context(&context),
         inspection,

@@ -316,13 +316,11 @@ pub(super) fn fault_label(state: v1::ScannerState) -> Option<&'static str> {
 }
 
 async fn fetch_full_inspection(cluster: &Cluster, text: &str) -> Result<v1::Inspection, Failure> {
-    let response = inspection::fetch_inspection(
-        cluster,
-        inspection::parse_target(text, false)?,
-        v1::InspectionView::Full,
-    )
-    .await?;
-    Ok(response.inspection.unwrap_or_default())
+    let request = v1::GetInspectionRequest {
+        view: v1::InspectionView::Full.into(),
+        ..inspection::latest_inspection_request(inspection::parse_target(text, false)?)
+    };
+    Ok(cluster.call(&request).await?.inspection.unwrap_or_default())
 }
 
 fn render_scanners(response: &v1::ListScannersResponse, layout: Layout) -> String {

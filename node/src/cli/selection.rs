@@ -6,7 +6,6 @@ mod withdraw;
 
 use clap::{Args, Subcommand};
 use portcullis_proto::v1;
-use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::json;
 
 pub use self::withdraw::WithdrawCauseArgs;
@@ -69,18 +68,7 @@ pub struct SelectionTarget {
 
 impl SelectionTarget {
     async fn resolve(&self, cluster: &Cluster) -> Result<u64, Failure> {
-        match inspection::parse_target(&self.target, self.container)? {
-            Target::Inspection(number) => Ok(number),
-            container @ Target::EquipmentId(_) => {
-                // Use a quorum read, because a lagging node could return the container's previous visit.
-                let request = v1::GetInspectionRequest {
-                    target: Some(container),
-                    consistency: v1::Consistency::Quorum.into(),
-                    view: v1::InspectionView::Basic.into(),
-                };
-                Ok(cluster.call(&request).await?.inspection.unwrap_or_default().number)
-            }
-        }
+        inspection::resolve_latest(cluster, inspection::parse_target(&self.target, self.container)?).await
     }
 }
 

@@ -8,7 +8,6 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 use portcullis_proto::v1;
-use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_watchlist::DEFAULT_THRESHOLD;
 use serde_json::json;
 
@@ -266,11 +265,5 @@ async fn check(cluster: &Cluster, output: &mut Output, request: &v1::CheckNameRe
 
 /// Resolves an inspection number or container ID to an inspection number. A container ID selects its latest inspection.
 async fn resolve_inspection(cluster: &Cluster, inspection: &str) -> Result<u64, Failure> {
-    match inspection::parse_target(inspection, false)? {
-        Target::Inspection(number) => Ok(number),
-        container @ Target::EquipmentId(_) => {
-            let response = inspection::fetch_inspection(cluster, container, v1::InspectionView::Basic).await?;
-            Ok(response.inspection.unwrap_or_default().number)
-        }
-    }
+    inspection::resolve_latest(cluster, inspection::parse_target(inspection, false)?).await
 }
