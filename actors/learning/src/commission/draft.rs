@@ -66,7 +66,7 @@ pub(super) fn sources(containers: &[Container]) -> BTreeSet<Modality> {
     containers.iter().flat_map(modalities_of).collect()
 }
 
-/// Adapts the built-in policy, which assumes simulated lanes with every sensor, to the available sources. The radiation
+/// Adapts the shipped policy, which assumes simulated lanes with every sensor, to the available sources. The radiation
 /// portal always stays required.
 fn adapt_to_sources(sources: &BTreeSet<Modality>, policy: &mut Policy, changes: &mut Vec<String>) {
     let stays_required =
@@ -81,7 +81,7 @@ fn adapt_to_sources(sources: &BTreeSet<Modality>, policy: &mut Policy, changes: 
     }
     policy.required.retain(stays_required);
     (policy.look_again, policy.watch) = (None, None);
-    changes.push("No rescans and no drift charts: those of the built-in policy are for simulated lanes.".to_owned());
+    changes.push("No rescans and no drift charts: those of the shipped policy are for simulated lanes.".to_owned());
     if sources.contains(&Modality::Radiography) && policy.image_review.is_none() {
         let change = "No analyst reads the images, and a radiation portal is required. To keep your port's image review and \
                       requirements, give its policy with --base, such as x-ray-only.toml.";
