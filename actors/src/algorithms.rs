@@ -60,7 +60,3 @@ async fn run_algorithm(
     };
     algorithm.evidence(sensor, result)
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::run_external_algorithms as evaluate;

@@ -142,7 +142,3 @@ impl Drop for DeviceConnection {
 pub(crate) fn verifying_key(spec: &DeviceSpec) -> Option<VerifyingKey> {
     VerifyingKey::from_bytes(&spec.public_key).ok()
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::AttachRequest as Attachment;

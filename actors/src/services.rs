@@ -163,7 +163,3 @@ impl std::fmt::Debug for HostServices {
         f.write_str("HostServices")
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{AlgorithmClient as Algorithms, HostServices as Ports, NodeLink as Link, ReadingStore as Blobs};

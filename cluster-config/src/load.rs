@@ -132,10 +132,6 @@ impl NodeConfig {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{LoadedConfig as Loaded, load_lanes as lanes_of};
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

@@ -215,7 +215,3 @@ fn parse_value(kind: Kind, text: &str, origin: &Origin) -> Result<LocatedValue, 
         (_, Err(_)) => Ok(plain()),
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::NON_CONFIG_VARIABLES as OTHER_VARIABLES;

@@ -198,9 +198,6 @@ impl Interpreter {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::DeclaredContainer as Declared;
-
-#[doc(hidden)]
 impl Interpreter {
     pub fn weighing_images(self, scoring: ImageScoring) -> Self {
         self.with_image_scoring(scoring)

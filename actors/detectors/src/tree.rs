@@ -219,7 +219,3 @@ fn take_node(reader: &mut Reader<'_>) -> Result<Node, CodecError> {
     };
     Ok(Node { value, split })
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::MAX_NODE_VALUE as NODE_LIMIT;

@@ -277,17 +277,3 @@ impl LedgerDriver {
         self.send_as_actor(ActorKey::Fusion(shard_of(inspection)), conclusion)
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl LedgerDriver {
-    pub fn at(version: Version) -> Self {
-        Self::at_version(version)
-    }
-    pub fn cluster(&mut self, command: ClusterCommand) -> Result<Answer, Refusal> {
-        self.send_as_leader(command)
-    }
-    pub fn measure(&self, lane: LaneId, weights: Weights) -> Vec<Evidence> {
-        self.sensor_evidence(lane, weights)
-    }
-}

@@ -354,9 +354,6 @@ impl fmt::Display for SkipReason {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{MessageFunction as Function, ScreeningText as Aside, SkippedEquipment as Skipped};
-
-#[doc(hidden)]
 impl Message {
     pub fn subject(&self) -> &str {
         self.target_document_number()

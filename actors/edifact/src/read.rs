@@ -540,9 +540,5 @@ impl Reader<'_> {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{read_envelope as envelope, read_receipt as receipt};
-
 #[cfg(test)]
 mod tests;

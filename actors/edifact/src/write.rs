@@ -184,9 +184,5 @@ impl<'a> InterchangeWriter<'a> {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::OutgoingEnvelope as Outgoing;
-
 #[cfg(test)]
 mod tests;

@@ -78,9 +78,6 @@ impl ConcealmentKind {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::ConcealmentKind as Hiding;
-
-#[doc(hidden)]
 impl ConcealmentKind {
     pub fn words(self) -> &'static str {
         self.description()

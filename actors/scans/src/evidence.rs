@@ -75,7 +75,3 @@ pub fn evidence_from_trajectory(
         steps: trajectory.steps().to_vec(),
     })
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{evidence_from_trajectory as evidence_of, with_sample_numbers as numbered};

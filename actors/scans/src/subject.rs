@@ -34,7 +34,3 @@ pub struct SensorResult {
     /// The readings shown to officers and passed to external algorithms.
     pub readings: Vec<ReadingContent>,
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{ScanSubject as Subject, SensorResult as Measured};

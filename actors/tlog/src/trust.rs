@@ -71,7 +71,3 @@ impl TrustedKeys {
         Err(Error::UntrustedKey { origin: origin.clone() })
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{TrustedKeys as Trust, VerifiedSigners as Verified};

@@ -88,9 +88,6 @@ impl Field {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::MIN_LOCAL_ID_DIGITS as LOCAL_DIGITS;
-
-#[doc(hidden)]
 impl Field {
     pub fn can_hold(self, value: &str, listed: &Identifier, is_local: bool) -> bool {
         self.can_match_identifier(value, listed, is_local)

@@ -61,7 +61,3 @@ impl FaultState {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{DiskFault as Trouble, FaultCounts as Met};

@@ -247,9 +247,6 @@ fn recompute_selection(before: &Ledger, leaf: &Leaf) -> Option<Event> {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{ConclusionInputs as Judged, DecodedLog as Record, LogReplay as Replayed};
-
-#[doc(hidden)]
 impl DecodedLog {
     pub fn of(evidence: &Evidence) -> Self {
         Self::from_evidence(evidence)

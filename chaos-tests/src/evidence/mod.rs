@@ -243,9 +243,6 @@ pub(crate) fn parse_digest(bytes: &[u8]) -> Option<Digest> {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{BoundedMetric as Figure, DecodedLog as Record, LogReplay as Replayed, QuorumOutage as CutOff};
-
-#[doc(hidden)]
 impl Evidence {
     pub fn count_loads(&mut self, max_devices: u64, max_actors: u64) {
         self.record_load_metrics(max_devices, max_actors)

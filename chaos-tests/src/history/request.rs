@@ -243,9 +243,6 @@ impl Request {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::DEADLINE_GRACE as GRACE;
-
-#[doc(hidden)]
 impl Request {
     pub fn writes(&self) -> bool {
         self.is_write()

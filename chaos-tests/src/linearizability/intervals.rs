@@ -64,7 +64,3 @@ pub fn check_intervals(operations: &[Operation]) -> Result<(), String> {
     }
     Ok(())
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::check_intervals as explain;

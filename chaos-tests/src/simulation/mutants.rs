@@ -77,7 +77,3 @@ pub async fn test_mutants(
     }
     Ok(results)
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{MutantResult as Caught, test_mutants as hunt};

@@ -77,9 +77,6 @@ impl Outcome {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::InjectedFault as Injected;
-
-#[doc(hidden)]
 impl Outcome {
     pub fn broken(&self) -> Vec<&str> {
         self.violated_invariants()

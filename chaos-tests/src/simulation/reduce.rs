@@ -60,7 +60,3 @@ pub async fn reduce(simulator: &Simulator, failed: &Outcome) -> anyhow::Result<R
         violations: minimal.violations,
     })
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::ReducedFailure as Reduced;

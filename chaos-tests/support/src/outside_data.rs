@@ -26,7 +26,3 @@ pub fn read_external_xz(name: &str) -> Option<String> {
     assert!(text.is_some(), "{name} is damaged or is not UTF-8");
     text
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::read_external_xz as outside_xz;

@@ -277,12 +277,6 @@ pub const SHIPPED_DRILLS: &[&str] = shipped![
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{
-    AbortConditions as Guards, DetectorFault as Wrong, DrillInvariants as Holds, FaultAction as Does,
-    FaultTarget as On, FaultTrigger as Moment, SteadyState as Steady, WriteLoad as Load,
-};
-
-#[doc(hidden)]
 impl FaultAction {
     pub fn takes_away(self) -> bool {
         self.makes_unavailable()

@@ -179,9 +179,6 @@ pub(crate) fn extension(content: &[u8]) -> &'static str {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{AttachmentKind as Kind, OmissionReason as Omission};
-
-#[doc(hidden)]
 impl AttachmentKind {
     pub fn is_in(self, manifest: &PackManifest) -> bool {
         self.is_included_in(manifest)

@@ -216,12 +216,6 @@ impl ConfigurationSelector {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{
-    ConfigurationSelector as Configuration, belongs_to_case as is_of_case,
-    mentions_other_container as names_other_container,
-};
-
-#[doc(hidden)]
 impl ConfigurationSelector {
     pub fn offer(&mut self, entry: u64, leaf: &Leaf) {
         self.consider_entry(entry, leaf)

@@ -85,7 +85,3 @@ impl FileError {
         move |error| Self::new(path, error)
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{PackManifest as Manifest, SUMMARY_FILE as SUMMARY};

@@ -175,9 +175,6 @@ fn read(directory: &Path, name: &str, limit: u64) -> Result<Option<Vec<u8>>, Str
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::AttachmentContent as Content;
-
-#[doc(hidden)]
 impl Pack {
     pub fn content(&self, attachment: Attachment) -> Result<AttachmentContent, String> {
         self.read_attachment(attachment)

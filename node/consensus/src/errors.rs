@@ -290,10 +290,6 @@ pub enum ChangeError {
     Stopped(String),
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::NotAppliedReason as Reason;
-
 #[cfg(test)]
 mod tests {
     use super::*;

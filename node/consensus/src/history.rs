@@ -419,9 +419,6 @@ impl StoredReadings {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::ReferencedReadings as NamedReadings;
-
-#[doc(hidden)]
 impl HistoryWriter {
     pub fn continuing(settings: &Settings, reader: &HistoryReader) -> Result<Self, HistoryError> {
         Self::continue_from(settings, reader)

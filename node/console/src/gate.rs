@@ -210,10 +210,6 @@ pub(crate) fn case_with_gate(stage: pb::Stage, kinds: &[&str]) -> pb::Inspection
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::resolvable_by as closed_by;
-
 #[cfg(test)]
 mod tests {
     use super::*;

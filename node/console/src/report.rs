@@ -132,7 +132,3 @@ fn image(scan: &viewer::MarkedScan<'_>, readings: &[Content]) -> Option<Markup> 
     let marked = viewer::marked_image(&picture, scan, &[], &data_url);
     Some(html! { figure.xray { div.film { (marked) } } })
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::ScreeningReport as Report;

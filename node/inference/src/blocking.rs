@@ -79,9 +79,6 @@ impl Drop for BlockingClient {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::BlockingClient as Blocking;
-
-#[doc(hidden)]
 impl BlockingClient {
     pub fn ready(&self, model: &Model) -> Result<(), Failure> {
         self.check_model_ready(model)

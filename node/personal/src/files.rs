@@ -173,9 +173,6 @@ impl Iterator for BackupParts {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::BackupParts as Parts;
-
-#[doc(hidden)]
 impl BackupParts {
     pub fn is_name(name: &str) -> bool {
         Self::is_valid_name(name)

@@ -360,9 +360,6 @@ fn load_trader(sql: &mut Statements<'_>, no: i64, max: u32) -> Result<Trader, Er
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{HitStatus as KnownHit, LinkedRecord as Linked};
-
-#[doc(hidden)]
 impl Store {
     pub fn is_wanted(&self, id: Digest) -> Result<bool, Error> {
         self.is_missing(id)

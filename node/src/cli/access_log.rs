@@ -77,7 +77,3 @@ fn render(entries: &[v1::Look], layout: Layout) -> String {
     });
     layout.table(&COLUMNS, rows.collect())
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::AccessLogArgs as LooksArgs;

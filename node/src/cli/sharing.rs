@@ -216,7 +216,3 @@ fn render_shares_and_partners(response: &v1::ListSharingResponse, layout: Layout
         false => parts.join("\n\n"),
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::SharingChangeArgs as Reasoned;

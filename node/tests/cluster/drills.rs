@@ -103,7 +103,7 @@ pub(crate) async fn wait_until_drill_can_start(arguments: &[&str]) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: membership"]
-async fn certificate_expiry_drill_requires_roles_and_second_approver() {
+async fn certificate_expires_during_ruling_with_roles_and_second_approver() {
     let dir = tempfile::tempdir().unwrap();
     let demo_args = [
         "--tls",
@@ -277,7 +277,7 @@ async fn wait_for_faults(cluster: &Cluster, node: u64, expected: usize) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: membership"]
-async fn faults_are_cleared_when_the_drill_process_or_another_node_dies() {
+async fn faults_are_cleared_when_the_drill_process_dies_or_the_quorum_margin_is_lost() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let endpoint = cluster.endpoint(1);
     let run = async |arguments: &[&str]| {

@@ -10,7 +10,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_simulator::{ReadingSource, SensorSet, Visit};
 use portcullis_wire::announcement::encode_announcement;
 
-use super::{Cluster, TestDevice, deadline, device, request_context, sensor_spec};
+use super::{Cluster, TestDevice, deadline, device_spec, request_context, sensor_spec};
 
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 

@@ -86,10 +86,6 @@ fn decibans(milli: i64) -> String {
     format!("{sign}{}.{:03}", magnitude / 1_000, magnitude % 1_000)
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::MODEL_WEIGHT_CAP as LEARNED_CAP;
-
 #[cfg(test)]
 mod tests {
     use portcullis_domain::evidence::{Ability, Weights};

@@ -236,10 +236,6 @@ fn is_vague(item: &GoodsItem) -> bool {
     is_undescribed || VAGUE_PHRASES.iter().any(|words| description.contains(words))
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{MatchedRule as Applied, RULE_WEIGHT_CAP as CAP, matching_rules as applied};
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -152,9 +152,6 @@ impl Detection {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::PackageCheck as Check;
-
-#[doc(hidden)]
 impl PackageCheck {
     pub fn of(readings: &[NqrWaveform], table: &LineTable, manifest: &Manifest) -> Self {
         Self::from_readings(readings, table, manifest)

@@ -106,7 +106,3 @@ fn estimate_rate(samples: &[SummedCounts], systematic: f64, prior: f64) -> Optio
         detectors: samples.iter().map(|sample| sample.detectors).max().unwrap_or(0),
     })
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::BackgroundOrigin as Origin;

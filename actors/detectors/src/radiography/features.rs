@@ -275,9 +275,6 @@ pub(super) fn to_thousandths(value: f64) -> i32 {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{ImageFeatures as Look, LOAD_TRAIT_COUNT as TRAITS};
-
-#[doc(hidden)]
 impl ImageFeatures {
     pub fn is_coarse(&self) -> bool {
         self.is_8_bit_export()

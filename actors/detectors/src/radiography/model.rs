@@ -690,12 +690,6 @@ impl Canonical for ImageModel {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{
-    ConcealmentMethod as Way, GoodsBaseline as Customary, ImageModelParts as ImageParts, TraitStats as Looks,
-    ViewParameters as ViewParts,
-};
-
-#[doc(hidden)]
 impl GoodsBaseline {
     pub fn figures(&self, features: &ImageFeatures) -> Vec<i32> {
         self.tree_inputs(features)

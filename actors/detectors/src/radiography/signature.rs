@@ -183,9 +183,6 @@ fn period(scene: &Scene, profile: &[f32]) -> (f32, f32) {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{LoadSignature as Signature, SIGNATURE_COMPONENTS as COMPONENTS};
-
-#[doc(hidden)]
 impl LoadSignature {
     pub fn in_findings<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<Self> {
         Self::from_findings(findings)

@@ -192,7 +192,3 @@ impl Canonical for SiteModelParts {
         })
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{LinearMap as Line, SiteModelParts as SiteParts};

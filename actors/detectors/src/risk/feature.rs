@@ -144,7 +144,3 @@ fn join_labels(fields: &[Field]) -> String {
     let labels: Vec<&str> = fields.iter().map(|field| field.words()).collect();
     labels.join(" + ")
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::CategoryLookup as Known;

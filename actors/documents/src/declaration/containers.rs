@@ -294,9 +294,6 @@ pub fn strip_declarant_tag(reference: &str) -> &str {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::strip_declarant_tag as untagged;
-
-#[doc(hidden)]
 impl Declaration {
     pub fn assign(&mut self, id: &EquipmentId) -> Option<EquipmentId> {
         self.assign_to_container(id)

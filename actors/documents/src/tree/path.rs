@@ -164,7 +164,3 @@ impl Path {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::glob_matches as matches;

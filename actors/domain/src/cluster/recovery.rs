@@ -76,7 +76,7 @@ pub struct Entry {
 
 canonical!(struct Entry { lost, by });
 
-/// The subject of a recovery entry that the ledger adds and tracks itself, since cluster version 6. The `Entry` stores
+/// Structured details of a recovery entry that the ledger added itself, since cluster version 6. The `Entry` stores
 /// only a description.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Check {
@@ -118,10 +118,10 @@ pub(crate) struct Checks {
     pub(crate) numbers: OrdMap<Check, u16>,
     pub(crate) caught_up: OrdMap<DeviceId, Timestamp>,
     /// Visits still to be closed by the confirmation being applied. Empty between commands.
-    pub(crate) settling: OrdSet<InspectionNo>,
+    pub(crate) visits_to_close: OrdSet<InspectionNo>,
 }
 
-canonical!(struct Checks { by_number, numbers, caught_up } besides { settling });
+canonical!(struct Checks { by_number, numbers, caught_up } besides { visits_to_close });
 
 /// Whether an entry still needs attention.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

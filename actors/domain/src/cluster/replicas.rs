@@ -21,7 +21,3 @@ pub fn check_zone(zone: &str) -> Result<(), String> {
         )),
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{DEFAULT_REPLICAS as COPIES, MAX_REPLICAS as COPIES_MAX};

@@ -334,10 +334,6 @@ fn distinct(names: impl Iterator<Item = String>) -> Vec<String> {
     known
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{CitedEvidence as Decisive, SourceObservation as Observed};
-
 #[cfg(test)]
 mod tests {
     use super::super::{Headline, ScoreTerm};

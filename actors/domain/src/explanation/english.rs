@@ -404,9 +404,6 @@ pub(super) fn decisive_sources(terms: &[ScoreTerm], score: i32, threshold: i32) 
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::format_probability as chance;
-
-#[doc(hidden)]
 impl SourceSummary {
     pub fn says(&self) -> String {
         self.summary()

@@ -307,9 +307,6 @@ fn ground_kinds(case: &Inspection) -> Vec<&'static str> {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{Circumstance as Control, HeadlineAudience as Reader};
-
-#[doc(hidden)]
 impl Headline {
     pub fn of_verdict(tier: Tier, cause: Cause) -> Self {
         Self::from_verdict(tier, cause)

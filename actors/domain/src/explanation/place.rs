@@ -98,9 +98,6 @@ fn parse_pixels(text: &str) -> Option<[u32; 4]> {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::ImageRegion as Place;
-
-#[doc(hidden)]
 impl ImageRegion {
     pub fn of(detail: &str) -> Option<Self> {
         Self::parse(detail)

@@ -386,9 +386,6 @@ fn compare_with_logged(decision: Result<Decision, Refusal>, logged: &Event) -> R
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{CaseReplay as Excerpt, DrawVerifiedLeaf as Proved};
-
-#[doc(hidden)]
 impl Replay {
     pub fn follow(&mut self, leaf: DrawVerifiedLeaf, hash: Digest) -> Result<(), String> {
         self.verify_and_apply(leaf, hash)

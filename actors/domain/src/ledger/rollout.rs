@@ -142,7 +142,3 @@ impl Ledger {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::UnmetCriterion as Checkpoint;

@@ -186,9 +186,6 @@ impl Ledger {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::SELECTION_CARRY_OVER_MS as CARRIED_MS;
-
-#[doc(hidden)]
 impl Ledger {
     pub fn selection_days(&self) -> [DailyCounts; 2] {
         self.daily_selection_stats()

@@ -148,9 +148,6 @@ impl Ledger {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::UpgradeBlocker as Behind;
-
-#[doc(hidden)]
 impl Ledger {
     pub fn holds(&self, rule: Rule) -> bool {
         self.is_rule_active(rule)

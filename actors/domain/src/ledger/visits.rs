@@ -307,7 +307,3 @@ impl Ledger {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::AgencyHoldRecord as StopRecord;

@@ -487,7 +487,3 @@ impl Inspection {
             }));
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::NO_SHOW_BACKOFF_MS as NO_SHOW_AGAIN_MS;

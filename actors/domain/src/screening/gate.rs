@@ -206,7 +206,7 @@ impl Blocker {
         matches!(self.on_release(), OnRelease::TakesTwo | OnRelease::EmergencyOnly)
     }
 
-    /// Returns whether this is a workflow step that selections and conclusions route a container through. All other
+    /// Returns whether this is a routine step, such as a scan, ordered by a selection or conclusion. All other
     /// blockers persist after those steps, and after a waiver.
     pub(crate) fn is_workflow_step(self) -> bool {
         use Blocker::{Decision, DocumentCheck, Examination, Hold, Scan, Screening, Unscreened};
@@ -282,7 +282,7 @@ impl Verdict {
 
 impl Inspection {
     /// Returns the blockers whose condition is true, regardless of stage, each with its number of causes. The count
-    /// never decreases while the blocker is open, so a release covers exactly the causes known at the time.
+    /// never decreases while the blocker is open, so a cause that arises after a release blocks the container again.
     pub(crate) fn blocker_counts(&self) -> impl Iterator<Item = (Blocker, u64)> {
         let count_findings = |test: fn(&Finding) -> bool| self.findings.iter().filter(|item| test(item)).count();
         let open = Blocker::ALL

@@ -54,9 +54,6 @@ impl MeasurementValue {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::MeasurementValue as Look;
-
-#[doc(hidden)]
 impl MeasurementValue {
     pub fn at(prior: f64, d_prime: f64, costs: Costs) -> Self {
         Self::evaluate(prior, d_prime, costs)

@@ -97,9 +97,6 @@ pub struct SequentialTestResults {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{MeanMeasurements as MeanLooks, SequentialTest as Sequential, SequentialTestResults as Simulated};
-
-#[doc(hidden)]
 impl SequentialTest {
     pub fn mean_looks(&self) -> MeanMeasurements {
         self.mean_measurements()

@@ -49,10 +49,6 @@ pub fn pd_with_shielding(
     (1.0 - shielded_share) * unshielded_pd + shielded_share * shielded_pd
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{ShieldedScoring as Hidden, pd_with_shielding as hidden_pd};
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -148,10 +148,6 @@ pub(super) fn shuffled<T>(mut items: Vec<T>, seed: u64) -> Vec<T> {
     items
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::assign_shipment_ids as shipments;
-
 #[cfg(test)]
 mod tests {
     use super::*;

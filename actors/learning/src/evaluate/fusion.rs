@@ -211,7 +211,3 @@ pub(super) fn by_family(results: &[ScoredContainer]) -> BTreeMap<&'static str, F
         })
         .collect()
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::FamilyMetrics as FamilyMeasure;

@@ -158,7 +158,3 @@ fn evaluate_rescans(policy: &Policy, containers: &[LabelledSample]) -> Option<Re
         by_share: by_share.to_vec(),
     })
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{RescanReport as SecondLooks, RescanTradeoff as AtShare};

@@ -153,7 +153,3 @@ fn lane_minutes(results: &[ScoredContainer]) -> LaneMinutes {
         .map_or(0.0, |result| result.minutes);
     LaneMinutes { mean, p95 }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::PolicyMetrics as Measure;

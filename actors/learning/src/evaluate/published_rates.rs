@@ -39,7 +39,3 @@ pub(super) fn compare(results: &[ScoredContainer]) -> Vec<PublishedComparison> {
         })
         .collect()
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::PublishedComparison as Practice;

@@ -181,10 +181,6 @@ fn threshold(mut scores: Vec<(i32, f64)>) -> i32 {
     last.map_or(i32::MAX, |(score, _)| score)
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::AblationResult as WithoutSensor;
-
 #[cfg(test)]
 mod tests {
     use super::*;

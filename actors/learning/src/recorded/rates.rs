@@ -116,7 +116,3 @@ fn identification_rate(rows: &[&Row<'_>], in_library: bool) -> Option<Rate> {
             .any(|expected| scored.nuclides.iter().any(|name| normalize(name) == expected))
     }))
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::GroupRates as Group;

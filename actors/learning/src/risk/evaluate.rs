@@ -115,7 +115,3 @@ pub fn evaluate_model(model: &RiskModel, test: &[Record], fit_s: f64, seed: u64)
         score_us_per_row,
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::evaluate_model as measure;

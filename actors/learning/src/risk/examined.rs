@@ -107,9 +107,6 @@ fn convert_price(price: u64, from: &str, to: &str, rates: Option<&ExchangeRates>
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::ExaminedContainer as Examined;
-
-#[doc(hidden)]
 impl TrainingSet {
     pub fn of(
         examined: &[ExaminedContainer],

@@ -386,10 +386,6 @@ fn normalize_case(records: &mut [Record]) {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::parse_records as records_from;
-
 #[cfg(test)]
 mod tests {
     use super::*;

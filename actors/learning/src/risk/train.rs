@@ -433,7 +433,3 @@ fn to_model(
         trees,
     })
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::train_with_validation as train_with;

@@ -113,7 +113,3 @@ fn dispatch_first_come(simulation: &mut Simulation<'_>) {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::DispatchStrategy as Sending;

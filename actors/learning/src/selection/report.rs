@@ -277,7 +277,3 @@ fn sample_estimate(records: &[Record], picks: &[Pick]) -> Estimate {
     let frauds = sample().filter(|pick| records[pick.index].fraud).count();
     Estimate::exact(frauds as u64, sample().count() as u64)
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{DailyScans as Day, ScanShareVariation as Spread, StrategyResult as Run};

@@ -119,10 +119,6 @@ fn weight(d_prime: f64, score: f64) -> i32 {
     (nats * MILLI_DECIBANS_PER_NAT).floor().clamp(-limit, limit) as i32
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::Observation as Look;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -116,7 +116,3 @@ fn sample_content(shares: &ByFamily, mut uniform: f64) -> Option<ThreatFamily> {
         uniform < 0.0
     })
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{StratifiedSample as Stratified, WeightedContainer as Drawn};

@@ -163,10 +163,6 @@ impl TrackedInspection {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::TrackedInspection as Tracked;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -123,7 +123,3 @@ pub fn forecast_next(values: &[f64], season: usize) -> Option<Prediction> {
     let value = forecasts[values.len()]?;
     with_conformal_interval(value, error_scale(value), &errors.collect::<Vec<_>>())
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::forecast_next as next_value;

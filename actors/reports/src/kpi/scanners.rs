@@ -42,7 +42,3 @@ pub fn scanner_section(ledger: &Ledger, period: Period, now: Timestamp) -> Optio
         chart: None,
     })
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::scanner_section as scanners;

@@ -178,10 +178,6 @@ fn delete_readings(port: &mut SimulatedPort<'_>) -> Result<(), SimulationError> 
     port.send_external(PRINCIPAL, set_retention(original))
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{DemoHistory as Past, write_demo_history as write_past, write_demo_history_with as write_past_with};
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;

@@ -415,7 +415,3 @@ impl<'a> SimulatedPort<'a> {
 fn will_be_examined(container: &Container, case: &Inspection) -> bool {
     container.opened || case.targeting.examination_due
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{LeafSink as Sink, SimulationError as Refused, SimulationOutcome as History};

@@ -285,7 +285,3 @@ fn fact_row(container: &Container, selection: SelectionSummary) -> Option<Facts>
         .collect();
     Some(facts)
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::GroundTruth as Truth;

@@ -81,7 +81,3 @@ pub fn binomial_tail(events: u64, trials: u64, rate: f64) -> f64 {
         _ => beta_cdf(events as f64, (trials - events + 1) as f64, rate),
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{normal_upper_quantile as normal_upper, student_upper_quantile as student_upper};

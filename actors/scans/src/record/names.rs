@@ -155,7 +155,3 @@ pub(super) fn date_in(name: &str) -> Option<Date> {
     // A time of day such as 201105 can look like the start of an earlier date.
     starts.filter_map(date_at).max()
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{container_numbers_in as numbers_in, glob_matches as matches, kind_from_extension as kind_of};

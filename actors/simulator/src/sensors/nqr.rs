@@ -338,7 +338,3 @@ impl Phasor {
         self.current = [cos * by_cos - sin * by_sin, cos * by_sin + sin * by_cos];
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{CARRIER_COUNT as CARRIERS, CoilAccess as Access};

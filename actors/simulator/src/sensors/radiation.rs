@@ -339,10 +339,6 @@ fn simulate_counts(rng: &mut SeededRng, detector: &Detector, rate_cps: f64, real
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::PortalType as Portal;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -103,7 +103,3 @@ fn references(seed: u64, view: View, rows: u32) -> FlatFieldCalibration {
     }
     references
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{CargoModel as Cargo, ExportedImage as Export, ScanCondition as Condition};

@@ -183,7 +183,3 @@ fn parse_record_header(mut bytes: &[u8]) -> Option<(Digest, u32)> {
     bytes.copy_to_slice(&mut digest);
     (bytes.try_get_u32().ok()? == checksum).then_some((Digest(digest), length))
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::MAX_BLOB_BYTES as BLOB_BYTES;

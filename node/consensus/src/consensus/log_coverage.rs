@@ -104,9 +104,6 @@ impl Consensus {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::LogCoverage as Holding;
-
-#[doc(hidden)]
 impl LogCoverage {
     pub fn is_whole(&self) -> bool {
         self.is_complete()

@@ -256,10 +256,6 @@ pub fn tuned_endpoint(address: &str) -> Endpoint {
         .initial_connection_window_size(32 << 20)
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{MAX_MESSAGE_BYTES as MESSAGE_BYTES, tuned_endpoint as tuned};
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -119,10 +119,6 @@ impl SlotPool {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::QueuePermit as Room;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -142,7 +142,3 @@ impl ReadingStore {
         replica.ledger.read(layout)
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::ReadingReplicationStatus as Copies;

@@ -497,9 +497,6 @@ impl DiskFile for Handle {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{DiskCall as Call, SimulatedDisk as ModelDisk};
-
-#[doc(hidden)]
 impl SimulatedDisk {
     pub fn process(&self) -> Self {
         self.process_handle()

@@ -117,10 +117,6 @@ impl StateStore for SimulatedStore {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::SimulatedStore as ModelStore;
-
 #[cfg(test)]
 mod tests {
     use portcullis_domain::id::Digest;

@@ -46,10 +46,6 @@ impl RecentRoots {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::RootComparison as Agreement;
-
 #[cfg(test)]
 mod tests {
     use super::*;

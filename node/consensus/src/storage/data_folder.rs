@@ -353,10 +353,6 @@ fn check_node_meta(
     Ok(())
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::data_folder_owner as owner_of;
-
 #[cfg(test)]
 mod tests {
     use super::*;

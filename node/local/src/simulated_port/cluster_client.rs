@@ -161,9 +161,6 @@ async fn list_inspections(channel: &Channel) -> Result<Vec<pb::Inspection>, Stat
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{CALL_TIMEOUT as CALL_WITHIN, lane_host as host_of};
-
-#[doc(hidden)]
 impl Nodes {
     pub fn at(&self, address: &str) -> Channel {
         self.channel_to(address)

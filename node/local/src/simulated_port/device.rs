@@ -380,9 +380,6 @@ impl Device {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::SimulatedPort as Port;
-
-#[doc(hidden)]
 impl SimulatedPort {
     pub fn playing(plan: PortPlan, outfit: SensorSet, clock: PortClock, nodes: Nodes, stop: CancellationToken) -> Self {
         Self::from_plan(plan, outfit, clock, nodes, stop)

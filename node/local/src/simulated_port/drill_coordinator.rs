@@ -105,9 +105,6 @@ impl DrillCoordinator {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::DrillCoordinator as Scene;
-
-#[doc(hidden)]
 impl DrillCoordinator {
     pub fn spoiled(&self) -> u32 {
         self.faulty_passes()

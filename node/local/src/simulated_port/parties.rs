@@ -61,7 +61,3 @@ fn company_name(role: PartyRole, code: &str) -> String {
     };
     format!("{} {trade}", SURNAMES[number % SURNAMES.len()])
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::with_party_names as with_names;

@@ -121,7 +121,3 @@ async fn watch_node(
         *token = next.resume_token;
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{WatchedEvent as Happened, follow_log as follow};

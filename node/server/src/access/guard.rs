@@ -234,9 +234,6 @@ fn redirect_to_https(request: &Request<Body>) -> Response<Body> {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::METRICS_PATH as METRICS;
-
-#[doc(hidden)]
 impl Guard {
     pub fn behind(self, proxies: &[IpAddr]) -> Self {
         self.with_trusted_proxies(proxies)

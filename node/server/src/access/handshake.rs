@@ -137,7 +137,3 @@ async fn handshake(
     let permit = connections.try_acquire(&peer).map_err(std::io::Error::other)?;
     Ok(Connection::new(stream, peer).with_permit(permit).abort_on(revoked))
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::accept_tls as greeted;

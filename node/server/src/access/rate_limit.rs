@@ -148,9 +148,6 @@ pub struct TooManyConnections;
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{CallRateLimiter as Calls, ConnectionLimiter as Connections, TooManyConnections as TooMany};
-
-#[doc(hidden)]
 impl CallRateLimiter {
     pub fn take(&self, peer: &Peer) -> Result<(), Duration> {
         self.try_acquire(peer)

@@ -297,7 +297,3 @@ pub(super) fn restore(backup: &Path, manifest: &Manifest, data_dir: &Path) -> an
     }
     Ok(damage)
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::MissingPersonalRecords as PersonalGap;

@@ -103,7 +103,3 @@ pub(crate) fn last_restore_test_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u
 pub(crate) fn restore_test_failed(disk: &dyn Disk, data_dir: &Path) -> bool {
     read(disk, &data_dir.join(TEST_FAILED_FILE)) == Some(1)
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{last_success_ms as last_made_ms, note_success as note_made};

@@ -119,7 +119,3 @@ fn bootstrap_commands(cluster: ClusterId, ledger: &Ledger, version: Version) -> 
     }
     commands
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::run_bootstrap as found;

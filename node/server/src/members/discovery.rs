@@ -107,7 +107,3 @@ async fn probe_node_id(candidate: &str, cluster: ClusterId, connector: &Connecto
     let status = response.ok()?.ok()?.into_inner();
     (status.cluster_id == cluster.to_string()).then_some(status.node?.id)
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::discover_peers as find;

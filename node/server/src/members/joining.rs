@@ -144,10 +144,6 @@ fn is_permanent_failure(status: &Status) -> bool {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{Joined as Taken, request_join as ask};
-
 #[cfg(test)]
 mod tests {
     use portcullis_domain::outcome::Refusal;

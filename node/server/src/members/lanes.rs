@@ -114,10 +114,6 @@ async fn define_lane(consensus: &Consensus, ledger: &Ledger, spec: &LaneSpec) ->
     consensus.propose(vec![command]).await.pop()?.ok()
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::apply_configured_lanes as take_over_lanes;
-
 #[cfg(test)]
 mod tests {
     use portcullis_domain::id::{LaneId, TerminalId};

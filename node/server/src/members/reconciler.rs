@@ -233,10 +233,6 @@ async fn execute(step: &Step, consensus: &Consensus, heartbeats: &Heartbeats) ->
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::reconcile_membership as bring_in_line;
-
 #[cfg(test)]
 mod tests {
     use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};

@@ -236,7 +236,3 @@ pub fn warnings(identity: &Identity) -> Vec<String> {
     }
     warnings
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::load_identity as identify;

@@ -166,9 +166,6 @@ pub fn init_cli_logging() {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{LogFilterHandle as Lines, init_cli_logging as start_quiet, init_logging as start};
-
-#[doc(hidden)]
 impl LogFilterHandle {
     pub fn choose(&self, filter: &str) -> anyhow::Result<()> {
         self.set_filter(filter)

@@ -270,10 +270,6 @@ impl Submission {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::INTERPRETED_FILES_MAX as INTERPRETED_MAX;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -230,7 +230,3 @@ fn outline_features(field: &Field, window: &Window) -> [f32; 4] {
     rises.sort_unstable_by(f32::total_cmp);
     [falls[1], falls[RAYS / 4 + 1], falls[RAYS / 2 + 1], rises[RAYS / 2 + 1]]
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::CANDIDATE_FEATURE_COUNT as FEATURES;

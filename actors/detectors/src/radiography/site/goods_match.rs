@@ -149,9 +149,3 @@ impl Canonical for GoodsMatcher {
         })
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{
-    GoodsMatcher as GoodsMatch, MAX_REFERENCE_SCANS as REFERENCES_MAX, MIN_SCANS_PER_HEADING as HEADING_MIN,
-};

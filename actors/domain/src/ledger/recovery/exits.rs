@@ -239,7 +239,7 @@ impl Ledger {
                 self.image_reviews.cancel_with_visit(inspection, review);
             }
             if let Some(checks) = self.recovery_checks_mut() {
-                checks.settling.insert(inspection);
+                checks.visits_to_close.insert(inspection);
             }
         }
     }
@@ -247,7 +247,7 @@ impl Ledger {
     /// Returns the next event that closes a settled visit. The event does not release the container.
     pub(in crate::ledger) fn next_settled_exit_event(&mut self) -> Option<Event> {
         loop {
-            let inspection = *self.recovery_with_checks()?.1.settling.get_min()?;
+            let inspection = *self.recovery_with_checks()?.1.visits_to_close.get_min()?;
             if let Some(case) = self.cases.get(inspection) {
                 return Some(Event::VisitClosed {
                     inspection,
@@ -256,7 +256,7 @@ impl Ledger {
                     cleared: false,
                 });
             }
-            self.recovery_checks_mut()?.settling.remove(&inspection);
+            self.recovery_checks_mut()?.visits_to_close.remove(&inspection);
         }
     }
 }

@@ -276,9 +276,6 @@ fn drifting_charts(verdict: &Verdict) -> Vec<ChartKey> {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::CaseReplay as Excerpt;
-
-#[doc(hidden)]
 impl CaseReplay {
     pub fn follow(&mut self, entry: EntryNo, leaf: DrawVerifiedLeaf) -> Result<(), String> {
         self.verify_and_apply(entry, leaf)

@@ -229,9 +229,6 @@ fn check_evaluation(evaluation: &Evaluation) -> Result<(), Refusal> {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::UnmetCriterion as Checkpoint;
-
-#[doc(hidden)]
 impl Ledger {
     pub fn unmet_checkpoints(&self, policy: &Digest, by: Option<&Principal>, now: Timestamp) -> Vec<UnmetCriterion> {
         self.unmet_promotion_criteria(policy, by, now)

@@ -502,9 +502,6 @@ impl Ledger {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::AgencyHoldRecord as StopRecord;
-
-#[doc(hidden)]
 impl Ledger {
     pub fn stops(&self) -> impl Iterator<Item = &AgencyHoldRecord> {
         self.agency_holds()

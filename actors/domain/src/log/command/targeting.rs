@@ -236,7 +236,3 @@ impl InspectionSummary {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::InspectionSummary as Summary;

@@ -94,9 +94,6 @@ fn emits_carbon_dioxide(item: &GoodsItem) -> bool {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::CarbonDioxideResult as CarbonDioxide;
-
-#[doc(hidden)]
 impl CarbonDioxideResult {
     pub fn of(gases: &[GasReading], manifest: &Manifest) -> Self {
         Self::assess(gases, manifest)

@@ -300,10 +300,6 @@ impl Policy {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::CALIBRATION_POINTS_MAX as POINTS_MAX;
-
 #[cfg(test)]
 mod tests {
     use super::*;

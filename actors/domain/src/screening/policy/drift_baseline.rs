@@ -234,12 +234,6 @@ impl ShareBaseline {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{
-    DriftBaseline as Watch, ShareBaseline as ShareReference, WEIGHT_SUM_LIMIT as SUM_LIMIT,
-    WeightBaseline as WeightReference,
-};
-
-#[doc(hidden)]
 impl DriftBaseline {
     pub fn weight(&self, modality: Modality) -> Option<&WeightBaseline> {
         self.weight_baseline(modality)

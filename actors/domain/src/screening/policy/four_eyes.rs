@@ -25,9 +25,6 @@ impl FourEyesRule {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::FourEyesRule as TwoOfficers;
-
-#[doc(hidden)]
 impl FourEyesRule {
     pub const LETTING_GO: Self = Self::RELEASE_DESPITE_EXAM;
 }

@@ -31,9 +31,6 @@ impl RescanPolicy {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::RescanPolicy as LookAgain;
-
-#[doc(hidden)]
 impl RescanPolicy {
     pub fn is_among(&self, evidence: &[&Evidence]) -> bool {
         self.has_rescan_in(evidence)

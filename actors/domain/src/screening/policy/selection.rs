@@ -137,10 +137,6 @@ fn milli_decibans(value: u64) -> i64 {
     (log2 * 30_103 / 10) >> FRACTION_BITS
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::TraderHistory as History;
-
 #[cfg(test)]
 mod tests {
     use super::*;

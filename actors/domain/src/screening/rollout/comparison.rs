@@ -221,9 +221,6 @@ impl Tally {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::MAX_RETAINED_DISAGREEMENTS as DISAGREEMENTS_KEPT;
-
-#[doc(hidden)]
 impl Comparison {
     pub fn of(
         case: &Inspection,

@@ -130,9 +130,6 @@ impl DailyCounts {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{DailyCounts as Day, RISK_WINDOW_LEN as WINDOW};
-
-#[doc(hidden)]
 impl Budget {
     pub fn count(&mut self, policy: &SelectionPolicy, risk: i32, category: Option<BudgetCategory>) {
         self.record_container(policy, risk, category)

@@ -212,7 +212,3 @@ pub struct ApprovalRequest {
 }
 
 canonical!(struct ApprovalRequest { equipment, by, reason, entry, ends });
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::ApprovalRequest as Request;

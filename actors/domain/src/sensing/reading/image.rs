@@ -164,7 +164,3 @@ pub struct BoundingBox {
     /// The number of rows.
     pub height: u32,
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::FlatFieldCalibration as References;

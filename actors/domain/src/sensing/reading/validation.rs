@@ -170,12 +170,6 @@ impl CurrentPass<'_> {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{
-    CAPTURE_SKEW_MAX_MS as CAPTURE_OFF_MAX_MS, CaptureTimeBounds as CaptureTimes, CurrentPass as InLane,
-    ReadingRejection as Untaken, SendingDevice as Sender,
-};
-
-#[doc(hidden)]
 impl SendingDevice<'_> {
     pub fn check_new(&self, header: &ReadingHeader) -> Result<(), ReadingRejection> {
         self.check_not_replayed(header)

@@ -54,7 +54,10 @@ impl Variant {
 impl Step {
     /// Returns the index of the variant that applies at `version` and its command, or `None` if the step is skipped.
     pub(super) fn variant_at(&self, version: Version) -> Option<(usize, &str)> {
-        let index = self.variants.iter().rposition(|variant| variant.since() <= version)?;
+        let index = self
+            .variants
+            .iter()
+            .rposition(|variant| variant.min_version() <= version)?;
         let mut applicable = self.variants[..=index].iter().rev();
         Some((index, applicable.find_map(|variant| variant.command.as_deref())?))
     }

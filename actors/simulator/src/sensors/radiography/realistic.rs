@@ -193,10 +193,6 @@ fn column_spans(rng: &mut SeededRng, scanned: Span, column_mm: f64) -> Vec<Span>
         .collect()
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{ExportedImage as Export, ScanCondition as Condition};
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -169,10 +169,6 @@ pub(super) fn matches_digest_in_key(key: &str, content: &[u8]) -> bool {
     key.ends_with(&Digest::of(content).to_string())
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::BackupRecord as Stored;
-
 #[cfg(test)]
 mod tests {
     use super::*;

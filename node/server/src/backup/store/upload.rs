@@ -324,9 +324,6 @@ async fn read_newest_snapshot(data_dir: &Path, is_running: bool) -> anyhow::Resu
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::UploadReport as Made;
-
-#[doc(hidden)]
 impl Store {
     pub async fn make(
         &self,

@@ -61,7 +61,3 @@ pub(super) fn stop() {
         let _ = kill_process(getpid(), Signal::TERM);
     });
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::PROCESS_FAULT_DELAY as ANSWERED;

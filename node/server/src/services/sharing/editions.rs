@@ -48,8 +48,8 @@ impl Default for EditionCache {
 }
 
 impl EditionCache {
-    /// Returns the edition's tags and signature. If `max_wait` elapses, the computation continues in the background for
-    /// the next call.
+    /// Returns the edition's tags and signature. Waits up to half of `max_wait` each for the list and the computation.
+    /// A computation that times out continues in the background for the next call.
     pub(super) async fn get_or_compute(
         &self,
         lists: &WatchListIndexes,

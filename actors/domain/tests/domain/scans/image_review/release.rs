@@ -395,7 +395,7 @@ fn new_policy_opens_reviews_for_unreleased_containers_and_reverting_keeps_them(v
 }
 
 #[apply(from_v5!)]
-fn observe_only_lane_stops_container_only_after_suspicious_verdict(version: Version) {
+fn observe_only_lane_does_not_wait_but_suspicious_verdict_stops_container(version: Version) {
     for (verdict, stage) in [(Clear, Stage::Observed), (Suspicious, Stage::UnderReview)] {
         let mut port = port_with_image_review(version, None);
         let observe = RolloutCommand::SetLaneMode {

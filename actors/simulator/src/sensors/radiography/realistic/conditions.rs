@@ -70,7 +70,3 @@ impl Conditions {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::ScanCondition as Condition;

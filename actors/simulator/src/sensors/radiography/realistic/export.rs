@@ -174,9 +174,6 @@ impl GreyMapper {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::ExportedImage as Export;
-
-#[doc(hidden)]
 impl ExportedImage {
     pub fn of(seed: u64, visit: &Visit) -> Self {
         Self::render(seed, visit)
