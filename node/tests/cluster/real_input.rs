@@ -7,7 +7,8 @@ use serde_json::Value;
 
 use crate::support::{Cluster, CommandOutput, portal_only_lane, portcullis, signing_key_hex, test_data};
 
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
+/// Replaying the recorded pass is CPU-bound, and takes about 20 s on two overloaded cores.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs CLI commands against one node.
 struct Cli {

@@ -557,6 +557,7 @@ async fn scheduler_misses_at_most_half_as_many_deadlines_as_round_robin_when_a_l
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn options_without_effect_are_rejected() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap().to_string();

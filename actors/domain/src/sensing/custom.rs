@@ -75,7 +75,7 @@ canonical!(newtype Score);
 const MILLION: u64 = 1_000_000;
 
 impl Score {
-    /// The maximum magnitude, 10^9 units. Scores in this range round-trip through `f64`.
+    /// The maximum magnitude, 10^9 units. Scores in this range round-trip through a double.
     pub const MAX: Self = Self(1_000_000_000_000_000);
 
     /// Whether its magnitude is at most [`Self::MAX`].
