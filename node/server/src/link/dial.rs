@@ -17,6 +17,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::transport::Channel;
 
+use super::keep_alive::receive;
 use super::{
     ACTOR_WINDOW, DEVICE_WINDOW, HELLO_TIMEOUT, IDLE_TIMEOUT, KEEP_ALIVE_INTERVAL, LinkIdentity, RemoteAttachment,
     check_hello, close_frame, hello_frame,
@@ -231,14 +232,9 @@ async fn run_connection(me: LinkIdentity, inner: &Inner, channel: Channel) -> St
     let mut keep_alive = tokio::time::interval(KEEP_ALIVE_INTERVAL);
     keep_alive.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
-        let next = tokio::select! {
-            next = tokio::time::timeout(IDLE_TIMEOUT, incoming.message()) => next,
-            _ = keep_alive.tick() => {
-                // If the outbox is full, the queued frames make a keep-alive unnecessary.
-                let _ = stream.outbox.try_send(hello_frame(me, inner.peer));
-                continue;
-            }
-        };
+        // If the outbox is full, the queued frames make a keep-alive unnecessary.
+        let send_keep_alive = || drop(stream.outbox.try_send(hello_frame(me, inner.peer)));
+        let next = receive(incoming.message(), IDLE_TIMEOUT, &mut keep_alive, send_keep_alive).await;
         match next {
             Ok(Ok(Some(next))) => match decode_frame(next) {
                 Ok(frame) => handle_frame(inner, &stream, frame),

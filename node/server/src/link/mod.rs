@@ -6,6 +6,7 @@
 //! must not be lost belongs in the ledger.
 
 mod dial;
+mod keep_alive;
 mod serve;
 
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};

@@ -15,12 +15,11 @@ use portcullis_wire::link::{
     ActorMessage, DeviceOpen, Frame, Nack, NackReason, TrafficClass, decode_frame, encode_frame,
 };
 use tokio::sync::mpsc;
-use tokio::time::Interval;
-use tokio::time::error::Elapsed;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 
+use super::keep_alive::receive;
 use super::{
     ACTOR_WINDOW, DEVICE_WINDOW, HELLO_TIMEOUT, HostSlot, KEEP_ALIVE_INTERVAL, LinkIdentity, check_hello, close_frame,
     credit_frame, hello_frame,
@@ -110,7 +109,7 @@ impl InboundLink {
         loop {
             // If the outbox is full, the queued frames make a keep-alive unnecessary.
             let send_keep_alive = || drop(self.outbox.try_send(Ok(hello_frame(self.me, self.peer))));
-            let next = receive(incoming.message(), &mut keep_alive, send_keep_alive).await;
+            let next = receive(incoming.message(), IDLE_TIMEOUT, &mut keep_alive, send_keep_alive).await;
             let next = match next {
                 Ok(Ok(Some(next))) => next,
                 Ok(Ok(None)) => return,
@@ -253,38 +252,5 @@ impl InboundLink {
         self.devices.remove(&attachment);
         self.send(credit_frame(TrafficClass::Device, 1)).await
             && self.send(close_frame(attachment, DeviceReason::LaneGaveUp)).await
-    }
-}
-
-/// Waits for the next frame while sending keep-alives.
-async fn receive<F: Future>(
-    frame: F,
-    keep_alive: &mut Interval,
-    mut send_keep_alive: impl FnMut(),
-) -> Result<F::Output, Elapsed> {
-    let mut frame = std::pin::pin!(tokio::time::timeout(IDLE_TIMEOUT, frame));
-    loop {
-        tokio::select! {
-            frame = &mut frame => return frame,
-            _ = keep_alive.tick() => send_keep_alive(),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::time::{interval, sleep};
-
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn sending_keep_alives_does_not_extend_the_idle_timeout() {
-        let (mut keep_alive, mut sent) = (interval(KEEP_ALIVE_INTERVAL), 0);
-        let late = receive(sleep(2 * KEEP_ALIVE_INTERVAL), &mut keep_alive, || sent += 1).await;
-        assert!(late.is_err());
-        assert_eq!(sent, 2);
-        receive(sleep(KEEP_ALIVE_INTERVAL), &mut keep_alive, || ())
-            .await
-            .unwrap();
     }
 }
