@@ -5,6 +5,9 @@
 
 use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
 
+/// Two trucks are assumed not to pass one device within this time.
+const HEADWAY_MIN_MS: u64 = 4_000;
+
 /// An observation of a container on a lane, from a scanner record or a live pass.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Sighting<'a> {
@@ -47,6 +50,12 @@ struct Candidates {
     last: usize,
 }
 
+impl Sighting<'_> {
+    fn scanner(&self) -> Option<&DeviceId> {
+        self.record.map(|(scanner, _)| scanner)
+    }
+}
+
 impl Vehicle<'_> {
     pub(crate) fn last_seen(&self) -> Timestamp {
         self.0.last().map_or(Timestamp::ZERO, |sighting| sighting.at)
@@ -74,6 +83,33 @@ pub(crate) fn group_into_vehicles(mut sightings: Vec<Sighting<'_>>, window_ms: u
     }
     vehicles.sort_by_key(|vehicle| vehicle.0.first().map(|sighting| (sighting.at, sighting.visit)));
     vehicles
+}
+
+/// Returns the failed camera reads that must show a vehicle missing from `vehicles`. Each of the others repeats a read,
+/// or pairs with a nearby vehicle that its camera has not read. `failed_reads` is in ascending order of time.
+pub(crate) fn unexplained_reads<'a>(
+    failed_reads: &[Sighting<'a>],
+    vehicles: &[Vehicle<'a>],
+    window_ms: u64,
+) -> Vec<Sighting<'a>> {
+    let (mut vehicles, mut unexplained) = (vehicles.to_vec(), Vec::new());
+    for &read in failed_reads {
+        let is_same_camera = |other: &Sighting<'_>| other.scanner() == read.scanner();
+        let mut known = vehicles.iter().flat_map(|vehicle| &vehicle.0);
+        if known.any(|other| is_same_camera(other) && other.at.0.abs_diff(read.at.0) < HEADWAY_MIN_MS) {
+            continue;
+        }
+        let is_unread =
+            |vehicle: &Vehicle<'_>| vehicle.is_near(read.at, window_ms) && !vehicle.0.iter().any(is_same_camera);
+        match vehicles.iter().position(is_unread) {
+            Some(index) => vehicles[index].0.push(read),
+            None => {
+                vehicles.push(Vehicle(vec![read]));
+                unexplained.push(read);
+            }
+        }
+    }
+    unexplained
 }
 
 /// Matches a record to a vehicle by licence plate. Returns `None` unless exactly one vehicle has the plate.

@@ -23,7 +23,7 @@ use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::screening::inspection::Inspection;
 use crate::screening::join::{
-    Sighting, Tolerance, Vehicle, VehicleMatch, group_into_vehicles, match_by_plate, match_by_time,
+    Sighting, Tolerance, Vehicle, VehicleMatch, group_into_vehicles, match_by_plate, match_by_time, unexplained_reads,
 };
 use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::{Ability, Evidence, Modality};
@@ -215,17 +215,7 @@ impl Ledger {
         let (mut same_scanner, others): (Vec<_>, Vec<_>) =
             nearby.into_iter().partition(|(_, item)| item.scanner == record.scanner);
         same_scanner.retain(|((other, _), _)| other.0.abs_diff(at.0) <= span_ms);
-        // An image proves that a truck passed, even if its container is unidentified.
-        let images = others
-            .into_iter()
-            .filter(|(_, item)| item.has_image && item.joined.is_empty());
-        sightings.extend(images.map(|(&(at, id), image)| Sighting {
-            at,
-            visit: image.source,
-            record: Some((&image.scanner, id)),
-        }));
-
-        let vehicles = group_into_vehicles(sightings, window_ms);
+        let vehicles = self.passing_vehicles(traffic, sightings, &others, window_ms);
         // If this scanner already identified the vehicle in another record, this record is probably of a different
         // vehicle.
         let is_already_identified = |vehicle: &Vehicle<'_>| {
@@ -276,6 +266,42 @@ impl Ledger {
                 )
             })
         })
+    }
+
+    /// Groups `sightings` into vehicles, and adds the unidentified ones that an image or a failed camera read among
+    /// `unnumbered` proves.
+    fn passing_vehicles<'a>(
+        &self,
+        traffic: &LaneTraffic,
+        mut sightings: Vec<Sighting<'a>>,
+        unnumbered: &[(&RecordKey, &'a UnnumberedRecord)],
+        window_ms: u64,
+    ) -> Vec<Vehicle<'a>> {
+        let (mut images, mut failed_reads, mut camera_window_ms) = (Vec::new(), Vec::new(), window_ms);
+        for &(&(at, id), record) in unnumbered {
+            let sighting = Sighting {
+                at,
+                visit: record.source,
+                record: Some((&record.scanner, id)),
+            };
+            let is_camera = |scanner: &Scanner| scanner.sensors().contains(&Modality::Ocr);
+            if record.has_image {
+                images.extend(record.joined.is_empty().then_some(sighting));
+            } else if !record.is_portal && self.scanner(&record.scanner).is_some_and(is_camera) {
+                camera_window_ms = camera_window_ms.max(self.match_window_ms(record));
+                let same_plate = traffic.records_with_same_plate(id, at, 2 * camera_window_ms);
+                let mut numbered = sightings.iter().filter_map(|other| other.record);
+                if !numbered.any(|(_, other)| same_plate.contains(&other)) {
+                    failed_reads.push(sighting);
+                }
+            }
+        }
+        sightings.extend(images);
+        if !failed_reads.is_empty() {
+            let known = group_into_vehicles(sightings.clone(), window_ms);
+            sightings.extend(unexplained_reads(&failed_reads, &known, camera_window_ms));
+        }
+        group_into_vehicles(sightings, window_ms)
     }
 
     fn attribution_to(

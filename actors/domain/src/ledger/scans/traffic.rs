@@ -17,7 +17,7 @@ use crate::log::transitions::LogPosition;
 use crate::screening::fusion::MAX_DEVICE_CLOCK_SKEW_MS;
 use crate::screening::images::xray_views;
 use crate::sensing::evidence::Modality;
-use crate::sensing::scan::{FileKind, PassTiming, Scan, is_container_number};
+use crate::sensing::scan::{FileKind, PassTiming, Scan, is_container_number, placeholder_number};
 
 /// The maximum number of sightings, and of unnumbered records, per lane. Covers several days on a busy lane, so that a
 /// gateway can catch up.
@@ -141,7 +141,12 @@ impl Ledger {
             return;
         };
         let at = self.timing_of(scan).lane_time(scan.captured_at);
-        if is_container_number(equipment) || self.cases.get(no).is_some_and(|case| !case.is_unannounced()) {
+        // A number that is not in ISO 6346 form identifies a container only if a document announced it.
+        let is_announced = match self.cases.get(no) {
+            Some(case) => !case.is_unannounced(),
+            None => *equipment != placeholder_number(scan.id, scan.position),
+        };
+        if is_container_number(equipment) || is_announced {
             let record = scan.origin.scanner().map(|scanner| (scanner.clone(), scan.id));
             self.add_sighting(position, (lane, at), (no, equipment), record);
         } else {
@@ -186,6 +191,7 @@ impl Ledger {
             received_at: position.at,
         });
         let record = record.filter(|new| !sighted.records.contains(new) && sighted.records.len() < super::SCANS_MAX);
+        let is_new_record = record.is_some();
         sighted.records.extend(record);
         if insert_bounded(sightings, (at, no), sighted, ENTRIES_MAX) {
             // The barrier follows the latest truck. Ignore late records of earlier trucks, and do not let a far-future
@@ -199,6 +205,8 @@ impl Ledger {
                 self.scans.traffic.at_barrier.insert(lane, (no, Some(position.entry)));
             }
             self.match_known_alarms(position, (lane, at), (no, equipment));
+            self.recheck_joins(lane, at);
+        } else if is_new_record {
             self.recheck_joins(lane, at);
         }
         // A barrier order covers one container, but would also let through a second container on the same trailer.

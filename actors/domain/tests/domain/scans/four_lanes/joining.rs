@@ -51,6 +51,82 @@ fn unnumbered_image_is_not_joined_to_previous_truck_on_same_scanner() {
 }
 
 #[test]
+fn departed_container_with_non_iso_number_keeps_its_records_and_alarms() {
+    const NON_ISO_NUMBER: &str = "AD4638";
+    for has_radiation_source in [false, true] {
+        let mut site = Site::without_image_review();
+        site.install(LANE, Ocr);
+        site.change_policy(|policy| policy.selection = Some(SelectionPolicy::with_budget(0)));
+        site.declare_default_cargo(CONTAINER);
+        site.declare_default_cargo(NON_ISO_NUMBER);
+        site.depart(NON_ISO_NUMBER).unwrap();
+        assert!(site.ledger.open_inspection(&id(NON_ISO_NUMBER)).is_none());
+        let now = site.now;
+        let load = Load {
+            has_radiation_source,
+            ..Load::default()
+        };
+        site.write_record(Ocr, &[NON_ISO_NUMBER], now, load);
+        site.write_record(Ocr, &[CONTAINER], after(now, 15_000), Load::default());
+        let record = site.write_record(Radiation, &[], now, load);
+        site.advance(2 * JOIN_WAIT_MS);
+        assert!(site.case(CONTAINER).scan(record.id).is_none());
+        assert_eq!(
+            alarms(&mut site).contains(&format!("late:{NON_ISO_NUMBER}")),
+            has_radiation_source
+        );
+        site.assert_consistent();
+    }
+}
+
+#[test]
+fn failed_camera_read_counts_as_another_truck_unless_a_known_truck_explains_it() {
+    const UNREAD: &str = "NOREAD";
+    // The X-ray identifies the container at 0 s, and the portal records a pass at 1 s. Then these records arrive.
+    let cases = [
+        (vec![(Ocr, UNREAD, 15)], true),
+        (vec![(Ocr, UNREAD, 0), (Ocr, UNREAD, 15)], false),
+        (vec![(Ocr, CONTAINER, 0), (Ocr, UNREAD, 1)], true),
+        (vec![(Ocr, CONTAINER, 0), (Ocr, UNREAD, 15)], false),
+        (vec![(Ocr, UNREAD, 15), (Ocr, CONTAINER, 0)], false),
+        (vec![(Weighbridge, CONTAINER, 0), (Weighbridge, UNREAD, 15)], true),
+        // One unidentified truck follows, so the order of the portal's records decides.
+        (
+            vec![
+                (Ocr, CONTAINER, 0),
+                (Ocr, UNREAD, 25),
+                (Ocr, UNREAD, 26),
+                (Radiography, UNREAD, 25),
+                (Radiation, UNREAD, 26),
+            ],
+            true,
+        ),
+    ];
+    for (records, is_joined) in cases {
+        for delay_ms in [0, 2 * JOIN_WAIT_MS] {
+            let mut site = Site::without_image_review();
+            site.install(LANE, Ocr);
+            site.declare_default_cargo(CONTAINER);
+            let now = site.now;
+            site.write_record(Radiography, &[CONTAINER], now, Load::default());
+            let portal = site.write_record(Radiation, &[], after(now, 1_000), Load::default());
+            site.advance(delay_ms);
+            for &(sensor, number, seconds) in &records {
+                site.write_record(sensor, &[number], after(now, seconds * 1_000), Load::default());
+            }
+            site.advance(2 * JOIN_WAIT_MS);
+            let is_attached = site
+                .case(CONTAINER)
+                .scans
+                .iter()
+                .any(|item| item.scan.id == portal.id && !item.detached);
+            assert_eq!(is_attached, is_joined, "{records:?} after {delay_ms} ms");
+            site.assert_consistent();
+        }
+    }
+}
+
+#[test]
 fn join_waits_for_lagging_gateway_and_is_undone_if_another_truck_matches() {
     let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
