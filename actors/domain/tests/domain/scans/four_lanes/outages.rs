@@ -170,6 +170,7 @@ fn clear_rescan_does_not_remove_earlier_suspicion() {
 #[test]
 fn rescan_order_revokes_release_until_new_records_arrive_or_two_officers_waive_it() {
     let mut site = Site::without_image_review();
+    site.all_records_numbered = true;
     site.declare_default_cargo(CONTAINER);
     site.drive(CONTAINER);
     let first_pass_at = site.case(CONTAINER).scans[0].scan.captured_at;
