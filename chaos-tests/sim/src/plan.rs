@@ -22,6 +22,8 @@ const IMAGE_REVIEW_EVERY: u64 = 5 * SELECTIVE_EVERY;
 const STORE_LOST_EVERY: u64 = 2;
 /// Seeds divisible by this have a lane with installed scanners.
 const INSTALLED_LANE_EVERY: u64 = 7;
+/// Seeds divisible by this let passes stop early.
+const EARLY_STOPS_EVERY: u64 = 11;
 /// Every nth seed, starting at 1, rolls out candidate policies.
 const ROLLOUTS_EVERY: u64 = 4;
 /// Every nth seed, starting at 3, also has a bandwidth limit.
@@ -118,6 +120,7 @@ impl Plan {
         plan.port.watch_list = seed.is_multiple_of(WATCH_LIST_EVERY);
         plan.port.image_review = seed.is_multiple_of(IMAGE_REVIEW_EVERY);
         plan.port.rollouts = seed % ROLLOUTS_EVERY == 1;
+        plan.port.early_stops = seed.is_multiple_of(EARLY_STOPS_EVERY);
         plan.port.archive = rng.random_ratio(1, 2);
         if plan.port.archive {
             // Run fast, because readings are archived or deleted no sooner than an hour after their container has left.

@@ -98,6 +98,10 @@ fn with_selection(client: &mut Client, active: pb::Policy, is_first_activation: 
 /// Changes one randomly chosen setting of the policy.
 fn mutate_policy(client: &mut Client, mut policy: pb::Policy, number: u32) -> pb::Policy {
     policy.name = format!("drill {number}");
+    if let Some(stopping) = policy.stopping.as_mut().filter(|_| client.shared.options.early_stops) {
+        // These lanes' sensors never reach the initial policy's margin.
+        stopping.release_margin_milli_decibans = 0;
+    }
     let make_invalid = client.misbehaves(|rates| rates.wrong_moment);
     match client.rng.random_range(0..3) {
         0 if make_invalid => policy.passes_max = 0,

@@ -41,6 +41,8 @@ pub struct PortOptions {
     pub image_review: bool,
     /// The analyst runs candidate policies in shadow and as canaries.
     pub rollouts: bool,
+    /// Lets passes stop early: the trace detector outlasts the portal, and new policies have no release margin.
+    pub early_stops: bool,
     /// Fault rates for clients and devices.
     pub misbehaviour: Misbehaviour,
     /// First request id. Must exceed the ids used by any earlier workload on the same cluster.
@@ -88,6 +90,7 @@ impl Default for PortOptions {
             watch_list: false,
             image_review: false,
             rollouts: false,
+            early_stops: false,
             misbehaviour: Misbehaviour::default(),
             first_request: 0,
         }
@@ -172,6 +175,7 @@ impl PortOptions {
             watchers: rng.random_range(1..=3),
             archive: false,
             selective: false,
+            early_stops: false,
             watch_list: false,
             image_review: false,
             rollouts: false,

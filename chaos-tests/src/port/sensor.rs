@@ -22,6 +22,8 @@ const MAX_PAST_READINGS: usize = 16;
 const FLOOD_REPEATS: u32 = 300;
 /// Injected clock skew, in port time. Exceeds the skew allowed for a reading, but not the maximum age of evidence.
 const CLOCK_SKEW_MS: u64 = 6 * 3600 * 1000;
+/// The time that a slow trace detector needs for each swab, in sample periods.
+const SLOW_SWAB_SAMPLES: u32 = 10;
 
 /// Identifies the pass and modality to measure.
 #[derive(Debug, Clone)]
@@ -111,7 +113,13 @@ impl ScanTask {
         let started = Instant::now();
         let time = shared.port_clock().await;
         if let Some(visit) = shared.plan.visit(&self.target.equipment) {
+            let is_slow = shared.options.early_stops && self.target.modality == Modality::Trace;
+            let portal_samples = shared.reading_source.sensors().pass_samples(visit);
             for (number, (sample, content)) in (1..).zip(shared.reading_source.readings(self.target.modality, visit)) {
+                let sample = match is_slow && !content.precedes_pass() {
+                    true => SampleNo(portal_samples + sample.0 * SLOW_SWAB_SAMPLES),
+                    false => sample,
+                };
                 let due = started + time.real_duration(ReadingSource::captured_after_ms(sample));
                 tokio::time::sleep_until(due).await;
                 // The weighbridge and camera send a single reading, so any fault applies to that reading.
