@@ -119,7 +119,7 @@ impl LaneActor {
     /// Sends a message that must not be lost. Detaches the device if its channel is full or closed.
     fn send(&mut self, id: &DeviceId, message: ToDevice) {
         let Some(device) = self.devices.get(id) else { return };
-        debug!(device = %id, ?message, "sending to device");
+        debug!(device = %id, payload = ?message, "sending to device");
         if device.outgoing.try_send(message).is_err() {
             let connection_id = device.connection_id;
             self.detach(id, connection_id, DeviceReason::DeviceSlow);

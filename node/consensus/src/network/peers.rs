@@ -185,7 +185,7 @@ impl Peers {
     pub(crate) fn check_identity(&self, metadata: &MetadataMap) -> Result<(), IdentityMismatch> {
         let header = |key: &str| metadata.get(key).and_then(|value| value.to_str().ok());
         let refuse = |message: String, fatal: bool| {
-            tracing::warn!(%message, "rejected a call addressed to another node or cluster");
+            tracing::warn!(reason = %message, "rejected a call addressed to another node or cluster");
             let status = Status::failed_precondition(message);
             Err(IdentityMismatch { status, fatal })
         };
