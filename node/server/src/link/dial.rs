@@ -299,3 +299,71 @@ fn detach(stream: &Stream, attachment: u64, reason: DeviceReason) {
 fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
+
+#[cfg(test)]
+mod tests {
+    use futures::stream::{self, BoxStream, StreamExt};
+    use hyper_util::rt::TokioIo;
+    use portcullis_domain::id::{BootId, ClusterId};
+    use portcullis_proto::internal::v1::link_service_server::{LinkService, LinkServiceServer};
+    use tokio::time::{Instant, sleep, timeout};
+    use tonic::transport::{Endpoint, Server};
+    use tonic::{Request, Response, Status, Streaming};
+
+    use super::*;
+
+    const LOCAL: NodeId = NodeId(1);
+    const PEER: NodeId = NodeId(2);
+
+    fn identity(node: NodeId) -> LinkIdentity {
+        LinkIdentity {
+            cluster: ClusterId([1; 16]),
+            node,
+            boot: BootId(1),
+        }
+    }
+
+    /// Responds with one hello, and then leaves the stream open without sending keep-alives.
+    struct SilentPeer {
+        accepted: mpsc::Sender<Streaming<pb::LinkFrame>>,
+    }
+
+    #[tonic::async_trait]
+    impl LinkService for SilentPeer {
+        type LinkStream = BoxStream<'static, Result<pb::LinkFrame, Status>>;
+
+        async fn link(&self, request: Request<Streaming<pb::LinkFrame>>) -> Result<Response<Self::LinkStream>, Status> {
+            self.accepted.send(request.into_inner()).await.unwrap();
+            let hello = stream::iter([Ok(hello_frame(identity(PEER), LOCAL))]);
+            Ok(Response::new(hello.chain(stream::pending()).boxed()))
+        }
+    }
+
+    fn connect_in_memory(peer: SilentPeer) -> Channel {
+        let (client, server) = tokio::io::duplex(64 << 10);
+        let incoming = stream::iter([std::io::Result::Ok(server)]).chain(stream::pending());
+        tokio::spawn(Server::builder().serve_with_incoming(LinkServiceServer::new(peer), incoming));
+        let mut client = Some(TokioIo::new(client));
+        let connector = tower::service_fn(move |_| std::future::ready(client.take().ok_or("already connected")));
+        Endpoint::from_static("http://localhost").connect_with_connector_lazy(connector)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn idle_timeout_detaches_devices_and_reconnects() {
+        let (accepted, mut streams) = mpsc::channel(1);
+        let channel = connect_in_memory(SilentPeer { accepted });
+        let dialer = Dialer::start(identity(LOCAL), PEER, channel, CancellationToken::new());
+        let attach = || dialer.open_device(LaneId(1), Epoch(1), "portal".parse().unwrap(), 1, mpsc::channel(1).0);
+
+        let _first_stream = streams.recv().await.unwrap();
+        let connected_at = Instant::now();
+        sleep(HELLO_TIMEOUT).await;
+        let attachment = attach().unwrap();
+
+        let _second_stream = timeout(IDLE_TIMEOUT, streams.recv()).await.unwrap().unwrap();
+        assert!(connected_at.elapsed() >= IDLE_TIMEOUT);
+        assert!(attachment.closed.is_cancelled());
+        sleep(HELLO_TIMEOUT).await;
+        attach().unwrap();
+    }
+}
