@@ -127,6 +127,26 @@ fn failed_camera_read_counts_as_another_truck_unless_a_known_truck_explains_it()
 }
 
 #[test]
+fn failed_camera_read_with_the_plate_of_a_known_truck_does_not_block_a_join() {
+    for has_same_plate in [false, true] {
+        let mut site = Site::without_image_review();
+        site.install(LANE, Ocr);
+        site.declare_default_cargo(CONTAINER);
+        let now = site.now;
+        site.write_record(Radiography, &[CONTAINER], now, Load::default());
+        let portal = site.write_record(Radiation, &[], after(now, 1_000), Load::default());
+        let first_read = site.write_record(Ocr, &[CONTAINER], now, Load::default());
+        site.same_plate.extend(has_same_plate.then_some(first_read.id));
+        site.write_record(Ocr, &["NOREAD"], after(now, 15_000), Load::default());
+        site.advance(2 * JOIN_WAIT_MS);
+        let scans = &site.case(CONTAINER).scans;
+        let is_attached = scans.iter().any(|item| item.scan.id == portal.id && !item.detached);
+        assert_eq!(is_attached, has_same_plate);
+        site.assert_consistent();
+    }
+}
+
+#[test]
 fn join_waits_for_lagging_gateway_and_is_undone_if_another_truck_matches() {
     let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
