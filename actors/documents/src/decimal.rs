@@ -149,14 +149,14 @@ mod tests {
 
     #[test]
     fn ambiguous_numbers_need_a_known_mark() {
-        for (text, by_point, by_comma) in [
+        for (text, with_decimal_point, with_decimal_comma) in [
             ("1.234", "1.234", "1234"),
             ("1,234", "1234", "1.234"),
             ("12.500", "12.500", "12500"),
         ] {
             assert_eq!(normalize_decimal(text, None), Err(DecimalError::Ambiguous), "{text}");
-            assert_eq!(normalize_decimal(text, Some(Point)).as_deref(), Ok(by_point), "{text}");
-            assert_eq!(normalize_decimal(text, Some(Comma)).as_deref(), Ok(by_comma), "{text}");
+            assert_eq!(normalize_decimal(text, Some(Point)).as_deref(), Ok(with_decimal_point), "{text}");
+            assert_eq!(normalize_decimal(text, Some(Comma)).as_deref(), Ok(with_decimal_comma), "{text}");
             assert_eq!(infer_mark(text), None, "{text}");
         }
         assert_eq!((infer_mark("6,5"), infer_mark("6.5")), (Some(Comma), Some(Point)));

@@ -61,7 +61,8 @@ fn detect_container_format(head: &[u8], tail: &[u8]) -> Option<&'static str> {
         });
     }
     if infer::archive::is_dcm(head) {
-        // The SOP classes of DICOS (NEMA IIC 1) share this prefix.
+        // DICOS (NEMA IIC 1) is the variant of DICOM for security imaging. The ids of its object types (SOP classes)
+        // share this prefix.
         let dicos = contains(b"1.2.840.10008.5.1.4.1.1.501.");
         return Some(if dicos { "a DICOS file" } else { "a DICOM file" });
     }
@@ -112,22 +113,22 @@ fn detect_by_signature(head: &[u8], is_text: bool) -> Option<&'static str> {
 
 /// Detects text formats. `truncated` is true if `text` is only the start of the file.
 fn detect_text_format(text: &str, truncated: bool) -> Option<&'static str> {
-    let starts = |prefixes: &[&str]| prefixes.iter().any(|prefix| text.starts_with(prefix));
-    if starts(&["<<PMCA SPECTRUM>>"]) {
+    let starts_with_any = |prefixes: &[&str]| prefixes.iter().any(|prefix| text.starts_with(prefix));
+    if starts_with_any(&["<<PMCA SPECTRUM>>"]) {
         Some("an MCA spectrum")
-    } else if starts(&["<"]) {
+    } else if starts_with_any(&["<"]) {
         Some(detect_markup_format(text))
-    } else if starts(&["$SPEC_ID:", "$SPEC_REM:", "$DATE_MEA:", "$MEAS_TIM:", "$DATA:"]) {
+    } else if starts_with_any(&["$SPEC_ID:", "$SPEC_REM:", "$DATE_MEA:", "$MEAS_TIM:", "$DATA:"]) {
         Some("an SPE spectrum")
-    } else if starts(&["UNA:", "UNB+", "UNH+"]) {
+    } else if starts_with_any(&["UNA:", "UNB+", "UNH+"]) {
         Some("an EDIFACT interchange")
-    } else if starts(&["MIME-Version:"]) {
+    } else if starts_with_any(&["MIME-Version:"]) {
         Some("a web archive (MHTML) or an email")
-    } else if starts(&["ID;P"]) && text.contains("\nC;") {
+    } else if starts_with_any(&["ID;P"]) && text.contains("\nC;") {
         Some("a SYLK spreadsheet")
     } else if text.lines().take(2).eq(["TABLE", "0,1"]) {
         Some("a DIF spreadsheet")
-    } else if starts(&["ISA*"]) {
+    } else if starts_with_any(&["ISA*"]) {
         Some("an X12 interchange")
     } else if is_json(text) {
         Some("JSON")

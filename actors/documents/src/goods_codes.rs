@@ -1,4 +1,5 @@
-//! Parses fields with one or more commodity codes or UN numbers, and creates extra goods items for all but the first.
+//! Parses fields with one or more commodity codes or UN (dangerous goods) numbers. A goods item holds only one code and
+//! one UN number, so each additional value gets an extra item.
 
 use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::routing::search_key;
@@ -90,29 +91,30 @@ pub fn commodity_codes(text: &str) -> (Vec<String>, bool) {
     (all_codes, is_fully_parsed)
 }
 
-/// Creates an extra item for each code and UN number not covered by `first`. The whole mass stays with `first`.
-pub fn extra_items(first: &GoodsItem, codes: &[String], un_numbers: &[u16]) -> Vec<GoodsItem> {
+/// Creates an extra item for each code and UN number that `main_item` does not already have. The whole mass stays with
+/// `main_item`.
+pub fn extra_items(main_item: &GoodsItem, codes: &[String], un_numbers: &[u16]) -> Vec<GoodsItem> {
     let item = |code: &str, dangerous_goods| GoodsItem {
         commodity_code: code.into(),
         dangerous_goods,
-        gross_mass_g: first.gross_mass_g.map(|_| 0),
-        net_mass_g: first.net_mass_g.map(|_| 0),
-        packages: first.packages.map(|_| 0),
+        gross_mass_g: main_item.gross_mass_g.map(|_| 0),
+        net_mass_g: main_item.net_mass_g.map(|_| 0),
+        packages: main_item.packages.map(|_| 0),
         amount: None,
-        ..first.clone()
+        ..main_item.clone()
     };
     let codes = codes
         .iter()
         .take(CODES_MAX)
-        .filter(|code| !first.commodity_code.starts_with(code.as_str()));
+        .filter(|code| !main_item.commodity_code.starts_with(code.as_str()));
     let numbers = un_numbers
         .iter()
         .take(CODES_MAX)
-        .filter(|number| first.dangerous_goods != Some(**number));
+        .filter(|number| main_item.dangerous_goods != Some(**number));
     let mut items = Vec::new();
     for item in codes
         .map(|code| item(code, None))
-        .chain(numbers.map(|number| item(&first.commodity_code, Some(*number))))
+        .chain(numbers.map(|number| item(&main_item.commodity_code, Some(*number))))
     {
         if !items.contains(&item) {
             items.push(item);

@@ -13,14 +13,16 @@ use crate::unread;
 
 /// Maximum number of vessel names and ids per container.
 const VESSELS_MAX: usize = 32;
-/// Limit during collection. Higher than the final limit because bills and seals are removed afterwards.
+/// Maximum number of references while they are being collected. It exceeds `REFERENCES_MAX` because references that
+/// duplicate the manifest's bills and seals are removed afterwards.
 const COLLECTED_MAX: usize = 2 * REFERENCES_MAX;
 
 /// The references and vessels found in part of a document. They are stored in the container's routing details.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Identifiers {
     references: BTreeSet<Text>,
-    /// Possible personal data. Stored as salted parties because the decision log cannot be erased.
+    /// References that may be personal data. The decision log cannot be erased, so they are stored as parties, for
+    /// which the log holds only a salted hash.
     personal: BTreeSet<Text>,
     vessels: BTreeSet<Text>,
     is_truncated: bool,
@@ -68,8 +70,8 @@ impl Identifiers {
         self.is_truncated |= !extend_bounded(&mut self.vessels, other.vessels.iter().cloned(), VESSELS_MAX);
     }
 
-    /// Adds the identifiers that an otherwise complete `manifest` does not already contain. Returns a finding if a
-    /// limit was exceeded.
+    /// Adds the identifiers to `manifest`, skipping those that it already contains. Call this after its bills, seals
+    /// and parties are set. Returns a finding if a limit was exceeded.
     pub(crate) fn add_to_manifest(
         mut self,
         id: &EquipmentId,

@@ -6,7 +6,8 @@ use crate::table::normalize_code;
 
 /// Maximum number of containers in one field.
 const CONTAINERS_MAX: usize = 200;
-/// Separators that may also occur inside a number or name. They are tried in order, strongest first.
+/// Separators that may also occur inside a number or name. They are tried in order, starting with those most likely to
+/// separate two values.
 const SEPARATORS: [&str; 14] = [
     "|", " and ", " AND ", " und ", "&", "+", " / ", " - ", "\u{2013}", "\\", "/", ":", ". ", " ",
 ];
@@ -17,10 +18,10 @@ pub(crate) fn digit_count(text: &str) -> usize {
 
 /// Splits a field into bill or seal numbers, collapsing the whitespace in each.
 pub(crate) fn split_numbers(text: &str) -> Vec<String> {
-    let is_group = |(index, group): (usize, &str)| {
+    let is_thousands_group = |(index, group): (usize, &str)| {
         digit_count(group) == group.len() && (group.len() == 3 || (index == 0 && group.len() < 3))
     };
-    if text.contains(',') && text.len() > 7 && text.split(',').enumerate().all(is_group) {
+    if text.contains(',') && text.len() > 7 && text.split(',').enumerate().all(is_thousands_group) {
         return vec![text.replace(',', "")];
     }
     let mut values = Vec::new();
@@ -53,7 +54,8 @@ fn split(text: &str, separators: &[&str], values: &mut Vec<String>) {
                 .for_each(|part| split(part, &separators[index + 1..], values));
         }
     }
-    // In `EXL 260 0124 EXL 260 0125`, letters after digits and a gap begin the next number.
+    // A new number starts where a letter follows a digit with a gap between them, as at the second `EXL` in `EXL 260
+    // 0124 EXL 260 0125`.
     let (mut parts, mut start, mut digits_end) = (Vec::new(), 0, None);
     for (index, c) in text.char_indices().filter(|(_, c)| c.is_alphanumeric()) {
         if let Some(end) = digits_end.filter(|end| *end < index && c.is_alphabetic()) {
@@ -69,7 +71,8 @@ fn split(text: &str, separators: &[&str], values: &mut Vec<String>) {
     }
 }
 
-/// Expands the abbreviated numbers in a list such as `EXL2600124/25/26`. Full numbers are not yielded.
+/// Expands the abbreviated numbers in a list: `EXL2600124/25/26` yields `EXL2600125` and `EXL2600126`. Numbers that are
+/// already written in full are skipped.
 pub(crate) fn expand_abbreviated(text: &str) -> impl Iterator<Item = String> {
     let mut full_number = "";
     text.split(['/', ',', '&', '+']).map(str::trim).filter_map(move |part| {

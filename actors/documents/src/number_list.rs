@@ -36,8 +36,8 @@ pub fn read(bytes: &[u8], limit: usize) -> Result<Vec<NumberRow>, TableError> {
             text: text.chars().take(EXCERPT_CHARS).collect(),
         };
         let numbers = container_numbers(text.as_bytes());
-        let new = numbers.iter().filter(|number| seen.insert(EquipmentId::clone(number)));
-        rows.extend(new.map(|number| row(Some(number.clone()), &text)));
+        let new_numbers = numbers.iter().filter(|number| seen.insert(EquipmentId::clone(number)));
+        rows.extend(new_numbers.map(|number| row(Some(number.clone()), &text)));
         if numbers.is_empty() {
             rows.push(row(None, &text));
         } else {

@@ -1,6 +1,8 @@
-//! Tests energy windows on passes recorded by a four-window plastic scintillator portal: 25 without a source and 25
-//! with a compact source. The log format is undocumented. Its windows are sums over the panels and are assumed to be in
-//! ascending order.
+//! Tests source detection with energy windows (gamma counts split into energy ranges). The data are vehicle passes
+//! recorded by a four-window plastic scintillator portal: 25 without a source and 25 with a compact source.
+//!
+//! The log format is undocumented. Each window's count is summed over the portal's panels, and the windows are assumed
+//! to be in ascending order of energy.
 
 use portcullis_detectors::Interpretation;
 use portcullis_detectors::radiation::PortalInterpreter;
@@ -12,18 +14,19 @@ use portcullis_domain::reading::{
 use portcullis_test_support::read_external_xz;
 
 const SAMPLE_S: f64 = 0.2;
-/// Inferred from the log's background rates, which are multiples of 0.05 counts/s.
+/// Duration of the background measurement. Inferred from the log's background rates, which are multiples of 0.05
+/// counts/s, or one count in 20 s.
 const BACKGROUND_S: f64 = 20.0;
 /// The source's peak count rate, as a multiple of the background.
 const SOURCE_PEAK: f64 = 5.0;
 
-type Windows = [f64; 4];
+type WindowCounts = [f64; 4];
 
 #[derive(Clone, Default)]
 struct Pass {
     /// Counts per second before the vehicle arrived.
-    background: Windows,
-    samples: Vec<Windows>,
+    background: WindowCounts,
+    samples: Vec<WindowCounts>,
 }
 
 fn load_passes(name: &str) -> Option<Vec<Pass>> {
@@ -47,7 +50,7 @@ fn load_passes(name: &str) -> Option<Vec<Pass>> {
     Some(passes)
 }
 
-fn sample(windows: Windows, seconds: f64, use_windows: bool) -> RadiationSample {
+fn sample(windows: WindowCounts, seconds: f64, use_windows: bool) -> RadiationSample {
     let (time_us, counts) = ((seconds * 1e6) as u64, windows.map(|counts| counts.round() as u64));
     let window = |counts| EnergyWindow {
         range_kev: None,
@@ -86,22 +89,23 @@ impl Pass {
         portal.finish()
     }
 
-    /// Mixes the source from `other` into this quiet pass at `strength` times the background. Both passes are randomly
-    /// thinned with complementary probabilities, so the result still has Poisson noise.
-    fn with_source(&self, other: &Self, strength: f64, random: &mut impl FnMut() -> f64) -> Self {
-        let share = strength / SOURCE_PEAK;
-        let mut thinned = |counts: f64, share: f64| (0..counts as u64).filter(|_| random() < share).count() as f64;
-        let mixed = self.samples.iter().zip(&other.samples).map(|(quiet, source)| {
-            std::array::from_fn(|window| thinned(quiet[window], 1.0 - share) + thinned(source[window], share))
+    /// Adds the source from `source_pass` to this source-free pass, weakened so that it peaks at `strength` times the
+    /// background. Each count of `source_pass` is kept with a probability p, and each count of this pass with 1 - p, so
+    /// the result still has Poisson noise.
+    fn with_source(&self, source_pass: &Self, strength: f64, random: &mut impl FnMut() -> f64) -> Self {
+        let source_fraction = strength / SOURCE_PEAK;
+        let mut thinned = |counts: f64, probability: f64| (0..counts as u64).filter(|_| random() < probability).count() as f64;
+        let mixed = self.samples.iter().zip(&source_pass.samples).map(|(quiet, source)| {
+            std::array::from_fn(|window| thinned(quiet[window], 1.0 - source_fraction) + thinned(source[window], source_fraction))
         });
         Self {
             samples: mixed.collect(),
-            background: std::array::from_fn(|at| (1.0 - share) * self.background[at] + share * other.background[at]),
+            background: std::array::from_fn(|window| (1.0 - source_fraction) * self.background[window] + source_fraction * source_pass.background[window]),
         }
     }
 }
 
-fn count_held(passes: &[Pass], manifest: &Manifest, use_windows: bool) -> usize {
+fn count_unexplained_alarms(passes: &[Pass], manifest: &Manifest, use_windows: bool) -> usize {
     let unexplained = |pass: &&Pass| {
         let findings = pass.interpret(manifest, use_windows).findings;
         findings
@@ -124,9 +128,9 @@ fn vehicle_shadowing_raises_no_alarm_but_compact_source_always_does() {
         }],
         ..Manifest::default()
     };
-    assert_eq!(count_held(&quiet, &Manifest::default(), true), 0);
-    assert_eq!(count_held(&source_passes, &Manifest::default(), true), 25);
-    assert_eq!(count_held(&source_passes, &ore, true), 25);
+    assert_eq!(count_unexplained_alarms(&quiet, &Manifest::default(), true), 0);
+    assert_eq!(count_unexplained_alarms(&source_passes, &Manifest::default(), true), 25);
+    assert_eq!(count_unexplained_alarms(&source_passes, &ore, true), 25);
 }
 
 #[test]
@@ -136,15 +140,15 @@ fn energy_windows_detect_weak_source_more_often_than_gross_counts() {
         return;
     };
     let mut rng = crate::support::noise::TestRng(1);
-    let (mut by_gross, mut by_windows) = (0, 0);
+    let (mut gross_alarms, mut window_alarms) = (0, 0);
     for strength in [0.15, 0.25, 0.35, 0.5] {
         let pairs = quiet.iter().zip(&source);
         let mixed =
             Vec::from_iter(pairs.map(|(quiet, source)| quiet.with_source(source, strength, &mut || rng.uniform())));
-        let [gross, windows] = [false, true].map(|use_windows| count_held(&mixed, &Manifest::default(), use_windows));
+        let [gross, windows] = [false, true].map(|use_windows| count_unexplained_alarms(&mixed, &Manifest::default(), use_windows));
         println!("{strength} times the background, of 25: gross counts {gross}, windows {windows}");
         assert!(strength < 0.5 || windows == 25, "{windows}");
-        (by_gross, by_windows) = (by_gross + gross, by_windows + windows);
+        (gross_alarms, window_alarms) = (gross_alarms + gross, window_alarms + windows);
     }
-    assert!(by_windows > by_gross, "{by_windows} {by_gross}");
+    assert!(window_alarms > gross_alarms, "{window_alarms} {gross_alarms}");
 }

@@ -24,10 +24,12 @@ pub(super) enum Column {
     UnNumber,
     Packages,
     Origin,
+    /// The country of dispatch.
     Dispatch,
     Gross,
     Net,
     Tare,
+    /// Verified gross mass: the certified mass of the container plus its cargo.
     Vgm,
     /// The mass of the container plus its cargo, as reported by a terminal.
     GrossWithTare,
@@ -47,7 +49,7 @@ pub(super) enum Column {
     Country(Option<PartyRole>),
     /// Ignored, because the content cannot affect screening.
     Irrelevant,
-    /// Numbers and codes are ignored as irrelevant to screening, but words are reported.
+    /// A column of numbers or codes that are irrelevant to screening. Any words in it are reported as unread.
     IgnoredCodes,
     /// Not recognised. The content is reported as unread.
     Unknown,
@@ -60,8 +62,8 @@ pub(super) struct ColumnMeaning {
     pub(super) grams_per_unit: Option<f64>,
 }
 
-/// (Column, canonical name in mappings, aliases). Aliases are lower-case, without punctuation, units or a suffix such
-/// as "number".
+/// Each entry holds a column, its canonical name in column mapping files, and its space-separated aliases. Aliases are
+/// lower-case, without punctuation, units or a suffix such as "number".
 const NAMES: [(Column, &str, &str); 34] = [
     (
         Column::Container,
@@ -226,11 +228,11 @@ const NON_LATIN_MASS_WORDS: &str =
     "毛重 净重 淨重 皮重 重量 总重 總重 总重量 總重量 総重量 总毛重 总净重 вес масса брутто нетто тара в";
 
 static COLUMNS_BY_NAME: LazyLock<BTreeMap<String, Column>> = LazyLock::new(|| {
-    let names = NAMES.iter().flat_map(|(column, first, others)| {
-        let all = others
+    let names = NAMES.iter().flat_map(|(column, canonical, aliases)| {
+        let all = aliases
             .split_whitespace()
             .map(str::to_owned)
-            .chain([words(first).concat()]);
+            .chain([words(canonical).concat()]);
         all.map(|name| (name, *column))
     });
     let roles = ROLES
@@ -279,14 +281,15 @@ fn column_by_name(words: &[String]) -> Option<Column> {
         .iter()
         .filter_map(|ending| unnumbered.strip_suffix(ending));
     let exact = COLUMNS_BY_NAME.get(&joined).copied();
-    // "Weight 1000" must not match as a numbered weight column, nor "Cargo No." as a description.
-    let numbered = || {
+    // Only columns that may repeat can be numbered, so "Seal 2" matches but "Weight 1000" does not.
+    let match_without_number = || {
         COLUMNS_BY_NAME
             .get(unnumbered)
             .copied()
             .filter(|column| column.may_repeat())
     };
-    let stem = || {
+    // Dropping a suffix must not change the meaning: "Cargo name" is a goods description, but "Cargo No." is not.
+    let match_without_suffix = || {
         stems
             .filter_map(|stem| COLUMNS_BY_NAME.get(stem).copied())
             .find(|column| {
@@ -295,7 +298,7 @@ fn column_by_name(words: &[String]) -> Option<Column> {
                     && (!column.is_ignored() || !joined.ends_with("name"))
             })
     };
-    exact.or_else(numbered).or_else(stem)
+    exact.or_else(match_without_number).or_else(match_without_suffix)
 }
 
 /// Parses a header made of a role and an attribute, such as "Notify party 2 address".
@@ -310,17 +313,17 @@ fn parse_party_header(words: &[String]) -> Option<Column> {
         .iter()
         .map(|word| word.trim_end_matches(|c: char| c.is_ascii_digit()));
     let rest: Vec<&str> = rest.filter(|word| !word.is_empty()).collect();
-    let has = |list: &str| rest.iter().any(|word| contains_word(list, word));
-    let known = |word: &&str| {
+    let has_word_from = |list: &str| rest.iter().any(|word| contains_word(list, word));
+    let is_known_word = |word: &&str| {
         [ADDRESS_WORDS, IDENTITY_WORDS, "country line phone tel fax"]
             .iter()
             .any(|list| contains_word(list, word))
     };
-    rest.iter().all(known).then(|| match () {
+    rest.iter().all(is_known_word).then(|| match () {
         () if words.iter().any(|word| word == "name") => Column::Party(role),
-        () if has(ADDRESS_WORDS) => Column::Address(Some(role)),
-        () if has("country") => Column::Country(Some(role)),
-        () if has("phone tel fax") => Column::Irrelevant,
+        () if has_word_from(ADDRESS_WORDS) => Column::Address(Some(role)),
+        () if has_word_from("country") => Column::Country(Some(role)),
+        () if has_word_from("phone tel fax") => Column::Irrelevant,
         () => Column::Party(role),
     })
 }
@@ -381,9 +384,9 @@ impl ColumnMeaning {
             }
         };
         let with_unit = (0..words.len()).rev().find_map(|index| {
-            let metric =
+            let metric_ton_grams =
                 (contains_word("ton tons", &words[index]) && name.to_lowercase().contains("metric")).then_some(1e6);
-            let grams = Some(parse_mass_unit(&words[index]).or(metric)?);
+            let grams = Some(parse_mass_unit(&words[index]).or(metric_ton_grams)?);
             let rest = [&words[..index], &words[index + 1..]].concat();
             // "MT" alone may also mean "empty".
             let column = mass_column(&rest).filter(|_| !rest.is_empty() || words[index].starts_with(['k', 'l']))?;

@@ -17,13 +17,14 @@ const MONTHS: [&str; 12] = [
     "november",
     "december",
 ];
-/// The serial number of 1970-01-01 in a spreadsheet.
+/// 1970-01-01 as a spreadsheet serial date, which counts days.
 const EPOCH_SERIAL: f64 = 25_569.0;
 
 /// Parses a date with an optional time, in UTC unless it has an offset. `day_first` disambiguates dates like
 /// `01/02/2027`.
 pub(super) fn parse(text: &str, day_first: bool) -> Option<Timestamp> {
     let text = text.to_ascii_lowercase();
+    // Accept serial dates from the years 2000 to 2099.
     if let Ok(serial) = text.parse::<f64>()
         && (36_526.0..73_051.0).contains(&serial)
     {
@@ -40,7 +41,7 @@ pub(super) fn parse(text: &str, day_first: bool) -> Option<Timestamp> {
     u64::try_from((midnight + seconds) * 1_000).ok().map(Timestamp)
 }
 
-/// Returns whether the day comes first, or `None` unless exactly one order gives a valid date.
+/// Returns whether the day comes before the month. Returns `None` if the date is valid in both orders or in neither.
 pub(super) fn infer_day_first(text: &str) -> Option<bool> {
     let [day_first, month_first] = [true, false].map(|order| parse(text, order).is_some());
     (day_first != month_first).then_some(day_first)
@@ -58,13 +59,13 @@ fn parse_date(text: &str, day_first: bool) -> Option<NaiveDate> {
         (1..)
             .zip(MONTHS)
             .find(|(_, name)| part.len() >= 3 && name.starts_with(part))
-            .map(|(no, _)| no)
+            .map(|(month_number, _)| month_number)
     };
     let number = |part: &str| {
-        let bare = ["st", "nd", "rd", "th"]
+        let without_ordinal_suffix = ["st", "nd", "rd", "th"]
             .iter()
             .find_map(|ending| part.strip_suffix(ending));
-        bare.unwrap_or(part).parse::<u32>().ok()
+        without_ordinal_suffix.unwrap_or(part).parse::<u32>().ok()
     };
     let (year, month, day) = match parts[..] {
         [compact] if compact.len() == 8 => (&compact[..4], number(&compact[4..6])?, &compact[6..]),

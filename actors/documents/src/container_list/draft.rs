@@ -1,5 +1,9 @@
 //! Builds one container's manifest from its cells and tracks which cells were used. Findings give a cell's position but
 //! never quote its content.
+//!
+//! A cell stays *unread* if its text may name a party or goods but was not used. An officer must then read the original
+//! before the container is released. An unused cell registered as `Relevance::Text` is unread, whereas one registered
+//! as `Relevance::Value` is only reported.
 
 use std::collections::BTreeMap;
 
@@ -64,9 +68,11 @@ pub(super) enum FieldSource {
 #[derive(Default)]
 pub(super) struct ManifestDraft {
     pub(super) usage: UsageTracker<CellPosition>,
-    /// Whether a mass cell is merged across several rows, and so covers the items without their own mass.
+    /// Whether a mass cell is merged across several rows. That mass then includes the items that have no mass of their
+    /// own.
     pub(super) has_merged_mass_cell: bool,
-    /// Goods descriptions in total rows. They stay unread even after being screened as names.
+    /// Goods descriptions found in a "Total" row. Such text is screened as a party name but not as goods, so it stays
+    /// unread.
     pub(super) unread_goods: Vec<CellPosition>,
     manifest: Manifest,
     findings: Vec<Finding>,
@@ -77,7 +83,7 @@ pub(super) struct ManifestDraft {
     parsed_cells: Vec<CellPosition>,
     masses: CargoMasses,
     mass_columns: MassColumns,
-    /// Items for each commodity code and UN number after the first in a row.
+    /// If a row has several commodity codes or UN numbers, each additional code or number gets a goods item here.
     extra_items: Vec<GoodsItem>,
     parties: Vec<(PartyRole, String)>,
     /// Party names in the previous row, by column.
@@ -86,9 +92,11 @@ pub(super) struct ManifestDraft {
     role_aliases: BTreeMap<(PartyRole, PartyRole), CellPosition>,
     /// The sheet of each goods item.
     item_sheets: Vec<usize>,
-    empty: bool,
+    is_listed_as_empty: bool,
+    /// The vessel's id, the vessel's name and the voyage number.
     vessel_fields: [Option<String>; 3],
     eta_and_etd: [Option<Timestamp>; 2],
+    /// The size and type code, the country of dispatch, the port of loading and the port of discharge.
     codes: [Option<String>; 4],
 }
 
@@ -141,8 +149,8 @@ impl ManifestDraft {
         self.masses.listed_total_g(&self.manifest)
     }
 
-    /// Requires a review if a mass without a unit is implausible in kilograms. `total_g` covers all of the container's
-    /// manifests.
+    /// Requires a review if a mass has no unit and is implausible when read as kilograms. `total_g` is the sum over all
+    /// manifests of this container.
     pub(super) fn check_mass_unit(&mut self, total_g: u64) {
         if let Some((_, line, _)) = self.masses.implausible_cell(total_g) {
             let detail = format!("line {line} has no unit and is implausible in kilograms; read the original");
@@ -200,7 +208,7 @@ impl ManifestDraft {
         let row_unit = fields_in(fields, Column::MassUnit)
             .next()
             .map(|unit_field| unit_field.text);
-        let per_unit = cell_unit.or(match row_unit.filter(|text| !values::is_count(text)) {
+        let grams_per_unit = cell_unit.or(match row_unit.filter(|text| !values::is_count(text)) {
             Some(text) => parse_mass_unit(text),
             None => field.meaning.grams_per_unit.or(Some(1e3)),
         });
@@ -214,7 +222,7 @@ impl ManifestDraft {
             }
             number => number.ok().and_then(|number| number.parse::<f64>().ok()),
         };
-        let grams = number.zip(per_unit).map(|(number, unit)| number * unit);
+        let grams = number.zip(grams_per_unit).map(|(number, unit)| number * unit);
         let grams = grams.filter(|grams| (0.0..=MASS_MAX_G).contains(grams));
         let has_unit = cell_unit.or(field.meaning.grams_per_unit).is_some()
             || row_unit.is_some_and(|text| !values::is_count(text));
@@ -222,7 +230,7 @@ impl ManifestDraft {
             let mass = grams.map(|grams| (grams as u64, field.position));
             self.masses.largest_unitless = self.masses.largest_unitless.max(mass);
         }
-        let expected = match per_unit.is_some_and(f64::is_finite) {
+        let expected = match grams_per_unit.is_some_and(f64::is_finite) {
             true => "a mass of up to 200 t",
             false => "in a clear unit; write kg, t or lb",
         };
@@ -254,19 +262,19 @@ impl ManifestDraft {
         self.add_goods(fields, is_wrapped_text || source == FieldSource::Title, notation)?;
         self.add_equipment(fields);
         self.add_routing(fields, notation);
-        let above = std::mem::take(&mut self.names_above);
-        self.add_parties(fields, if is_wrapped_text { &above } else { &[] });
+        let names_above = std::mem::take(&mut self.names_above);
+        self.add_parties(fields, if is_wrapped_text { &names_above } else { &[] });
         if source == FieldSource::Title {
-            self.names_above = above;
+            self.names_above = names_above;
         }
         self.add_references(fields);
-        let limit = |what, limit| Err(ListError::Limit { what, limit });
+        let limit_error = |what, limit| Err(ListError::Limit { what, limit });
         if self.manifest.goods.len() + self.extra_items.len() > GOODS_ITEMS_MAX {
-            limit("goods items for one container", GOODS_ITEMS_MAX)
+            limit_error("goods items for one container", GOODS_ITEMS_MAX)
         } else if self.manifest.seals.len() > SEALS_MAX {
-            limit("seals for one container", SEALS_MAX)
+            limit_error("seals for one container", SEALS_MAX)
         } else if self.manifest.routing.bills.len() > BILLS_MAX {
-            limit("bills of lading for one container", BILLS_MAX)
+            limit_error("bills of lading for one container", BILLS_MAX)
         } else {
             Ok(())
         }
@@ -276,7 +284,9 @@ impl ManifestDraft {
         !self.manifest.goods.is_empty()
     }
 
-    /// Extracts references from every cell that was not parsed as another kind of value.
+    /// Extracts references (numbers that may identify a bill, vessel, seal or company) from every cell that was not
+    /// parsed as another kind of value. The closure passed to `Identifiers::add` returns whether they may be personal
+    /// data.
     fn add_references(&mut self, fields: &[Field<'_>]) {
         let mut parsed = std::mem::take(&mut self.parsed_cells);
         parsed.sort_unstable();
@@ -307,31 +317,31 @@ impl ManifestDraft {
 
     /// Returns a row's commodity codes and UN numbers. A cell with any other content stays unread.
     fn goods_codes(&mut self, fields: &[Field<'_>]) -> (Vec<String>, Vec<u16>) {
-        let (mut codes, mut numbers, mut cells) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut codes, mut numbers, mut parse_results) = (Vec::new(), Vec::new(), Vec::new());
         for field in fields_in(fields, Column::HsCode) {
             let (raw_codes, fully_parsed) = goods_codes::commodity_codes(field.text);
-            let expected = codes.len() + raw_codes.len();
-            for (code, restored) in raw_codes.iter().filter_map(|code| values::parse_hs_code(code)) {
-                if restored {
+            let expected_count = codes.len() + raw_codes.len();
+            for (code, zero_restored) in raw_codes.iter().filter_map(|code| values::parse_hs_code(code)) {
+                if zero_restored {
                     self.add_finding(FindingCode::ValueSpelling, field.header, "a leading zero was restored");
                 }
                 codes.push(code);
             }
-            cells.push((
+            parse_results.push((
                 field.position,
-                fully_parsed && codes.len() == expected && expected <= CODES_MAX,
+                fully_parsed && codes.len() == expected_count && expected_count <= CODES_MAX,
             ));
         }
         // "Dangerous goods: yes" counts as read only if the row also has a UN number.
-        let (flags, others): (Vec<&Field<'_>>, Vec<_>) =
+        let (yes_cells, number_cells): (Vec<&Field<'_>>, Vec<_>) =
             fields_in(fields, Column::UnNumber).partition(|field| contains_word("y yes true x dg", field.text));
-        for field in others {
+        for field in number_cells {
             let (parsed, fully_parsed) = goods_codes::un_numbers(field.text);
             numbers.extend(parsed);
-            cells.push((field.position, fully_parsed && numbers.len() <= CODES_MAX));
+            parse_results.push((field.position, fully_parsed && numbers.len() <= CODES_MAX));
         }
-        cells.extend(flags.iter().map(|field| (field.position, !numbers.is_empty())));
-        for (position, fully_parsed) in cells {
+        parse_results.extend(yes_cells.iter().map(|field| (field.position, !numbers.is_empty())));
+        for (position, fully_parsed) in parse_results {
             if fully_parsed {
                 self.usage.mark_used(&position);
                 self.parsed_cells.push(position);
@@ -342,20 +352,20 @@ impl ManifestDraft {
         (codes, numbers)
     }
 
-    /// Accumulates a row's goods and masses. If `is_continuation` is set, a description on its own extends the previous
-    /// item's.
+    /// Accumulates a row's goods and masses. If `is_continuation` is set and the row has only a description, that text
+    /// is appended to the previous item's description.
     fn add_goods(&mut self, fields: &[Field<'_>], is_continuation: bool, notation: Notation) -> Result<(), ListError> {
-        let first = |column| fields_in(fields, column).next();
+        let first_field = |column| fields_in(fields, column).next();
         let (codes, un_numbers) = self.goods_codes(fields);
-        let count = |text: &str| {
+        let parse_count = |text: &str| {
             let number = normalize_decimal(values::strip_package_type(text), notation.decimal_mark)
                 .ok()?
                 .parse::<f64>()
                 .ok()?;
             number.to_string().parse::<u32>().ok()
         };
-        let packages = self.parse_cell(first(Column::Packages), "a whole number", count);
-        let origin = self.parse_cell(first(Column::Origin), "a country", country::lookup);
+        let packages = self.parse_cell(first_field(Column::Packages), "a whole number", parse_count);
+        let origin = self.parse_cell(first_field(Column::Origin), "a country", country::lookup);
         let (gross, net) = (
             self.parse_mass(fields, Column::Gross, notation)?,
             self.parse_mass(fields, Column::Net, notation)?,
@@ -368,13 +378,13 @@ impl ManifestDraft {
         let with_tare = self.parse_mass(fields, Column::GrossWithTare, notation)?;
         set_once(&mut self.usage, &mut self.masses.gross_with_tare_g, with_tare);
         self.mass_columns.add(gross, net, vgm.or(with_tare));
-        let cargo = vgm.filter(|_| gross.is_none());
-        let cargo =
-            cargo.and_then(|(total, position)| Some((total.checked_sub(self.manifest.tare_mass_g?)?, position)));
-        if let Some((_, position)) = vgm.filter(|_| cargo.is_none()) {
+        let cargo_mass = vgm.filter(|_| gross.is_none());
+        let cargo_mass =
+            cargo_mass.and_then(|(total, position)| Some((total.checked_sub(self.manifest.tare_mass_g?)?, position)));
+        if let Some((_, position)) = vgm.filter(|_| cargo_mass.is_none()) {
             self.usage.register(position, Relevance::Value);
         }
-        set_once(&mut self.usage, &mut self.manifest.gross_mass_g, cargo);
+        set_once(&mut self.usage, &mut self.manifest.gross_mass_g, cargo_mass);
 
         let full_description =
             Vec::from_iter(fields_in(fields, Column::Goods).map(|field| one_line(field.text))).join(" ");
@@ -382,9 +392,9 @@ impl ManifestDraft {
             && ["empty", "empty container", "mty"]
                 .iter()
                 .any(|value| full_description.eq_ignore_ascii_case(value));
-        self.empty |= described_as_empty;
+        self.is_listed_as_empty |= described_as_empty;
         let item = GoodsItem {
-            // `finish` assigns the sequence numbers, so that items can be compared until then.
+            // Stays 0 until `finish` numbers the items, so that duplicate items compare as equal.
             sequence: 0,
             commodity_code: codes.first().map_or("", String::as_str).into(),
             description: String::from_iter(full_description.chars().take(TEXT_MAX).filter(|_| !described_as_empty))
@@ -400,7 +410,7 @@ impl ManifestDraft {
             fields_in(fields, Column::Goods).for_each(|field| self.usage.mark_used(&field.position));
         }
         let sheet = fields.first().map_or(0, |field| field.position.0);
-        let is_coded = !item.commodity_code.is_empty() || item.dangerous_goods.is_some();
+        let has_code = !item.commodity_code.is_empty() || item.dangerous_goods.is_some();
         for extra in goods_codes::extra_items(&item, &codes, &un_numbers) {
             if !self.extra_items.contains(&extra) {
                 self.extra_items.push(extra);
@@ -412,7 +422,7 @@ impl ManifestDraft {
             .iter()
             .zip(&self.item_sheets)
             .filter(|(_, item_sheet)| **item_sheet != sheet);
-        if !is_coded && item.description.is_empty() {
+        if !has_code && item.description.is_empty() {
             if self.manifest.gross_mass_g.is_some() {
                 set_once(&mut self.usage, &mut self.manifest.gross_mass_g, gross);
             } else if let Some((grams, position)) = gross
@@ -431,7 +441,7 @@ impl ManifestDraft {
                 .for_each(|position| self.usage.register(position, Relevance::Value));
         } else if on_other_sheets.any(|(existing, _)| *existing == item) {
             self.add_finding(FindingCode::CountedOnce, "goods", "another sheet repeats an item");
-        } else if !(is_continuation && !is_coded && origin.is_none() && self.extend_description(&item.description)) {
+        } else if !(is_continuation && !has_code && origin.is_none() && self.extend_description(&item.description)) {
             self.manifest.goods.push(item);
             self.item_sheets.push(sheet);
         }
@@ -461,17 +471,17 @@ impl ManifestDraft {
             match self.parse_cell(Some(field), "full or empty", |text| {
                 values::parse_empty_status(text, field.header)
             }) {
-                Some((true, _)) => self.empty = true,
+                Some((true, _)) => self.is_listed_as_empty = true,
                 Some((false, _)) => self.manifest.routing.full = true,
                 None => {}
             }
         }
         // Size and type may be in separate columns.
         let parts: Vec<_> = fields_in(fields, Column::SizeType).collect();
-        let joined = |parts: &mut dyn Iterator<Item = &&Field<'_>>| {
+        let parse_joined = |parts: &mut dyn Iterator<Item = &&Field<'_>>| {
             values::parse_size_type(&String::from_iter(parts.map(|part| normalize_code(part.text))))
         };
-        let combined = joined(&mut parts.iter()).or_else(|| joined(&mut parts.iter().rev()));
+        let combined = parse_joined(&mut parts.iter()).or_else(|| parse_joined(&mut parts.iter().rev()));
         for field in parts {
             let read = |text: &str| combined.clone().or_else(|| values::parse_size_type(text));
             let size_type = self.parse_cell(Some(field), "a size and type such as 45G1", read);
@@ -612,9 +622,10 @@ impl ManifestDraft {
         }
     }
 
-    /// Adds a row's parties. Addresses and countries attach to the preceding names of the same role. A name may
-    /// continue one from the row `above`.
-    fn add_parties(&mut self, fields: &[Field<'_>], above: &[(usize, String)]) {
+    /// Adds a row's parties. Addresses and countries attach to the preceding names of the same role. A name may wrap
+    /// across rows, so it is also joined to the name in the same column of `names_above`.
+    fn add_parties(&mut self, fields: &[Field<'_>], names_above: &[(usize, String)]) {
+        // Each group holds a role and its name, address and country cells, in that order. `part` indexes these three.
         let mut groups: Vec<(PartyRole, [Vec<&Field<'_>>; 3])> = Vec::new();
         for field in fields {
             let (role, part) = match field.meaning.column {
@@ -625,10 +636,10 @@ impl ManifestDraft {
                 Column::Country(role) => (role.unwrap_or(PartyRole::Other), 2),
                 _ => continue,
             };
-            if let Some(other) = values::parse_same_as_role(field.text, field.meaning.column) {
+            if let Some(same_as_role) = values::parse_same_as_role(field.text, field.meaning.column) {
                 self.usage.mark_used(&field.position);
                 self.role_aliases
-                    .extend((part == 0).then_some(((role, other), field.position)));
+                    .extend((part == 0).then_some(((role, same_as_role), field.position)));
                 continue;
             }
             let open_group = groups
@@ -666,12 +677,12 @@ impl ManifestDraft {
             let mut is_complete = true;
             for field in names {
                 let mut name = one_line(field.text);
-                if let Some((_, start)) = above
+                if let Some((_, name_start)) = names_above
                     .iter()
-                    .find(|(column, start)| *column == field.position.2 && *start != name)
+                    .find(|(column, name_start)| *column == field.position.2 && *name_start != name)
                 {
                     self.add_party(role, [&name, "", ""], field.position);
-                    name = format!("{} {name}", truncate(start, TEXT_MAX));
+                    name = format!("{} {name}", truncate(name_start, TEXT_MAX));
                 }
                 // Keep enough of the address for `add_party` to detect that it is too long.
                 let address = truncate(&address, 2 * TEXT_MAX);
@@ -689,12 +700,12 @@ impl ManifestDraft {
         let full_value = PartyDetails { name, address, country }.to_value();
         let party = (role, truncate(&full_value, TEXT_MAX).to_owned());
         let is_new = !self.parties.contains(&party);
-        let is_full = is_new && self.parties.len() >= PARTIES_MAX;
-        let is_complete = !is_full && full_value.len() <= TEXT_MAX;
+        let exceeds_party_limit = is_new && self.parties.len() >= PARTIES_MAX;
+        let is_complete = !exceeds_party_limit && full_value.len() <= TEXT_MAX;
         if !is_complete {
             self.usage.register(position, Relevance::Text);
         }
-        if is_new && !is_full && !full_value.is_empty() {
+        if is_new && !exceeds_party_limit && !full_value.is_empty() {
             self.parties.push(party);
         }
         is_complete
@@ -705,13 +716,13 @@ impl ManifestDraft {
         equipment: EquipmentId,
         document: Document,
         salt: &mut impl FnMut() -> [u8; 16],
-        describe: impl Fn(&CellPosition) -> (String, String),
+        describe_cell: impl Fn(&CellPosition) -> (String, String),
     ) -> DeclaredContainer {
         for position in &self.unread_goods {
             self.usage.register(*position, Relevance::Text);
         }
-        for ((role, other), position) in std::mem::take(&mut self.role_aliases) {
-            let targets = self.parties.iter().filter(|(party_role, _)| *party_role == other);
+        for ((role, same_as_role), position) in std::mem::take(&mut self.role_aliases) {
+            let targets = self.parties.iter().filter(|(party_role, _)| *party_role == same_as_role);
             let copies = Vec::from_iter(targets.map(|(_, value)| (role, value.clone())));
             if copies.is_empty() || self.parties.len() + copies.len() > PARTIES_MAX {
                 self.usage.register(position, Relevance::Value);
@@ -724,7 +735,7 @@ impl ManifestDraft {
             }
         }
         self.manifest.size_type = self.codes[0].as_deref().unwrap_or_default().into();
-        let is_empty = self.empty && !self.manifest.routing.full;
+        let is_empty = self.is_listed_as_empty && !self.manifest.routing.full;
         if self.masses.apply_to(&mut self.manifest, is_empty) {
             self.add_finding(FindingCode::CountedOnce, "gross mass", "several rows repeat it");
         }
@@ -748,13 +759,13 @@ impl ManifestDraft {
                 "it is too high for a container that is listed as empty; read the original",
             );
         }
-        if self.empty && self.manifest.routing.full {
+        if self.is_listed_as_empty && self.manifest.routing.full {
             self.add_finding(
                 FindingCode::ValueUnreadable,
                 "full/empty",
                 "it is listed as both, and counts as full",
             );
-        } else if self.empty {
+        } else if self.is_listed_as_empty {
             self.manifest.empty = true;
             if self.manifest.gross_mass_g.take().is_some_and(|grams| grams > 0) {
                 self.add_finding(
@@ -764,8 +775,8 @@ impl ManifestDraft {
                 );
             }
         }
-        let has_call = self.vessel_fields.iter().any(Option::is_some);
-        if !has_call && self.eta_and_etd.iter().any(Option::is_some) {
+        let has_vessel_call = self.vessel_fields.iter().any(Option::is_some);
+        if !has_vessel_call && self.eta_and_etd.iter().any(Option::is_some) {
             self.add_finding(
                 FindingCode::ElementUnused,
                 "ETA, ETD",
@@ -793,7 +804,8 @@ impl ManifestDraft {
         ] = self.codes.map(|code| code.unwrap_or_default().into());
         let is_export = routing.direction == Some(Direction::Export);
         let [arrives_at, departs_at] = match self.eta_and_etd {
-            // The times are the two ends of the voyage, so only one applies to this port.
+            // A departure before the arrival means that the times refer to different ports. Keep the time for this
+            // port: the departure for an export, and otherwise the arrival.
             [Some(arrival), Some(departure)] if departure < arrival => {
                 [(!is_export).then_some(arrival), is_export.then_some(departure)]
             }
@@ -811,7 +823,7 @@ impl ManifestDraft {
             &mut routing.outbound
         } else {
             &mut routing.inbound
-        }) = has_call.then_some(call);
+        }) = has_vessel_call.then_some(call);
         routing.bills.sort_unstable();
         // Sort `Other` last, because the first party is treated as the trader if there is no importer.
         self.parties.sort_by_key(|(role, _)| *role == PartyRole::Other);
@@ -822,7 +834,7 @@ impl ManifestDraft {
         manifest.parties = self.parties.into_iter().map(party).collect();
         manifest.document = Some(document);
         // Put unread text first, so that truncating the findings cannot drop it.
-        let mut findings = self.usage.findings(describe);
+        let mut findings = self.usage.findings(describe_cell);
         findings.extend(self.identifiers.add_to_manifest(&equipment, &mut manifest, |_| salt()));
         findings.extend(self.review_findings);
         findings.extend(self.findings);

@@ -36,18 +36,18 @@ pub(super) fn non_empty_cells(row: &StringRecord) -> impl Iterator<Item = (usize
 
 /// If the row could be a header, returns its count of recognised names and the indices of its container columns.
 fn header_candidate(row: &StringRecord, mapping: &Mapping) -> Option<(usize, Vec<usize>)> {
-    let (mut recognised_count, mut containers) = (0, Vec::new());
+    let (mut recognised_count, mut container_columns) = (0, Vec::new());
     for (index, text) in non_empty_cells(row).take(COLUMNS_MAX) {
         let meaning = meaning_by_letter(mapping, index).or_else(|| mapping.meaning(text));
         recognised_count += usize::from(meaning.is_some());
-        containers.extend(
+        container_columns.extend(
             meaning
                 .filter(|matched| matched.column == Column::Container)
                 .map(|_| index),
         );
     }
     let is_data = || non_empty_cells(row).any(|(_, text)| find_container_numbers(text).next().is_some());
-    (!containers.is_empty() && !is_data()).then_some((recognised_count, containers))
+    (!container_columns.is_empty() && !is_data()).then_some((recognised_count, container_columns))
 }
 
 fn meaning_by_letter(mapping: &Mapping, index: usize) -> Option<ColumnMeaning> {
@@ -57,31 +57,31 @@ fn meaning_by_letter(mapping: &Mapping, index: usize) -> Option<ColumnMeaning> {
     entry.map(|(meaning, _)| *meaning)
 }
 
-/// Returns each header's row index and count of recognised names. If several candidates precede a container number, the
-/// one with the highest count wins.
+/// Returns each header's row index and its count of recognised column names. If several possible header rows precede a
+/// container row, the row with the most recognised names is the header.
 pub(super) fn header_rows(sheet: &Sheet, mapping: &Mapping) -> Vec<(usize, usize)> {
-    let (mut found, mut current) = (Vec::new(), Vec::new());
-    let mut pending: Option<(usize, usize, Vec<usize>)> = None;
+    let (mut found, mut container_columns) = (Vec::new(), Vec::new());
+    let mut best_candidate: Option<(usize, usize, Vec<usize>)> = None;
     for (index, (_, row)) in sheet.rows.iter().enumerate() {
-        let has_number = |columns: &[usize]| {
+        let has_container_number = |columns: &[usize]| {
             let mut cells = columns.iter().map(|index| cell(row, *index));
             cells.any(|text| parse_container_number(text).is_some() || multi_value::split_containers(text).is_some())
         };
-        if let Some((index, recognised_count, columns)) = pending.take_if(|(.., columns)| has_number(columns)) {
+        if let Some((index, recognised_count, columns)) = best_candidate.take_if(|(.., columns)| has_container_number(columns)) {
             found.push((index, recognised_count));
-            current = columns;
-        } else if has_number(&current) {
-            pending = None;
+            container_columns = columns;
+        } else if has_container_number(&container_columns) {
+            best_candidate = None;
         } else if let Some((recognised_count, columns)) = header_candidate(row, mapping)
             && (found.is_empty() || recognised_count > 1 || non_empty_cells(row).count() == 1)
-            && pending.as_ref().is_none_or(|(_, best, _)| recognised_count >= *best)
+            && best_candidate.as_ref().is_none_or(|(_, best_count, _)| recognised_count >= *best_count)
         {
-            pending = Some((index, recognised_count, columns));
+            best_candidate = Some((index, recognised_count, columns));
         }
     }
     // Also accept a table whose container numbers are all missing or invalid.
     found.extend(
-        pending
+        best_candidate
             .filter(|(index, recognised_count, _)| *recognised_count > 1 || *index == 0)
             .map(|(index, recognised_count, _)| (index, recognised_count)),
     );
@@ -110,12 +110,13 @@ fn parse_header(sheet: &Sheet, index: usize, previous_end: usize, mapping: &Mapp
     if index > previous_end {
         let upper = &sheet.rows[index - 1].1;
         let (joined, _) = merge_header_rows(&texts(upper), &names, mapping);
-        // The row above joins the header only if each of its cells qualifies the column below. Otherwise it is a title.
-        let qualifies = |(index, text): (usize, &str)| {
+        // The row above is part of the header only if each of its cells combines with the cell below into a known
+        // column name, such as "Gross" above "Weight". Otherwise that row is a title.
+        let forms_known_name = |(index, text): (usize, &str)| {
             let combined = joined.get(index).filter(|name| name.contains(text) && **name != text);
             !text.ends_with(':') && combined.is_some_and(|name| mapping.meaning(name).is_some())
         };
-        if non_empty_cells(upper).all(qualifies) {
+        if non_empty_cells(upper).all(forms_known_name) {
             (names, rows.start) = (joined, index - 1);
         } else {
             // Even in a title row, keep "Net" or a unit above a mass column.
@@ -153,7 +154,7 @@ fn parse_header(sheet: &Sheet, index: usize, previous_end: usize, mapping: &Mapp
         .iter()
         .any(|name| contains_word("unitnbr frghtkind freightkind lineop tstate", &words(name).concat()));
     let meaning = |(index, name): (usize, String)| {
-        let named = mapping.meaning(&name).map(|mut matched| {
+        let meaning_by_name = mapping.meaning(&name).map(|mut matched| {
             let is_cargo_mass =
                 || mapping.entries.contains_key(&header_key(&name)) || name.to_lowercase().contains("cargo");
             if is_terminal_export && matched.column == Column::Gross && !is_cargo_mass() {
@@ -161,7 +162,7 @@ fn parse_header(sheet: &Sheet, index: usize, previous_end: usize, mapping: &Mapp
             }
             matched
         });
-        let meaning = meaning_by_letter(mapping, index).or(named);
+        let meaning = meaning_by_letter(mapping, index).or(meaning_by_name);
         (name, meaning.unwrap_or(ColumnMeaning::UNKNOWN))
     };
     let mut columns: Vec<_> = names.into_iter().enumerate().map(meaning).collect();
@@ -182,42 +183,42 @@ fn parse_header(sheet: &Sheet, index: usize, previous_end: usize, mapping: &Mapp
 /// Merges two header rows. Returns the combined names and the count of recognised cells in the lower row. An upper cell
 /// spans the empty cells to its right.
 fn merge_header_rows(upper: &[String], lower: &[String], mapping: &Mapping) -> (Vec<String>, usize) {
-    let (mut names, mut recognised_count, mut span) = (Vec::new(), 0, "");
+    let (mut names, mut recognised_count, mut spanning_text) = (Vec::new(), 0, "");
     let is_known = |name: &str| mapping.meaning(name).is_some();
     for index in 0..upper.len().max(lower.len()) {
-        let [top, low] = [upper, lower].map(|row| row.get(index).map_or("", String::as_str));
-        if !top.is_empty() || low.is_empty() {
-            span = top;
+        let [top, bottom] = [upper, lower].map(|row| row.get(index).map_or("", String::as_str));
+        if !top.is_empty() || bottom.is_empty() {
+            spanning_text = top;
         }
-        let combined = format!("{span} {low}").trim().to_owned();
+        let combined = format!("{spanning_text} {bottom}").trim().to_owned();
         let is_mass = |name: &str| mapping.meaning(name).is_some_and(|meaning| meaning.column.is_mass());
-        let is_group = contains_word("container cargo goods", span.trim_end_matches(" details"));
+        let is_group_heading = contains_word("container cargo goods", spanning_text.trim_end_matches(" details"));
         let name = match () {
-            () if is_placeholder(low) || top == low => top.to_owned(),
-            () if parse_mass_unit(low).is_some()
+            () if is_placeholder(bottom) || top == bottom => top.to_owned(),
+            () if parse_mass_unit(bottom).is_some()
                 && mapping
                     .meaning(top)
-                    .is_some_and(|meaning| meaning.grams_per_unit == parse_mass_unit(low)) =>
+                    .is_some_and(|meaning| meaning.grams_per_unit == parse_mass_unit(bottom)) =>
             {
                 top.to_owned()
             }
-            () if is_known(&combined) || (!top.is_empty() && !is_group) => combined,
+            () if is_known(&combined) || (!top.is_empty() && !is_group_heading) => combined,
             // The spanning header may contain the mass unit.
-            () if is_mass(low)
-                && (parse_unit_note(span).is_some()
-                    || words(span)
+            () if is_mass(bottom)
+                && (parse_unit_note(spanning_text).is_some()
+                    || words(spanning_text)
                         .iter()
                         .any(|word| parse_mass_unit(word).is_some() || contains_word("ton tons", word))) =>
             {
                 combined
             }
-            () if is_known(low) || top.is_empty() => low.to_owned(),
+            () if is_known(bottom) || top.is_empty() => bottom.to_owned(),
             () => combined,
         };
-        let is_unit = parse_mass_unit(low).is_some()
-            || contains_word("ton tons cbm m3", &words(low).concat())
-            || (is_mass(top) && words(low).len() == 1 && !is_placeholder(low));
-        recognised_count += usize::from(!low.is_empty() && (is_unit || is_known(&name)));
+        let is_unit = parse_mass_unit(bottom).is_some()
+            || contains_word("ton tons cbm m3", &words(bottom).concat())
+            || (is_mass(top) && words(bottom).len() == 1 && !is_placeholder(bottom));
+        recognised_count += usize::from(!bottom.is_empty() && (is_unit || is_known(&name)));
         names.push(name);
     }
     (names, recognised_count)
@@ -230,24 +231,24 @@ fn disambiguate_columns(columns: &mut [(String, ColumnMeaning)]) -> Result<(), L
         .iter()
         .any(|(name, candidate)| candidate.column == Column::Container && !is_ambiguous(name));
     let is_master = |name: &str| header_key(name).starts_with('m');
-    let has_master = columns
+    let has_master_bill = columns
         .iter()
         .any(|(name, candidate)| candidate.column == Column::Bill && is_master(name));
-    let has_house = columns
+    let has_house_bill = columns
         .iter()
         .any(|(_, candidate)| candidate.column == Column::HouseBill);
     let is_plain_bill = |name: &str| header_key(name).starts_with('b');
-    let mut party = None;
+    let mut preceding_role = None;
     for (name, ColumnMeaning { column, .. }) in columns.iter_mut() {
         *column = match *column {
             Column::Container if has_explicit_container && words(name) == ["unit"] => Column::MassUnit,
             Column::Container if has_explicit_container && is_ambiguous(name) => Column::Unknown,
-            Column::Bill if has_master && !has_house && is_plain_bill(name) => Column::HouseBill,
-            Column::Address(None) if party.is_some() => Column::Address(party),
-            Column::Country(None) if party.is_some() => Column::Country(party),
+            Column::Bill if has_master_bill && !has_house_bill && is_plain_bill(name) => Column::HouseBill,
+            Column::Address(None) if preceding_role.is_some() => Column::Address(preceding_role),
+            Column::Country(None) if preceding_role.is_some() => Column::Country(preceding_role),
             column => column,
         };
-        party = column.role();
+        preceding_role = column.role();
     }
     for (index, (name, meaning)) in columns.iter().enumerate() {
         let mut earlier = columns[..index].iter().filter(|_| !meaning.column.may_repeat());

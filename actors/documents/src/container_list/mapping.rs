@@ -33,10 +33,10 @@ impl Mapping {
     /// goods unscreened.
     pub fn read(bytes: &[u8]) -> Result<Self, MappingError> {
         let table = Table::read(bytes, &["Column", "Meaning"]).map_err(|error| MappingError(error.to_string()))?;
-        let at = ["Column", "Meaning"].map(|name| table.column(name).unwrap_or_default());
+        let column_indices = ["Column", "Meaning"].map(|name| table.column(name).unwrap_or_default());
         let mut entries = BTreeMap::new();
         for row in table.rows() {
-            let [header, meaning] = at.map(|at| row.text(at));
+            let [header, meaning] = column_indices.map(|index| row.text(index));
             let reject = |reason: String| Err(MappingError(format!("line {}: {reason}", row.line)));
             let Some(meaning) = ColumnMeaning::from_header(meaning) else {
                 return reject(format!(
@@ -66,8 +66,8 @@ impl Mapping {
         let mut seen = std::collections::BTreeSet::new();
         let mut text = "Column,Meaning\n".to_owned();
         for column in columns {
-            let repeated = |other: &ColumnInfo| other.header == column.header && other.meaning != column.meaning;
-            let name = match column.header.is_empty() || columns.iter().any(repeated) {
+            let conflicts_with = |other: &ColumnInfo| other.header == column.header && other.meaning != column.meaning;
+            let name = match column.header.is_empty() || columns.iter().any(conflicts_with) {
                 true => format!("column {}", column.letter),
                 false => column.header.replace('"', "\"\""),
             };

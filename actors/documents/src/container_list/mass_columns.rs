@@ -19,8 +19,8 @@ pub(super) struct MassColumns {
     rows: Vec<RowMasses>,
     /// The first sheet on which each pair of masses appears. Occurrences on other sheets are duplicates.
     first_sheets: BTreeMap<RowMasses, usize>,
-    /// The VGM or the container's gross mass, in grams.
-    total: Option<u64>,
+    /// The mass of the container plus its cargo, in grams, from the verified gross mass (VGM) or a similar column.
+    total_with_tare: Option<u64>,
     pub(super) net_cells: Vec<CellPosition>,
 }
 
@@ -35,9 +35,9 @@ impl MassColumns {
         &mut self,
         gross: Option<(u64, CellPosition)>,
         net: Option<(u64, CellPosition)>,
-        total: Option<(u64, CellPosition)>,
+        total_with_tare: Option<(u64, CellPosition)>,
     ) {
-        self.total = self.total.or(total.map(|(grams, _)| grams));
+        self.total_with_tare = self.total_with_tare.or(total_with_tare.map(|(grams, _)| grams));
         self.net_cells.extend(net.map(|(_, position)| position));
         let Some((_, (sheet, ..))) = gross.or(net) else { return };
         let [gross, net] = [gross, net].map(|cell| cell.map(|(grams, _)| grams));
@@ -67,32 +67,33 @@ impl MassColumns {
         true
     }
 
+    /// Returns the cargo's mass if the gross column turns out to include `tare`, and otherwise `None`.
     fn cargo_g(&self, tare: u64) -> Option<u64> {
         let grosses = || self.rows.iter().filter_map(|row| row.gross);
         let nets = || self.rows.iter().filter_map(|row| row.net);
         let net_sum: u64 = nets().sum();
-        let matching_net = |gross: Option<u64>, net: Option<u64>| {
+        let net_if_tare_included = |gross: Option<u64>, net: Option<u64>| {
             net.filter(|net| gross.is_some_and(|gross| tare::is_included_in_gross(gross, tare, *net)))
         };
         // Each column holds either the container's total repeated in every row, or per-row amounts to be summed.
-        let repeated = common_value(grosses());
-        let by_net = matching_net(repeated, Some(net_sum))
-            .or_else(|| matching_net(repeated, common_value(nets())))
-            .or_else(|| matching_net(Some(grosses().sum()), Some(net_sum)));
-        let in_every_row = || {
+        let repeated_gross = common_value(grosses());
+        let cargo_from_net = net_if_tare_included(repeated_gross, Some(net_sum))
+            .or_else(|| net_if_tare_included(repeated_gross, common_value(nets())))
+            .or_else(|| net_if_tare_included(Some(grosses().sum()), Some(net_sum)));
+        let cargo_from_each_row = || {
             self.rows
                 .iter()
-                .map(|row| matching_net(row.gross, row.net))
+                .map(|row| net_if_tare_included(row.gross, row.net))
                 .sum::<Option<u64>>()
                 .filter(|cargo| *cargo > 0)
         };
-        let by_total = || matching_net(repeated, self.total?.checked_sub(tare)).filter(|cargo| *cargo >= net_sum);
-        // Packaging may coincidentally weigh the same as the tare. If gross plus tare equals the total, gross excludes
-        // the tare.
-        let excludes_tare = matching_net(self.total, Some(grosses().sum())).is_some();
-        by_net
-            .or_else(in_every_row)
-            .or_else(by_total)
+        let cargo_from_total = || net_if_tare_included(repeated_gross, self.total_with_tare?.checked_sub(tare)).filter(|cargo| *cargo >= net_sum);
+        // Gross may exceed net by the tare by coincidence, because the packaging weighs that much. If gross plus tare
+        // equals the stated total, the gross mass cannot already include the tare.
+        let excludes_tare = net_if_tare_included(self.total_with_tare, Some(grosses().sum())).is_some();
+        cargo_from_net
+            .or_else(cargo_from_each_row)
+            .or_else(cargo_from_total)
             .filter(|_| !excludes_tare)
     }
 }

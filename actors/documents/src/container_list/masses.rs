@@ -1,4 +1,5 @@
-//! Derives a container's cargo mass from rows that either list individual lots or repeat the total.
+//! Derives a container's cargo mass from its rows. Either each row gives the mass of one lot (a part of the cargo), or
+//! every row repeats the total.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +11,8 @@ use crate::tare;
 
 /// Upper bound on the payload of a standard container.
 const PAYLOAD_MAX_G: u64 = 36_000_000;
-/// A unitless mass above this may be in pounds. One of up to a thousandth of this may be in tonnes.
+/// The largest plausible mass when a number without a unit is read as kilograms. A number above 45,000 may really be in
+/// pounds, and a number up to 45 may be in tonnes.
 const PLAUSIBLE_MAX_G: u64 = 45_000_000;
 /// Amount by which an empty reefer, tank or flat rack may exceed the typical tare.
 const TARE_MARGIN_G: u64 = 3_000_000;
@@ -35,7 +37,8 @@ fn repeated_total(masses: &[u64]) -> Option<u64> {
 }
 
 impl CargoMasses {
-    /// Adds a row without goods. Returns false if the row is dropped without being a duplicate of a known lot.
+    /// Adds the mass of a row that describes no goods. Only the first sheet with such rows counts. For a row on another
+    /// sheet, returns false if no known lot has the same mass, so that the caller can report the dropped value.
     pub(super) fn add_lot(&mut self, grams: u64, sheet: usize, row: &[Field<'_>]) -> bool {
         if *self.sheet.get_or_insert(sheet) != sheet {
             return self
@@ -72,8 +75,8 @@ impl CargoMasses {
             .sum()
     }
 
-    /// Returns the cell of a unitless mass that is implausible in kilograms. `total_g` covers all of the container's
-    /// manifests.
+    /// Returns the cell of a mass that has no unit and is implausible when read as kilograms. `total_g` is the sum over
+    /// all manifests of this container.
     pub(super) fn implausible_cell(&self, total_g: u64) -> Option<CellPosition> {
         let (largest, position) = self.largest_unitless.filter(|(grams, _)| *grams > 0)?;
         (largest > PLAUSIBLE_MAX_G || total_g <= PLAUSIBLE_MAX_G / 1_000).then_some(position)
@@ -93,8 +96,8 @@ impl CargoMasses {
             manifest.goods.iter_mut().for_each(|item| item.gross_mass_g = None);
         }
         let sum = lots.into_iter().reduce(u64::saturating_add);
-        // Treat rows without goods as the total of the goods rows, unless they are clearly lighter, in which case add
-        // both.
+        // The rows without goods normally state the total of the goods rows. If they are clearly lighter than the
+        // goods, treat them as additional cargo and add the two sums.
         let goods_mass = repeated_item_mass.unwrap_or_else(|| items.iter().sum());
         let sum = sum.map(|sum| {
             if sum < goods_mass / 100 * 95 {

@@ -170,15 +170,15 @@ pub fn read_with_mapping(
         what: "rows",
         limit: ROWS_MAX,
     };
-    let count_breaks = |end: u8| bytes.iter().filter(|byte| **byte == end).count();
+    let count_line_breaks = |end: u8| bytes.iter().filter(|byte| **byte == end).count();
     // Check before allocating the rows. The margin is wide because this count includes blank lines and titles.
-    if !workbook && count_breaks(b'\n').max(count_breaks(b'\r')) > 5 * ROWS_MAX {
+    if !workbook && count_line_breaks(b'\n').max(count_line_breaks(b'\r')) > 5 * ROWS_MAX {
         return Err(too_long);
     }
     let sheets = table::read_sheets(bytes, |sheet| {
         layout::header_rows(sheet, mapping)
             .first()
-            .map_or(0, |(_, known)| *known)
+            .map_or(0, |(_, recognised_count)| *recognised_count)
     })?;
     if sheets
         .iter()
@@ -209,7 +209,7 @@ pub fn read_with_mapping(
     let mut reader = Reader::new(mapping, infer_notation(&sheets, &headers)?);
     let all_sheets = || sheets.iter().zip(&headers).enumerate();
     let cover_sheets = all_sheets().filter(|(_, (sheet, headers))| headers.is_empty() && !sheet.hidden);
-    let unit = notes::common_unit(cover_sheets.flat_map(|(_, (sheet, _))| {
+    let cover_grams_per_unit = notes::common_unit(cover_sheets.flat_map(|(_, (sheet, _))| {
         let rows = sheet.rows.iter().filter_map(|(_, row)| notes::default_unit(row));
         rows.chain(
             sheet
@@ -220,7 +220,7 @@ pub fn read_with_mapping(
         )
     }));
     for (sheet_index, (sheet, headers)) in all_sheets().filter(|(_, (_, headers))| !headers.is_empty()) {
-        reader.read_table_sheet(sheet_index, sheet, headers, unit)?;
+        reader.read_table_sheet(sheet_index, sheet, headers, cover_grams_per_unit)?;
     }
     for (sheet_index, (sheet, _)) in all_sheets().filter(|(_, (_, headers))| headers.is_empty()) {
         reader.read_auxiliary_sheet(sheet_index, sheet)?;
@@ -231,7 +231,7 @@ pub fn read_with_mapping(
         return Err(ListError::Empty);
     }
     // Describe cells by position, since a sheet or column name may contain a party's name.
-    let describe = |(sheet, line, column): &CellPosition| {
+    let describe_cell = |(sheet, line, column): &CellPosition| {
         let sheet = if sheets.len() > 1 {
             format!("sheet {}, ", sheets[*sheet].number)
         } else {
@@ -247,7 +247,7 @@ pub fn read_with_mapping(
     };
     let (columns, mut findings) = describe_columns(&sheets, &headers, mapping)?;
     findings.append(&mut reader.total_mismatches);
-    findings.extend(reader.usage.findings(describe));
+    findings.extend(reader.usage.findings(describe_cell));
     let document = Document {
         digest: Digest::of(bytes),
         format: format!("{LIST_FORMAT_PREFIX}{}", if workbook { "xlsx" } else { "csv" }).into(),
@@ -264,7 +264,7 @@ pub fn read_with_mapping(
                     ..document.clone()
                 },
                 &mut salt,
-                describe,
+                describe_cell,
             )
         }),
     });
@@ -279,30 +279,30 @@ pub fn read_with_mapping(
 
 /// Infers a file's decimal mark and date order from its masses and dates.
 fn infer_notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation, TableError> {
-    let (mut point, mut comma, mut date_orders) = (None, None, BTreeSet::new());
+    let (mut first_point_cell, mut first_comma_cell, mut date_orders) = (None, None, BTreeSet::new());
     for (sheet, headers) in sheets.iter().zip(headers) {
-        let ends = headers
+        let table_ends = headers
             .iter()
             .skip(1)
             .map(|header| header.rows.start)
             .chain([sheet.rows.len()]);
-        for (header, end) in headers.iter().zip(ends) {
+        for (header, end) in headers.iter().zip(table_ends) {
             for (line, row) in &sheet.rows[header.rows.end..end] {
                 for (text, (name, meaning)) in row.iter().map(values::trimmed).zip(&header.columns) {
                     if matches!(meaning.column, Column::Eta | Column::Etd) {
                         date_orders.extend(dates::infer_day_first(text));
                     } else if meaning.column.is_mass() {
                         let number = values::split_unit(text).0;
-                        let seen = match infer_mark(number).filter(|_| {
+                        let first_cell = match infer_mark(number).filter(|_| {
                             !number.contains(char::is_alphabetic)
                                 && !values::is_placeholder(number)
                                 && !values::is_ditto(number)
                         }) {
-                            Some(DecimalMark::Point) => &mut point,
-                            Some(DecimalMark::Comma) => &mut comma,
+                            Some(DecimalMark::Point) => &mut first_point_cell,
+                            Some(DecimalMark::Comma) => &mut first_comma_cell,
                             None => continue,
                         };
-                        seen.get_or_insert_with(|| CellLocation {
+                        first_cell.get_or_insert_with(|| CellLocation {
                             line: *line,
                             column: excerpt(name),
                             value: excerpt(text),
@@ -313,7 +313,7 @@ fn infer_notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation,
         }
     }
     Ok(Notation {
-        decimal_mark: table::decimal_mark(point, comma, sheets.first().and_then(|sheet| sheet.separator))?,
+        decimal_mark: table::decimal_mark(first_point_cell, first_comma_cell, sheets.first().and_then(|sheet| sheet.separator))?,
         day_first: date_orders.first().copied().filter(|_| date_orders.len() == 1),
     })
 }

@@ -9,8 +9,8 @@ use super::layout::non_empty_cells;
 use super::mapping::Mapping;
 use super::values::{is_boilerplate, is_placeholder, mentions_total, trimmed};
 
-/// Returns a label's meaning if it can apply to several containers. An amount outside the table is a total and belongs
-/// to no single container.
+/// Returns the meaning of a label outside the table, if its value can apply to several containers. Masses and counts
+/// are excluded: outside the table they are totals, which belong to no single container.
 fn label_meaning(text: &str, mapping: &Mapping) -> Option<ColumnMeaning> {
     use Column::{Container, IgnoredCodes, Irrelevant, MassUnit, Packages, Seal, SizeType, Status, Unknown};
     let meaning = mapping.meaning(text)?;
@@ -24,16 +24,16 @@ fn label_meaning(text: &str, mapping: &Mapping) -> Option<ColumnMeaning> {
 /// Parses a row into fields such as `Shipper: X`, written in one or two cells. Free text gets an empty header and the
 /// meaning `Unknown`.
 pub(super) fn parse_fields<'a>(sheet: usize, line: u64, row: &'a StringRecord, mapping: &Mapping) -> Vec<Field<'a>> {
-    let split = |text: &'a str| {
+    let split_label = |text: &'a str| {
         let (name, value) = text.split_once([':', '\u{ff1a}']).unwrap_or((text, ""));
         Some((label_meaning(name, mapping)?, trimmed(name), trimmed(value)))
     };
     let (mut fields, mut cells) = (Vec::new(), non_empty_cells(row).peekable());
-    let mut party: Option<PartyRole> = None;
+    let mut preceding_role: Option<PartyRole> = None;
     while let Some((column, text)) = cells.next() {
-        let (mut meaning, header, text, column) = match split(text) {
+        let (mut meaning, header, text, column) = match split_label(text) {
             Some((meaning, header, "")) => {
-                match cells.next_if(|(_, next)| !next.ends_with(':') && split(next).is_none()) {
+                match cells.next_if(|(_, next)| !next.ends_with(':') && split_label(next).is_none()) {
                     Some((column, value)) => (meaning, header, value, column),
                     None => continue,
                 }
@@ -43,8 +43,8 @@ pub(super) fn parse_fields<'a>(sheet: usize, line: u64, row: &'a StringRecord, m
             None => (ColumnMeaning::UNKNOWN, "", text, column),
         };
         match &mut meaning.column {
-            Column::Party(role) => party = Some(*role),
-            Column::Address(role) | Column::Country(role) => *role = role.or(party),
+            Column::Party(role) => preceding_role = Some(*role),
+            Column::Address(role) | Column::Country(role) => *role = role.or(preceding_role),
             _ => {}
         }
         let position = (sheet, line, column);
@@ -88,51 +88,52 @@ pub(super) fn join_cells(row: &StringRecord) -> String {
     Vec::from_iter(non_empty_cells(row).map(|(_, text)| text)).join(" ")
 }
 
-/// Parses a note such as "All weights in tonnes" into grams per unit. Returns NaN for ambiguous tons and unknown units.
+/// Parses a note such as "All weights in tonnes" into grams per unit. Returns NaN for an unknown unit, and for "tons"
+/// without "metric", which may be short or long tons.
 pub(super) fn parse_unit_note(text: &str) -> Option<f64> {
-    const MASS: &str = "weight weights mass masses gewicht gewichte вес масса 重量 重量单位";
-    const UNIT: &str = "unit units uom 单位 單位";
+    const MASS_WORDS: &str = "weight weights mass masses gewicht gewichte вес масса 重量 重量单位";
+    const UNIT_WORDS: &str = "unit units uom 单位 單位";
     let words = words(text);
-    let has = |list| words.iter().any(|word| contains_word(list, word));
+    let has_word_from = |list| words.iter().any(|word| contains_word(list, word));
     let is_expected_word = |word: &String| {
         is_boilerplate(word)
             || parse_mass_unit(word).is_some()
-            || [MASS, UNIT, "ton tons stated given в"]
+            || [MASS_WORDS, UNIT_WORDS, "ton tons stated given в"]
                 .iter()
                 .any(|list| contains_word(list, word))
     };
-    let (last, before) = words.split_last().filter(|_| has(MASS) || has(UNIT))?;
+    let (last, leading_words) = words.split_last().filter(|_| has_word_from(MASS_WORDS) || has_word_from(UNIT_WORDS))?;
     let all_expected = words.iter().all(is_expected_word);
-    let tons = if has("metric") { 1e6 } else { f64::NAN };
+    let grams_per_ton = if has_word_from("metric") { 1e6 } else { f64::NAN };
     // A unit that follows a number belongs to a total.
     let mut pairs = words.windows(2).filter(|pair| match all_expected {
         true => !pair[0].ends_with(|c: char| c.is_ascii_digit()),
-        false => has(MASS) && contains_word("in metric short long", &pair[0]),
+        false => has_word_from(MASS_WORDS) && contains_word("in metric short long", &pair[0]),
     });
-    let known =
-        pairs.find_map(|pair| parse_mass_unit(&pair[1]).or(contains_word("ton tons", &pair[1]).then_some(tons)));
-    let is_unit = before
+    let known_unit =
+        pairs.find_map(|pair| parse_mass_unit(&pair[1]).or(contains_word("ton tons", &pair[1]).then_some(grams_per_ton)));
+    let last_word_is_unit = leading_words
         .last()
-        .is_some_and(|word| contains_word("in unit uom", word) || (contains_word(MASS, word) && text.ends_with(')')));
-    let is_unknown = is_unit
-        && has(MASS)
-        && before.iter().all(is_expected_word)
+        .is_some_and(|word| contains_word("in unit uom", word) || (contains_word(MASS_WORDS, word) && text.ends_with(')')));
+    let has_unknown_unit = last_word_is_unit
+        && has_word_from(MASS_WORDS)
+        && leading_words.iter().all(is_expected_word)
         && last.chars().all(char::is_alphabetic)
         && (last.len() < 3 || !is_boilerplate(last));
-    known.or(is_unknown.then_some(f64::NAN))
+    known_unit.or(has_unknown_unit.then_some(f64::NAN))
 }
 
 /// Returns the default mass unit declared by a footer or cover sheet row. Ignores totals and other tables' headers.
 pub(super) fn default_unit(row: &StringRecord) -> Option<f64> {
     let text = join_cells(row);
-    let is_general = || {
+    let applies_to_all_masses = || {
         non_empty_cells(row).count() == 1
             || words(&text)
                 .iter()
                 .any(|word| contains_word("weights masses gewichte unit uom", word))
     };
     let is_amount = || !text.to_lowercase().contains("weights") && text.contains(|c: char| c.is_ascii_digit());
-    parse_unit_note(&text).filter(|_| is_general() && !is_amount() && !mentions_total(&text))
+    parse_unit_note(&text).filter(|_| applies_to_all_masses() && !is_amount() && !mentions_total(&text))
 }
 
 /// Returns the unit on which all notes agree, NaN if they conflict, or `None` if there are none.

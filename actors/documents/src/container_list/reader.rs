@@ -31,7 +31,7 @@ use crate::unread::{Relevance, UsageTracker};
 
 /// Limit on the total text copied into manifests. Merged cells and titles count once per container.
 const TEXT_BYTES_MAX: usize = 256 << 20;
-/// Overhead charged per cell, in addition to its text.
+/// Bytes that each cell counts towards `TEXT_BYTES_MAX`, in addition to its text.
 const FIELD_OVERHEAD_BYTES: usize = 32;
 /// Maximum number of free-text cells per sheet that are screened as names. Any excess is reported as unread.
 const FREE_TEXTS_MAX: usize = 20;
@@ -43,6 +43,7 @@ const CONTAINER_NOTES_MAX: usize = 500_000;
 /// A manifest, or a row with no valid container number.
 pub(super) struct Entry {
     pub(super) line: u64,
+    /// The container number, the document reference and the draft manifest, or else the text of the invalid number.
     pub(super) container: Result<(EquipmentId, Option<String>, ManifestDraft), String>,
 }
 
@@ -55,9 +56,10 @@ pub(super) struct Reader<'a> {
     totals: Totals,
     mapping: &'a Mapping,
     notation: Notation,
+    /// Indices into `entries`, by container number and then by document reference.
     entry_indices: BTreeMap<EquipmentId, BTreeMap<Option<String>, usize>>,
-    /// Notes about specific containers, deferred because the container may be listed later. Text is reported as unread
-    /// unless it is marked as a remark.
+    /// Notes about specific containers, deferred because the container may be listed later. A note with the meaning
+    /// `Column::Remarks` is screened. The text of other notes is reported as unread.
     container_notes: Vec<(EquipmentId, Field<'a>)>,
     text_bytes: usize,
     /// Total size of all references and extra goods items.
@@ -164,16 +166,16 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads a sheet that contains tables. `unit` is the default mass unit from the cover sheets.
+    /// Reads a sheet that contains tables. `cover_grams_per_unit` is the default mass unit from the cover sheets.
     pub(super) fn read_table_sheet(
         &mut self,
         sheet_index: usize,
         sheet: &'a Sheet,
         headers: &'a [Header],
-        unit: Option<f64>,
+        cover_grams_per_unit: Option<f64>,
     ) -> Result<(), ListError> {
         let (mut state, mut entries_by_line) = (
-            SheetState::new(sheet, headers, unit),
+            SheetState::new(sheet, headers, cover_grams_per_unit),
             BTreeMap::<u64, Vec<usize>>::new(),
         );
         for (position, (line, row)) in sheet.rows.iter().enumerate() {
@@ -184,14 +186,14 @@ impl<'a> Reader<'a> {
                     state.last_entry = state.last_entry.map(|(entry, _)| (entry, None));
                 }
                 Some(header) => {
-                    let mut nth = 0;
-                    while nth == 0 || nth < state.row_container_count {
+                    let mut container_index = 0;
+                    while container_index == 0 || container_index < state.row_container_count {
                         let resolved = TableRow::resolve(&state, sheet_index, sheet, header, position)?;
-                        let Some(entry) = self.read_row(&mut state, resolved, nth)? else {
+                        let Some(entry) = self.read_row(&mut state, resolved, container_index)? else {
                             break;
                         };
                         entries_by_line.entry(*line).or_default().push(entry);
-                        nth += 1;
+                        container_index += 1;
                     }
                 }
                 None => self.read_note(&mut state, sheet_index, *line, row, None)?,
@@ -246,11 +248,11 @@ impl<'a> Reader<'a> {
         }
         state.free_text.truncate(2 * FREE_TEXTS_MAX);
         self.flag_pictures(sheet, headers.first(), &entries_by_line, state.entries.iter().copied());
-        let mut strays = self.sheet_wide_references(state.stray_references);
-        strays.extend(metadata_references(sheet_index, sheet, headers));
-        self.collect_names(&strays);
+        let mut stray_references = self.sheet_wide_references(state.stray_references);
+        stray_references.extend(metadata_references(sheet_index, sheet, headers));
+        self.collect_names(&stray_references);
         for entry in state.entries {
-            self.add_stray_references(entry, &strays)?;
+            self.add_stray_references(entry, &stray_references)?;
             self.add_fields(entry, &state.pending_labels, FieldSource::Title)?;
             self.add_fields(entry, &state.free_text, FieldSource::Title)?;
         }
@@ -316,8 +318,8 @@ impl<'a> Reader<'a> {
         check_label_count(state.pending_labels.len())
     }
 
-    /// Requires a review of implausible unitless masses. Uses each container's total, because a single lot may be
-    /// light.
+    /// Requires a review of masses that have no unit and are implausible as kilograms. Checks the total over all of a
+    /// container's manifests, because one manifest's part of the cargo may really weigh only a few kilograms.
     pub(super) fn check_mass_units(&mut self) {
         for entries in self.entry_indices.values() {
             let drafts = entries

@@ -1,4 +1,5 @@
-//! Heuristics for finding references in cells and deciding whether they may be personal data.
+//! Heuristics for finding references in cells and deciding whether they may be personal data. A reference is a number
+//! that may identify a bill of lading, vessel, seal or company.
 
 use portcullis_domain::routing::references_in;
 
@@ -16,17 +17,18 @@ const CARGO_WORDS: &str = "ref reference references booking bkg job file order p
 const PERSONAL_WORDS: &str = "phone tel telephone fax mobile email contact driver truck plate licence license passport tax vat eori account \
     customer client payer user by pin";
 
-/// Fallback label for unlabelled text that contains only common title words.
+/// The label assumed for unlabelled text that has only codes and common title words. It is one of `CARGO_WORDS`, so the
+/// text does not count as personal data.
 pub(super) const DEFAULT_LABEL: &str = "reference";
 
 /// Returns whether values under a header or label may be personal data. An unknown header counts as personal unless it
 /// contains a cargo word.
 pub(super) fn may_be_personal(header: &str) -> bool {
     let words = words(super::values::truncate(header, 200));
-    let has = |list| words.iter().any(|word| contains_word(list, word));
+    let has_word_from = |list| words.iter().any(|word| contains_word(list, word));
     let is_impersonal =
         |meaning: ColumnMeaning| !matches!(meaning.column, Column::Party(_) | Column::Address(_) | Column::Remarks);
-    has(PERSONAL_WORDS) || !(has(CARGO_WORDS) || ColumnMeaning::from_header(header).is_some_and(is_impersonal))
+    has_word_from(PERSONAL_WORDS) || !(has_word_from(CARGO_WORDS) || ColumnMeaning::from_header(header).is_some_and(is_impersonal))
 }
 
 /// Returns whether a cell of unknown type may contain a reference. Dates and decimal amounts are excluded.

@@ -1,4 +1,5 @@
-//! Parses result lists: one row per container, with the outcome of the port's existing process and an optional date.
+//! Parses result lists, which record what the port's existing screening process decided. Each row has a container, an
+//! outcome (released, stopped, or something found) and an optional date.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::InspectionNo;
@@ -48,30 +49,31 @@ pub struct ListedResult {
 }
 
 impl ListedResult {
-    /// Selects the visit that this result refers to: the latest scanned on or before the row's date, or the only visit
-    /// if there is no date. Each visit has its local scan time in milliseconds since 1970.
+    /// Selects the container's port visit that this result refers to. If the row has a date, this is the last visit
+    /// scanned on or before that date. Without a date, there must be only one visit. `visits` pairs each visit with its
+    /// local scan time, in milliseconds since 1970.
     ///
     /// # Errors
     /// Fails unless exactly one visit matches.
     pub fn select_visit(&self, visits: &[(InspectionNo, u64)]) -> Result<InspectionNo, RowProblem> {
-        let age = |local_ms: u64| match self.day {
+        let age_days = |local_ms: u64| match self.day {
             Some(day) => day
                 .checked_sub(local_ms / DAY_MS)
-                .filter(|age| *age <= DAYS_AFTER_SCAN_MAX),
+                .filter(|age_days| *age_days <= DAYS_AFTER_SCAN_MAX),
             None => Some(0),
         };
-        let min_age = visits
+        let min_age_days = visits
             .iter()
-            .filter_map(|(_, scanned_at)| age(*scanned_at))
+            .filter_map(|(_, scanned_at)| age_days(*scanned_at))
             .min()
             .ok_or(RowProblem::NoVisit)?;
         match Vec::from_iter(
             visits
                 .iter()
-                .filter(|(_, scanned_at)| age(*scanned_at) == Some(min_age)),
+                .filter(|(_, scanned_at)| age_days(*scanned_at) == Some(min_age_days)),
         )[..]
         {
-            [(no, _)] => Ok(*no),
+            [(inspection, _)] => Ok(*inspection),
             _ => Err(RowProblem::SeveralVisits),
         }
     }
@@ -85,15 +87,15 @@ pub fn read(bytes: &[u8]) -> Result<Vec<ResultRow>, String> {
     if bytes.len() > FILE_BYTES_MAX {
         return Err("the file is larger than 1 MiB; split it".to_owned());
     }
-    let table = Table::read(bytes, &["Result"]).or_else(|english| {
-        Table::read(bytes, &["Ergebnis"]).map_err(|german| match german {
+    let table = Table::read(bytes, &["Result"]).or_else(|english_error| {
+        Table::read(bytes, &["Ergebnis"]).map_err(|german_error| match german_error {
             TableError::Header { .. } | TableError::Column { .. } | TableError::SheetColumn { .. } => {
-                english.to_string()
+                english_error.to_string()
             }
             other => other.to_string(),
         })
     })?;
-    let find = |title: &str, matches: fn(&str) -> bool| {
+    let find_column = |title: &str, matches: fn(&str) -> bool| {
         let mut found = (0..table.header().len()).filter(|index| matches(&table.header()[*index]));
         match (found.next(), found.next()) {
             (first, None) => Ok(first),
@@ -101,11 +103,11 @@ pub fn read(bytes: &[u8]) -> Result<Vec<ResultRow>, String> {
         }
     };
     let columns = [
-        find("container", |name| {
+        find_column("container", |name| {
             ColumnMeaning::from_header(name).is_some_and(|meaning| meaning.column == Column::Container)
         })?,
-        find("result", |name| contains_word("result ergebnis", &words(name).concat()))?,
-        find("date", |name| {
+        find_column("result", |name| contains_word("result ergebnis", &words(name).concat()))?,
+        find_column("date", |name| {
             words(name)
                 .iter()
                 .any(|word| contains_word("date datum scandate scandatum", word))
@@ -144,11 +146,11 @@ fn parse([container, result, date]: [&str; 3], day_first: Option<bool>) -> Resul
     let word = words(result).concat();
     let outcome = OUTCOMES.into_iter().find(|(_, names)| contains_word(names, &word));
     // Dates with dots always start with the day.
-    let order = dates::infer_day_first(date)
+    let is_day_first = dates::infer_day_first(date)
         .or(day_first)
         .or(date.contains('.').then_some(true));
-    let timestamp = dates::parse(date, order.unwrap_or(true))
-        .filter(|timestamp| order.is_some() || dates::parse(date, false) == Some(*timestamp));
+    let timestamp = dates::parse(date, is_day_first.unwrap_or(true))
+        .filter(|timestamp| is_day_first.is_some() || dates::parse(date, false) == Some(*timestamp));
     Ok(ListedResult {
         equipment: EquipmentId::new(container).map_err(|_| RowProblem::Container)?,
         outcome: outcome.ok_or(RowProblem::Outcome)?.0,

@@ -126,7 +126,7 @@ proptest! {
             bytes.splice(at..(at + length).min(bytes.len()), text.into_bytes());
         }
         for row in read(&bytes, || [0; 16]).into_iter().flat_map(|list| list.rows) {
-            prop_assert!(row.container.iter().all(|one| one.manifest.check().is_ok()));
+            prop_assert!(row.container.iter().all(|container| container.manifest.check().is_ok()));
         }
     }
 }

@@ -143,30 +143,31 @@ impl Totals {
             let Some((number, row_unit, default_unit)) = amount.filter(|_| self.sums[index] > 0.0) else {
                 continue;
             };
-            let agrees = |unit: f64| {
+            let matches_in_unit = |unit: f64| {
                 let rounding = unit * if number.fract() == 0.0 { 0.5 } else { 0.05 };
                 let tolerance = if column.is_mass() {
                     rounding.max(MASS_TOLERANCE * number * unit)
                 } else {
                     rounding
                 };
-                let start = self.sums[index] - number * unit;
+                // If the total is right, subtracting it from the running sum gives the sum at the start of a section.
+                let implied_start = self.sums[index] - number * unit;
                 let nearest = self.section_starts.get(
                     self.section_starts
-                        .partition_point(|sums| sums[index] < start - tolerance),
+                        .partition_point(|sums| sums[index] < implied_start - tolerance),
                 );
                 let mut starts = nearest.into_iter().chain(is_subtotal.then_some(&self.container_start));
-                starts.any(|sums| (sums[index] - start).abs() <= tolerance)
+                starts.any(|sums| (sums[index] - implied_start).abs() <= tolerance)
             };
             let stated_unit = row_unit.or(label_unit.filter(|_| column.is_mass()));
             let units = stated_unit.map_or([default_unit, self.last_units[index]], |unit| [unit; 2]);
-            let agrees = units.into_iter().any(agrees);
+            let matches_sum = units.into_iter().any(matches_in_unit);
             let section_sum = self.section_starts.last().map(|start| self.sums[index] - start[index]);
             let row_sum = section_sum.filter(|sum| *sum > 0.0).unwrap_or(self.sums[index]);
             checks.push(TotalCheck {
                 label: name,
-                matches_sum: agrees,
-                exceeds_sum: !agrees && number * units[0] > row_sum,
+                matches_sum,
+                exceeds_sum: !matches_sum && number * units[0] > row_sum,
                 is_subtotal,
             });
         }

@@ -48,7 +48,8 @@ pub(super) fn is_formula_error(text: &str) -> bool {
     text.starts_with('#') && contains_word("#N/A #REF! #VALUE! #NAME? #DIV/0! #NULL! #NUM! #SPILL! #DATA!", text)
 }
 
-/// Returns whether a cell is a ditto mark, which repeats the cell above. Upper-case `DO` is a country code instead.
+/// Returns whether a cell is a ditto mark, which repeats the cell above. Lower-case `do` is a ditto mark, but `DO` is a
+/// country code.
 pub(super) fn is_ditto(text: &str) -> bool {
     contains_word(
         "\" '' \u{3003} \u{201d} \u{201c} \u{201e} ,, -\"- -do- do. ditto dito idem same",
@@ -82,16 +83,16 @@ pub(super) fn parse_same_as_role(text: &str, column: Column) -> Option<PartyRole
 
 /// Returns whether a number or code cell contains words that may identify a party or goods. False for `INV 2027-1`.
 pub(super) fn has_prose(text: &str) -> bool {
-    let is_number = text.bytes().filter(u8::is_ascii_digit).count() >= 3;
+    let has_number = text.bytes().filter(u8::is_ascii_digit).count() >= 3;
     let mut words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| {
         Relevance::of_unknown_field(word) == Relevance::Text
             && ![COMMON_WORDS, PACKAGE_WORDS, HARMLESS_WORDS]
                 .iter()
                 .any(|list| contains_word(list, word))
     });
-    let is_prefix = |word: &str| is_number && word.len() <= 4 && word.bytes().all(|byte| byte.is_ascii_uppercase());
-    words.any(|word| !is_prefix(word))
-        || (unread::is_phrase(text) && text.split_whitespace().filter(|word| is_prefix(word)).count() > 1)
+    let is_code_prefix = |word: &str| has_number && word.len() <= 4 && word.bytes().all(|byte| byte.is_ascii_uppercase());
+    words.any(|word| !is_code_prefix(word))
+        || (unread::is_phrase(text) && text.split_whitespace().filter(|word| is_code_prefix(word)).count() > 1)
 }
 
 /// Returns whether `text` is safe to store as a reference. Possible names are excluded because the decision log cannot
@@ -104,9 +105,9 @@ pub(super) fn is_storable_reference(text: &str) -> bool {
 
 /// Splits a cell into bills of lading. Yields each part with its parsed bill, or with `None` for a phrase or
 /// placeholder.
-pub(super) fn parse_bills(text: &str, house: bool) -> impl Iterator<Item = (String, Option<Bill>)> {
+pub(super) fn parse_bills(text: &str, is_house_bill: bool) -> impl Iterator<Item = (String, Option<Bill>)> {
     multi_value::split_numbers(text).into_iter().map(move |part| {
-        let bill = unread::parse_bill(&part, house).filter(|_| is_storable_reference(&part));
+        let bill = unread::parse_bill(&part, is_house_bill).filter(|_| is_storable_reference(&part));
         (part, bill)
     })
 }
@@ -206,16 +207,16 @@ pub(super) fn parse_hs_code(text: &str) -> Option<(String, bool)> {
         }
         _ => normalize_code(text).replace(['.', ' '], ""),
     };
-    let restored = digits.len() % 2 == 1 && digits.len() < 10 && !digits.starts_with('0');
+    let lacks_leading_zero = digits.len() % 2 == 1 && digits.len() < 10 && !digits.starts_with('0');
     let valid = (1..=14).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit());
-    valid.then(|| (format!("{}{digits}", if restored { "0" } else { "" }), restored))
+    valid.then(|| (format!("{}{digits}", if lacks_leading_zero { "0" } else { "" }), lacks_leading_zero))
 }
 
 /// Parses an ISO 6346 size and type code, or a trade abbreviation such as `40'HC`.
 pub(super) fn parse_size_type(text: &str) -> Option<String> {
     let text = words(text).concat().to_uppercase().replace("FT", "");
     let (length, kind) = text.split_at_checked(2)?;
-    let (high, kind) = match kind {
+    let (is_high_cube, kind) = match kind {
         "GP" | "DV" | "DC" | "DRY" | "ST" | "STD" | "SD" => (false, "G1"),
         "HC" | "HQ" | "HIGHCUBE" => (true, "G1"),
         "RF" | "RE" | "REEFER" => (false, "R1"),
@@ -225,8 +226,9 @@ pub(super) fn parse_size_type(text: &str) -> Option<String> {
         "TK" | "TANK" => (false, "T1"),
         _ => (false, ""),
     };
-    // 45GP and 45RE are already ISO 6346 group codes, for a 40-foot high cube.
-    let size = match (length, high) {
+    // A leading 45 means 45 feet only in a high-cube abbreviation such as 45HC. 45GP and 45RE stay unchanged, because
+    // they are already ISO 6346 group codes, in which 45 means a 40-foot high cube.
+    let size = match (length, is_high_cube) {
         ("20", false) => "22",
         ("20", true) => "25",
         ("40", false) => "42",

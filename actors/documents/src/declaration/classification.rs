@@ -11,11 +11,13 @@ use crate::xml::Element;
 
 /// Types of codes that begin with the six digits of the Harmonized System.
 const FULL_CODE_TYPES: [&str; 6] = ["TSP", "HS", "CN", "TRC", "TARIC", "HTS"];
-/// Two-digit suffixes, as (length of the code to extend, suffix type): the Combined Nomenclature, then TARIC.
+/// Types of two-digit suffix, each with the length of the code that it extends. The EU's Combined Nomenclature (CN)
+/// extends 6 digits to 8, and its tariff (TARIC) extends 8 digits to 10.
 const SUFFIX_TYPES: [(usize, &str); 3] = [(6, "CN"), (8, "TRC"), (8, "TARIC")];
 /// Additional codes select a duty or tax and do not identify the goods.
 const ADDITIONAL_CODE_TYPES: [&str; 2] = ["TRA", "GN"];
-/// The type of a chemical's CUS number, which has eight digits like a commodity code.
+/// The type code for a CUS number, which identifies a chemical. Such a number has eight digits, so it could be mistaken
+/// for a commodity code.
 const CUS_NUMBER_TYPE: &str = "CV";
 /// The longest national code, in digits.
 const DIGITS_MAX: usize = 12;
@@ -50,7 +52,7 @@ impl Reader {
         commodity: Option<&Element<'_>>,
         field_path: &impl Fn(&str) -> String,
     ) -> String {
-        let mut classes = Vec::new();
+        let mut classifications = Vec::new();
         for class in commodity
             .into_iter()
             .flat_map(|parent| parent.children("Classification"))
@@ -67,21 +69,21 @@ impl Reader {
                 continue;
             }
             let (codes, _) = commodity_codes(element.trimmed_text());
-            let first = codes.first().filter(|_| codes.len() > 1);
-            let code = first
+            let first_of_several = codes.first().filter(|_| codes.len() > 1);
+            let code = first_of_several
                 .map_or(element.trimmed_text(), String::as_str)
                 .replace(|c: char| c == '.' || c.is_whitespace(), "");
-            classes.push(Classification { kind, element, code });
+            classifications.push(Classification { kind, element, code });
         }
-        let main = (classes
+        let main = (classifications
             .iter()
             .find(|class| class.has_known_type() && class.is_commodity_code()))
         .or_else(|| {
-            classes
+            classifications
                 .iter()
                 .find(|class| class.has_known_type() && class.code.len() > 2)
         })
-        .or_else(|| classes.iter().find(|class| class.is_commodity_code()));
+        .or_else(|| classifications.iter().find(|class| class.is_commodity_code()));
         let Some(main) = main else {
             self.add_finding(
                 FindingCode::CommodityCodeOdd,
@@ -93,7 +95,7 @@ impl Reader {
         self.mark_used(main.element);
         self.report_irregular_code(main, &field_path("Classification/ID"));
         match main.is_numeric() && main.code.len() <= DIGITS_MAX {
-            true => self.extend_code(main.code.clone(), &classes),
+            true => self.extend_code(main.code.clone(), &classifications),
             false => String::new(),
         }
     }
@@ -155,8 +157,8 @@ impl Reader {
     }
 
     /// Extends `code` with digits from other classifications, which hold either a longer code or just a suffix.
-    fn extend_code(&mut self, mut code: String, classes: &[Classification<'_>]) -> String {
-        for class in classes
+    fn extend_code(&mut self, mut code: String, classifications: &[Classification<'_>]) -> String {
+        for class in classifications
             .iter()
             .filter(|class| class.has_known_type() && class.is_commodity_code())
         {
@@ -170,7 +172,7 @@ impl Reader {
         for (length, kind) in SUFFIX_TYPES {
             let is_suffix =
                 |class: &&Classification<'_>| class.kind == kind && class.code.len() == 2 && class.is_numeric();
-            if let Some(class) = classes.iter().find(is_suffix).filter(|_| code.len() == length) {
+            if let Some(class) = classifications.iter().find(is_suffix).filter(|_| code.len() == length) {
                 code.push_str(&class.code);
                 self.mark_used(class.element);
             }

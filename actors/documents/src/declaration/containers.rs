@@ -15,8 +15,8 @@ use portcullis_domain::text::Text;
 use super::{Declaration, DeclaredContainer, Equipment, ScopedDetails};
 use crate::unread;
 
-/// Length of the declarant tag, in hex digits. Long enough to distinguish declarants that share a container, but too
-/// short to identify a trader.
+/// Length of the declarant tag, in hex digits. The tag is a short hash appended to a declaration's reference. It is
+/// long enough to distinguish declarants that share a container, but too short to identify a trader.
 const TAG_DIGITS: usize = 2;
 /// Roles that may have issued the declaration's reference, in order of precedence.
 const ISSUER_ROLES: [PartyRole; 4] = [
@@ -33,13 +33,14 @@ impl Declaration {
     /// omitted for goods spread over several containers, because their total must not be compared with the weight of a
     /// single container.
     pub fn containers(&self, mut salt: impl FnMut() -> [u8; 16]) -> Vec<DeclaredContainer> {
+        // `elsewhere` is set if a goods item lists a container whose number is unreadable.
         let has_shared_goods = !self.is_single_container()
             && self
                 .goods
                 .iter()
                 .any(|goods| goods.equipment.len() != 1 && !goods.elsewhere);
         let lacks_masses = self.goods.iter().any(|goods| goods.item.gross_mass_g.is_none());
-        let (mut salts, mut number_salts) = (BTreeMap::new(), BTreeMap::new());
+        let (mut party_salts, mut identifier_salts) = (BTreeMap::new(), BTreeMap::new());
         self.equipment
             .iter()
             .map(|equipment| {
@@ -67,7 +68,8 @@ impl Declaration {
                     ));
                 }
                 let applies = |scope: &&ScopedDetails| scope.equipment.contains(&equipment.id);
-                let scopes = Vec::from_iter(self.particulars.iter().filter(applies));
+                let scoped_details = &self.particulars;
+                let scopes = Vec::from_iter(scoped_details.iter().filter(applies));
                 findings.extend(
                     scopes
                         .iter()
@@ -81,7 +83,7 @@ impl Declaration {
                     .map(|party| Party {
                         role: party.0,
                         identity: Personal::Open {
-                            salt: *salts.entry(party).or_insert_with(&mut salt),
+                            salt: *party_salts.entry(party).or_insert_with(&mut salt),
                             value: party.1.clone(),
                         },
                     });
@@ -98,7 +100,7 @@ impl Declaration {
                 }
                 let mut identifiers = self.identifiers.clone();
                 scopes.iter().for_each(|scope| identifiers.merge(&scope.identifiers));
-                let salt_of = |value: &str| *number_salts.entry(value.to_owned()).or_insert_with(&mut salt);
+                let salt_of = |value: &str| *identifier_salts.entry(value.to_owned()).or_insert_with(&mut salt);
                 findings.extend(identifiers.add_to_manifest(&equipment.id, &mut manifest, salt_of));
                 unread::truncate_findings(&mut findings, FINDINGS_MAX);
                 DeclaredContainer {
@@ -126,7 +128,8 @@ impl Declaration {
             all.filter(|party| (values.insert(&party.1) || party.0 != PartyRole::Other) && seen.insert(*party));
         let mut parties = Vec::from_iter(unique.take(PARTIES_MAX + 1));
         parties.sort_by_key(|(role, _)| *role);
-        // A source list above the manifest limit was truncated during parsing, so report it too.
+        // If one of the merged lists exceeds the limit by itself, the parser may already have dropped parties from it.
+        // Report that even if the deduplicated result fits.
         let truncated_list = scopes
             .iter()
             .map(|scope| &scope.parties)
@@ -204,24 +207,25 @@ impl Declaration {
     /// reference and the declarant, so it varies between a declarant's declarations. A customs reference is already
     /// unique.
     fn reference(&self) -> Option<String> {
-        let Some(local) = &self.local_reference else {
+        let Some(trader_reference) = &self.local_reference else {
             return self.movement_reference.clone();
         };
         let find_party = |issuer: PartyRole| self.parties.iter().find(|(role, _)| *role == issuer);
         let Some((_, issuer)) = ISSUER_ROLES.into_iter().find_map(find_party) else {
-            return Some(local.clone());
+            return Some(trader_reference.clone());
         };
         let issuer = PartyDetails::parse(issuer)
             .name
             .replace(char::is_whitespace, "")
             .to_uppercase();
-        let digest = Digest::of(format!("{local}\0{issuer}").as_bytes()).to_string();
-        let stem = (0..TEXT_MAX - TAG_DIGITS).rev().find_map(|end| local.get(..end))?;
+        let digest = Digest::of(format!("{trader_reference}\0{issuer}").as_bytes()).to_string();
+        let stem = (0..TEXT_MAX - TAG_DIGITS).rev().find_map(|end| trader_reference.get(..end))?;
         Some(format!("{stem}@{}", digest.get(..TAG_DIGITS)?))
     }
 
     /// Returns whether all declared goods are in one container.
     fn is_single_container(&self) -> bool {
+        // `equipment_named` counts all listed containers, including those with unreadable numbers.
         self.equipment.len() == 1 && self.equipment_named <= 1
     }
 
@@ -248,6 +252,7 @@ impl Declaration {
             .iter()
             .all(|item| item.gross_mass_g.is_some_and(|grams| grams > 0));
         let last_sequence = self.goods.iter().map(|goods| goods.item.sequence).max().unwrap_or(0);
+        // `further` holds one item for each additional commodity code or UN number.
         let extra_items = contents.flat_map(|(goods, is_sole_container)| {
             goods
                 .further

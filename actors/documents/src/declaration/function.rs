@@ -24,7 +24,7 @@ impl MessageFunction {
         match (code.parse::<u8>(), kind.as_deref()) {
             // Original, duplicate, copy, retransmission.
             (Ok(9 | 7 | 31 | 35), _) => Ok(Self::Original),
-            // Cancellation, deletion, cancellation before a reissue; invalidation.
+            // Cancellation, deletion, or cancellation before a reissue. The type `INV` is an invalidation.
             (Ok(1 | 3 | 17), _) | (_, Some("INV")) => Err(DeclarationError::Cancellation { code }),
             // Change, replacement, reissue, change in the heading, change in the details.
             (Ok(4 | 5 | 18 | 33 | 36), _) | (_, Some("COR")) => Ok(Self::Correction),
@@ -49,17 +49,18 @@ pub(super) fn is_complete_correction(root: &Element<'_>) -> bool {
         .children("GoodsShipment")
         .flat_map(|shipment| shipment.children("GovernmentAgencyGoodsItem"))
         .collect();
-    let has = |parent: &Element<'_>, name: &str| parent.self_and_descendants().any(|element| element.name == name);
-    let all_have = |name: &str| items.iter().all(|item| has(item, name));
+    let contains_element = |parent: &Element<'_>, name: &str| parent.self_and_descendants().any(|element| element.name == name);
+    let all_items_contain = |name: &str| items.iter().all(|item| contains_element(item, name));
     let count = root
         .text_at(&["GoodsItemQuantity"])
         .and_then(|count| count.parse().ok());
-    // A correction with pointers usually contains only the changed elements, so require evidence that it is complete.
-    let has_pointers = root.children("Amendment").any(|amendment| has(amendment, "Pointer"));
+    // A `Pointer` identifies a changed element. A correction with pointers usually contains only those elements, so
+    // require evidence that it is complete.
+    let has_pointers = root.children("Amendment").any(|amendment| contains_element(amendment, "Pointer"));
     let complete = match has_pointers {
-        true => count == Some(items.len()) && all_have("Description") && all_have("Classification"),
+        true => count == Some(items.len()) && all_items_contain("Description") && all_items_contain("Classification"),
         false => {
-            let identifies_goods = |item: &&Element<'_>| has(item, "Description") || has(item, "Classification");
+            let identifies_goods = |item: &&Element<'_>| contains_element(item, "Description") || contains_element(item, "Classification");
             count.is_none_or(|count| count <= items.len()) && items.iter().all(identifies_goods)
         }
     };

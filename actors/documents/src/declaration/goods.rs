@@ -102,7 +102,8 @@ impl Reader {
         if item.commodity_code.is_empty() {
             item.commodity_code = codes.first().map_or("", String::as_str).into();
         }
-        // The main item gets the first UN number of class 1 or 7, falling back to the first of any class.
+        // The main item gets the first UN number of an explosive or radioactive substance (hazard class 1 or 7). If
+        // there is none, it gets the first UN number.
         item.dangerous_goods = numbers
             .iter()
             .copied()

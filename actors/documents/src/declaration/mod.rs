@@ -47,9 +47,9 @@ pub struct Declaration {
     pub digest: Digest,
     /// Version of the data model, as stated.
     pub model_version: Option<String>,
-    /// The trader's reference (LRN).
+    /// The Local Reference Number (LRN), which the trader assigns.
     pub local_reference: Option<String>,
-    /// Customs' reference (MRN), if the declaration already has one.
+    /// The Movement Reference Number (MRN), if customs has already assigned one.
     pub movement_reference: Option<String>,
     /// Kind of declaration, such as `IMA`.
     pub kind: Option<String>,
@@ -116,8 +116,8 @@ pub struct Goods {
     pub further: Vec<GoodsItem>,
     /// The containers listed for this item. Empty if the consignment's containers apply.
     pub equipment: Vec<EquipmentId>,
-    /// True if the item lists a container with an unreadable id. The item must then not be assigned to unlisted
-    /// containers.
+    /// True if the item lists a container with an unreadable id. The goods are in that unknown container, so they must
+    /// not be assigned to containers that the item does not list.
     pub elsewhere: bool,
 }
 

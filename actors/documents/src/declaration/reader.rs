@@ -37,11 +37,12 @@ impl Reader {
         }
     }
 
-    /// Returns all findings. Earlier findings are truncated if needed, so that those in `unused` always fit at the end.
-    pub(super) fn finish(mut self, mut unused: Vec<Finding>) -> Vec<Finding> {
-        unused.extend(self.truncation_finding);
-        unread::truncate_findings(&mut self.findings, FINDINGS_MAX - unused.len());
-        self.findings.extend(unused);
+    /// Returns the reader's findings, followed by the findings about unused content. If there are too many, only the
+    /// reader's findings are truncated.
+    pub(super) fn finish(mut self, mut unused_content_findings: Vec<Finding>) -> Vec<Finding> {
+        unused_content_findings.extend(self.truncation_finding);
+        unread::truncate_findings(&mut self.findings, FINDINGS_MAX - unused_content_findings.len());
+        self.findings.extend(unused_content_findings);
         self.findings
     }
 
@@ -135,7 +136,8 @@ impl Reader {
             let first_item = goods.len();
             self.read_goods(shipment, &mut containers, &mut goods)?;
             if shipments.len() > 1 {
-                // Goods that list no container belong only to the containers of their own shipment.
+                // Goods that list no container belong only to the containers of their own shipment. Goods marked
+                // `elsewhere` do list a container, but its number is unreadable.
                 let unassigned = goods
                     .iter_mut()
                     .skip(first_item)
@@ -221,6 +223,7 @@ impl Reader {
                 .and_then(|location| self.read_child_text(location, "Name")),
             findings: Vec::new(),
             routing: self.read_routing(root),
+            // The container-specific details, which the caller fills in.
             particulars: Vec::new(),
             identifiers: Identifiers::default(),
         })

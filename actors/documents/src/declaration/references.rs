@@ -82,6 +82,7 @@ impl PartyNumbers {
         Self(keys.map(id_prefix).collect())
     }
 
+    /// Returns whether any of the normalised references in `keys` embeds the number of a party or another trader.
     pub(super) fn occur_in(&self, keys: &[Text]) -> bool {
         let mut parts = keys
             .iter()

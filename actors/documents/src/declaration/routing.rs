@@ -103,12 +103,12 @@ impl Reader {
 
     /// Sets `target` from `element`. A conflicting or invalid time is left unused.
     fn set_time_once(&mut self, target: &mut Option<Timestamp>, element: &Element<'_>) {
-        let text = element.children.first().unwrap_or(element);
+        let value_element = element.children.first().unwrap_or(element);
         if let Some(parsed) =
-            parse_timestamp(text.trimmed_text()).filter(|parsed| target.is_none_or(|target| target == *parsed))
+            parse_timestamp(value_element.trimmed_text()).filter(|parsed| target.is_none_or(|target| target == *parsed))
         {
             *target = Some(parsed);
-            self.mark_used(text);
+            self.mark_used(value_element);
         }
     }
 }
@@ -120,10 +120,10 @@ fn parse_timestamp(text: &str) -> Option<Timestamp> {
         "{:0<14}",
         Some(digits).filter(|digits| matches!(digits.len(), 8 | 12 | 14))?
     );
-    let part = |start: usize, length: usize, max: i64| {
+    let parse_digits = |start: usize, length: usize, max: i64| {
         digits[start..start + length].parse().ok().filter(|value| *value <= max)
     };
-    let (year, month, day): (i64, i64, i64) = (part(0, 4, 9_999)?, part(4, 2, 12)?, part(6, 2, 31)?);
+    let (year, month, day): (i64, i64, i64) = (parse_digits(0, 4, 9_999)?, parse_digits(4, 2, 12)?, parse_digits(6, 2, 31)?);
     let offset_minutes = match (zone.len(), zone.parse::<i64>()) {
         _ if matches!(zone, "" | "Z") => 0,
         (3, Ok(hours)) => hours * 60,
@@ -133,7 +133,7 @@ fn parse_timestamp(text: &str) -> Option<Timestamp> {
     // Count years from March, so that the leap day comes last.
     let (years, months) = (year - i64::from(month <= 2), (month + 9) % 12);
     let days = years * 365 + years / 4 - years / 100 + years / 400 + (153 * months + 2) / 5 + day - 719_469;
-    let minutes = (days * 24 + part(8, 2, 23)?) * 60 + part(10, 2, 59)? - offset_minutes;
-    let ms = u64::try_from((minutes * 60 + part(12, 2, 59)?) * 1_000).ok();
+    let minutes = (days * 24 + parse_digits(8, 2, 23)?) * 60 + parse_digits(10, 2, 59)? - offset_minutes;
+    let ms = u64::try_from((minutes * 60 + parse_digits(12, 2, 59)?) * 1_000).ok();
     ms.filter(|_| month > 0 && day > 0).map(Timestamp)
 }

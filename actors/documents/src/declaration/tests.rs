@@ -14,8 +14,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::test_data;
 
-/// Expected values: file name, LRN, kind, container, commodity code, description prefix, gross and net mass in grams,
-/// packages, origin, amount in hundredths of GBP, importer, declarant, dispatch country, findings.
+/// Expected values: file name, trader's reference, kind, container, commodity code, description prefix, gross and net
+/// mass in grams, packages, origin, amount in hundredths of GBP, importer, declarant, dispatch country, findings.
 type ExpectedRow = (
     &'static str,
     &'static str,
@@ -35,8 +35,8 @@ type ExpectedRow = (
 );
 
 use FindingCode::{
-    ByteOrderMark as Bom, ElementMisplaced as Misplaced, ElementMissing as Unit, ElementUnused as Unused,
-    LeadingWhitespace as Space, XmlDeclarationMissing as NoXml,
+    ByteOrderMark as Bom, ElementMisplaced as Misplaced, ElementMissing as NoUnit, ElementUnused as Unused,
+    LeadingWhitespace as LeadingSpace, XmlDeclarationMissing as NoXmlHeader,
 };
 
 /// Transcribed from the files, independently of the parser. Expect one finding per mass (all lack a unit) and one per
@@ -57,7 +57,7 @@ const EXPECTED: [ExpectedRow; 9] = [
         "GB553202734852",
         "GB603202734852",
         "US",
-        &[Unit, Unit, Unused],
+        &[NoUnit, NoUnit, Unused],
     ),
     (
         "Step1_TT_IM008a.xml",
@@ -74,7 +74,7 @@ const EXPECTED: [ExpectedRow; 9] = [
         "GB896458895015",
         "GB896458895015",
         "CN",
-        &[Unit, Unit, Unused, Unused],
+        &[NoUnit, NoUnit, Unused, Unused],
     ),
     (
         "TT_IM002a.xml",
@@ -91,7 +91,7 @@ const EXPECTED: [ExpectedRow; 9] = [
         "GB553202734852",
         "GB603202734852",
         "US",
-        &[NoXml, Unit, Unit, Unused],
+        &[NoXmlHeader, NoUnit, NoUnit, Unused],
     ),
     (
         "TT_IM004a.xml",
@@ -108,7 +108,7 @@ const EXPECTED: [ExpectedRow; 9] = [
         "GB553202734852",
         "GB553202734852",
         "ME",
-        &[Bom, NoXml, Misplaced, Unit, Unit, Unused],
+        &[Bom, NoXmlHeader, Misplaced, NoUnit, NoUnit, Unused],
     ),
     (
         "TT_IM006a.xml",
@@ -125,7 +125,7 @@ const EXPECTED: [ExpectedRow; 9] = [
         "GB553202734852",
         "GB603202734852",
         "AR",
-        &[NoXml, Misplaced, Unit, Unit, Unused],
+        &[NoXmlHeader, Misplaced, NoUnit, NoUnit, Unused],
     ),
     (
         "TT_IM008b.xml",
@@ -142,7 +142,7 @@ const EXPECTED: [ExpectedRow; 9] = [
         "GB896458895015",
         "GB896458895015",
         "CN",
-        &[NoXml, Unit, Unit, Unused, Unused, Unused],
+        &[NoXmlHeader, NoUnit, NoUnit, Unused, Unused, Unused],
     ),
     (
         "TT_IM012a.xml",
@@ -159,7 +159,7 @@ const EXPECTED: [ExpectedRow; 9] = [
         "GB201909014000",
         "GB201909014000",
         "US",
-        &[Space, NoXml, Unit],
+        &[LeadingSpace, NoXmlHeader, NoUnit],
     ),
     (
         "TT_IM014a.xml",
@@ -176,7 +176,7 @@ const EXPECTED: [ExpectedRow; 9] = [
         "GB553202734852",
         "GB553202734852",
         "IL",
-        &[NoXml, Unit, Unit, Unused],
+        &[NoXmlHeader, NoUnit, NoUnit, Unused],
     ),
     (
         "TT_IM016a.xml",
@@ -193,7 +193,7 @@ const EXPECTED: [ExpectedRow; 9] = [
         "GB553202734852",
         "GB603202734852",
         "US",
-        &[NoXml, Unit, Unit],
+        &[NoXmlHeader, NoUnit, NoUnit],
     ),
 ];
 
@@ -205,7 +205,7 @@ fn finding_codes(declaration: &Declaration) -> Vec<FindingCode> {
 fn real_declarations_parse_to_expected_values() {
     for (
         file,
-        lrn,
+        local_reference,
         kind,
         equipment,
         code,
@@ -226,7 +226,7 @@ fn real_declarations_parse_to_expected_values() {
         };
         let parsed = read(&bytes).unwrap_or_else(|error| panic!("{file}: {error:?}"));
         assert_eq!(parsed.model_version.as_deref(), Some("3.6"), "{file}");
-        assert_eq!(parsed.local_reference.as_deref(), Some(lrn), "{file}");
+        assert_eq!(parsed.local_reference.as_deref(), Some(local_reference), "{file}");
         assert_eq!(parsed.kind.as_deref(), Some(kind), "{file}");
         assert_eq!(parsed.dispatch_country, dispatch, "{file}");
         let ids: Vec<&str> = parsed.equipment.iter().map(|equipment| equipment.id.as_str()).collect();
@@ -456,13 +456,13 @@ fn wrong_check_digit_is_accepted_with_a_finding() {
 
 #[test]
 fn goods_are_assigned_to_their_listed_container() {
-    let second = "</Commodity><TransportEquipment/>";
+    let empty_equipment = "</Commodity><TransportEquipment/>";
     let parsed = parse_replacing(
         "</InvoiceLine></Commodity>",
         "</InvoiceLine><TransportEquipment><ID>TTNU4873285</ID></TransportEquipment></Commodity>",
     )
     .unwrap();
-    assert!(!VALID_XML.contains(second));
+    assert!(!VALID_XML.contains(empty_equipment));
     let containers = parsed.containers(|| [0; 16]);
     assert_eq!(containers.len(), 2);
     assert_eq!(containers[0].manifest.goods.len(), 0);

@@ -5,11 +5,13 @@ use crate::goods_codes::is_placeholder_code;
 use crate::unread::{Relevance, is_phrase};
 use crate::xml::Element;
 
-/// Data Model names end in their value type. These suffixes mark masses, sizes, money, counts and times.
+/// In the WCO Data Model, an element's name ends in the type of its value. These suffixes mark masses, sizes, money,
+/// counts and times.
 const VALUE_SUFFIXES: [&str; 5] = ["Measure", "Amount", "Quantity", "RateNumeric", "DateTime"];
 /// Suffixes of codes, positions and references. Such elements are irrelevant unless they hold a phrase or are repeated.
 const CODE_SUFFIXES: [&str; 4] = ["Code", "Numeric", "Indicator", "ID"];
-/// Name suffixes of groups that describe a place, a vehicle or a telephone number. Also applies to their descendants.
+/// Name suffixes of groups that describe a place, a vehicle or a telephone number. Text nested in such a group is
+/// irrelevant too.
 const IRRELEVANT_GROUPS: [&str; 5] = ["Location", "Office", "TradeTerms", "TransportMeans", "Communication"];
 /// Elements that describe the message or the packing.
 const IRRELEVANT_ELEMENTS: [&str; 6] = [

@@ -76,10 +76,10 @@ impl Reader {
         }
     }
 
-    /// Parses a number and scales it by 10^`places`. Reports non-standard formats, and returns `None` for an ambiguous
-    /// or invalid number.
-    pub(super) fn parse_number(&mut self, text: &str, places: usize, field: &str, label: &str) -> Option<u64> {
-        if let Some(value) = parse_scaled(text, places) {
+    /// Parses a number and scales it by 10^`decimal_places`. Reports non-standard formats, and returns `None` for an
+    /// ambiguous or invalid number.
+    pub(super) fn parse_number(&mut self, text: &str, decimal_places: usize, field: &str, label: &str) -> Option<u64> {
+        if let Some(value) = parse_scaled(text, decimal_places) {
             return Some(value);
         }
         let raw = excerpt(text);
@@ -87,7 +87,7 @@ impl Reader {
         let value = result
             .as_ref()
             .ok()
-            .and_then(|canonical| parse_scaled(canonical, places));
+            .and_then(|canonical| parse_scaled(canonical, decimal_places));
         let (code, detail) = match (&result, value) {
             (Ok(canonical), Some(_)) => (FindingCode::ValueSpelling, format!("{raw:?} was read as {canonical}")),
             (Err(DecimalError::Ambiguous), _) => (
@@ -147,9 +147,9 @@ pub(super) fn normalised(text: &str) -> String {
     text.nfc().map(normalise_space).collect()
 }
 
-/// Parses a decimal and scales it by 10^`places`, rounding half up. Returns `None` if it is negative, malformed or too
-/// large.
-fn parse_scaled(text: &str, places: usize) -> Option<u64> {
+/// Parses a decimal and scales it by 10^`decimal_places`, rounding half up. Returns `None` if it is negative, malformed
+/// or too large.
+fn parse_scaled(text: &str, decimal_places: usize) -> Option<u64> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
     if (whole.is_empty() && fraction.is_empty()) || !is_digits(whole) || !is_digits(fraction) {
@@ -157,13 +157,13 @@ fn parse_scaled(text: &str, places: usize) -> Option<u64> {
     }
     let scaled_digits: String = whole
         .chars()
-        .chain(fraction.chars().chain(std::iter::repeat('0')).take(places))
+        .chain(fraction.chars().chain(std::iter::repeat('0')).take(decimal_places))
         .collect();
     let value: u64 = if scaled_digits.is_empty() {
         0
     } else {
         scaled_digits.parse().ok()?
     };
-    let round_up = fraction.as_bytes().get(places).is_some_and(|digit| *digit >= b'5');
+    let round_up = fraction.as_bytes().get(decimal_places).is_some_and(|digit| *digit >= b'5');
     value.checked_add(u64::from(round_up))
 }

@@ -88,7 +88,7 @@ impl<'r, 'e> Walker<'r, 'e> {
         root: &'e Element<'e>,
         declaration: &'e Element<'e>,
     ) -> (ScopedDetails, Vec<ScopedDetails>) {
-        let mut walk = Self {
+        let mut walker = Self {
             reader,
             current_scope: Scope::default(),
             unused_values: UsageTracker::default(),
@@ -110,19 +110,19 @@ impl<'r, 'e> Walker<'r, 'e> {
         ];
         for party in parents.into_iter().flatten().flat_map(|parent| &parent.children) {
             if let Some(role) = role_of(party.name) {
-                walk.read_party(party, role, true);
+                walker.read_party(party, role, true);
             }
         }
-        walk.visit("", root, false, false);
-        let mut shared = walk.current_scope.finish();
-        shared.findings.extend(findings(&walk.unused_values));
-        (shared, walk.finished_scopes)
+        walker.visit("", root, false, false);
+        let mut shared = walker.current_scope.finish();
+        shared.findings.extend(findings(&walker.unused_values));
+        (shared, walker.finished_scopes)
     }
 
     /// Visits `element` and its descendants. The XML parser's depth limit bounds the recursion.
     fn visit(&mut self, parent: &'e str, element: &'e Element<'e>, in_irrelevant_group: bool, repeated: bool) {
-        let scope = self.reader.scopes.remove(&element.offset);
-        let outer = scope.is_some().then(|| std::mem::take(&mut self.current_scope));
+        let scope_containers = self.reader.scopes.remove(&element.offset);
+        let outer_scope = scope_containers.is_some().then(|| std::mem::take(&mut self.current_scope));
         let role = role_of(element.name);
         let in_irrelevant_group = role.is_none() && (in_irrelevant_group || unused::is_irrelevant_group(element.name));
         // Traders sometimes put free text in a document's `ID`.
@@ -161,8 +161,8 @@ impl<'r, 'e> Walker<'r, 'e> {
             previous = Some(child);
         }
         self.in_personal_group = was_personal;
-        if let Some((equipment, outer)) = scope.zip(outer) {
-            let found = std::mem::replace(&mut self.current_scope, outer).finish();
+        if let Some((equipment, outer_scope)) = scope_containers.zip(outer_scope) {
+            let found = std::mem::replace(&mut self.current_scope, outer_scope).finish();
             if found != ScopedDetails::default() {
                 self.finished_scopes.push(ScopedDetails { equipment, ..found });
             }
@@ -208,17 +208,17 @@ impl<'r, 'e> Walker<'r, 'e> {
         }
     }
 
-    /// Adds a party's identifiers, then its name. The identifier comes first because it represents the trader. The name
-    /// is needed because most watch lists have only names.
-    fn read_party(&mut self, element: &'e Element<'e>, role: PartyRole, has_id: bool) {
-        let mut take = |part: &'e Element<'e>| {
+    /// Adds a party's identifiers, then its name, each as a separate entry. The identifiers come first because the
+    /// first entry is used to identify the trader. The name is needed because most watch lists have only names.
+    fn read_party(&mut self, element: &'e Element<'e>, role: PartyRole, include_ids: bool) {
+        let mut consume_part = |part: &'e Element<'e>| {
             self.party_offsets.insert(part.offset);
             self.reader.consume_text(part)
         };
-        let ids = element.children("ID").filter(|_| has_id).filter_map(&mut take);
+        let ids = element.children("ID").filter(|_| include_ids).filter_map(&mut consume_part);
         let mut names: Vec<String> = ids.map(normalised).collect();
         let lines = std::iter::once(element).chain(element.children("Name"));
-        let name = Vec::from_iter(lines.filter_map(&mut take)).join(" ");
+        let name = Vec::from_iter(lines.filter_map(&mut consume_part)).join(" ");
         names.extend((!name.is_empty()).then(|| normalised(&name)));
         let (mut lines, mut country) = (Vec::new(), String::new());
         for part in element
@@ -226,7 +226,7 @@ impl<'r, 'e> Walker<'r, 'e> {
             .flat_map(Element::self_and_descendants)
             .filter(|part| part.name != "TypeCode")
         {
-            match take(part) {
+            match consume_part(part) {
                 Some(code) if part.name == "CountryCode" && country.is_empty() && code.len() == 2 => {
                     country = code.to_ascii_uppercase();
                 }
@@ -234,7 +234,7 @@ impl<'r, 'e> Walker<'r, 'e> {
             }
         }
         let mut address = normalised(&lines.join(", "));
-        let last = names.pop().unwrap_or_else(|| std::mem::take(&mut address));
+        let name_for_address = names.pop().unwrap_or_else(|| std::mem::take(&mut address));
         for name in &names {
             self.add_party(
                 role,
@@ -248,7 +248,7 @@ impl<'r, 'e> Walker<'r, 'e> {
         self.add_party(
             role,
             PartyDetails {
-                name: &last,
+                name: &name_for_address,
                 address: &address,
                 country: &country,
             },
@@ -258,7 +258,8 @@ impl<'r, 'e> Walker<'r, 'e> {
 
     fn read_remark(&mut self, element: &'e Element<'e>) {
         let text = self.reader.consume_text(element).unwrap_or_default();
-        // A statement that indicates the declarant contains only a role name, which needs no screening.
+        // Some statements consist only of "importer" or "exporter", to indicate which party is the declarant. They name
+        // nobody, so they need no screening.
         let is_role = ["importer", "exporter"]
             .iter()
             .any(|role| text.eq_ignore_ascii_case(role));
@@ -291,7 +292,7 @@ impl<'r, 'e> Walker<'r, 'e> {
     /// Adds the bills of lading in a transport document. Type codes follow UN/EDIFACT code list 1001, with or without
     /// the EU's `N` prefix.
     fn read_bills(&mut self, document: &'e Element<'e>) {
-        let house = match document.text_at(&["TypeCode"]).map(|code| code.trim_start_matches('N')) {
+        let is_house_bill = match document.text_at(&["TypeCode"]).map(|code| code.trim_start_matches('N')) {
             Some("703" | "714") => true,
             Some("704" | "705" | "706" | "707" | "710") => false,
             None if document.name == "TransportContractDocument" => false,
@@ -300,7 +301,7 @@ impl<'r, 'e> Walker<'r, 'e> {
         for id in document.children("ID") {
             for bill in multi_value::split_numbers(id.trimmed_text())
                 .iter()
-                .filter_map(|number| unread::parse_bill(number, house))
+                .filter_map(|number| unread::parse_bill(number, is_house_bill))
             {
                 self.reader.mark_used(id);
                 self.current_scope.details.bills.push(bill);

@@ -16,8 +16,11 @@ use crate::container_list::{ListError, notes};
 use crate::table::Sheet;
 
 impl<'a> Reader<'a> {
-    /// Reads a sheet that is hidden or has no table. A row applies to the containers it mentions, or else to those
-    /// mentioned on the sheet, or else to all. Labelled values are parsed only on a visible cover sheet.
+    /// Reads a sheet that is hidden or has no table.
+    ///
+    /// A row applies to the containers that it mentions. If it mentions none, it applies to all containers mentioned on
+    /// the sheet. If the sheet mentions none either, it applies to every container in the file. Labelled values such as
+    /// `Shipper: X` are parsed only on a visible cover sheet.
     pub(in crate::container_list) fn read_auxiliary_sheet(
         &mut self,
         sheet_index: usize,
@@ -61,10 +64,10 @@ impl<'a> Reader<'a> {
             self.collect_names(&cells);
             let ids: Vec<_> = containers_in(row).collect();
             let is_text = |field: &Field<'_>| !is_boilerplate(field.text) && self.mapping.meaning(field.text).is_none();
-            let is_cover = !sheet.hidden
+            let is_cover_row = !sheet.hidden
                 && sheet_containers.is_empty()
                 && cells.len() <= 2 * row.as_slice().matches(':').count().max(1);
-            if is_cover {
+            if is_cover_row {
                 let fields = notes::parse_fields(sheet_index, *line, row, self.mapping);
                 references.extend(row_references((sheet_index, *line), row, None, &fields));
                 let (unknown, known): (Vec<_>, Vec<_>) = fields
@@ -93,7 +96,7 @@ impl<'a> Reader<'a> {
             }
         }
         shared_text.truncate(FREE_TEXTS_MAX);
-        let affected: Vec<usize> = match sheet_containers.is_empty() {
+        let affected_entries: Vec<usize> = match sheet_containers.is_empty() {
             true => (0..self.entries.len()).collect(),
             false => sheet_containers
                 .iter()
@@ -103,7 +106,7 @@ impl<'a> Reader<'a> {
                 .collect(),
         };
         // A single number that matches no listed container may be a bill of lading.
-        if affected.is_empty() && sheet_containers.len() == 1 {
+        if affected_entries.is_empty() && sheet_containers.len() == 1 {
             let rows = sheet
                 .rows
                 .iter()
@@ -112,8 +115,8 @@ impl<'a> Reader<'a> {
                 Vec::from_iter(rows.flat_map(|(line, row)| row_references((sheet_index, *line), row, None, &[])));
             (0..self.entries.len()).try_for_each(|entry| self.add_stray_references(entry, &possible_bills))?;
         }
-        self.flag_pictures(sheet, None, &BTreeMap::new(), affected.iter().copied());
-        for entry in affected {
+        self.flag_pictures(sheet, None, &BTreeMap::new(), affected_entries.iter().copied());
+        for entry in affected_entries {
             self.add_stray_references(entry, &references)?;
             self.add_fields(entry, &labelled, FieldSource::Title)?;
             self.add_fields(entry, &shared_text, FieldSource::Title)?;

@@ -37,9 +37,9 @@ impl<'a> Reader<'a> {
             _ if values::parse_bills(field.text, false).all(|(_, bill)| bill.is_some()) => Some(one_line(field.text)),
             _ => values::parse_bills(field.text, false).find_map(|(part, bill)| bill.map(|_| part)),
         };
-        // Title references are parsed again for each row, so charge them each time.
-        let sources = [Column::HouseBill, Column::Bill, Column::Reference];
-        for field in title.iter().filter(|field| sources.contains(&field.meaning.column)) {
+        // The title's references are parsed again for each row, so count them against the text size limit each time.
+        let reference_columns = [Column::HouseBill, Column::Bill, Column::Reference];
+        for field in title.iter().filter(|field| reference_columns.contains(&field.meaning.column)) {
             self.charge_text_budget(&[*field])?;
         }
         let reference = [fields, title].into_iter().find_map(|fields| {
@@ -49,24 +49,25 @@ impl<'a> Reader<'a> {
                     .filter(|field| field.meaning.column == column)
                     .find_map(parse_reference)
             };
-            sources.into_iter().find_map(reference_in)
+            reference_columns.into_iter().find_map(reference_in)
         });
         let reference = reference.map(|text| truncate(&text, TEXT_MAX).to_owned());
-        // Lots without goods or parties merge into one load plan, even if their bills differ.
+        // A row with a mass but no goods or parties only states part of the container's load. Such rows merge into one
+        // entry, even if their bills differ.
         let has_goods_or_party = |field: &Field<'_>| {
             matches!(
                 field.meaning.column,
                 Column::Goods | Column::HsCode | Column::UnNumber | Column::Party(_)
             )
         };
-        let is_lot = fields.iter().any(|field| field.meaning.column == Column::Gross)
+        let is_mass_only_row = fields.iter().any(|field| field.meaning.column == Column::Gross)
             && !fields.iter().chain(title).any(has_goods_or_party);
-        let first = self
+        let sole_entry = self
             .entry_indices
             .get(&id)
-            .filter(|existing| is_lot && existing.len() == 1)
+            .filter(|existing| is_mass_only_row && existing.len() == 1)
             .and_then(|existing| existing.values().next());
-        if let Some(&index) = first.filter(|index| {
+        if let Some(&index) = sole_entry.filter(|index| {
             self.entries[**index]
                 .container
                 .as_ref()
@@ -125,7 +126,8 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Reports a rejected row's text as unread for the containers it mentions, which another row may announce.
+    /// Handles a row whose container cell is invalid. That cell may still mention containers that other rows list, so
+    /// the row's text is reported as unread for those containers.
     fn report_rejected_row(&mut self, container_text: &str, mut fields: RowFields<'a>) -> Result<(), ListError> {
         fields.cells.retain(|field| match field.meaning.column {
             Column::IgnoredCodes => values::has_prose(field.text),

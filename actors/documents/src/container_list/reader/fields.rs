@@ -18,7 +18,7 @@ pub(super) struct RowFields<'a> {
     pub(super) labelled: Vec<Field<'a>>,
     /// Cells to report as unread.
     pub(super) unusable: Vec<(CellPosition, Relevance)>,
-    /// The gross mass is merged over several rows of this container.
+    /// Whether the gross mass is in a merged cell that spans several rows of this container.
     pub(super) has_merged_mass_cell: bool,
 }
 
@@ -71,7 +71,8 @@ impl<'a> RowFields<'a> {
         fields
     }
 
-    /// Reports a quantity that is merged over several containers as unread, and keeps any reference in it.
+    /// Handles a quantity whose merged cell spans several containers and so cannot be assigned to one. Reports the cell
+    /// as unused, but keeps any reference number in it for screening.
     fn add_shared_quantity(&mut self, field: Field<'a>) {
         let Field {
             header, text, position, ..
@@ -99,7 +100,8 @@ fn is_additive(column: Column) -> bool {
     matches!(column, Column::Gross | Column::Net | Column::Packages)
 }
 
-/// Returns how to report a spreadsheet error, or a quantity in a row with several containers. `None` for other cells.
+/// Returns the relevance with which to report an unusable cell, or `None` if the cell is usable. A cell is unusable if
+/// it holds a formula error, or a quantity that several containers in the row share.
 fn unusable_relevance(field: Field<'_>, container_count: usize) -> Option<Relevance> {
     let column = field.meaning.column;
     if values::is_formula_error(field.text) && !matches!(column, Column::Container | Column::MassUnit) {

@@ -28,12 +28,15 @@ const PICTURE_MESSAGE: &str = "a picture or embedded file was not screened; read
 pub(super) struct StrayReferences<'a> {
     /// References that apply to every container on the sheet.
     sheet_wide: Vec<Field<'a>>,
-    /// References since the last container row. Between containers, they may belong to the group above or the group
-    /// below.
+    /// References found since the last container row. If more containers follow, it is unclear whether these references
+    /// belong to the containers above or below them.
     pub(super) pending: Vec<Field<'a>>,
+    /// The references directly above the current group.
     group_heading: Vec<Field<'a>>,
+    /// The entries of the current group: a run of container rows with no stray reference between them.
     group_entries: BTreeSet<usize>,
-    /// Apparent container numbers. One that matches no listed container may be a bill of lading.
+    /// Values that look like container numbers. If such a value matches no listed container, it may be a bill of
+    /// lading.
     pub(super) container_like: Vec<(EquipmentId, Field<'a>)>,
 }
 
@@ -110,15 +113,16 @@ impl<'a> Reader<'a> {
         self.add_fields(entry, strays, FieldSource::Title).map(drop)
     }
 
-    /// Adds an entry to the current group of containers. Pending references start a new group and apply to both groups,
-    /// or to the whole sheet if they precede the first container.
+    /// Adds an entry to the current group of containers. If references are pending, the entry starts a new group, and
+    /// those references apply to both the previous group and the new one. References above the first container apply to
+    /// the whole sheet.
     pub(super) fn join_group(&mut self, strays: &mut StrayReferences<'a>, entry: usize) -> Result<(), ListError> {
         if strays.group_entries.is_empty() {
             strays.sheet_wide.append(&mut strays.pending);
         } else if !strays.pending.is_empty() {
             strays.group_heading = take(&mut strays.pending);
-            for above in take(&mut strays.group_entries) {
-                self.add_stray_references(above, &strays.group_heading)?;
+            for entry_above in take(&mut strays.group_entries) {
+                self.add_stray_references(entry_above, &strays.group_heading)?;
             }
         }
         if strays.group_entries.insert(entry) {
@@ -157,16 +161,16 @@ impl<'a> Reader<'a> {
             .pictures
             .iter()
             .filter(|picture| !picture.is_logo_above(logo_end_line));
-        let (field, mut next_line) = (format!("sheet {}", sheet.number), 0);
+        let (field, mut first_unflagged_line) = (format!("sheet {}", sheet.number), 0);
         for (first, last) in BTreeSet::from_iter(pictures.map(|picture| picture.lines())) {
             if !entries_by_line.contains_key(&first) {
                 return self.require_review(all_entries, &field, PICTURE_MESSAGE);
             }
             let rows = entries_by_line
-                .range(first.max(next_line)..)
+                .range(first.max(first_unflagged_line)..)
                 .take_while(|(line, _)| **line <= last);
             self.require_review(rows.flat_map(|(_, entries)| entries).copied(), &field, PICTURE_MESSAGE);
-            next_line = next_line.max(last.saturating_add(1));
+            first_unflagged_line = first_unflagged_line.max(last.saturating_add(1));
         }
     }
 }

@@ -72,22 +72,22 @@ impl<'a> TableRow<'a> {
 
     fn resolve_cell(&self, state: &SheetState<'a>, column: usize) -> Result<&'a str, ListError> {
         let (sheet, kind) = (self.sheet, self.column_kind(column));
-        let (origin, text) = self.merged_text(column);
-        let above = state.previous_cells.get(column).copied();
+        let (first_line, text) = self.merged_text(column);
+        let text_above = state.previous_cells.get(column).copied();
         if let Some(formatted) = sheet
             .cells_with_unit_format
-            .get(&(origin, column))
+            .get(&(first_line, column))
             .filter(|_| kind.is_mass())
         {
             Ok(formatted.as_str())
         } else if self.omits_container && text.is_empty() && kind == Column::MassUnit {
-            Ok(above.unwrap_or_default())
+            Ok(text_above.unwrap_or_default())
         } else if values::is_ditto(text)
             && !kind.is_ignored()
             && !(values::parse_same_as_role(text, kind).is_some() && self.has_consignee(state))
         {
             let reason = "a ditto mark has no value above it; write the value";
-            above
+            text_above
                 .filter(|text| !text.is_empty())
                 .ok_or_else(|| ListError::layout(sheet, self.line, reason))
         } else if values::is_placeholder(text) && column != self.header.container_column {
@@ -100,16 +100,16 @@ impl<'a> TableRow<'a> {
     /// Returns a cell's first line and text. An empty cell takes the text of a merged range that starts below the header.
     fn merged_text(&self, column: usize) -> (u64, &'a str) {
         let (sheet, text) = (self.sheet, cell(self.cells, column));
-        let origin = merged_range(sheet, self.line, column).map_or(self.line, |(first, _)| first);
-        let index = row_index(sheet, origin);
-        if let Some((_, first_row)) = sheet.rows.get(index).filter(|(line, _)| *line == origin)
-            && origin < self.line
+        let first_line = merged_range(sheet, self.line, column).map_or(self.line, |(first, _)| first);
+        let index = row_index(sheet, first_line);
+        if let Some((_, first_row)) = sheet.rows.get(index).filter(|(line, _)| *line == first_line)
+            && first_line < self.line
             && index >= self.header.rows.end
             && text.is_empty()
         {
-            return (origin, cell(first_row, column));
+            return (first_line, cell(first_row, column));
         }
-        (origin, text)
+        (first_line, text)
     }
 
     fn has_consignee(&self, state: &SheetState<'_>) -> bool {
@@ -209,7 +209,7 @@ impl<'a> TableRow<'a> {
         }
     }
 
-    /// Whether the row has no container, no screened column and nothing that continues the row above.
+    /// Whether the row has no container number, no party or goods, and nothing that continues the row above.
     fn is_unattached(&self, state: &SheetState<'_>) -> bool {
         self.container_text().is_empty()
             && !self.has_value(Column::is_screened)
@@ -263,8 +263,8 @@ impl<'a> TableRow<'a> {
             return Ok(());
         };
         let (header, line, row) = (self.header, self.line, self.cells);
-        let is_row = |text: &str| text.contains(char::from(separator)) && find_container_numbers(text).next().is_some();
-        if row.iter().any(|text| text.split(['\n', '\r']).skip(1).any(is_row)) {
+        let looks_like_row = |text: &str| text.contains(char::from(separator)) && find_container_numbers(text).next().is_some();
+        if row.iter().any(|text| text.split(['\n', '\r']).skip(1).any(looks_like_row)) {
             let reason = format!("line {line} has a quotation mark that is closed in a later row or never");
             return Err(TableError::Quotes(reason).into());
         }
@@ -273,10 +273,10 @@ impl<'a> TableRow<'a> {
             .iter()
             .rposition(|(name, _)| !name.is_empty())
             .map_or(0, |last| last + 1);
-        let surplus = non_empty_cells(row).any(|(at, _)| at >= header.columns.len());
-        match surplus || (has_container && row.len() < expected_width) {
+        let has_extra_cells = non_empty_cells(row).any(|(column, _)| column >= header.columns.len());
+        match has_extra_cells || (has_container && row.len() < expected_width) {
             true => Err(
-                TableError::row_length_mismatch(line, row.len(), expected_width, surplus && separator == b',').into(),
+                TableError::row_length_mismatch(line, row.len(), expected_width, has_extra_cells && separator == b',').into(),
             ),
             false => Ok(()),
         }

@@ -25,22 +25,24 @@ pub(super) struct SheetState<'a> {
     pub(super) grams_per_unit: Option<f64>,
     /// The mass unit declared below the last container, in grams.
     pub(super) footer_unit: Option<f64>,
-    /// The cells of the previous container row. `last_entry` holds that row's entry and, if the next row may continue
-    /// it, its last line.
+    /// The cells of the previous container row.
     pub(super) previous_cells: Vec<&'a str>,
+    /// The entry index and last line number of the previous container row. The line is `None` once a header or note has
+    /// followed, because later rows can then no longer continue that row.
     pub(super) last_entry: Option<(usize, Option<u64>)>,
     pub(super) entries: BTreeSet<usize>,
     /// Entries to which the current `title_fields` have been applied.
     pub(super) entries_with_title: BTreeSet<usize>,
     /// Caches whether a merged range covers several containers, keyed by column and first line.
     pub(super) shared_ranges: BTreeMap<(usize, u64), bool>,
-    /// Number of containers in the latest container cell. `row_entries` holds those read so far.
+    /// Number of containers in the latest container cell, if it lists several, and otherwise 0.
     pub(super) row_container_count: usize,
+    /// The entries read so far from the latest container cell.
     pub(super) row_entries: Vec<usize>,
     pub(super) stray_references: StrayReferences<'a>,
-    /// Entries since the last total row. `entries_before_total` holds the earlier ones that no total has flagged for
-    /// review.
+    /// Entries since the last "Total" row.
     pub(super) entries_since_total: Vec<usize>,
+    /// Entries above the last "Total" row, except those already flagged for review because of a wrong total.
     pub(super) entries_before_total: Vec<usize>,
 }
 
@@ -67,10 +69,11 @@ impl<'a> SheetState<'a> {
                 .filter_map(|text| notes::parse_unit_note(text)),
         );
         let footer_unit = notes::common_unit(units_below);
-        // A unit note between containers may or may not apply to the rows above it.
+        // A unit note between containers may or may not apply to the rows above it. The unit of those rows is therefore
+        // known only if the note agrees with the default unit, which is kilograms unless stated.
         let default_unit = footer_unit.or(cover_unit);
-        let assumed = (!units_between.is_empty()).then_some(1e3);
-        let grams_per_unit = notes::common_unit(units_between.into_iter().chain(default_unit.or(assumed)));
+        let assumed_kilograms = (!units_between.is_empty()).then_some(1e3);
+        let grams_per_unit = notes::common_unit(units_between.into_iter().chain(default_unit.or(assumed_kilograms)));
         Self {
             grams_per_unit,
             footer_unit,
@@ -84,10 +87,11 @@ impl<'a> SheetState<'a> {
         last.is_some_and(|last| last + 1 >= line).then_some(entry)
     }
 
-    /// Returns the `nth` entry that a row without a container number continues.
-    /// Fails if there is no container directly above, or the row describes another one.
-    pub(super) fn continued_entry(&self, line: u64, fields: &[Field<'_>], nth: usize) -> Result<usize, ListError> {
-        let starts_another = fields.iter().any(|field| {
+    /// Returns the entry that a row without a container number continues. `container_index` selects among the
+    /// containers of the row above. Fails if there is no container row directly above, or if this row seems to describe
+    /// a different container.
+    pub(super) fn continued_entry(&self, line: u64, fields: &[Field<'_>], container_index: usize) -> Result<usize, ListError> {
+        let describes_other_container = fields.iter().any(|field| {
             let is_per_container = matches!(
                 field.meaning.column,
                 Column::SizeType | Column::Tare | Column::Vgm | Column::GrossWithTare | Column::Bill | Column::Status
@@ -96,9 +100,9 @@ impl<'a> SheetState<'a> {
         });
         let entry = self
             .adjacent_entry(line)
-            .filter(|_| !starts_another)
+            .filter(|_| !describes_other_container)
             .ok_or(ListError::Orphan(line))?;
-        Ok(self.row_entries.get(nth).copied().unwrap_or(entry))
+        Ok(self.row_entries.get(container_index).copied().unwrap_or(entry))
     }
 
     /// Moves the labelled values since the last container into the title, replacing those with the same meaning.

@@ -17,30 +17,31 @@ use crate::unread::Relevance;
 const TOTAL_MISMATCHES_MAX: usize = 5;
 
 impl<'a> Reader<'a> {
-    /// Reads a table row for its `nth` container. Returns the entry index, or `None` for a note or total.
+    /// Reads a table row for one container. A row may list several containers, and `container_index` selects among
+    /// them. Returns the entry index, or `None` for a note or total.
     pub(super) fn read_row(
         &mut self,
         state: &mut SheetState<'a>,
         row: TableRow<'a>,
-        nth: usize,
+        container_index: usize,
     ) -> Result<Option<usize>, ListError> {
         row.check_container_formula()?;
         let container_text = row.container_text();
         let ids = multi_value::split_containers(container_text).unwrap_or_default();
-        let id = ids.get(nth).cloned().or_else(|| parse_container_number(container_text));
-        let is_new = id.as_ref().is_some_and(|id| !self.entry_indices.contains_key(id));
-        let is_total = row.is_total(state, is_new);
+        let id = ids.get(container_index).cloned().or_else(|| parse_container_number(container_text));
+        let is_new_container = id.as_ref().is_some_and(|id| !self.entry_indices.contains_key(id));
+        let is_total = row.is_total(state, is_new_container);
         if is_total || (id.is_none() && row.is_note(state, self.mapping)) {
             self.read_note_row(state, &row, is_total)?;
             return Ok(None);
         }
         row.check_width(id.is_some())?;
         let amounts = self.amounts(&row, state.grams_per_unit);
-        match nth {
-            0 => self.totals.add(&amounts, is_new),
-            _ => self.totals.add_extra_container(is_new),
+        match container_index {
+            0 => self.totals.add(&amounts, is_new_container),
+            _ => self.totals.add_extra_container(is_new_container),
         }
-        if nth == 0 && !container_text.is_empty() {
+        if container_index == 0 && !container_text.is_empty() {
             state.row_container_count = ids.len();
             state.row_entries.clear();
         }
@@ -52,7 +53,7 @@ impl<'a> Reader<'a> {
 
         let (entry, source) = if container_text.is_empty() {
             (
-                state.continued_entry(row.line, &fields.cells, nth)?,
+                state.continued_entry(row.line, &fields.cells, container_index)?,
                 FieldSource::Continuation,
             )
         } else {
@@ -89,9 +90,9 @@ impl<'a> Reader<'a> {
         is_total: bool,
     ) -> Result<(), ListError> {
         let amounts = self.amounts(row, state.grams_per_unit);
-        let first = non_empty_cells(row.cells).next().map_or(0, |(at, _)| at);
+        let first_column = non_empty_cells(row.cells).next().map_or(0, |(at, _)| at);
         if !(is_total && self.check_total(state, row.sheet, row.line, &amounts)) {
-            self.usage.register(row.cell_position(first), Relevance::Value);
+            self.usage.register(row.cell_position(first_column), Relevance::Value);
         }
         if let (true, Some(column), Some((entry, _))) = (is_total, row.new_goods_column(state), state.last_entry)
             && let Some(draft) = self.add_fields(entry, &[], FieldSource::Title)?
@@ -101,7 +102,8 @@ impl<'a> Reader<'a> {
         self.read_note(state, row.sheet_index, row.line, row.cells, Some(row.header))
     }
 
-    /// Reports a wrong total for the file, and for the containers above it on its sheet. Returns whether it could be checked.
+    /// Compares a "Total" row with the sum of the rows above. A mismatch is reported for the file, and for the
+    /// containers above that row on the same sheet. Returns whether the row had any amount that could be compared.
     fn check_total(
         &mut self,
         state: &mut SheetState<'_>,
@@ -109,12 +111,12 @@ impl<'a> Reader<'a> {
         line: u64,
         row: &totals::AmountRow<'_>,
     ) -> bool {
-        let checked = self.totals.check(row);
+        let checks = self.totals.check(row);
         let place = match sheet.separator {
             Some(_) => format!("line {line}"),
             None => format!("sheet {}, row {line}", sheet.number),
         };
-        if let Some(total) = checked.iter().find(|check| check.exceeds_sum) {
+        if let Some(total) = checks.iter().find(|check| check.exceeds_sum) {
             if !total.is_subtotal || state.entries_since_total.is_empty() {
                 state.entries_since_total.append(&mut state.entries_before_total);
             }
@@ -125,11 +127,11 @@ impl<'a> Reader<'a> {
             self.require_review(state.entries_since_total.drain(..), "total", &detail);
         }
         state.entries_before_total.append(&mut state.entries_since_total);
-        let wrong = checked
+        let mismatched_quantities = checks
             .iter()
             .filter(|check| !check.matches_sum)
             .map(|check| check.label);
-        for quantity in wrong.take(TOTAL_MISMATCHES_MAX - self.total_mismatches.len()) {
+        for quantity in mismatched_quantities.take(TOTAL_MISMATCHES_MAX - self.total_mismatches.len()) {
             let detail = format!(
                 "the {quantity} in {place} is not the sum of the rows above; check for a missing row or a wrong unit"
             );
@@ -141,6 +143,6 @@ impl<'a> Reader<'a> {
             self.total_mismatches
                 .push(Finding::new(FindingCode::CountDiffers, "total", detail));
         }
-        !checked.is_empty()
+        !checks.is_empty()
     }
 }

@@ -4,6 +4,7 @@ use super::layouts::{A, B, containers, has_unread_text, sheet, xlsx};
 use super::*;
 use crate::table::test_workbook::workbook_with_parts;
 
+/// Parses a list in which `#` stands for the container number `A`, and returns its first container.
 fn first_container(text: &str) -> DeclaredContainer {
     containers(text.replace('#', A)).remove(0)
 }
@@ -24,7 +25,7 @@ fn bills_and_seals_are_split() {
 
 #[test]
 fn keeps_all_hs_codes_and_un_numbers_without_changing_mass() {
-    for (headers, cells, expected, unread) in [
+    for (headers, cells, expected, expect_unread) in [
         ("UN", "UN3480, UN2915", "3480 2915", false),
         ("UN", "3480/2915", "3480 2915", false),
         ("UN", "UN 3480 class 9 & UN-0012 (1.4S)", "3480 12", false),
@@ -53,7 +54,7 @@ fn keeps_all_hs_codes_and_un_numbers_without_changing_mass() {
         let found = Vec::from_iter(container.manifest.goods.iter().map(code)).join(" ");
         assert_eq!(
             (found.as_str(), has_unread_text(&container), kilograms(&container)),
-            (expected, unread, Some(9_000)),
+            (expected, expect_unread, Some(9_000)),
             "{cells}"
         );
     }
@@ -173,7 +174,7 @@ fn terminal_export_weight_includes_tare() {
 
 #[test]
 fn excess_total_or_implausible_unitless_mass_requires_review() {
-    for (text, unread) in [
+    for (text, expect_unread) in [
         ("Weight\n#|9000\nTotal|9000", false),
         ("Weight\n#|9000\nTotal|12000", true),
         ("Weight\n#|9000\n#|9000\nTotal|9000", false),
@@ -188,7 +189,7 @@ fn excess_total_or_implausible_unitless_mass_requires_review() {
     ] {
         assert_eq!(
             has_unread_text(&first_container(&format!("Container|{text}"))),
-            unread,
+            expect_unread,
             "{text}"
         );
     }
@@ -198,7 +199,7 @@ fn excess_total_or_implausible_unitless_mass_requires_review() {
 fn picture_requires_review_unless_it_is_a_logo() {
     let table = sheet(&format!("\n\nContainer|Goods\n{A}|Tea\n{B}|Rice"), &[]);
     let relationships = "<Relationships><Relationship Id='b' Type='x/drawing' Target='/xl/d.xml'/></Relationships>";
-    for (sheet_number, from, end, unread) in [
+    for (sheet_number, first_row, extent_xml, expect_unread) in [
         (1, 0, "<to><row>1</row></to>", [false, false]),
         (1, 0, "<ext cy='600000'/>", [false, false]),
         (1, 0, "<ext cy='6000000'/>", [true, true]),
@@ -207,13 +208,13 @@ fn picture_requires_review_unless_it_is_a_logo() {
         (1, 7, "<to><row>20</row></to>", [true, true]),
         (2, 0, "<to><row>1</row></to>", [true, true]),
     ] {
-        let drawing = format!("<twoCellAnchor><from><row>{from}</row></from>{end}<pic/></twoCellAnchor>");
+        let drawing = format!("<twoCellAnchor><from><row>{first_row}</row></from>{extent_xml}<pic/></twoCellAnchor>");
         let path = format!("xl/worksheets/_rels/{sheet_number}.xml.rels");
         let all = containers(workbook_with_parts(
             &[table.clone(), sheet("", &[])],
             &[],
             &[(&path, relationships), ("xl/d.xml", &drawing)],
         ));
-        assert_eq!(Vec::from_iter(all.iter().map(has_unread_text)), unread, "{drawing}");
+        assert_eq!(Vec::from_iter(all.iter().map(has_unread_text)), expect_unread, "{drawing}");
     }
 }

@@ -10,11 +10,11 @@ use crate::table::test_workbook::workbook_with_parts;
 
 pub(super) const A: &str = "MSKU1234565";
 pub(super) const B: &str = "CBHU6192031";
-const NAME: &str = "Zarvenko Shipping LLC";
+const PARTY_NAME: &str = "Zarvenko Shipping LLC";
 
 /// Builds sheet XML from lines of `|`-separated cells. `24.5@2` is a number with style 2, and a line that starts with
 /// `~` is hidden.
-pub(super) fn sheet(text: &str, merged: &[&str]) -> String {
+pub(super) fn sheet(text: &str, merged_ranges: &[&str]) -> String {
     let mut xml = "<sheetData>".to_owned();
     for (row, line) in text.lines().zip(1..) {
         xml += &format!("<row r='{line}' hidden='{}'>", row.starts_with('~'));
@@ -29,8 +29,8 @@ pub(super) fn sheet(text: &str, merged: &[&str]) -> String {
         }
         xml += "</row>";
     }
-    let merged = String::from_iter(merged.iter().map(|range| format!("<mergeCell ref='{range}'/>")));
-    format!("{xml}</sheetData><mergeCells>{merged}</mergeCells>")
+    let merged_ranges = String::from_iter(merged_ranges.iter().map(|range| format!("<mergeCell ref='{range}'/>")));
+    format!("{xml}</sheetData><mergeCells>{merged_ranges}</mergeCells>")
 }
 
 pub(super) fn xlsx(text: &str, merged: &[&str]) -> Vec<u8> {
@@ -57,7 +57,7 @@ pub(super) fn has_unread_text(container: &DeclaredContainer) -> bool {
         .any(|finding| finding.code == FindingCode::TextUnread)
 }
 
-fn masses(container: &DeclaredContainer) -> [Option<u64>; 2] {
+fn gross_and_net_kg(container: &DeclaredContainer) -> [Option<u64>; 2] {
     let item = &container.manifest.goods[0];
     [item.gross_mass_g, item.net_mass_g].map(|grams| grams.map(|grams| grams / 1_000))
 }
@@ -65,9 +65,9 @@ fn masses(container: &DeclaredContainer) -> [Option<u64>; 2] {
 #[test]
 fn reads_visible_sheets_and_reports_hidden_sheets() {
     let first = sheet(&format!("Container|Goods\n{A}|Tiles"), &[]);
-    let second = sheet(&format!("Consignee|Cntr No\n{NAME}|{B}"), &[]);
+    let second = sheet(&format!("Consignee|Cntr No\n{PARTY_NAME}|{B}"), &[]);
     let both = containers(workbook_with_parts(&[first.clone(), second.clone()], &[], &[]));
-    assert_eq!((both.len(), parties(&both[1])), (2, vec![(PartyRole::Consignee, NAME)]));
+    assert_eq!((both.len(), parties(&both[1])), (2, vec![(PartyRole::Consignee, PARTY_NAME)]));
 
     let list = read(
         &workbook_with_parts(&[first.clone(), second.clone()], &[1], &[]),
@@ -90,11 +90,11 @@ fn reads_visible_sheets_and_reports_hidden_sheets() {
 
 #[test]
 fn merged_cells_apply_to_each_row_and_a_merged_mass_counts_once() {
-    let text = format!("B/L No|Consignee|Goods|Container No|Gross weight\nBL1|{NAME}|Pumps|{A}|9000\n|||{B}");
+    let text = format!("B/L No|Consignee|Goods|Container No|Gross weight\nBL1|{PARTY_NAME}|Pumps|{A}|9000\n|||{B}");
     for container in containers(xlsx(&text, &["A2:A3", "B2:B3", "C2:C3", "E2:E3"])) {
-        assert_eq!(parties(&container), [(PartyRole::Consignee, NAME)]);
+        assert_eq!(parties(&container), [(PartyRole::Consignee, PARTY_NAME)]);
         assert_eq!(
-            (container.manifest.goods[0].description.as_str(), masses(&container)[0]),
+            (container.manifest.goods[0].description.as_str(), gross_and_net_kg(&container)[0]),
             ("Pumps", None)
         );
         assert_eq!(
@@ -132,14 +132,14 @@ fn reads_unit_from_header_cell_number_format_or_title() {
     ] {
         let container = &containers(xlsx(&text.replace('#', A), &[]))[0];
         assert_eq!(
-            (masses(container), &container.findings[..]),
+            (gross_and_net_kg(container), &container.findings[..]),
             ([Some(24_500), Some(8_000)], &[][..]),
             "{text}"
         );
     }
     let container = &containers(xlsx(&format!("Container|Goods|Weight\n||tons\n{A}|Pumps|24.5"), &[]))[0];
     assert_eq!(
-        (masses(container)[0], container.findings[0].code),
+        (gross_and_net_kg(container)[0], container.findings[0].code),
         (None, FindingCode::ElementUnused)
     );
 }
@@ -147,7 +147,7 @@ fn reads_unit_from_header_cell_number_format_or_title() {
 #[test]
 fn title_block_supplies_vessel_bill_and_parties() {
     let text = format!(
-        "Packing list\nVessel:|EXAMPLE STAR|Listed by:|BOX\nShipper: {NAME}||B/L No.|X-10\n\nContainer No.|F/E|ISO|Commodity\n\
+        "Packing list\nVessel:|EXAMPLE STAR|Listed by:|BOX\nShipper: {PARTY_NAME}||B/L No.|X-10\n\nContainer No.|F/E|ISO|Commodity\n\
          {A}|F|40HC|Felt\nShipper:|Other Ltd\n{B}|F|22G1|Tea"
     );
     let all = containers(xlsx(&text, &[]));
@@ -163,7 +163,7 @@ fn title_block_supplies_vessel_bill_and_parties() {
     );
     assert_eq!(
         [parties(&all[0])[0], parties(&all[1])[0]],
-        [NAME, "Other Ltd"].map(|name| (PartyRole::Consignor, name))
+        [PARTY_NAME, "Other Ltd"].map(|name| (PartyRole::Consignor, name))
     );
     assert!(!all.iter().any(has_unread_text));
 }
@@ -182,10 +182,10 @@ fn uses_bill_as_reference_and_recognises_packing_list_headers() {
     );
     let container = &containers(format!(
         "Container No.,Description,CTNS,G.W.(KGS),N.W.(KGS),Consignee,Address,Country,Notify Party\n\
-         {A},Chairs,100,9000,8000,TO ORDER,1 Quay,Germany,{NAME}"
+         {A},Chairs,100,9000,8000,TO ORDER,1 Quay,Germany,{PARTY_NAME}"
     ))[0];
     assert_eq!(
-        (masses(container), container.manifest.goods[0].packages),
+        (gross_and_net_kg(container), container.manifest.goods[0].packages),
         ([Some(9_000), Some(8_000)], Some(100))
     );
     let consignee = PartyDetails {
@@ -196,7 +196,7 @@ fn uses_bill_as_reference_and_recognises_packing_list_headers() {
     .to_value();
     assert_eq!(
         parties(container),
-        [(PartyRole::Consignee, consignee.as_str()), (PartyRole::Notify, NAME)]
+        [(PartyRole::Consignee, consignee.as_str()), (PartyRole::Notify, PARTY_NAME)]
     );
     assert_eq!(container.findings, []);
 }
@@ -219,7 +219,7 @@ fn sums_continuation_and_ditto_rows_but_not_totals() {
 #[test]
 fn totals_are_compared_with_the_rows_above() {
     let rows = format!("Container|Goods|Weight|Packages\n{A}|Tea|9000|10\n{B}|Rice|2 t|5\n|Oats|520|1\n");
-    for (totals, wrong) in [
+    for (totals, mismatched_quantity) in [
         ("Total: 2 containers||11520|16", None),
         ("Subtotal||2520|6\n|Grand total|11.5 t|16 CTNS", None),
         ("Total||2520|16", Some("gross mass")),
@@ -236,8 +236,8 @@ fn totals_are_compared_with_the_rows_above() {
                         .iter()
                         .filter(|finding| finding.code == FindingCode::CountDiffers),
                 );
-                assert_eq!(found.len(), usize::from(wrong.is_some()), "{totals}: {found:?}");
-                assert!(wrong.is_none_or(|what| found[0].detail.contains(what)), "{found:?}");
+                assert_eq!(found.len(), usize::from(mismatched_quantity.is_some()), "{totals}: {found:?}");
+                assert!(mismatched_quantity.is_none_or(|what| found[0].detail.contains(what)), "{found:?}");
             }
         }
     }
@@ -289,14 +289,14 @@ fn a_remark_is_screened_but_declares_no_goods() {
     assert_eq!(all[0].manifest.goods[0].description.as_str(), "Pumps");
     assert_eq!(parties(&all[0]), [(PartyRole::Other, "with rifles")]);
     for rest in [
-        format!("Marks: {NAME}"),
-        format!("\nAttention: {A} is for {NAME}"),
-        format!(",Marks: {NAME}"),
+        format!("Marks: {PARTY_NAME}"),
+        format!("\nAttention: {A} is for {PARTY_NAME}"),
+        format!(",Marks: {PARTY_NAME}"),
     ] {
         let container = &containers(format!("Container,Goods\n{A},Pumps\n{rest}"))[0];
         assert_eq!(container.manifest.goods[0].description.as_str(), "Pumps");
         assert!(
-            matches!(parties(container)[..], [(PartyRole::Other, name)] if name.contains(NAME)),
+            matches!(parties(container)[..], [(PartyRole::Other, name)] if name.contains(PARTY_NAME)),
             "{rest}"
         );
     }
@@ -339,14 +339,14 @@ fn parses_routing_and_treats_export_vessel_call_as_outbound() {
          {B},NORDIC STAR / 043E,,,1 Mar 2027,EXP,NL RTM,Tokyo,,"
     ));
     let (import, export) = (&all[0].manifest.routing, &all[1].manifest.routing);
-    let (call, march) = (import.inbound.as_ref().unwrap(), Some(Timestamp(1_803_859_200_000)));
+    let (call, march_first) = (import.inbound.as_ref().unwrap(), Some(Timestamp(1_803_859_200_000)));
     assert_eq!(
         (call.to_string().as_str(), call.vessel_id.as_str()),
         ("NORDIC STAR 042W", "9074729")
     );
     assert_eq!(
         (call.arrives_at, call.departs_at, import.discharge_port.as_str()),
-        (march, None, "NLRTM")
+        (march_first, None, "NLRTM")
     );
     assert_eq!(
         Vec::from_iter(import.bills.iter().map(|bill| (bill.number.as_str(), bill.house))),
@@ -358,7 +358,7 @@ fn parses_routing_and_treats_export_vessel_call_as_outbound() {
             export.outbound.as_ref().unwrap().departs_at,
             export.discharge_port.as_str()
         ),
-        (march, "")
+        (march_first, "")
     );
 
     let arrival = |text: &str| containers(format!("Container;Voyage;ETA\n{A};1W;{text}")).remove(0);
@@ -372,7 +372,7 @@ fn parses_routing_and_treats_export_vessel_call_as_outbound() {
     ] {
         assert_eq!(
             arrival(text).manifest.routing.inbound.unwrap().arrives_at,
-            march,
+            march_first,
             "{text}"
         );
     }
@@ -385,15 +385,15 @@ fn parses_routing_and_treats_export_vessel_call_as_outbound() {
 
 #[test]
 fn mapping_resolves_custom_headers_and_template_round_trips() {
-    let text = format!("Kiste,Partner,Last,Intern,\n{A},{NAME},24.5,abc,Tea");
+    let text = format!("Kiste,Partner,Last,Intern,\n{A},{PARTY_NAME},24.5,abc,Tea");
     let mapping = "Column,Meaning\nKiste,container\npartner,notify\nLast,gross mass (t)\nIntern,ignore\ncolumn E,goods";
     let read_with =
         |mapping: &str| read_with_mapping(text.as_bytes(), &Mapping::read(mapping.as_bytes()).unwrap(), || [0; 16]);
     let list = read_with(mapping).unwrap();
     let container = list.rows[0].container.as_ref().unwrap();
     assert_eq!(
-        (parties(container), masses(container)[0], has_unread_text(container)),
-        (vec![(PartyRole::Notify, NAME)], Some(24_500), false)
+        (parties(container), gross_and_net_kg(container)[0], has_unread_text(container)),
+        (vec![(PartyRole::Notify, PARTY_NAME)], Some(24_500), false)
     );
     assert_eq!(
         list.findings[0].to_string(),
@@ -416,19 +416,19 @@ fn mapping_resolves_custom_headers_and_template_round_trips() {
 #[test]
 fn a_labelled_party_among_the_goods_belongs_to_the_container_above() {
     for rows in [
-        format!("Pumps\n,Notify: {NAME}"),
-        format!("\"Pumps\nNotify party: {NAME}\""),
+        format!("Pumps\n,Notify: {PARTY_NAME}"),
+        format!("\"Pumps\nNotify party: {PARTY_NAME}\""),
     ] {
         let all = containers(format!("Container,Description\n{A},{rows}\n{B},Tea"));
         assert_eq!(all[0].manifest.goods[0].description.as_str(), "Pumps");
         assert_eq!(
             (parties(&all[0]), parties(&all[1])),
-            (vec![(PartyRole::Notify, NAME)], vec![])
+            (vec![(PartyRole::Notify, PARTY_NAME)], vec![])
         );
         assert_eq!(all[0].findings, []);
     }
     for rows in [
-        format!("Pumps\n,Notify:\n,{NAME}"),
+        format!("Pumps\n,Notify:\n,{PARTY_NAME}"),
         "\"Pumps\nNotify: X\nRifles\"".to_owned(),
     ] {
         assert!(
@@ -440,7 +440,7 @@ fn a_labelled_party_among_the_goods_belongs_to_the_container_above() {
 
 #[test]
 fn phrases_and_placeholders_are_neither_bills_nor_references() {
-    for (text, unread) in [
+    for (text, expect_unread) in [
         ("Ref: Mr John Smith\nContainer,Goods\n#,Tea", true),
         ("Container,Ref\n#,Mr Smith", true),
         ("Container,B/L\n#,to order of John Smith", true),
@@ -458,7 +458,7 @@ fn phrases_and_placeholders_are_neither_bills_nor_references() {
         );
         assert_eq!(
             (container.findings.len(), has_unread_text(container)),
-            (1, unread),
+            (1, expect_unread),
             "{text}"
         );
     }
@@ -485,7 +485,7 @@ fn mass_defaults_to_kilograms_only_if_no_unit_is_given() {
         let text = format!("Container|Goods|{}", text.replace('#', &format!("{A}|Pumps")));
         let container = &containers(xlsx(&text, &[]))[0];
         assert_eq!(
-            (masses(container)[0], container.manifest.goods[0].description.as_str()),
+            (gross_and_net_kg(container)[0], container.manifest.goods[0].description.as_str()),
             (kilograms, "Pumps"),
             "{text}"
         );
@@ -493,14 +493,14 @@ fn mass_defaults_to_kilograms_only_if_no_unit_is_given() {
     }
     let table = format!("Container|Goods|Weight\n{A}|Pumps|24.5");
     let with_cover = workbook_with_parts(&[sheet("All weights in tonnes", &[]), sheet(&table, &[])], &[], &[]);
-    assert_eq!(masses(&containers(with_cover)[0])[0], Some(24_500));
+    assert_eq!(gross_and_net_kg(&containers(with_cover)[0])[0], Some(24_500));
     let conflicting = xlsx(&format!("Weights in kg\n{table}\nWeights in tonnes"), &[]);
-    assert_eq!(masses(&containers(conflicting)[0])[0], None);
+    assert_eq!(gross_and_net_kg(&containers(conflicting)[0])[0], None);
 }
 
 #[test]
 fn code_column_reports_words_but_not_codes() {
-    for (header, text, unread) in [
+    for (header, text, expect_unread) in [
         ("Item", "Centrifuge rotors", true),
         ("Order", "Tea", true),
         ("Packaging", "Drums of acetone", true),
@@ -512,7 +512,7 @@ fn code_column_reports_words_but_not_codes() {
         ("Job", "HLCUSHA2701234", false),
     ] {
         let container = &containers(format!("Container,{header}\n{A},{text}"))[0];
-        assert_eq!(has_unread_text(container), unread, "{text}");
+        assert_eq!(has_unread_text(container), expect_unread, "{text}");
     }
 }
 
@@ -521,11 +521,11 @@ fn related_columns_are_not_duplicates() {
     let container = &containers(format!(
         "Container,Call sign,IMO,ETA,ATA,ETD,ATD,MBL,B/L\n{A},OXAB2,9074729,2027-02-27,2027-03-01,2027-03-01,,M100,H100"
     ))[0];
-    let (routing, march) = (&container.manifest.routing, Some(Timestamp(1_803_859_200_000)));
+    let (routing, march_first) = (&container.manifest.routing, Some(Timestamp(1_803_859_200_000)));
     let call = routing.inbound.as_ref().unwrap();
     assert_eq!(
         (call.vessel_id.as_str(), call.arrives_at, call.departs_at),
-        ("9074729", march, march)
+        ("9074729", march_first, march_first)
     );
     let bills = Vec::from_iter(routing.bills.iter().map(|bill| (bill.number.as_str(), bill.house)));
     assert_eq!(
@@ -564,14 +564,15 @@ pub(super) const ROW: &str =
 proptest! {
     #![proptest_config(ProptestConfig { cases: 400, rng_seed: RngSeed::Fixed(57), ..ProptestConfig::default() })]
 
-    /// Line 0 is a title and line 5 a footer. Lines 3 and 5 may continue the line above. Line 6 is on a second visible
-    /// sheet and line 7 on a hidden sheet.
+    /// Puts a party name into one cell. Line 0 is a title, line 1 the header, and lines 2 and 4 are containers. Line 3
+    /// and the footer in line 5 may be read as continuing the container above. Line 6 is on a second visible sheet, and
+    /// line 7 on a hidden sheet.
     #[test]
     fn a_name_in_any_cell_is_used_or_reported(line in 0_usize..8, column in 0_usize..29, workbook: bool) {
         let blank = "|".repeat(28);
         let mut lines = [&blank, HEADER, &format!("{A}{ROW}"), &blank, &format!("{B}{ROW}"), &blank, &blank, &blank].map(str::to_owned);
         let mut cells: Vec<&str> = lines[line].split('|').collect();
-        cells[column] = NAME;
+        cells[column] = PARTY_NAME;
         lines[line] = cells.join("|");
         let bytes = match workbook || line > 5 {
             true => workbook_with_parts(&[&lines[..6].join("\n"), &lines[6], &lines[7]].map(|text| sheet(text, &[])), &[3], &[]),
@@ -584,8 +585,8 @@ proptest! {
         };
         let affected = list.rows.iter().filter(|row| !matches!((line, row.line), (2 | 3, 5) | (4 | 5, 3)));
         for container in affected.filter_map(|row| row.container.as_ref().ok()) {
-            let is_used = format!("{:?}", container.manifest).contains(NAME);
-            let is_header = line == 1 && list.findings.iter().any(|finding| finding.field == NAME);
+            let is_used = format!("{:?}", container.manifest).contains(PARTY_NAME);
+            let is_header = line == 1 && list.findings.iter().any(|finding| finding.field == PARTY_NAME);
             prop_assert!(is_used || is_header || has_unread_text(container), "{container:?}");
             prop_assert!(container.findings.iter().all(|finding| !finding.to_string().contains("Zarvenko")));
         }

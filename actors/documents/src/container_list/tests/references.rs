@@ -28,7 +28,7 @@ fn references_exclude_parsed_stored_and_personal_values() {
 
 #[test]
 fn identifiers_are_flagged_unread_only_above_the_limit() {
-    for (header, count, unread) in [
+    for (header, count, expect_unread) in [
         ("Booking", REFERENCES_MAX, false),
         ("Booking", REFERENCES_MAX + 1, true),
         ("Other", 900, false),
@@ -37,7 +37,7 @@ fn identifiers_are_flagged_unread_only_above_the_limit() {
         let container = containers(format!("Container,{header}\n{rows}")).remove(0);
         assert_eq!(
             (has_unread_text(&container), container.manifest.check()),
-            (unread, Ok(()))
+            (expect_unread, Ok(()))
         );
         assert!(is_screened(&container, "X000899"));
     }
@@ -46,8 +46,8 @@ fn identifiers_are_flagged_unread_only_above_the_limit() {
 proptest! {
     #![proptest_config(test_identifiers::config())]
 
-    /// Line 0 is a title, 3 separates the containers and 5 is a footer. Line 6 is on a second sheet and 7 on a hidden
-    /// third sheet.
+    /// Puts an identifier into each cell in turn. Line 0 is a title, line 3 lies between the two containers, and line 5
+    /// is a footer. Line 6 is on a second sheet, and line 7 on a hidden third sheet.
     #[test]
     fn an_identifier_in_any_cell_is_screened(values in test_identifiers::values()) {
         let (blank, header) = ("|".repeat(32), format!("{HEADER}|Booking|Date|Phone|Stowage"));
@@ -66,7 +66,7 @@ proptest! {
                     prop_assert!(column == 0 || line == 1, "line {line}, column {column}");
                     continue;
                 };
-                // In the container column it is a container, or a refused row.
+                // In the container column, the identifier yields its own entry: either a container or a rejected row.
                 if column == 0 && (2..6).contains(&line) {
                     prop_assert!(list.rows.iter().any(|row| row.line == line as u64 + 1));
                     continue;

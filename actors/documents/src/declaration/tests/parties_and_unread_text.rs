@@ -39,10 +39,10 @@ pub(super) fn is_used_or_reported(declaration: &str, injected: &str) -> bool {
 
 #[test]
 fn every_party_keeps_its_role_name_and_address() {
-    let added = "<Consignee><Name>Ostrava</Name><Name>Marine</Name><ID>C1</ID><Address><CityName>Santos</CityName>\
+    let added_xml = "<Consignee><Name>Ostrava</Name><Name>Marine</Name><ID>C1</ID><Address><CityName>Santos</CityName>\
         <CountryCode>br</CountryCode><Line>1 Dock Road</Line></Address><Contact><Name>Ann Other</Name></Contact></Consignee>\
         <Consignee><Name>Second</Name></Consignee><Seller><Name>S</Name></Seller><Stevedore><Name>Cranes</Name></Stevedore><Origin>";
-    let container = containers(&VALID_XML.replace("<Origin>", added)).remove(0);
+    let container = containers(&VALID_XML.replace("<Origin>", added_xml)).remove(0);
     assert_eq!(
         parties(&container),
         [
@@ -80,27 +80,27 @@ fn goods_item_details_apply_only_to_its_containers() {
 fn party_limits_are_reported_even_when_findings_overflow() {
     let buyers =
         |count: usize| String::from_iter((0..count).map(|index| format!("<Buyer><Name>B{index}</Name></Buyer>")));
-    let noise = "<GovernmentAgencyGoodsItem/>".repeat(300);
-    for (added, unread) in [
+    let empty_items = "<GovernmentAgencyGoodsItem/>".repeat(300);
+    for (added_xml, expect_unread) in [
         (buyers(PARTIES_MAX - 1), false),
         (buyers(PARTIES_MAX), true),
         (format!("<Buyer><Name>{}</Name></Buyer>", "é".repeat(300)), true),
     ] {
-        let parsed = containers(&VALID_XML.replace("</GoodsShipment>", &format!("{noise}{added}</GoodsShipment>")));
+        let parsed = containers(&VALID_XML.replace("</GoodsShipment>", &format!("{empty_items}{added_xml}</GoodsShipment>")));
         assert_eq!(
             (has_unread_text(&parsed[0]), parsed[0].manifest.check()),
-            (unread, Ok(()))
+            (expect_unread, Ok(()))
         );
     }
 }
 
 #[test]
 fn vessel_is_inbound_for_imports_and_outbound_for_exports() {
-    let added = "<BorderTransportMeans><Name>Nordic Star</Name><ID>9000003</ID><IdentificationTypeCode>10</IdentificationTypeCode>\
+    let added_xml = "<BorderTransportMeans><Name>Nordic Star</Name><ID>9000003</ID><IdentificationTypeCode>10</IdentificationTypeCode>\
         <JourneyID>042W</JourneyID><ArrivalDateTime><DateTimeString>20260301130000+01</DateTimeString></ArrivalDateTime>\
         </BorderTransportMeans><Consignment><LoadingLocation><ID>brssz</ID></LoadingLocation><TransportContractDocument>\
         <ID>EXL 26-1</ID><TypeCode>705</TypeCode></TransportContractDocument></Consignment><Declarant>";
-    let text = VALID_XML.replace("<Declarant>", added);
+    let text = VALID_XML.replace("<Declarant>", added_xml);
     let import = containers(&text).remove(0);
     assert_eq!(import.findings, []);
     let routing = import.manifest.routing;

@@ -34,7 +34,8 @@ fn parses_full_and_split_commodity_codes() {
             CLASSIFICATION.replace("18040000", id).replace("TSP", kind)
         });
         let parsed = parse_replacing(CLASSIFICATION, &classes.collect::<String>()).unwrap();
-        let items = std::iter::once(&parsed.goods[0].item).chain(&parsed.goods[0].further);
+        let extra_items = &parsed.goods[0].further;
+        let items = std::iter::once(&parsed.goods[0].item).chain(extra_items);
         let found = Vec::from_iter(items.map(|item| item.commodity_code.as_str()));
         assert_eq!(found.join(" "), code, "{parts}");
         assert_eq!(finding_codes(&parsed), findings, "{parts}");
@@ -65,27 +66,27 @@ fn parses_unece_mass_units() {
 #[test]
 fn price_prefers_invoice_amount_over_other_values() {
     let price = |parsed: &Declaration| parsed.goods[0].item.amount.as_ref().map(|amount| amount.hundredths);
-    let parse_with_amount = |before: &str, name: &str, invoice: &str| {
-        let text = VALID_XML.replace(before, &format!("<{name} currencyID='EUR'>50</{name}>{before}"));
+    let parse_with_amount = |next_tag: &str, name: &str, invoice: &str| {
+        let text = VALID_XML.replace(next_tag, &format!("<{name} currencyID='EUR'>50</{name}>{next_tag}"));
         read(text.replace(INVOICE, invoice).as_bytes()).unwrap()
     };
-    for (before, name) in [
+    for (next_tag, name) in [
         ("<Commodity>", "StatisticalValueAmount"),
         ("<Commodity>", "CustomsValueAmount"),
         ("<Description>", "ValueAmount"),
         ("<Declarant>", "InvoiceAmount"),
     ] {
-        let without_invoice = parse_with_amount(before, name, "");
+        let without_invoice = parse_with_amount(next_tag, name, "");
         assert_eq!(
             (price(&without_invoice), finding_codes(&without_invoice)),
             (Some(5_000), vec![]),
             "{name}"
         );
         assert_eq!(
-            price(&parse_with_amount(before, name, &INVOICE.replace("12.345", "0"))),
+            price(&parse_with_amount(next_tag, name, &INVOICE.replace("12.345", "0"))),
             Some(5_000)
         );
-        let with_invoice = parse_with_amount(before, name, INVOICE);
+        let with_invoice = parse_with_amount(next_tag, name, INVOICE);
         assert_eq!(
             (price(&with_invoice), unused_fields(&with_invoice).len()),
             (Some(1_235), 1),

@@ -30,10 +30,10 @@ fn extra_codes_and_un_numbers_do_not_change_the_mass() {
         );
     }
     for from in ["18040000", "1203"] {
-        for (to, unread) in [("29l5", true), ("n/a", false), ("-", false)] {
+        for (to, expect_unread) in [("29l5", true), ("n/a", false), ("-", false)] {
             assert_eq!(
                 has_unread_text(&containers(&VALID_XML.replace(from, to))[0]),
-                unread,
+                expect_unread,
                 "{to}"
             );
         }
@@ -69,8 +69,8 @@ fn personal_identifiers_become_parties_not_references() {
 }
 
 fn assert_screened_in_every_element(text: &str, values: &[String]) {
-    let is_comment = |before: &str| before.rfind("<!--") > before.rfind("-->");
-    for (end, _) in text.match_indices("</").filter(|(at, _)| !is_comment(&text[..*at])) {
+    let ends_inside_comment = |before: &str| before.rfind("<!--") > before.rfind("-->");
+    for (end, _) in text.match_indices("</").filter(|(at, _)| !ends_inside_comment(&text[..*at])) {
         let (start, name) = (
             text[..end].rfind('>').unwrap() + 1,
             text[end..].split('>').next().unwrap(),

@@ -15,8 +15,8 @@ const ADMINISTRATIVE: &str = "\
     TransactionNatureCode TypeCode UCR ValuationAdjustment Warehouse ContainerCode";
 
 /// Collects the path and data type name of every leaf element under a complex type.
-fn collect_leaves(complex: &Element<'_>, path: &[String], found: &mut Vec<(Vec<String>, String)>) {
-    for element in complex.child("sequence").unwrap().children("element") {
+fn collect_leaves(complex_type: &Element<'_>, path: &[String], found: &mut Vec<(Vec<String>, String)>) {
+    for element in complex_type.child("sequence").unwrap().children("element") {
         let path = [path, &[element.attribute("name").unwrap().to_owned()]].concat();
         match element.child("complexType") {
             Some(inner) => collect_leaves(inner, &path, found),
@@ -28,7 +28,7 @@ fn collect_leaves(complex: &Element<'_>, path: &[String], found: &mut Vec<(Vec<S
 /// Returns the valid declaration with an element inserted at `path`, as the last child of its deepest existing
 /// ancestor.
 fn with_element(path: &[String], value: &str) -> String {
-    let closing = |depth: usize| format!("</{}>", if depth == 0 { "Declaration" } else { &path[depth - 1] });
+    let closing_tag = |depth: usize| format!("</{}>", if depth == 0 { "Declaration" } else { &path[depth - 1] });
     let source = Source::decode(VALID_XML.as_bytes(), &Limits::DECLARATION).unwrap();
     let document = source.parse(&Limits::DECLARATION).unwrap();
     let (mut parent, mut depth) = (document.root.child("Declaration").unwrap(), 0);
@@ -45,7 +45,7 @@ fn with_element(path: &[String], value: &str) -> String {
         .iter()
         .rev()
         .fold(leaf, |inner, name| format!("<{name}>{inner}</{name}>"));
-    let insert_offset = parent.offset + VALID_XML[parent.offset..].find(&closing(depth)).unwrap();
+    let insert_offset = parent.offset + VALID_XML[parent.offset..].find(&closing_tag(depth)).unwrap();
     format!("{}{added}{}", &VALID_XML[..insert_offset], &VALID_XML[insert_offset..])
 }
 
@@ -61,9 +61,9 @@ fn non_administrative_schema_elements_are_used_or_reported() {
     let baseline = read(VALID_XML.as_bytes()).unwrap();
     let mut checked = 0;
     for (path, data_type) in &elements {
-        let kinds = ["MeasureType", "AmountType", "QuantityType", "DateTimeType"];
+        let value_type_suffixes = ["MeasureType", "AmountType", "QuantityType", "DateTimeType"];
         let administrative = |name: &String| ADMINISTRATIVE.split(' ').any(|listed| listed == name);
-        if !kinds.iter().any(|kind| data_type.ends_with(kind)) && path.iter().any(administrative) {
+        if !value_type_suffixes.iter().any(|kind| data_type.ends_with(kind)) && path.iter().any(administrative) {
             continue;
         }
         // If the valid declaration already has this element, this adds a second occurrence.
