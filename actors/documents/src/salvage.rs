@@ -36,12 +36,12 @@ pub fn container_numbers(bytes: &[u8]) -> Vec<EquipmentId> {
 
 /// Converts bytes to ASCII. Dropping NUL bytes makes UTF-16 and UTF-32 text searchable, even inside a binary file.
 fn to_ascii(bytes: &[u8]) -> String {
-    let narrow = |c: char| match c {
+    let to_ascii_char = |c: char| match c {
         '\0' => None,
         '\u{ff01}'..='\u{ff5e}' => char::from_u32(u32::from(c) - 0xfee0),
         _ => Some(if c.is_ascii() { c } else { ' ' }),
     };
-    UTF_8.decode(bytes).0.chars().filter_map(narrow).collect()
+    UTF_8.decode(bytes).0.chars().filter_map(to_ascii_char).collect()
 }
 
 fn from_ebcdic(byte: u8) -> u8 {
@@ -109,8 +109,9 @@ fn number_at(text: &[u8], start: usize) -> Option<EquipmentId> {
     }
     is_well_delimited &= !text.get(offset).is_some_and(u8::is_ascii_digit);
     let id = EquipmentId::new(std::str::from_utf8(&number).ok()?).ok()?;
-    let is_container = b"UJZ".contains(&number[3]);
-    ((is_well_delimited && is_container) || ((is_well_delimited || is_container) && id.findings().is_empty()))
+    // ISO 6346 allows only U, J or Z as the fourth letter. `findings` is empty only if the check digit is correct.
+    let has_category_letter = b"UJZ".contains(&number[3]);
+    ((is_well_delimited && has_category_letter) || ((is_well_delimited || has_category_letter) && id.findings().is_empty()))
         .then_some(id)
 }
 

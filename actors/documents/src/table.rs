@@ -286,23 +286,23 @@ impl Table {
 
     /// Infers the table's decimal mark from the numbers in `columns`.
     pub fn infer_decimal_mark(&mut self, columns: impl Iterator<Item = usize> + Clone) -> Result<(), TableError> {
-        let (mut point, mut comma) = (None, None);
+        let (mut first_point_cell, mut first_comma_cell) = (None, None);
         for row in self.rows() {
             for column in columns.clone() {
-                let seen = match infer_mark(row.text(column)) {
-                    Some(DecimalMark::Point) => &mut point,
-                    Some(DecimalMark::Comma) => &mut comma,
+                let first_cell = match infer_mark(row.text(column)) {
+                    Some(DecimalMark::Point) => &mut first_point_cell,
+                    Some(DecimalMark::Comma) => &mut first_comma_cell,
                     None => continue,
                 };
-                if seen.is_none() {
-                    *seen = Some(row.cell_location(column));
+                if first_cell.is_none() {
+                    *first_cell = Some(row.cell_location(column));
                 }
             }
-            if point.is_some() && comma.is_some() {
+            if first_point_cell.is_some() && first_comma_cell.is_some() {
                 break;
             }
         }
-        self.decimal_mark = decimal_mark(point, comma, self.separator)?;
+        self.decimal_mark = decimal_mark(first_point_cell, first_comma_cell, self.separator)?;
         Ok(())
     }
 }
@@ -351,7 +351,8 @@ pub(crate) fn normalize_code(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// Determines a file's decimal mark, given the first cells with an unambiguous decimal point and decimal comma.
+/// Determines a file's decimal mark. `point` is the first cell that clearly uses a decimal point, and `comma` is the
+/// first that clearly uses a decimal comma.
 pub(crate) fn decimal_mark(
     point: Option<CellLocation>,
     comma: Option<CellLocation>,
@@ -496,8 +497,8 @@ mod tests {
 
     proptest! {
         #[test]
-        fn arbitrary_tables_never_panic(text in "(Name|Net Mass|Price|[,;\t|]|[.,][0-9]{3}|[0-9]{1,4}|\"|\r?\n|sep=|\u{a0}|é){0,40}", wide: bool) {
-            let bytes: Vec<u8> = match wide {
+        fn arbitrary_tables_never_panic(text in "(Name|Net Mass|Price|[,;\t|]|[.,][0-9]{3}|[0-9]{1,4}|\"|\r?\n|sep=|\u{a0}|é){0,40}", is_utf16: bool) {
+            let bytes: Vec<u8> = match is_utf16 {
                 true => text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
                 false => text.into_bytes(),
             };

@@ -13,8 +13,8 @@ pub struct Estimate {
     pub sigma_g: u64,
 }
 
-/// Returns whether a tare is in the range from a 10-foot container to a heavy flat rack or tank. The bounds are working
-/// estimates.
+/// Returns whether a tare lies between that of a 10-foot container and that of a heavy flat rack or tank container. The
+/// bounds are working estimates.
 pub fn is_plausible(grams: u64) -> bool {
     (500_000..=15_000_000).contains(&grams)
 }

@@ -1,5 +1,5 @@
-//! Ensures that no input is silently dropped (invariant P20). A parser registers every location with content and marks
-//! those that it uses. The rest become findings.
+//! Enforces invariant P20: no input is silently dropped. A parser registers every location that has content, and marks
+//! the locations that it uses. Each remaining location is reported in a finding.
 
 use std::collections::BTreeMap;
 
@@ -27,14 +27,14 @@ impl Relevance {
     /// such as `MAEU123456` is not a word.
     pub fn of_unknown_field(content: &str) -> Self {
         let is_word = |token: &str| {
-            let letters_max = match token.bytes().filter(u8::is_ascii_digit).count() {
+            let max_letters_in_code = match token.bytes().filter(u8::is_ascii_digit).count() {
                 0 => 2,
                 1..=3 => 3,
                 _ if token.contains(char::is_lowercase) => 4,
                 _ => 7,
             };
-            let mut runs = token.split(|c: char| !c.is_alphabetic());
-            runs.any(|run| run.len() > letters_max || !run.is_ascii())
+            let mut letter_runs = token.split(|c: char| !c.is_alphabetic());
+            letter_runs.any(|run| run.len() > max_letters_in_code || !run.is_ascii())
         };
         match content.split(|c: char| !c.is_alphanumeric()).any(is_word) {
             true => Self::Text,
@@ -76,9 +76,9 @@ impl<P: Ord> UsageTracker<P> {
         self.unused.remove(location);
     }
 
-    /// Returns one finding per unused field, text first. `describe` maps a location to its field, such as `FTX+AAA`,
-    /// and its position, such as `segment 12`. Findings never quote the content, because the decision log cannot be
-    /// erased.
+    /// Returns one finding per unused field, starting with the `Relevance::Text` fields. `describe` maps a location to
+    /// its field, such as `FTX+AAA`, and its position, such as `segment 12`. Findings never quote the content, because
+    /// it may be personal data and the decision log cannot be erased.
     pub fn findings(&self, describe: impl Fn(&P) -> (String, String)) -> Vec<Finding> {
         let kinds = [
             (

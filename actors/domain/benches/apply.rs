@@ -1,5 +1,6 @@
-//! Benchmarks applying one Raft entry to the ledger. Without readers the maps are updated in place; while a reader
-//! holds the previous view, the modified paths are copied.
+//! Benchmarks applying one Raft entry to the ledger, the replicated state machine. Its maps are persistent trees. They
+//! are updated in place unless a reader holds a clone of the ledger (a view), in which case the modified tree nodes are
+//! copied.
 //!
 //! Run with `cargo bench -p portcullis-domain --bench apply`. Each entry announces 1 or 32 new containers. The ledger
 //! starts with 0 or 10 000 open inspections.
@@ -30,12 +31,12 @@ fn apply_entry(ledger: &mut Ledger, entry: Vec<Command>) {
 }
 
 /// Returns the total time to apply `rounds` consecutive entries.
-fn time_entries(open_inspections: u64, commands: u64, rounds: u64, hold_view: bool) -> Duration {
+fn time_entries(open_inspections: u64, commands_per_entry: u64, rounds: u64, hold_view: bool) -> Duration {
     let mut ledger = ledger_with_inspections(open_inspections);
     let mut elapsed = Duration::ZERO;
     for round in 0..rounds {
-        let first = open_inspections + round * commands;
-        let entry: Vec<Command> = (first..first + commands).map(announce_command).collect();
+        let first_container = open_inspections + round * commands_per_entry;
+        let entry: Vec<Command> = (first_container..first_container + commands_per_entry).map(announce_command).collect();
         let view = hold_view.then(|| ledger.clone());
         let started = Instant::now();
         apply_entry(&mut ledger, entry);

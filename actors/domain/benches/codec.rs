@@ -1,4 +1,5 @@
-//! Benchmarks canonical encoding and decoding of a Raft command, the resulting leaf, and a snapshot.
+//! Benchmarks canonical encoding and decoding of a Raft command, the resulting decision log entry (a leaf), and a
+//! ledger snapshot.
 //!
 //! `cargo bench -p portcullis-domain --bench codec`. Throughput is in canonical bytes. The snapshot holds 1000 open
 //! inspections.

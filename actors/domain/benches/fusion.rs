@@ -1,9 +1,10 @@
-//! Benchmarks fusing the evidence of all eight modalities, with 30 steps per sensor, into a verified verdict. Fusion
-//! runs twice: once as the shard's proposal, and once as the ledger's check.
+//! Benchmarks fusing the evidence of all eight modalities (kinds of evidence source), with 30 steps per sensor, into a
+//! verified verdict. As in production, the verdict is computed twice: a fusion shard proposes it, and the ledger
+//! recomputes it as a check.
 //!
-//! Run with `cargo bench -p portcullis-domain --bench fusion`. Sensors report either at the same samples or at
-//! staggered samples. The latter is the worst case, because the stopping rule is evaluated at every distinct sample.
-//! The rule never triggers in either case.
+//! Run with `cargo bench -p portcullis-domain --bench fusion`. Sensors report either at the same sample numbers or at
+//! staggered ones. Staggering is the worst case, because the stopping rule, which ends a scan early once the evidence
+//! is conclusive, is evaluated at every distinct sample. The rule never triggers in this benchmark.
 #![allow(clippy::unwrap_used, missing_docs, reason = "benchmarks may panic")]
 
 use std::hint::black_box;

@@ -1,8 +1,8 @@
 //! Benchmarks the decision log's Merkle tree: hashing a leaf, appending it and computing the new root.
 //!
-//! Run with `cargo bench -p portcullis-domain --bench merkle`. Leaves are 512 bytes. The number of hashes per append
-//! and root depends on the set bits in the tree size: for a million leaves, half of the 20 bits on average and all of
-//! them in the worst case.
+//! Run with `cargo bench -p portcullis-domain --bench merkle`. Leaves are 512 bytes. The number of hashes needed to
+//! append a leaf and compute the root depends on how many bits are set in the leaf count. A count near a million has 20
+//! bits. On average half of them are set, and in the worst case all are.
 #![allow(missing_docs, reason = "benchmarks have no public API")]
 
 use std::hint::black_box;

@@ -64,13 +64,13 @@ impl<'b> Package<'b> {
     }
 
     pub(super) fn annotations(&mut self, sheet: &str) -> Result<Annotations, TableError> {
-        let missing = || workbook_error("a sheet is missing");
-        let part = self.sheets.get(sheet).cloned().ok_or_else(missing)?;
+        let missing_sheet_error = || workbook_error("a sheet is missing");
+        let part = self.sheets.get(sheet).cloned().ok_or_else(missing_sheet_error)?;
         let mut annotations = Annotations::default();
-        let (mut position, mut in_value, mut is_text, mut uncalculated) = ((0_u64, 0), false, false, false);
+        let (mut position, mut in_value, mut is_string_formula, mut formula_lacks_value) = ((0_u64, 0), false, false, false);
         let mut header_footer: Option<String> = None;
         let is_hidden = |tag: &BytesStart<'_>| matches!(attribute(tag, "hidden").as_str(), "1" | "true");
-        let found = self.scan(&part, |node| match node {
+        let part_exists = self.scan(&part, |node| match node {
             Node::Open("row", tag) => {
                 position = (attribute(tag, "r").parse().unwrap_or(position.0.saturating_add(1)), 0);
                 annotations.hidden_rows.extend(is_hidden(tag).then_some(position.0));
@@ -78,8 +78,8 @@ impl<'b> Package<'b> {
             Node::Open("col", tag) => annotations.has_hidden_columns |= is_hidden(tag),
             Node::Open("c", tag) => {
                 position = parse_cell_ref(&attribute(tag, "r")).unwrap_or(position);
-                is_text = attribute(tag, "t") == "str";
-                // A picture in a cell is an error value with metadata.
+                is_string_formula = attribute(tag, "t") == "str";
+                // Excel stores a picture inside a cell as an error value (`t="e"`) with value metadata (`vm`).
                 if attribute(tag, "t") == "e" && !attribute(tag, "vm").is_empty() {
                     annotations.pictures.push(Picture {
                         first_line: position.0,
@@ -88,14 +88,14 @@ impl<'b> Package<'b> {
                 }
             }
             Node::Open("oleObject", _) => annotations.pictures.push(Picture::default()),
-            Node::Open("f", _) => uncalculated = true,
-            Node::Open("v" | "is", _) => (in_value, uncalculated) = (true, uncalculated && !is_text),
-            Node::Text(_) if in_value => uncalculated = false,
+            Node::Open("f", _) => formula_lacks_value = true,
+            Node::Open("v" | "is", _) => (in_value, formula_lacks_value) = (true, formula_lacks_value && !is_string_formula),
+            Node::Text(_) if in_value => formula_lacks_value = false,
             Node::Close("v" | "is") => in_value = false,
             Node::Close("c") => {
                 annotations
                     .cell_notes
-                    .extend(std::mem::take(&mut uncalculated).then(|| (position, String::new())));
+                    .extend(std::mem::take(&mut formula_lacks_value).then(|| (position, String::new())));
                 position.1 += 1;
             }
             Node::Open("mergeCell", tag) => {
@@ -111,19 +111,19 @@ impl<'b> Package<'b> {
             Node::Open("headerFooter", _) => header_footer = Some(String::new()),
             Node::Text(text) => header_footer
                 .iter_mut()
-                .for_each(|annotations| annotations.push_str(text)),
+                .for_each(|buffer| buffer.push_str(text)),
             Node::Close("headerFooter") => annotations
                 .floating_texts
                 .extend(header_footer.take().as_deref().map(strip_format_codes)),
             _ => {}
         })?;
-        if !found {
-            return Err(missing());
+        if !part_exists {
+            return Err(missing_sheet_error());
         }
         for (kind, part) in self.relationships(&part)?.into_values() {
             let (mut text, mut in_text) = (String::new(), false);
             let (mut anchor, mut in_row) = (Picture::default(), false);
-            let rows = |tag: &BytesStart<'_>, name| attribute(tag, name).parse::<u64>().unwrap_or(0) / ROW_EMU;
+            let attribute_in_rows = |tag: &BytesStart<'_>, name| attribute(tag, name).parse::<u64>().unwrap_or(0) / ROW_EMU;
             if kind == "comments" || kind == "drawing" {
                 self.scan(&part, |node| match node {
                     Node::Open("comment", tag) => position = parse_cell_ref(&attribute(tag, "ref")).unwrap_or_default(),
@@ -137,8 +137,8 @@ impl<'b> Package<'b> {
                             _ => anchor.last_line = Some(line),
                         }
                     }
-                    Node::Open("pos", tag) => anchor.first_line = rows(tag, "y") + 1,
-                    Node::Open("ext", tag) => anchor.height_rows = anchor.height_rows.max(rows(tag, "cy")),
+                    Node::Open("pos", tag) => anchor.first_line = attribute_in_rows(tag, "y") + 1,
+                    Node::Open("ext", tag) => anchor.height_rows = anchor.height_rows.max(attribute_in_rows(tag, "cy")),
                     Node::Close("pic" | "blipFill") => annotations.pictures.push(anchor),
                     Node::Open("t", _) => in_text = true,
                     Node::Close("t") => in_text = false,

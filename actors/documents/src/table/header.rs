@@ -21,8 +21,9 @@ pub(super) struct Header {
 }
 
 impl Header {
-    /// Returns the best header in the leading rows of any candidate (a sheet or separator). Each row is paired with its
-    /// line number. The first match wins ties.
+    /// Finds the row with the most `required` names among the leading rows of all candidates. A candidate is one sheet
+    /// of a workbook, or a text file split with one possible separator. It yields rows with their line numbers. The
+    /// first match wins ties.
     pub(super) fn find<C: Copy>(
         candidates: impl Iterator<Item = (C, impl Iterator<Item = (u64, StringRecord)>)>,
         required: &[&str],

@@ -69,7 +69,8 @@ fn parse_text(text: &str, separator: u8, limit: usize) -> Result<Sheet, TableErr
     let bytes = text.as_bytes();
     for row in reader(text, separator).into_records() {
         let row = row.map_err(|error| TableError::Quotes(error.to_string()))?;
-        // The CSV parser reports a position before any line breaks that it skips, so count those too.
+        // The position that the CSV parser reports for a row lies before any blank lines that it skipped. Count those
+        // line breaks too, to get the row's real line number.
         let start = row.position().map_or(0, |position| position.byte() as usize);
         while let Some(byte) = bytes
             .get(offset)

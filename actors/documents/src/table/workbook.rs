@@ -67,7 +67,7 @@ pub(super) fn read_sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
             reader => reader.map_err(workbook_error)?,
         };
         let mut rows: Vec<(u64, StringRecord)> = Vec::new();
-        let (mut units, mut cells_with_unit_format) = (BTreeMap::new(), BTreeMap::new());
+        let (mut units_by_style, mut cells_with_unit_format) = (BTreeMap::new(), BTreeMap::new());
         while let Some((cell, style)) = reader.next_cell_with_style_id().map_err(workbook_error)? {
             cell_budget.spend(1)?;
             let text = cell_text(cell.get_value());
@@ -93,13 +93,13 @@ pub(super) fn read_sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
             row.push_field(&text);
             if let (DataRef::Float(value), Some(cell_style)) = (cell.get_value(), reader.styles().get(style))
                 && let Some(format) = &cell_style.number_format
-                && let Some((divisor, unit)) = units
+                && let Some((divisor, unit)) = units_by_style
                     .entry(style)
                     .or_insert_with(|| parse_format_unit(&format.format_code))
             {
-                let shown = format!("{} {unit}", format_number(value / *divisor));
-                text_budget.spend(shown.len() as u64 + 64)?;
-                cells_with_unit_format.insert((line, column), shown);
+                let displayed_text = format!("{} {unit}", format_number(value / *divisor));
+                text_budget.spend(displayed_text.len() as u64 + 64)?;
+                cells_with_unit_format.insert((line, column), displayed_text);
             }
         }
         let annotations = package.annotations(&name)?;
@@ -177,15 +177,15 @@ pub(crate) fn inflate_parts(bytes: &[u8], mut visit: impl FnMut(&[u8])) {
 /// Rejects an archive that decompresses to more than `limit` bytes. Declared sizes are untrusted, so the data after
 /// every local file header is inflated and counted.
 fn check_unpacked_size(bytes: &[u8], limit: u64) -> Result<(), TableError> {
-    let mut members = Budget::new(ARCHIVE_ENTRIES_MAX, "parts");
-    let mut unpacked = Budget::new(limit, "bytes when unpacked");
-    unpacked.spend(bytes.len() as u64)?;
+    let mut entry_budget = Budget::new(ARCHIVE_ENTRIES_MAX, "parts");
+    let mut size_budget = Budget::new(limit, "bytes when unpacked");
+    size_budget.spend(bytes.len() as u64)?;
     for data in packed_parts(bytes) {
-        members.spend(1)?;
+        entry_budget.spend(1)?;
         let mut decoder = DeflateDecoder::new(data);
         // An uncompressed entry fails to inflate, but was already counted in the archive's size.
         let _ = io::copy(&mut decoder.by_ref().take(limit + 1), &mut io::sink());
-        unpacked.spend(decoder.total_out().max(decoder.total_in()))?;
+        size_budget.spend(decoder.total_out().max(decoder.total_in()))?;
     }
     Ok(())
 }

@@ -14,8 +14,8 @@ pub fn glob_matches(pattern: &str, text: &str) -> bool {
     let inner = text
         .strip_prefix(&first.to_ascii_lowercase())
         .and_then(|text| text.strip_suffix(last));
-    let after = |text, part| str::split_once(text, part).map(|(_, after)| after);
-    inner.is_some_and(|inner| middle.split('*').try_fold(inner, after).is_some())
+    let text_after = |text, part| str::split_once(text, part).map(|(_, after)| after);
+    inner.is_some_and(|inner| middle.split('*').try_fold(inner, text_after).is_some())
 }
 
 /// A parsed path that selects descendants of a node.
@@ -131,7 +131,8 @@ impl Path {
 
     /// Returns all matching nodes, including those without text.
     pub fn nodes<'a>(&self, root: &'a Node) -> Vec<&'a Node> {
-        // Authors often start a path with the root's name.
+        // Paths start below the root, but users often write the root's name as the first step. In that case, also try
+        // matching from the second step.
         let starts_with_root = matches!(&self.steps[..], [first, _, ..] if first.name.eq_ignore_ascii_case(&root.name) && first.matches_node(root));
         let mut found = Vec::new();
         self.walk(root, if starts_with_root { &[0, 1] } else { &[0] }, &mut found);
@@ -143,23 +144,23 @@ impl Path {
         self.select(root).first().map(|node| node.text.as_str())
     }
 
-    /// Collects matches, visiting each node once. `active` holds the indices of the steps that a child of `node` may
-    /// match.
-    fn walk<'a>(&self, node: &'a Node, active: &[usize], found: &mut Vec<&'a Node>) {
+    /// Collects matches, visiting each node once. `active_steps` holds the indices of the steps that a child of `node`
+    /// may match.
+    fn walk<'a>(&self, node: &'a Node, active_steps: &[usize], found: &mut Vec<&'a Node>) {
         for child in &node.children {
-            let advanced = active
+            let steps_after_match = active_steps
                 .iter()
                 .filter(|step| self.steps[**step].matches_node(child))
                 .map(|step| step + 1);
-            let mut next =
-                Vec::from_iter(advanced.chain(active.iter().copied().filter(|step| self.steps[*step].at_any_depth)));
-            next.sort_unstable();
-            next.dedup();
-            if next.pop_if(|step| *step == self.steps.len()).is_some() {
+            let mut next_steps =
+                Vec::from_iter(steps_after_match.chain(active_steps.iter().copied().filter(|step| self.steps[*step].at_any_depth)));
+            next_steps.sort_unstable();
+            next_steps.dedup();
+            if next_steps.pop_if(|step| *step == self.steps.len()).is_some() {
                 found.push(child);
             }
-            if !next.is_empty() {
-                self.walk(child, &next, found);
+            if !next_steps.is_empty() {
+                self.walk(child, &next_steps, found);
             }
         }
     }

@@ -36,8 +36,8 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// Limits for detector files. A 30-second portal pass has 3.4 MB and 13,000 elements. The depth allows for devices
-    /// that nest each record inside the previous one.
+    /// Limits for detector files. A radiation portal's record of a 30-second vehicle pass has 3.4 MB and 13,000
+    /// elements. The depth allows for devices that nest each record inside the previous one.
     pub const DETECTOR_FILE: Self = Self {
         bytes: 32 << 20,
         depth: 128,

@@ -326,13 +326,14 @@ impl<'a> Parser<'a> {
     }
 
     fn location(&self, offset: usize) -> XmlLocation {
-        /// Maximum number of path segments (the innermost are retained) and of characters per segment. Normal documents
-        /// stay below both.
-        const PATH_LIMITS: (usize, usize) = (12, 48);
-        let omitted = self.open_elements.len().saturating_sub(PATH_LIMITS.0);
+        /// Maximum number of path segments. The innermost are retained. Normal documents have fewer.
+        const PATH_SEGMENTS_MAX: usize = 12;
+        /// Maximum number of characters per path segment. Normal element names are shorter.
+        const SEGMENT_CHARS_MAX: usize = 48;
+        let omitted = self.open_elements.len().saturating_sub(PATH_SEGMENTS_MAX);
         let ellipsis = (omitted > 0).then(|| "...".to_owned());
         let segments = self.open_elements.iter().skip(omitted);
-        let segments = segments.map(|element| element.name.chars().take(PATH_LIMITS.1).collect());
+        let segments = segments.map(|element| element.name.chars().take(SEGMENT_CHARS_MAX).collect());
         let names: Vec<String> = ellipsis.into_iter().chain(segments).collect();
         XmlLocation {
             path: names.join("/"),
@@ -360,8 +361,8 @@ impl<'a> Parser<'a> {
     }
 
     fn check_characters(&self, text: &str, offset: usize) -> Result<(), XmlError> {
-        // Control characters are single bytes in UTF-8, so scan bytes. A block without an early exit
-        // can be vectorised.
+        // Control characters are single bytes in UTF-8, so scan bytes. Each block is checked in full, without an early
+        // exit, so that the compiler can vectorise the loop.
         const BLOCK_BYTES: usize = 64;
         let has_forbidden = |block: &&[u8]| {
             block

@@ -38,6 +38,7 @@ impl<'a> Source<'a> {
         if detected.form != UnicodeForm::Utf8 {
             return Self::utf16(bytes, detected);
         }
+        // `mark` is the length of the byte-order mark.
         let skipped_bytes = detected.mark;
         let rest = bytes.get(skipped_bytes..).unwrap_or_default();
         let mut source = Self {
@@ -51,7 +52,7 @@ impl<'a> Source<'a> {
         let declared = declared_encoding(rest).filter(|_| skipped_bytes == 0);
         match declared.as_deref().map(|label| (label, encoding_of(label))) {
             None | Some((_, Some(DeclaredEncoding::Utf8))) => {}
-            // The declaration itself was readable as single bytes, so it must be wrong.
+            // The XML declaration was readable as one byte per character, so the text cannot really be UTF-16.
             Some((label, Some(DeclaredEncoding::Utf16))) => source.misdeclared_encoding = Some(label.to_owned()),
             Some((label, Some(DeclaredEncoding::Legacy(encoding)))) => {
                 let text = encoding.decode_without_bom_handling_and_without_replacement(rest);
@@ -197,12 +198,12 @@ fn first_malformed(encoding: &'static Encoding, bytes: &[u8]) -> usize {
     let mut offset = 0;
     loop {
         let rest = bytes.get(offset..).unwrap_or_default();
-        let (result, read) = decoder.decode_to_string_without_replacement(rest, &mut text, true);
-        offset += read;
+        let (result, bytes_read) = decoder.decode_to_string_without_replacement(rest, &mut text, true);
+        offset += bytes_read;
         match result {
             DecoderResult::InputEmpty => return bytes.len(),
             DecoderResult::OutputFull => text.clear(),
-            DecoderResult::Malformed(length, after) => return offset.saturating_sub(usize::from(length + after)),
+            DecoderResult::Malformed(length, bytes_read_after) => return offset.saturating_sub(usize::from(length + bytes_read_after)),
         }
     }
 }

@@ -55,12 +55,12 @@ fn command(body: CommandBody) -> Command {
     }
 }
 
-/// Builds a bootstrapped ledger with `open` open inspections.
-pub(crate) fn ledger_with_inspections(open: u64) -> Ledger {
+/// Builds a bootstrapped ledger with `count` open inspections.
+pub(crate) fn ledger_with_inspections(count: u64) -> Ledger {
     let mut ledger = LedgerDriver::at_version(Version::V1).ledger;
-    for number in 0..open {
+    for number in 0..count {
         ledger.apply(announce_command(number));
     }
-    assert_eq!(ledger.inspection_count() as u64, open);
+    assert_eq!(ledger.inspection_count() as u64, count);
     ledger
 }

@@ -1,5 +1,5 @@
-//! Checks that each four-eyes action was requested by one officer and approved by another before the request expired
-//! (invariant P15).
+//! Checks that each action that needs two officers was requested by one officer and approved by another before the
+//! request expired.
 
 use std::collections::BTreeMap;
 
@@ -20,32 +20,33 @@ impl ApprovalAudit {
             Actor::Placed { .. } | Actor::Cluster => None,
         };
         match &leaf.event {
-            Event::ApprovalRequested { action, ends, .. } => {
-                // With the complete log, an unknown request is as invalid as a consumed or expired one, so those can be
-                // pruned.
+            Event::ApprovalRequested { action, ends: expires_at, .. } => {
+                // If the audit covers the whole log, approving an unknown request is a violation, just like approving a
+                // consumed or expired request. Consumed and expired requests can therefore be forgotten.
                 if coverage.is_complete() {
                     self.0
-                        .retain(|_, request| request.as_ref().is_some_and(|(_, ends)| leaf.at < *ends));
+                        .retain(|_, request| request.as_ref().is_some_and(|(_, expires_at)| leaf.at < *expires_at));
                 }
                 self.0
-                    .insert(action.clone(), officer.map(|requester| (requester.clone(), *ends)));
+                    .insert(action.clone(), officer.map(|requester| (requester.clone(), *expires_at)));
             }
-            Event::Approved { action, first, .. } => {
-                if officer.is_none_or(|second| second == first) {
-                    report_violation(format!("{first} alone decides to {action}"));
+            Event::Approved { action, first: first_officer, .. } => {
+                if officer.is_none_or(|approver| approver == first_officer) {
+                    report_violation(format!("{first_officer} alone decides to {action}"));
                 }
                 let has_valid_request = match self.0.insert(action.clone(), None) {
-                    Some(request) => request.is_some_and(|(requester, ends)| requester == *first && leaf.at < ends),
+                    Some(request) => request.is_some_and(|(requester, expires_at)| requester == *first_officer && leaf.at < expires_at),
                     None => match *action {
                         Action::Waive { inspection }
                         | Action::ReverseSeizure { inspection }
                         | Action::DismissHit { inspection, .. } => !coverage.covers(inspection),
-                        // A hold can be older than the announcement.
+                        // A hold, and the request to lift it, can predate the container's inspection. Only the whole
+                        // log can show that there was no request.
                         Action::LiftHold { .. } => !coverage.is_complete(),
                     },
                 };
                 if !has_valid_request {
-                    report_violation(format!("there is no current request of {first} to {action}"));
+                    report_violation(format!("there is no current request of {first_officer} to {action}"));
                 }
             }
             Event::RequestRejected {

@@ -1,5 +1,8 @@
-//! Checks that each random draw has a valid proof under the logged key, follows the logged rates, and is the only draw
-//! for its visit (invariant P15).
+//! Audits the draws: the verifiable random numbers that decide whether a container is sampled for a scan or an
+//! examination.
+//!
+//! Each draw must have a valid proof under the logged key, follow the logged sampling rates, and be the only draw for
+//! the container's visit to the port.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +14,7 @@ use crate::screening::policy::Policy;
 use crate::screening::selection::draw::{PublicKey, input, verify};
 use crate::screening::selection::{Channel, Draw, Selection};
 
-/// The random sampling rates of a selective policy, in parts per million.
+/// The random sampling rates of a selective policy (one that scans only selected containers), in parts per million.
 #[derive(Debug, Clone, Copy)]
 struct SamplingRates {
     examination: u32,
@@ -99,16 +102,18 @@ impl DrawAudit {
         let (Some(rates), Some(draw), true) = (self.active_rates, &context.selection.draw, context.is_first) else {
             return;
         };
-        let required = match draw.lot.checked_sub(rates.examination) {
+        // `lot` is the random number, below one million. The lowest values require an examination, and the next range
+        // requires a scan.
+        let required_control = match draw.lot.checked_sub(rates.examination) {
             None => Some(Channel::Examination),
             Some(rest) => (rest < rates.scan).then_some(Channel::Scan),
         };
         let controls = &context.selection.controls;
-        let applied = required.is_none_or(|required| controls.scan && controls.channel() >= required);
-        if context.selection.drawn_channel() != required || !applied {
-            let required = required.map_or("no control", Channel::as_str);
+        let is_control_applied = required_control.is_none_or(|required_control| controls.scan && controls.channel() >= required_control);
+        if context.selection.drawn_channel() != required_control || !is_control_applied {
+            let required_control = required_control.map_or("no control", Channel::as_str);
             report_violation(&format!(
-                "does not follow the logged rates, by which its lot {} means {required}",
+                "does not follow the logged rates, by which its lot {} means {required_control}",
                 draw.lot
             ));
         }
@@ -119,6 +124,7 @@ fn has_valid_proof(draw: &Draw, equipment: &EquipmentId) -> bool {
     verify(&draw.key, &input(equipment, draw.visit), &draw.proof).is_some_and(|output| {
         let (words, _) = output.as_chunks::<8>();
         let numbers = words.iter().map(|word| u64::from_be_bytes(*word) % 1_000_000);
+        // The proof must yield both the sampling number and the tie-breaker for equal risks.
         numbers.take(2).eq([draw.lot, draw.tie].map(u64::from))
     })
 }

@@ -1,4 +1,7 @@
 //! Checks that only cleared containers leave the port, and that only observe-only lanes record observations.
+//!
+//! An observe-only lane scans containers without enforcing the result. It records an observation instead of a
+//! conclusion, and the container may leave.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +17,7 @@ use crate::sensing::scan::Origin;
 #[derive(Debug, Default)]
 pub(super) struct ExitAudit {
     cleared: BTreeSet<InspectionNo>,
-    /// The subset of `cleared` that leaves in customs custody, regardless of any hold.
+    /// The seized containers among `cleared`. They leave in customs custody, regardless of any hold.
     seized: BTreeSet<InspectionNo>,
     /// Exercises may end regardless of the decision, since there is no real container.
     exercises: BTreeSet<InspectionNo>,
@@ -155,7 +158,7 @@ impl ExitAudit {
             {
                 self.cleared.remove(inspection);
             }
-            // A find recorded after a release revokes the release.
+            // A find, such as contraband, revokes a release that followed an examination without finds.
             Event::ExaminationRecorded {
                 inspection,
                 examination,

@@ -1,5 +1,6 @@
-//! Checks that every entry written by an actor carries the epoch of the actor's live placement at that point in the
-//! log.
+//! Checks that an actor writes no log entries after it has lost its placement (its assignment to a node). Each
+//! placement has an epoch, which serves as a fencing token. An actor's entry must carry the epoch of the placement that
+//! is live at that point in the log.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +32,8 @@ impl FencingAudit {
                     placement.epoch,
                     if placement.live { "live" } else { "over" }
                 )),
-                (None, Coverage::Since(first)) if epoch.0 % EPOCHS_PER_GENERATION < first.0 => {}
+                // The remainder is the number of the command that placed the actor, which here predates the audit.
+                (None, Coverage::Since(first_command)) if epoch.0 % EPOCHS_PER_GENERATION < first_command.0 => {}
                 (None, _) => report_violation(format!("{kind} is of {key}, which has no home")),
             }
         }

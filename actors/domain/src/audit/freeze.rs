@@ -1,4 +1,5 @@
-//! Checks that, after a restore, no container leaves until two officers have confirmed the recovery (invariant P23).
+//! Checks the release freeze: after a restore from a backup, no container leaves until two officers have confirmed the
+//! recovery.
 
 use std::collections::BTreeSet;
 
@@ -11,6 +12,7 @@ use crate::screening::approval::RequestKey;
 
 #[derive(Debug, Default)]
 pub(super) struct FreezeAudit {
+    /// Whether the active cluster version freezes releases after a restore.
     enforced: bool,
     frozen_since: Option<Timestamp>,
     first_officer: Option<Principal>,
@@ -23,7 +25,7 @@ impl FreezeAudit {
         let exempt = leaf
             .event
             .closed_inspection()
-            .is_some_and(|no| self.exempt.remove(&no) || !coverage.covers(no));
+            .is_some_and(|inspection| self.exempt.remove(&inspection) || !coverage.covers(inspection));
         match (&leaf.event, self.frozen_since) {
             (Event::VersionActivated { version }, _) => {
                 self.enforced = *version >= Rule::RestoresFreeze.since().number()
@@ -52,10 +54,10 @@ impl FreezeAudit {
                 },
                 _,
             ) => self.first_officer = None,
-            (Event::RecoveryConfirmed { first, .. }, Some(_)) => match &leaf.actor {
-                Actor::External { principal, .. } if first.is_none() => self.first_officer = Some(principal.clone()),
+            (Event::RecoveryConfirmed { first: first_confirmer, .. }, Some(_)) => match &leaf.actor {
+                Actor::External { principal, .. } if first_confirmer.is_none() => self.first_officer = Some(principal.clone()),
                 Actor::External { principal, .. }
-                    if *first == self.first_officer && first.as_ref() != Some(principal) =>
+                    if *first_confirmer == self.first_officer && first_confirmer.as_ref() != Some(principal) =>
                 {
                     self.frozen_since = None
                 }

@@ -1,5 +1,5 @@
-//! Checks that no container is released while a release condition is unmet (invariant P19). `selections.rs` covers
-//! customs holds and controls.
+//! Checks that no container is released while a release condition is unmet. `selections.rs` covers customs holds, and
+//! the scans, document checks and examinations that a container was selected for.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,26 +22,30 @@ use crate::sensing::evidence::{Modality, ThreatFamily};
 struct Visit {
     /// A document has listed the goods or declared the container empty.
     contents_declared: bool,
-    has_draw: bool,
+    has_random_draw: bool,
+    /// The matching watch-list records, each with the name of its list.
     hits: BTreeMap<Digest, ListName>,
     dismissed_hits: BTreeSet<Digest>,
     documents_conflict: bool,
+    /// The latest physical examination found something, such as contraband.
     has_find: bool,
     examined: bool,
     rescan_ordered: bool,
     seized: bool,
     has_unread_text: bool,
-    related_find: bool,
+    has_find_on_same_bill: bool,
     left_unreleased: bool,
     remains_on_board: bool,
     neutron_alarm: bool,
     gamma_alarm: bool,
     /// The conclusion includes a radiation alarm.
     radiation_alarm: bool,
+    /// A nuclear quadrupole resonance (NQR) check was ordered and has not cleared the container.
     nqr_ordered: bool,
     nqr_alarm: bool,
     exercise: bool,
-    stops: BTreeSet<StopKey>,
+    /// Holds on the container's bills, and holds on the container by agencies other than customs.
+    agency_holds: BTreeSet<StopKey>,
     /// For each scan, true if it is suspicious and no officer has released the container since.
     scans: BTreeMap<Digest, bool>,
     unannounced: bool,
@@ -60,6 +64,7 @@ enum ReleasedBy {
 
 #[derive(Debug, Default)]
 pub(super) struct GateAudit {
+    /// Whether the active cluster version enforces the release conditions.
     enforced: bool,
     visits: BTreeMap<InspectionNo, Visit>,
 }
@@ -88,14 +93,14 @@ impl GateAudit {
             | Event::VisitClosed { inspection, .. } => {
                 self.visits.remove(inspection);
             }
-            // A release freeze does not change decisions.
+            // After a restore, releases are suspended and later resumed. Neither event is a new release decision.
             Event::ReleaseSuspended { .. } | Event::ReleaseResumed { .. } => {}
             event => {
-                let Some(no) = event.subjects().inspections.first().copied() else {
+                let Some(inspection) = event.subjects().inspections.first().copied() else {
                     return;
                 };
-                let Some(visit) = self.visits.get_mut(&no) else { return };
-                let unmet = visit.apply(event).and_then(|by| visit.unmet_condition(by));
+                let Some(visit) = self.visits.get_mut(&inspection) else { return };
+                let unmet = visit.apply(event).and_then(|released_by| visit.unmet_condition(released_by));
                 if let Event::Adjudicated {
                     ruling: Ruling::Release,
                     ..
@@ -105,7 +110,7 @@ impl GateAudit {
                     ..
                 } = event
                 {
-                    visit.related_find = false;
+                    visit.has_find_on_same_bill = false;
                     visit.scans.values_mut().for_each(|suspicious| *suspicious = false);
                 }
                 if let Event::Adjudicated { ruling, .. } | Event::Ruled { ruling, .. } = event {
@@ -114,7 +119,7 @@ impl GateAudit {
                 }
                 visit.cleared = event.clearance_change().unwrap_or(visit.cleared);
                 if let Some(condition) = unmet.filter(|_| self.enforced) {
-                    report_violation(format!("it releases {no} {condition}"));
+                    report_violation(format!("it releases {inspection} {condition}"));
                 }
             }
         }
@@ -122,8 +127,8 @@ impl GateAudit {
 }
 
 impl Visit {
-    /// Applies the event and, if it is a release, returns the releasing party. Emergency releases are exempt because
-    /// they raise an alarm.
+    /// Applies the event and, if it is a release, returns who released the container. Returns `None` for an emergency
+    /// release, in which one officer acts in place of two, because that raises an alarm instead.
     fn apply(&mut self, event: &Event) -> Option<ReleasedBy> {
         match event {
             Event::AnnouncedAgain { findings, .. } | Event::Disputed { findings, .. } => self.record_findings(findings),
@@ -138,7 +143,7 @@ impl Visit {
             Event::Selected { selection, stage, .. } => {
                 let hits = selection.hits().map(|hit| (hit.record, hit.list.clone())).collect();
                 let repeats_release = self.cleared && hits == self.hits;
-                (self.has_draw, self.hits) = (selection.draw.is_some(), hits);
+                (self.has_random_draw, self.hits) = (selection.draw.is_some(), hits);
                 return (*stage == Stage::Released && !repeats_release).then_some(ReleasedBy::System);
             }
             Event::Approved { action, stage, .. } => {
@@ -150,8 +155,8 @@ impl Visit {
             }
             Event::CauseRemoved { cause, stage, .. } => {
                 match cause {
-                    Cause::Find(_) => self.related_find = false,
-                    Cause::Scan(notice) => drop(self.scans.remove(notice)),
+                    Cause::Find(_) => self.has_find_on_same_bill = false,
+                    Cause::Scan(scan_id) => drop(self.scans.remove(scan_id)),
                     Cause::List(name) => self
                         .dismissed_hits
                         .extend(self.hits.iter().filter(|(_, list)| *list == name).map(|(hit, _)| *hit)),
@@ -174,9 +179,9 @@ impl Visit {
                 }
             }
             Event::ScanRecorded { scan, result, .. } => {
-                // A suspicion can lapse: the first documents may explain the scan, or an officer may have cleared an
-                // earlier revision. A scan after an examination may also flag the examined cargo again; `Replay` checks
-                // that case.
+                // A scan can stop being suspicious: the container's first documents may explain it, or an officer may
+                // have cleared an earlier revision of the scan. A new scan may also flag cargo that was already
+                // examined and released. That case is skipped here, because the ledger's `Replay` checks it.
                 let is_examined = self.examined && self.cleared && !self.has_find;
                 let flagged = result.verdict.tier > Tier::Release && !is_examined;
                 let suspicious = self.scans.entry(scan.id).or_insert(flagged);
@@ -189,16 +194,16 @@ impl Visit {
             }
             Event::Moved { routing, .. } => self.remains_on_board &= routing.is_none(),
             Event::LeftUnreleased { .. } => self.left_unreleased = true,
-            Event::RelatedFindNoted { .. } => self.related_find = true,
+            Event::RelatedFindNoted { .. } => self.has_find_on_same_bill = true,
             Event::NqrReported { status, .. } => match status {
                 NqrStatus::Ordered => self.nqr_ordered = true,
                 NqrStatus::NoAlarm => self.nqr_ordered = false,
                 NqrStatus::Alarm => self.nqr_alarm = true,
                 NqrStatus::Inconclusive => {}
             },
-            Event::StopApplied { stop, .. } => drop(self.stops.insert(stop.key.clone())),
+            Event::StopApplied { stop, .. } => drop(self.agency_holds.insert(stop.key.clone())),
             Event::StopRemoved { key, released, .. } => {
-                self.stops.remove(key);
+                self.agency_holds.remove(key);
                 return released.then_some(ReleasedBy::System);
             }
             Event::Concluded { verdict, .. } => {
@@ -225,8 +230,8 @@ impl Visit {
                     ReleasedBy::OneOfficer
                 });
             }
-            Event::Ruled { ruling, first, .. } => {
-                return (*ruling == Ruling::Release && first.is_some()).then_some(ReleasedBy::TwoOfficers);
+            Event::Ruled { ruling, first: first_ruling, .. } => {
+                return (*ruling == Ruling::Release && first_ruling.is_some()).then_some(ReleasedBy::TwoOfficers);
             }
             _ => {}
         }
@@ -244,7 +249,7 @@ impl Visit {
         let unreviewed = released_by == ReleasedBy::System;
         let conditions = [
             (self.seized, "although it is seized"),
-            (!self.stops.is_empty(), "past an agency's hold"),
+            (!self.agency_holds.is_empty(), "past an agency's hold"),
             (
                 self.radiation_alarm && released_by != ReleasedBy::TwoOfficers,
                 "after a radiation alarm, without two officers",
@@ -258,7 +263,7 @@ impl Visit {
                 "before its NQR check, without two officers",
             ),
             (
-                self.related_find && unreviewed,
+                self.has_find_on_same_bill && unreviewed,
                 "without a review after a find on its bill",
             ),
             (
@@ -287,7 +292,7 @@ impl Visit {
                 "past an open watch-list hit",
             ),
             (
-                self.has_draw && !self.contents_declared,
+                self.has_random_draw && !self.contents_declared,
                 "before its goods are declared",
             ),
             (

@@ -1,5 +1,5 @@
-//! Checks that no container is released with an unread image, and that no single person overrules an image analyst
-//! (invariant P19).
+//! Checks that no container is released with an unread image, and that no single person overrules an image analyst. An
+//! image is *read* when an analyst inspects it and gives a verdict.
 //!
 //! If the policy requires every image to be read, the expected images are derived from the evidence. Under other
 //! policies, the choice of images is checked by [`Replay`](crate::ledger::Replay).
@@ -24,12 +24,13 @@ struct Visit {
     open_reviews: BTreeMap<u64, (ImageSource, Vec<ImageReading>)>,
     /// The worst analyst verdict that has stopped the container since its last release.
     stopping_verdict: Option<ImageVerdict>,
-    /// The worst such verdict not yet resolved by an examination or rescan.
+    /// Like `stopping_verdict`, but only counts verdicts that no examination or rescan has resolved.
     unresolved_verdict: Option<ImageVerdict>,
     /// Two officers disagreed, so the next ruling comes from a third officer.
     officers_disagreed: bool,
-    /// Images that are read while the truck drives on. They block only a later conclusion.
-    drive_on_images: Vec<ImageSource>,
+    /// Images of an already released container, which need not wait for the analyst. They block a release only if the
+    /// inspection is concluded afterwards.
+    non_blocking_images: Vec<ImageSource>,
     /// Since the last release, an officer has ordered a rescan or an image file was defective.
     image_replaceable: bool,
     cleared: bool,
@@ -63,13 +64,13 @@ impl ImageReviewAudit {
             } if !is_exercise(findings) => {
                 self.visits.insert(*inspection, Visit::default());
             }
-            // A release freeze does not change decisions.
+            // After a restore, releases are suspended and later resumed. Neither event is a new release decision.
             Event::ReleaseSuspended { .. } | Event::ReleaseResumed { .. } => {}
             event => {
-                if let Some(no) = event.closed_inspection() {
-                    self.visits.remove(&no);
-                } else if let [no] = event.subjects().inspections[..]
-                    && let Some(visit) = self.visits.get_mut(&no)
+                if let Some(inspection) = event.closed_inspection() {
+                    self.visits.remove(&inspection);
+                } else if let [inspection] = event.subjects().inspections[..]
+                    && let Some(visit) = self.visits.get_mut(&inspection)
                 {
                     let violations = [
                         visit.apply(entry, leaf),
@@ -78,7 +79,7 @@ impl ImageReviewAudit {
                     violations
                         .into_iter()
                         .flatten()
-                        .for_each(|violation| report_violation(format!("{no} {violation}")));
+                        .for_each(|violation| report_violation(format!("{inspection} {violation}")));
                 }
             }
         }
@@ -86,6 +87,7 @@ impl ImageReviewAudit {
 }
 
 impl Visit {
+    /// Applies the entry, and returns a description of the violation if it is one.
     fn apply(&mut self, entry: u64, leaf: &Leaf) -> Option<&'static str> {
         self.image_replaceable |= leaf.event.evidence().iter().any(is_defective);
         let mut sensors = leaf.event.evidence().iter().map(|item| item.modality);
@@ -102,22 +104,23 @@ impl Visit {
             }
             Event::ScanDetached { scan, .. } => self.images.retain(|item| *item != ImageSource::Scan(*scan)),
             Event::ExaminationRecorded { correction: None, .. } => self.unresolved_verdict = None,
-            Event::Concluded { .. } => self.drive_on_images.clear(),
+            Event::Concluded { .. } => self.non_blocking_images.clear(),
             Event::RescanOrdered { .. } => self.image_replaceable = true,
             Event::RulingsDiffer { .. } => self.officers_disagreed = true,
             Event::ImageReviewOpened { task, .. } => {
                 self.open_reviews.insert(entry, (task.source, task.inherited.clone()));
-                let drives_on = task.ground == ReviewGround::DriveOn;
-                self.drive_on_images.retain(|item| *item != task.source);
-                self.drive_on_images.extend(drives_on.then_some(task.source));
-                let stays_released = self.cleared && leaf.event.clearance_change().is_none() && !drives_on;
+                let is_non_blocking = task.ground == ReviewGround::DriveOn;
+                self.non_blocking_images.retain(|item| *item != task.source);
+                self.non_blocking_images.extend(is_non_blocking.then_some(task.source));
+                let stays_released = self.cleared && leaf.event.clearance_change().is_none() && !is_non_blocking;
                 return stays_released.then_some("stays released with an unread image");
             }
             Event::ImageRead { review, reading, .. } => {
                 let (_, earlier_readings) = self.open_reviews.get_mut(&review.0)?;
                 let is_submitted_by_reader =
                     matches!(&leaf.actor, Actor::External { principal, .. } if *principal == reading.by);
-                // A reader may settle a disagreement, but never supplies both readings that clear an image.
+                // An analyst may read the same image again only to break a tie between two readings. Even then, the two
+                // `Clear` readings that clear the image must come from different people.
                 let is_clear = |item: &ImageReading| item.report.verdict == ImageVerdict::Clear;
                 let is_tiebreak = earlier_readings.len() == 2;
                 let is_repeated = earlier_readings
@@ -151,6 +154,7 @@ impl Visit {
             .iter()
             .filter(|reading| reading.report.verdict == ImageVerdict::Clear)
             .count();
+        // `second_due` marks a reading that was randomly selected to be checked by a second analyst.
         let required_readings = if readings.len() > 1 || readings.iter().any(|reading| reading.second_due) {
             2
         } else {
@@ -171,26 +175,26 @@ impl Visit {
         if !self.cleared {
             return None;
         }
-        let (stopped, unresolved) = (self.stopping_verdict.take(), self.unresolved_verdict.take());
-        let is_rescanned = unresolved == Some(ImageVerdict::Unreadable) && self.reviewed_images.len() > 1;
+        let (stopping_verdict, unresolved_verdict) = (self.stopping_verdict.take(), self.unresolved_verdict.take());
+        let is_rescanned = unresolved_verdict == Some(ImageVerdict::Unreadable) && self.reviewed_images.len() > 1;
         let is_replaced = !was_cleared
             && std::mem::take(&mut self.image_replaceable)
-            && stopped == Some(ImageVerdict::Unreadable)
+            && stopping_verdict == Some(ImageVerdict::Unreadable)
             && self.reviewed_images.len() > 1;
         let unread = self
             .images
             .iter()
             .filter(|image| must_read_all_images && !self.reviewed_images.contains(image));
         let mut unread = unread.chain(self.open_reviews.values().map(|(source, _)| source));
-        let is_unread = unread.any(|image| !self.drive_on_images.contains(image));
+        let is_unread = unread.any(|image| !self.non_blocking_images.contains(image));
         match event {
-            // Emergency releases are exempt because they raise an alarm.
+            // An emergency release, in which one officer acts in place of two, is exempt because it raises an alarm.
             Event::Ruled { first: None, .. } => None,
             _ if is_unread && !was_cleared => Some("is released with an unread image"),
-            _ if stopped.is_some() && !is_replaced && officer_count == 0 => {
+            _ if stopping_verdict.is_some() && !is_replaced && officer_count == 0 => {
                 Some("is released against an analyst's verdict, without an officer")
             }
-            _ if unresolved.is_some() && !is_rescanned && officer_count < 2 => {
+            _ if unresolved_verdict.is_some() && !is_rescanned && officer_count < 2 => {
                 Some("is released against an analyst's verdict, without an examination or two officers")
             }
             _ => None,

@@ -11,9 +11,11 @@ use crate::sensing::lane::DeviceKind;
 /// The containers and devices currently on a lane.
 #[derive(Debug, Default)]
 struct LaneOccupancy {
+    /// The container that has been told to come to the lane next.
     called_up: Option<InspectionNo>,
+    /// The container that is being scanned.
     in_pass: Option<InspectionNo>,
-    /// The lane's devices, ignoring their keys. `None` if the lane was defined before the audited range.
+    /// The lane's devices, without signing keys. `None` if the lane was defined before the audited range.
     devices: Option<BTreeSet<(DeviceId, DeviceKind)>>,
 }
 
@@ -53,33 +55,33 @@ impl LaneAudit {
             Event::Assigned {
                 inspection,
                 lane,
-                claimed,
+                claimed: arrived_without_call_up,
             } => {
                 match self.lane_of(*inspection) {
                     // The container arrived at a different lane from the one it was called up to.
-                    Some(other) if *claimed && self.lanes[&other].in_pass != Some(*inspection) => {
+                    Some(other) if *arrived_without_call_up && self.lanes[&other].in_pass != Some(*inspection) => {
                         self.remove_from_lanes(*inspection)
                     }
                     Some(other) => report_violation(format!("{inspection} is assigned to {lane} and is on {other}")),
                     None => {}
                 }
-                let on_lane = self.lanes.entry(*lane).or_default();
-                if let Some(other) = on_lane.called_up.replace(*inspection) {
+                let occupancy = self.lanes.entry(*lane).or_default();
+                if let Some(other) = occupancy.called_up.replace(*inspection) {
                     report_violation(format!(
                         "{inspection} is called up to {lane}, to which {other} is called up"
                     ));
                 }
             }
             Event::PassStarted { inspection, lane, .. } => {
-                let on_lane = self.lanes.entry(*lane).or_default();
-                if on_lane.called_up != Some(*inspection) && coverage.covers(*inspection) {
+                let occupancy = self.lanes.entry(*lane).or_default();
+                if occupancy.called_up != Some(*inspection) && coverage.covers(*inspection) {
                     report_violation(format!(
                         "a pass of {inspection} starts on {lane}, to which {:?} is called up",
-                        on_lane.called_up
+                        occupancy.called_up
                     ));
                 }
-                on_lane.called_up = None;
-                if let Some(other) = on_lane.in_pass.replace(*inspection) {
+                occupancy.called_up = None;
+                if let Some(other) = occupancy.in_pass.replace(*inspection) {
                     report_violation(format!(
                         "a pass of {inspection} starts on {lane}, where {other} is in one"
                     ));
@@ -105,18 +107,18 @@ impl LaneAudit {
                 }
             }
             Event::LaneDefined { spec } => {
-                let on_lane = self.lanes.entry(spec.id).or_default();
+                let occupancy = self.lanes.entry(spec.id).or_default();
                 let devices = spec.devices.iter().map(|device| (device.id.clone(), device.kind));
-                let previous_devices = on_lane.devices.replace(devices.collect());
-                let devices_changed = previous_devices.is_some() && previous_devices != on_lane.devices;
-                if (on_lane.called_up.is_some() || on_lane.in_pass.is_some()) && devices_changed {
-                    report_violation(format!("{} gets other devices while it has {on_lane:?}", spec.id));
+                let previous_devices = occupancy.devices.replace(devices.collect());
+                let devices_changed = previous_devices.is_some() && previous_devices != occupancy.devices;
+                if (occupancy.called_up.is_some() || occupancy.in_pass.is_some()) && devices_changed {
+                    report_violation(format!("{} gets other devices while it has {occupancy:?}", spec.id));
                 }
             }
             Event::LaneRemoved { lane } => {
-                let on_lane = self.lanes.remove(lane).unwrap_or_default();
-                if on_lane.called_up.is_some() || on_lane.in_pass.is_some() {
-                    report_violation(format!("{lane} is removed while it has {on_lane:?}"));
+                let occupancy = self.lanes.remove(lane).unwrap_or_default();
+                if occupancy.called_up.is_some() || occupancy.in_pass.is_some() {
+                    report_violation(format!("{lane} is removed while it has {occupancy:?}"));
                 }
             }
             _ => {}
@@ -129,17 +131,17 @@ impl LaneAudit {
 
     fn lane_of(&self, inspection: InspectionNo) -> Option<LaneId> {
         let has_inspection =
-            |on_lane: &LaneOccupancy| on_lane.called_up == Some(inspection) || on_lane.in_pass == Some(inspection);
+            |occupancy: &LaneOccupancy| occupancy.called_up == Some(inspection) || occupancy.in_pass == Some(inspection);
         self.lanes
             .iter()
-            .find(|(_, on_lane)| has_inspection(on_lane))
+            .find(|(_, occupancy)| has_inspection(occupancy))
             .map(|(lane, _)| *lane)
     }
 
     fn remove_from_lanes(&mut self, inspection: InspectionNo) {
-        for on_lane in self.lanes.values_mut() {
-            on_lane.called_up.take_if(|called| *called == inspection);
-            on_lane.in_pass.take_if(|in_pass| *in_pass == inspection);
+        for occupancy in self.lanes.values_mut() {
+            occupancy.called_up.take_if(|called| *called == inspection);
+            occupancy.in_pass.take_if(|in_pass| *in_pass == inspection);
         }
     }
 }

@@ -37,11 +37,12 @@ pub enum AuditInvariant {
     OneConclusion,
     /// Invariant P4: a container is on at most one lane, and a lane scans one container at a time.
     OneLane,
-    /// Invariant P5: an actor that has lost its placement changes nothing.
+    /// Invariant P5: an actor that is no longer assigned to its node changes nothing.
     Fenced,
     /// Invariant P7: a container leaves only if it was released, seized, or observed on an observe-only lane.
     LeavesFree,
-    /// Invariant P15: no single person can deselect a container, repeat its draw or lift its hold.
+    /// Invariant P15: no single person can cancel the checks that a container was selected for, repeat its random
+    /// sampling or lift its hold.
     SelectionStands,
     /// Invariant P19: no container is released while a release condition is unmet. This includes the freeze after a
     /// restore (invariant P23).
@@ -88,8 +89,8 @@ pub struct Audit {
     coverage: Option<Coverage>,
     /// The input contains only one case's entries, so it has gaps.
     single_case: bool,
-    /// The open inspections, with the entry of their conclusion.
-    concluded: BTreeMap<InspectionNo, Option<u64>>,
+    /// Maps each open inspection to the log entry that concluded it, or to `None` if it has no conclusion yet.
+    conclusion_entries: BTreeMap<InspectionNo, Option<u64>>,
     newest_inspection: Option<InspectionNo>,
     lanes: LaneAudit,
     placements: FencingAudit,
@@ -118,7 +119,7 @@ impl Audit {
         self.check(entry, leaf);
     }
 
-    /// Like `check_entry`, but skips the draw proof, which has already been verified.
+    /// Like `check_entry`, but skips the proof of the entry's random draw, which has already been verified.
     pub fn check_verified_entry(&mut self, entry: u64, leaf: &DrawVerifiedLeaf) {
         self.selections.draws.proof_verified = true;
         self.check(entry, leaf.leaf());
@@ -138,7 +139,7 @@ impl Audit {
         };
         match leaf.event {
             Event::Announced { inspection, .. } => {
-                self.concluded.insert(inspection, None);
+                self.conclusion_entries.insert(inspection, None);
                 self.newest_inspection = self.newest_inspection.max(Some(inspection));
             }
             Event::Departed { inspection, .. }
@@ -146,13 +147,13 @@ impl Audit {
             | Event::VisitClosed { inspection, .. }
                 if coverage.covers(inspection) =>
             {
-                self.concluded.remove(&inspection);
+                self.conclusion_entries.remove(&inspection);
             }
             Event::Concluded { inspection, .. } | Event::Observed { inspection, .. } => {
-                match self.concluded.insert(inspection, Some(entry)) {
-                    Some(Some(before)) => report(
+                match self.conclusion_entries.insert(inspection, Some(entry)) {
+                    Some(Some(earlier_entry)) => report(
                         AuditInvariant::OneConclusion,
-                        format!("{inspection} is concluded at entry {before} and again at {entry}"),
+                        format!("{inspection} is concluded at entry {earlier_entry} and again at {entry}"),
                     ),
                     None if coverage.covers(inspection) && Some(inspection) <= self.newest_inspection => report(
                         AuditInvariant::OneConclusion,
@@ -189,17 +190,17 @@ impl Audit {
     }
 }
 
-/// Returns whether `leaf` authorises opening a barrier for this container (invariant P7).
-pub fn authorizes_release(leaf: &Leaf, no: InspectionNo, container: &EquipmentId) -> bool {
+/// Returns whether `leaf` authorises opening a barrier for this container.
+pub fn authorizes_release(leaf: &Leaf, inspection: InspectionNo, container: &EquipmentId) -> bool {
     let opens_barrier = match &leaf.event {
-        // A repeat pass of a container that stays released.
+        // A released container was scanned again and stays released.
         Event::ScanRecorded { result, .. } => {
             result.stage == Some(Stage::Released) && result.suspicion == Tier::Release
         }
         other => other.clearance_change() == Some(true),
     };
     let subjects = leaf.event.subjects();
-    opens_barrier && subjects.inspections == [no] && subjects.equipment.as_ref() == Some(container)
+    opens_barrier && subjects.inspections == [inspection] && subjects.equipment.as_ref() == Some(container)
 }
 
 // Former names, kept for compatibility with earlier releases.

@@ -1,5 +1,7 @@
-//! Audits selections and holds: controls are dropped only by a waiver, and no container is released or leaves while a
-//! control is outstanding (invariant P15).
+//! Audits selections and customs holds. A *selection* assigns a container its *controls*: a scan, a document check or a
+//! physical examination. It may include a *draw*, the verifiable random number used for random sampling.
+//!
+//! Only a waiver may remove a control, and no container may be released or leave while a control is outstanding.
 
 #[cfg(test)]
 mod tests;
@@ -35,14 +37,15 @@ struct Visit {
     /// `None` until the audit sees a selection.
     baseline: Option<Baseline>,
     exercise: bool,
-    /// The manifest was profiled under a selective policy, and no selection has followed.
+    /// The manifest was risk-scored under a policy that scans only selected containers, and no selection has followed.
     awaits_selection: bool,
-    /// A scan opened the inspection, and no document has been adopted as its announcement.
+    /// The inspection was opened by a scan, and no document has announced the container since.
     unannounced: bool,
     /// A scan referred the unannounced container to an officer, so no draw or conclusion is required.
     stopped_by_scan: bool,
+    /// The container must pass the sensors that measure every container, such as a radiation portal.
     needs_passive_scan: bool,
-    review_due: bool,
+    document_check_due: bool,
     examination_due: bool,
     had_pass: bool,
     concluded: bool,
@@ -127,7 +130,7 @@ impl SelectionAudit {
                 released = inspection
                     .as_ref()
                     .filter(|_| *stage == Some(Stage::Released))
-                    .map(|no| (no, equipment));
+                    .map(|inspection| (inspection, equipment));
             }
             Event::ExaminationRecorded {
                 inspection,
@@ -138,7 +141,8 @@ impl SelectionAudit {
                     .entry(*inspection)
                     .and_modify(|visit| visit.examination_due = false);
             }
-            // An observed container may leave, so it needs the same completed controls as a released one.
+            // A container scanned on an observe-only lane may leave, so its controls must be complete, as for a
+            // release.
             Event::Observed {
                 inspection, equipment, ..
             } => {
@@ -169,7 +173,7 @@ impl SelectionAudit {
                 let visit = self.visit_mut(*inspection);
                 visit.seized = *ruling == Ruling::Seize;
                 // An officer's release counts as the document check.
-                visit.review_due &= *ruling != Ruling::Release;
+                visit.document_check_due &= *ruling != Ruling::Release;
                 released = (*ruling == Ruling::Release).then_some((inspection, equipment));
             }
             Event::CauseRemoved {
@@ -181,7 +185,7 @@ impl SelectionAudit {
             } => {
                 let visit = self.visit_mut(*inspection);
                 if let Some((baseline, controls)) = visit.baseline.as_mut().zip(controls.as_ref()) {
-                    visit.review_due &= controls.review;
+                    visit.document_check_due &= controls.review;
                     (baseline.controls.review, baseline.controls.scan) =
                         (controls.review, controls.scan || baseline.draw.is_none());
                 }
@@ -301,7 +305,7 @@ impl SelectionAudit {
             None if is_first => Controls::default(),
             None => controls.clone(),
         };
-        visit.review_due |= added.review || (controls.review && !previous_controls.review);
+        visit.document_check_due |= added.review || (controls.review && !previous_controls.review);
         visit.examination_due |= added.examine || (controls.examine && !previous_controls.examine);
         visit.concluded |=
             !coverage.covers(*inspection) && matches!(stage, Stage::Released | Stage::UnderReview | Stage::Held);
@@ -319,7 +323,7 @@ impl SelectionAudit {
         match action {
             Action::Waive { inspection } => {
                 let visit = self.visit_mut(*inspection);
-                (visit.review_due, visit.examination_due) = (false, false);
+                (visit.document_check_due, visit.examination_due) = (false, false);
                 if let Some(baseline) = &mut visit.baseline {
                     // Without a draw, the policy itself requires the scan, which cannot be waived.
                     baseline.controls = Controls {
@@ -336,32 +340,32 @@ impl SelectionAudit {
         }
     }
 
-    /// A seized container leaves in customs custody, which ends its hold. An exercise may end with controls
-    /// outstanding.
+    /// Reports a container that leaves despite a hold or an outstanding control. Exercises are exempt. So is a seized
+    /// container, because it leaves in customs custody, which ends its hold.
     fn check_departure(
         &mut self,
-        no: InspectionNo,
+        inspection: InspectionNo,
         equipment: &EquipmentId,
         coverage: Coverage,
         report_violation: &mut impl FnMut(String),
     ) {
-        let blocker = self.release_blocker(no, equipment);
-        let visit = self.visits.remove(&no).unwrap_or_default();
+        let blocker = self.release_blocker(inspection, equipment);
+        let visit = self.visits.remove(&inspection).unwrap_or_default();
         if visit.exercise {
             return;
         }
         self.holds.remove(equipment);
-        if let Some(reason) = blocker.filter(|_| !visit.seized && coverage.covers(no)) {
-            report_violation(format!("it lets {equipment} ({no}) leave {reason}"));
+        if let Some(reason) = blocker.filter(|_| !visit.seized && coverage.covers(inspection)) {
+            report_violation(format!("it lets {equipment} ({inspection}) leave {reason}"));
         }
     }
 
     /// Describes the first hold or outstanding control that blocks the container's release.
-    fn release_blocker(&self, no: InspectionNo, equipment: &EquipmentId) -> Option<&'static str> {
+    fn release_blocker(&self, inspection: InspectionNo, equipment: &EquipmentId) -> Option<&'static str> {
         if self.holds.contains(equipment) {
             return Some("while it is on hold");
         }
-        let visit = self.visits.get(&no)?;
+        let visit = self.visits.get(&inspection)?;
         let needs_scan =
             visit.needs_passive_scan || visit.baseline.as_ref().is_some_and(|baseline| baseline.controls.scan);
         let reasons = [
@@ -371,7 +375,7 @@ impl SelectionAudit {
                 "before its scan",
             ),
             (visit.examination_due, "before its examination"),
-            (visit.review_due, "before its document check"),
+            (visit.document_check_due, "before its document check"),
         ];
         reasons.into_iter().find_map(|(due, reason)| due.then_some(reason))
     }

@@ -1,4 +1,4 @@
-//! The originator of an event: an external caller, a placed actor, or the cluster itself.
+//! The originator of an event: an external caller, an actor running on a node, or the cluster itself.
 
 use std::fmt;
 
@@ -22,7 +22,7 @@ pub enum Actor {
     Placed {
         /// The actor's key.
         key: ActorKey,
-        /// The epoch of the actor's placement.
+        /// The version of the actor's assignment to its node, which serves as a fencing token.
         epoch: Epoch,
     },
     /// The cluster itself.

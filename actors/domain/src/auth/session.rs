@@ -59,7 +59,8 @@ impl Session {
         now < self.ends && now.millis_since(self.used) < self.idle_ms
     }
 
-    /// Returns whether a use should be recorded now, early enough that an active user never reaches the idle timeout.
+    /// Returns whether the time of last use should be updated now. Updates are due after a third of the idle timeout,
+    /// so that an active user never reaches the timeout.
     pub fn needs_refresh(&self, now: Timestamp) -> bool {
         now.millis_since(self.used) >= self.idle_ms / 3
     }

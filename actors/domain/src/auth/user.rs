@@ -1,4 +1,8 @@
-//! Local accounts. The ledger holds only a commitment to each credential record, which is in the personal data store.
+//! Local accounts. Their credential records are in the personal data store, and the ledger holds only a cryptographic
+//! commitment (a hash) to each record.
+//!
+//! Someone who sets up or changes an account might also control it. That person is recorded as a *sponsor*, and the
+//! account does not count as independent of its sponsors until it is confirmed to be controlled by its owner.
 
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, Timestamp};
@@ -14,8 +18,8 @@ pub struct User {
     pub invitation: Option<(Digest, Timestamp)>,
     /// None until the owner has enrolled.
     pub credential: Option<CredentialState>,
-    /// Everyone responsible for an invitation, reset, binding or promotion of this account since its last confirmation.
-    /// Empty for a confirmed account.
+    /// Everyone who, since the account's last confirmation, was responsible for inviting its owner, resetting it,
+    /// binding it to an identity provider's account or promoting it. Empty for a confirmed account.
     pub sponsors: Vec<String>,
     /// Counts the invitations, resets, bindings and promotions.
     pub revision: u32,
@@ -28,7 +32,7 @@ canonical!(struct User { invitation, credential, sponsors, revision });
 pub struct CredentialState {
     /// The commitment to the record.
     pub record: Digest,
-    /// Codes up to this step are spent.
+    /// TOTP codes up to this time step can no longer be used.
     pub spent_step: u64,
     /// The positions of the spent recovery codes.
     pub spent_recovery_codes: Vec<u8>,
@@ -72,7 +76,7 @@ pub enum UserChange {
         invitation: Digest,
         /// The new credential record.
         record: Digest,
-        /// The step of the code that proved the TOTP key.
+        /// The time step of the code that the owner entered to prove possession of the TOTP key.
         step: u64,
     },
     /// One factor was correct, and a TOTP code is about to be checked.
@@ -88,14 +92,16 @@ pub enum UserChange {
         step: Option<u64>,
         /// The position of the recovery code, if one was used.
         recovery_code: Option<u8>,
-        /// A new record and, if it has a new TOTP key, the step of the code that proved it.
+        /// The credential record that replaces the current one, if any. If it has a new TOTP key, the second value is
+        /// the time step of the code that proved possession of that key.
         replacement: Option<(Digest, Option<u64>)>,
     },
     /// The account is confirmed to be controlled by its owner.
     Confirmed {
         /// The revision that the confirmer checked; 0 for the current one.
         revision: u32,
-        /// The request came with a node's certificate.
+        /// True if the request was authenticated with a node's certificate (root access) instead of coming from an
+        /// officer.
         by_root: bool,
         /// The stated reason.
         reason: String,

@@ -55,7 +55,7 @@ impl Suspension {
 pub struct Webhook {
     /// The destination and event filter.
     pub target: Target,
-    /// The commitment to the record that contains the signing secret.
+    /// The cryptographic commitment (a hash) to the record that contains the signing secret.
     pub secret: Digest,
     /// The commitment to the previous secret, and the time until which deliveries are also signed with it.
     pub previous: Option<(Digest, Timestamp)>,
@@ -63,8 +63,8 @@ pub struct Webhook {
     pub first: EntryNo,
     /// The next entry to process. All earlier entries were delivered or filtered out.
     pub cursor: EntryNo,
-    /// The entry that added or last replayed the webhook. Serves as a fencing token against progress reports from
-    /// earlier runs.
+    /// Identifies the current delivery run by the log entry that added or last replayed the webhook. Serves as a
+    /// fencing token against progress reports from earlier runs.
     pub run: EntryNo,
     /// Set while the webhook is suspended.
     pub suspended: Option<Suspension>,
@@ -143,6 +143,7 @@ pub(crate) struct Restore {
     /// The first entry of the new cluster.
     pub(crate) entry: EntryNo,
     pub(crate) at: Timestamp,
+    /// The cluster that the backup was taken from.
     pub(crate) former: ClusterId,
 }
 
@@ -188,11 +189,11 @@ impl Webhooks {
 
     /// Returns the origin of an entry in the log of cluster `current`. The result is stable across later restores.
     pub fn origin(&self, entry: EntryNo, current: ClusterId) -> EntryOrigin {
-        let later = self.restores.iter().find(|restore| entry < restore.entry);
-        let earlier = self.restores.iter().rfind(|restore| restore.entry <= entry);
+        let next_restore = self.restores.iter().find(|restore| entry < restore.entry);
+        let previous_restore = self.restores.iter().rfind(|restore| restore.entry <= entry);
         EntryOrigin {
-            cluster: later.map_or(current, |restore| restore.former),
-            since: earlier.map_or(Timestamp::ZERO, |restore| restore.at),
+            cluster: next_restore.map_or(current, |restore| restore.former),
+            since: previous_restore.map_or(Timestamp::ZERO, |restore| restore.at),
         }
     }
 }

@@ -370,15 +370,15 @@ macro_rules! canonical {
     };
     // Fields listed after `besides` are not encoded and decode to their defaults. They must be persisted separately if
     // needed.
-    (struct $name:ident { $($field:ident),* $(,)? } besides { $($elsewhere:ident),* $(,)? }) => {
+    (struct $name:ident { $($field:ident),* $(,)? } besides { $($unencoded:ident),* $(,)? }) => {
         impl $crate::codec::Canonical for $name {
             fn put(&self, out: &mut Vec<u8>) {
-                let Self { $($field,)* $($elsewhere: _),* } = self;
+                let Self { $($field,)* $($unencoded: _),* } = self;
                 $($crate::codec::Canonical::put($field, out);)*
             }
             fn take(from: &mut $crate::codec::Reader<'_>) -> Result<Self, $crate::codec::CodecError> {
                 $(let $field = $crate::codec::Canonical::take(from)?;)*
-                Ok(Self { $($field,)* $($elsewhere: Default::default()),* })
+                Ok(Self { $($field,)* $($unencoded: Default::default()),* })
             }
         }
     };
@@ -418,8 +418,8 @@ macro_rules! canonical {
 }
 pub(crate) use canonical;
 
-/// Writes a field added in a later version, omitting it if it has the default value. The next field must never begin
-/// with `tag`.
+/// Writes a field that was added in a later version, as `tag` followed by the value. Writes nothing if the field has
+/// its default value. The decoder detects the field by its tag, so the next field must never begin with that byte.
 pub(crate) fn put_tagged<T: Canonical + Default + PartialEq>(tag: u8, value: &T, out: &mut Vec<u8>) {
     if *value != T::default() {
         out.push(tag);

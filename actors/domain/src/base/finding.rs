@@ -255,8 +255,8 @@ impl FindingCode {
         }
     }
 
-    /// Returns whether to omit this finding at cluster version `version`. Applies to newer informational codes whose
-    /// only older substitutes would indicate a fault.
+    /// Returns whether to omit this finding because cluster version `version` does not support its code. Only a few
+    /// informational codes are omitted: downgrading them to an older code would wrongly indicate a fault.
     pub fn is_omitted_at(self, version: Version) -> bool {
         version < self.min_version()
             && matches!(
@@ -395,7 +395,7 @@ pub fn is_exercise(findings: &[Finding]) -> bool {
     findings.iter().any(|finding| finding.code == FindingCode::Simulated)
 }
 
-/// The details of an exercise, as given in its announcement.
+/// The details of an exercise (a simulated container), as given in its announcement.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Exercise {
     /// The exercise is indistinguishable from a real case until officers have decided it.
@@ -441,7 +441,8 @@ impl Exercise {
 pub(crate) fn downgrade_to_v1(findings: &Vec<Finding>) -> Cow<'_, Vec<Finding>> {
     let mut findings = Cow::Borrowed(findings);
     if findings.iter().any(|finding| finding.code.min_version() > Version::V1) {
-        // The node adds `GoodsVague` from its own word list, and only since cluster version 4.
+        // Drop `GoodsVague` instead of downgrading it. It does not come from the sender: the node adds it from its own
+        // word list, and only since cluster version 4.
         findings
             .to_mut()
             .retain(|finding| finding.code != FindingCode::GoodsVague);

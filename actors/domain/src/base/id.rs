@@ -71,7 +71,8 @@ number_id! {
     LaneId(u32), "lane-"
 }
 number_id! {
-    /// One visit of a container, from announcement to departure: the number of the command that announced it.
+    /// Identifies one visit of a container, from announcement to departure. Equals the number of the command that
+    /// announced the container.
     InspectionNo(u64), "insp-"
 }
 number_id! {
@@ -79,7 +80,8 @@ number_id! {
     CommandNo(u64), "c"
 }
 number_id! {
-    /// A version of a placement: the number of the command that made it. Zero means "never placed".
+    /// The version of an actor's placement (its assignment to a node), derived from the number of the command that
+    /// placed the actor. Zero means "never placed".
     Epoch(u64), "e"
 }
 number_id! {
@@ -91,7 +93,8 @@ number_id! {
     Sequence(u64), ""
 }
 number_id! {
-    /// A sample's number within a pass, from 1. Sample 0 represents information available before the pass.
+    /// A sample's number within a pass (one scan attempt), from 1. Sample 0 represents information available before the
+    /// pass.
     SampleNo(u32), ""
 }
 number_id! {
@@ -100,7 +103,7 @@ number_id! {
 }
 
 number_id! {
-    /// A targeting rule: the number of the command that added it.
+    /// Identifies a targeting rule by the number of the command that added it.
     RuleNo(u64), "rule-"
 }
 
@@ -186,7 +189,7 @@ macro_rules! hex_id {
             type Err = InvalidId;
 
             fn from_str(text: &str) -> Result<Self, InvalidId> {
-                let bad = || {
+                let invalid_hex = || {
                     InvalidId::new(
                         stringify!($name),
                         text,
@@ -194,12 +197,12 @@ macro_rules! hex_id {
                     )
                 };
                 if !text.is_ascii() || text.len() != 2 * $len {
-                    return Err(bad());
+                    return Err(invalid_hex());
                 }
                 let mut out = [0; $len];
                 for (byte, pair) in out.iter_mut().zip(text.as_bytes().chunks_exact(2)) {
-                    let pair = std::str::from_utf8(pair).map_err(|_| bad())?;
-                    *byte = u8::from_str_radix(pair, 16).map_err(|_| bad())?;
+                    let pair = std::str::from_utf8(pair).map_err(|_| invalid_hex())?;
+                    *byte = u8::from_str_radix(pair, 16).map_err(|_| invalid_hex())?;
                 }
                 Ok(Self(out))
             }
@@ -317,7 +320,7 @@ label_id! {
     WebhookName
 }
 label_id! {
-    /// The key name of an external log witness.
+    /// The name of the signing key of a witness, an external service that co-signs checkpoints of the decision log.
     WitnessName
 }
 label_id! {

@@ -28,8 +28,8 @@ pub fn node_hash(left: &Digest, right: &Digest) -> Digest {
     )
 }
 
-/// Computes the root implied by an inclusion proof, which equals the log's root if the leaf is in the log. Each step of
-/// `path` is a flag that is true if the sibling is on the left, and the sibling's hash.
+/// Computes the root implied by an inclusion proof. The result equals the log's root if the leaf is in the log. Each
+/// step of `path` is a pair: whether the sibling is on the left, and the sibling's hash.
 pub fn root_from_proof(leaf: &[u8], path: &[(bool, Digest)]) -> Digest {
     path.iter()
         .fold(leaf_hash(leaf), |hash, (is_left, sibling)| match is_left {
@@ -69,26 +69,26 @@ impl Frontier {
 
     /// Appends leaf hashes as a batch, which can be several times faster than appending them individually.
     pub fn extend(&mut self, leaves: impl IntoIterator<Item = Digest>) {
-        // Process one tree level at a time: `row` holds its new nodes, and `existing` counts its earlier nodes.
-        let mut row: Vec<[u8; 32]> = leaves.into_iter().map(|Digest(hash)| hash).collect();
-        let mut existing = self.size;
-        self.size += row.len() as u64;
+        // Process one tree level at a time, from the leaves up. `new_nodes` and `existing_count` refer to that level.
+        let mut new_nodes: Vec<[u8; 32]> = leaves.into_iter().map(|Digest(hash)| hash).collect();
+        let mut existing_count = self.size;
+        self.size += new_nodes.len() as u64;
         let mut unpaired = Vec::new();
-        while !row.is_empty() {
-            if !existing.is_multiple_of(2) {
+        while !new_nodes.is_empty() {
+            if !existing_count.is_multiple_of(2) {
                 let Digest(left) = self
                     .peaks
                     .pop()
                     .expect("a frontier has one peak for each one-bit of its size");
-                row.insert(0, left);
+                new_nodes.insert(0, left);
             }
-            if !row.len().is_multiple_of(2) {
-                unpaired.extend(row.pop());
+            if !new_nodes.len().is_multiple_of(2) {
+                unpaired.extend(new_nodes.pop());
             }
-            let pairs: Vec<&[u8]> = row.as_flattened().chunks(64).collect();
+            let pairs: Vec<&[u8]> = new_nodes.as_flattened().chunks(64).collect();
             let parents = hashing::sha256_batch(&[1], &pairs);
-            row = parents.into_iter().map(|Digest(hash)| hash).collect();
-            existing /= 2;
+            new_nodes = parents.into_iter().map(|Digest(hash)| hash).collect();
+            existing_count /= 2;
         }
         self.peaks.extend(unpaired.into_iter().rev().map(Digest));
     }

@@ -1,8 +1,8 @@
 //! Cluster versions, which determine the rules that the ledger applies at each point in the log.
 //!
 //! A restarting node replays old commands, and during a rolling upgrade two different binaries apply the same commands.
-//! All of them must produce identical leaves. Every change to the ledger's behaviour is therefore gated on a new
-//! cluster version, and the old behaviour remains for earlier entries.
+//! In both cases, the commands must produce identical decision log entries. Every change to the ledger's behaviour is
+//! therefore gated on a new cluster version, and the old behaviour remains for earlier entries.
 //!
 //! Activating a version is an ordinary log entry. A new cluster starts at the newest version. An existing cluster
 //! reaches it when the operator finishes the upgrade, once every member runs a binary that supports it.
@@ -10,7 +10,8 @@
 //! To make a change:
 //!
 //! - **New behaviour:** add a line to `rules!` below, and check that the rule is active where the ledger makes the
-//!   decision. Planners check the ledger that they plan from. Events record the outcome, so never check a rule when
+//!   decision. Code that plans commands checks the rule on the ledger state that it uses as input.
+//!   Events already record the outcome, so never check a rule when
 //!   applying an event to an inspection (`log/transitions.rs`): closed inspections are rebuilt from their own entries
 //!   alone.
 //! - **New ledger state:** leave the field at its default until its rule is active. Write it at the end of the
@@ -27,7 +28,7 @@ use crate::base::codec::{Canonical, CodecError, Reader};
 use crate::base::refusal::{Refusal, RefusalReason};
 
 macro_rules! versions {
-    ($($number:literal $name:ident $program:literal $doc:literal),* $(,)?) => {
+    ($($number:literal $name:ident $release:literal $doc:literal),* $(,)?) => {
         /// A cluster version supported by this binary.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Version {
@@ -40,7 +41,7 @@ macro_rules! versions {
 
             /// Returns the first Portcullis release that supports this version.
             pub fn program(self) -> &'static str {
-                match self { $(Self::$name => $program,)* }
+                match self { $(Self::$name => $release,)* }
             }
         }
     };
@@ -219,10 +220,10 @@ mod tests {
         for version in Version::ALL {
             assert_eq!(from_bytes(&to_bytes(version)), Ok(*version));
         }
-        let mut later = Vec::new();
-        (Version::NEWEST.number() + 1).put(&mut later);
-        "9.9.0".to_owned().put(&mut later);
-        let error = from_bytes::<Version>(&later).unwrap_err().to_string();
+        let mut future_version_bytes = Vec::new();
+        (Version::NEWEST.number() + 1).put(&mut future_version_bytes);
+        "9.9.0".to_owned().put(&mut future_version_bytes);
+        let error = from_bytes::<Version>(&future_version_bytes).unwrap_err().to_string();
         assert!(error.contains("needs portcullis 9.9.0 or newer"), "{error}");
     }
 

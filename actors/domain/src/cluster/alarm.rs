@@ -25,8 +25,8 @@ use crate::screening::chart_key::ChartKey;
 pub const ALARMS_MAX: usize = 10_000;
 /// Maximum time for which an alarm can be shelved, in milliseconds (one week).
 pub const SHELVED_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
-/// Limits the earlier causes listed in an alarm's detail. The oldest are retained, so that a flood cannot push them
-/// out.
+/// Maximum length of the list of earlier causes in an alarm's detail. The oldest causes are retained, so that a flood
+/// of new causes cannot hide them.
 const EARLIER_CAUSES_MAX_BYTES: usize = 1000;
 
 /// The kind and subject of an alarm. There is at most one alarm per key.
@@ -52,17 +52,20 @@ pub enum AlarmKey {
     Archive(NodeId),
     /// A node has detected signs of an attack or misuse.
     Security(Threat),
-    /// The account with this user name counts as a separate person without an officer's confirmation.
+    /// The account with this user name was confirmed with root access instead of by an officer. It now counts as a
+    /// separate person in decisions that need two people.
     Account(Principal),
-    /// The key of the random draw was replaced, or a policy lowered the scan budget, the random samples or the passive checks.
+    /// The key used for random sampling was replaced, or a policy reduced the scan budget, the random sampling rates or
+    /// the sensors that every container must pass.
     Draw,
     /// A watch list is older than its maximum age, or unreadable.
     List(ListName),
     /// Containers cannot be checked against a partner's list.
     Partner(ListName),
-    /// A canary was rolled back, or the requirements for activating a policy were lowered.
+    /// A canary policy (one on trial for a share of containers) was rolled back, or the requirements for activating a
+    /// policy were lowered.
     Rollout(RolloutAlarm),
-    /// A lane of a port in service was made observe-only.
+    /// A lane was made observe-only, so that its results are not enforced, while the port was in service.
     Observing(LaneId),
     /// A node cannot use an external algorithm that a policy names.
     Algorithm(NodeId),
@@ -85,9 +88,9 @@ pub enum AlarmKey {
     Storage(EquipmentId),
     /// A container left under a permit to move and has not arrived in time.
     Transit(EquipmentId),
-    /// The collector of a container failed the identity check, is on a watch list, or could not be screened.
+    /// The person picking up a container failed the identity check, is on a watch list, or could not be screened.
     Collector(EquipmentId),
-    /// Containers have waited too long for their selection.
+    /// Containers have waited too long for the decision on which checks they need.
     Selection,
     /// This many personal data records have no remaining replica. A further loss raises a new alarm.
     LostPersonal(u64),
@@ -95,7 +98,8 @@ pub enum AlarmKey {
     Scanner(DeviceId),
     /// A scanner's record could not be read or recorded in full.
     Record(DeviceId),
-    /// A container has a suspicious scan, and waits for documents or a lane instead of an officer.
+    /// A container has a suspicious scan but has not reached an officer, because it is still waiting for documents or a
+    /// lane.
     Scan(EquipmentId),
     /// A document for this terminal was refused, in whole or in part.
     Refused(TerminalId),
@@ -110,7 +114,7 @@ pub enum AlarmKey {
         /// The affected store.
         store: StoreKind,
     },
-    /// Images are not being read.
+    /// The review of X-ray images by analysts needs attention.
     ImageReview(ReviewAlarm),
     /// Backups need attention.
     Backup(BackupAlarm),
@@ -234,17 +238,17 @@ canonical!(enum AlarmKey {
     11 => Draw, 60 => Account(user),
     21 => Fairness,
     19 => Partner(name),
-    13 => Rollout(what), 14 => Observing(lane), 15 => Algorithm(node),
+    13 => Rollout(kind), 14 => Observing(lane), 15 => Algorithm(node),
     16 => Radiation(equipment),
     20 => Witness(name), 32 => Revocation(node),
     18 => Webhook(name),
-    65 => Backup(what),
-    39 => Recovery(what),
+    65 => Backup(kind),
+    39 => Recovery(kind),
     12 => List(name),
     22 => Late(equipment), 23 => Manifest(equipment), 24 => Storage(equipment), 25 => Transit(equipment),
     26 => Collector(equipment), 27 => Selection, 33 => LostPersonal(records),
     34 => Scanner(scanner), 35 => Record(scanner), 36 => Scan(equipment), 37 => Refused(terminal), 38 => Undelivered(terminal),
-    45 => Store { node, store }, 50 => ImageReview(what)
+    45 => Store { node, store }, 50 => ImageReview(kind)
 });
 
 impl AlarmKey {
@@ -538,7 +542,8 @@ impl Alarms {
         self.0.len() >= ALARMS_MAX
     }
 
-    /// Removes the drift alarms whose charts have restarted, either on their own or because of a policy change.
+    /// Retains only the drift alarms whose control charts still show drift. A chart stops showing drift when it is
+    /// restarted, either on its own or because of a policy change.
     pub(crate) fn retain_drift_alarms(&mut self, is_drifting: impl Fn(&ChartKey) -> bool) {
         let is_resolved = |key: &AlarmKey| matches!(key, AlarmKey::Drift(chart) if !is_drifting(chart));
         if self.0.keys().any(is_resolved) {
@@ -585,16 +590,16 @@ impl Alarms {
         let Some(existing) = self.0.get(&key).filter(is_new_cause) else {
             return self.raise(key, entry, at, detail);
         };
-        let earlier = &existing.detail;
-        if earlier.contains(&detail) {
-            detail.clone_from(earlier);
+        let earlier_detail = &existing.detail;
+        if earlier_detail.contains(&detail) {
+            detail.clone_from(earlier_detail);
         } else if key.is_incident() || existing.returned_at.is_none() {
-            let mut starts = earlier.char_indices().map(|(start, _)| start);
+            let mut starts = earlier_detail.char_indices().map(|(start, _)| start);
             let start = starts
-                .find(|start| earlier.len() - start <= EARLIER_CAUSES_MAX_BYTES)
+                .find(|start| earlier_detail.len() - start <= EARLIER_CAUSES_MAX_BYTES)
                 .unwrap_or(0);
-            let gap = if start > 0 { "(more in the log) ..." } else { "" };
-            detail = format!("{detail}. Earlier: {gap}{}", &earlier[start..]);
+            let omission_marker = if start > 0 { "(more in the log) ..." } else { "" };
+            detail = format!("{detail}. Earlier: {omission_marker}{}", &earlier_detail[start..]);
         }
         let alarm = Alarm {
             entry,

@@ -11,10 +11,10 @@ use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
 pub const NAME_MAX: usize = 64;
 /// Maximum size of a drill's plan file, in bytes.
 pub const PLAN_MAX: usize = 16 << 10;
-/// Maximum duration of a drill, in milliseconds of log time.
+/// Maximum duration of a drill, in milliseconds, measured by the decision log's timestamps.
 pub const DURATION_MAX_MS: u64 = 24 * 3_600_000;
 
-/// Lifetime of an approval, in milliseconds of log time (one shift).
+/// Lifetime of an approval (one work shift), in milliseconds, measured by the decision log's timestamps.
 pub const APPROVAL_TTL_MS: u64 = 8 * 3_600_000;
 
 /// Maximum number of unused approvals.

@@ -9,9 +9,10 @@ use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
 use crate::cluster::alarm::{AlarmKey, BackupAlarm};
 use crate::screening::rollout::Evaluation;
 
-/// The hold rates that training accepts, in parts per million.
+/// The valid range for a training job's hold rate: the share of compliant containers that may be held, in parts per
+/// million.
 pub(crate) const HOLD_RATES_PPM: RangeInclusive<u32> = 100..=500_000;
-/// A running job is lost after this long without a report.
+/// A running job counts as `Lost` if its worker sends no report for this long.
 const LEASE_MS: u64 = 3 * 60_000;
 /// A day, plus slack for a slow backup and a daylight-saving change.
 const BACKUP_OVERDUE_HOURS: u64 = 30;
@@ -91,7 +92,7 @@ pub struct TrainingResult {
     pub policy: Digest,
     /// The policy's measured error rates.
     pub evaluation: Evaluation,
-    /// The commitment to the HTML report in the personal data store.
+    /// The cryptographic commitment (a hash) to the HTML report, which is in the personal data store.
     pub report: Digest,
 }
 
@@ -174,7 +175,7 @@ pub struct Job {
     pub percent: u32,
     /// The result of successful training.
     pub result: Option<TrainingResult>,
-    /// Ignores the lease, unlike [`Self::state_at`].
+    /// The last recorded state. Unlike [`Self::state_at`], it stays `Running` when the worker's lease expires.
     pub(crate) state: JobState,
     pub(crate) worker: Option<Principal>,
 }
@@ -216,6 +217,7 @@ impl Job {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Jobs {
     recent: OrdMap<EntryNo, Job>,
+    /// The time since which nightly backups are expected, or `None` if they are not.
     nightly_since: Option<Timestamp>,
 }
 
@@ -317,14 +319,15 @@ impl Jobs {
         self.nightly_since = self.nightly_since.and(Some(at));
     }
 
-    /// Fences the worker of an expired job, and prunes the history.
+    /// Makes way for a new job of this kind, and prunes the history. An earlier job that is still recorded as running
+    /// has an expired lease. It is marked as `Lost`, so that its worker can no longer update it.
     fn retire_earlier_jobs(&mut self, kind: JobKind) {
         let last_successful = self.last_successful(kind).map(|job| job.id);
         let earlier = Vec::from_iter(self.of_kind(kind).map(|job| (job.id, job.state)));
-        for (age, (id, state)) in earlier.into_iter().enumerate() {
+        for (newer_job_count, (id, state)) in earlier.into_iter().enumerate() {
             if state == JobState::Running {
                 self.edit(id, |job| job.state = JobState::Lost);
-            } else if age + 1 >= HISTORY_PER_KIND && Some(id) != last_successful {
+            } else if newer_job_count + 1 >= HISTORY_PER_KIND && Some(id) != last_successful {
                 self.recent.remove(&id);
             }
         }

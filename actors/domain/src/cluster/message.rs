@@ -1,5 +1,8 @@
 //! Messages exchanged between actors, and between lanes and devices, within or across nodes. Messages are a best-effort
 //! fast path: anything that must not be lost is stored in the ledger.
+//!
+//! A *pass* is one attempt to scan a container on a lane. *Fusion* is the actor that combines the sensors' evidence. A
+//! *placement* assigns an actor to a node, and its *epoch* increases each time the actor is placed again.
 
 use crate::base::finding::Finding;
 use crate::base::id::{DeviceId, EntryNo, Epoch, InspectionNo, LaneId, PassNo, SampleNo, Timestamp};
@@ -27,7 +30,7 @@ pub struct Envelope {
 /// A message between actors. Losing any of these is safe.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Message {
-    /// Lane to fusion: a source's evidence after a sample.
+    /// Lane to fusion: one sensor's cumulative evidence, up to its latest sample.
     Feature(Feature),
     /// Fusion to lane: there is enough evidence to stop the pass.
     Steer(Steer),
@@ -149,7 +152,7 @@ pub enum ToDevice {
         /// The lane's placement epoch.
         lane_epoch: Epoch,
     },
-    /// This container comes next.
+    /// Calls the next container to the lane.
     CallUp {
         /// The inspection.
         inspection: InspectionNo,

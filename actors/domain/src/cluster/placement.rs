@@ -13,7 +13,8 @@ pub const FUSION_SHARDS: u8 = 64;
 pub enum ActorKey {
     /// Runs the passes of a lane.
     Lane(LaneId),
-    /// Profiles and concludes the inspections whose number modulo `FUSION_SHARDS` equals this shard.
+    /// Scores the manifests and computes the verdicts of the inspections whose number modulo `FUSION_SHARDS` equals
+    /// this shard.
     Fusion(u8),
     /// Assigns the containers of a terminal to its lanes.
     Scheduler(TerminalId),
@@ -114,8 +115,8 @@ pub struct Move {
 /// computes the same plan.
 ///
 /// Actors without a live placement are placed immediately. Other actors move only if their node is more than 25% above
-/// its fair share. Each round rebalances at most two actors of a kind or a tenth of them, whichever is more, and never
-/// a busy actor. Suspect nodes neither gain nor lose actors.
+/// its fair share. For each kind of actor, one call rebalances at most a tenth of the actors, or two if that is more.
+/// Busy actors are never rebalanced. Suspect nodes neither gain nor lose actors.
 ///
 /// Targets are chosen by rendezvous hashing with bounded load, so losing a node moves only that node's actors.
 pub fn plan_moves(actors: &[PlaceableActor], nodes: &[EligibleNode]) -> Vec<Move> {
@@ -140,28 +141,28 @@ fn is_scheduler(key: &ActorKey) -> bool {
 }
 
 fn plan_moves_for_kind(actors: &[&PlaceableActor], nodes: &[EligibleNode], moves: &mut Vec<Move>) {
-    let capacity: u64 = nodes.iter().map(|host| u64::from(host.capacity)).sum();
-    if capacity == 0 {
+    let total_capacity: u64 = nodes.iter().map(|host| u64::from(host.capacity)).sum();
+    if total_capacity == 0 {
         return;
     }
-    let count = actors.len() as u64;
+    let actor_count = actors.len() as u64;
     // A quarter above the fair share, rounded up.
-    let max_load = |host: &EligibleNode| (count * u64::from(host.capacity) * 5).div_ceil(capacity * 4);
+    let max_load = |host: &EligibleNode| (actor_count * u64::from(host.capacity) * 5).div_ceil(total_capacity * 4);
     let current_host = |actor: &PlaceableActor| {
-        let current = actor.now.filter(|current| current.live)?;
+        let placement = actor.now.filter(|placement| placement.live)?;
         nodes
             .iter()
-            .position(|host| host.node == current.node && host.boot == current.boot)
+            .position(|host| host.node == placement.node && host.boot == placement.boot)
     };
 
     let mut load = vec![0_u64; nodes.len()];
     for host in actors.iter().filter_map(|actor| current_host(actor)) {
         load[host] += 1;
     }
-    let mut place = |actor: &PlaceableActor, load: &mut [u64], from: Option<usize>| {
+    let mut place = |actor: &PlaceableActor, load: &mut [u64], source_host: Option<usize>| {
         let has_eligible_preference = nodes.iter().any(|host| actor.prefers.contains(&host.node));
         let is_valid_target =
-            |index: &usize| nodes[*index].capacity > 0 && !nodes[*index].suspect && Some(*index) != from;
+            |index: &usize| nodes[*index].capacity > 0 && !nodes[*index].suspect && Some(*index) != source_host;
         let target = (0..nodes.len())
             .filter(is_valid_target)
             .filter(|index| load[*index] < max_load(&nodes[*index]))
@@ -172,20 +173,20 @@ fn plan_moves_for_kind(actors: &[&PlaceableActor], nodes: &[EligibleNode], moves
                     rendezvous_score(&actor.key, node),
                 )
             });
-        // The load bounds reserve a share for suspect nodes, so all other nodes may be full. An unplaced actor cannot
-        // wait, and falls back to the least loaded node.
+        // Suspect nodes count towards the fair shares but accept no actors, so every other node may be at its limit. An
+        // unplaced actor cannot wait, and falls back to the least loaded node.
         let least_loaded = || {
             (0..nodes.len())
                 .filter(is_valid_target)
                 .min_by_key(|index| load[*index])
         };
-        let Some(target) = target.or_else(|| from.is_none().then(least_loaded).flatten()) else {
+        let Some(target) = target.or_else(|| source_host.is_none().then(least_loaded).flatten()) else {
             return false;
         };
         load[target] += 1;
         moves.push(Move {
             key: actor.key.clone(),
-            expect: actor.now.map_or(Epoch::NONE, |current| current.epoch),
+            expect: actor.now.map_or(Epoch::NONE, |placement| placement.epoch),
             node: nodes[target].node,
             boot: nodes[target].boot,
         });
@@ -257,13 +258,13 @@ mod tests {
             if moves.is_empty() {
                 return (actors, moved);
             }
-            for step in moves {
+            for planned_move in moves {
                 moved += 1;
-                let actor = actors.iter_mut().find(|actor| actor.key == step.key).unwrap();
-                let epoch = Epoch(step.expect.0 + 1);
+                let actor = actors.iter_mut().find(|actor| actor.key == planned_move.key).unwrap();
+                let epoch = Epoch(planned_move.expect.0 + 1);
                 actor.now = Some(Placement {
-                    node: step.node,
-                    boot: step.boot,
+                    node: planned_move.node,
+                    boot: planned_move.boot,
                     epoch,
                     live: true,
                 });
@@ -340,7 +341,7 @@ mod tests {
         assert!(
             first
                 .iter()
-                .all(|step| { actors.iter().any(|actor| actor.key == step.key && !actor.busy) })
+                .all(|planned_move| { actors.iter().any(|actor| actor.key == planned_move.key && !actor.busy) })
         );
     }
 
@@ -354,11 +355,11 @@ mod tests {
                 busy: false,
             })
             .collect();
-        for step in plan_moves(&lanes, &eligible_nodes(&[1, 2, 3])) {
-            let ActorKey::Lane(lane) = step.key else {
+        for planned_move in plan_moves(&lanes, &eligible_nodes(&[1, 2, 3])) {
+            let ActorKey::Lane(lane) = planned_move.key else {
                 panic!("expected a lane")
             };
-            assert_eq!(u64::from(lane.0), step.node.0);
+            assert_eq!(u64::from(lane.0), planned_move.node.0);
         }
     }
 }

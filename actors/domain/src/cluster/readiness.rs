@@ -1,5 +1,5 @@
-//! Determines whether a node is ready to serve requests (invariant P18). `/readyz`, gRPC health, `cluster wait` and
-//! systemd all use this check.
+//! Determines whether a node is ready to serve requests. `/readyz`, gRPC health, `cluster wait` and systemd all use
+//! this check. A node that is cut off or lagging must not report itself as ready (invariant P18).
 
 use std::fmt;
 
@@ -119,7 +119,7 @@ mod tests {
             overtaken_ms: 0,
         };
         let with_leader = |leader| ReadinessInputs { leader, ..healthy };
-        for (vitals, expected) in [
+        for (inputs, expected) in [
             (healthy, Ok(())),
             (with_leader(Leader::Itself), Ok(())),
             (with_leader(Leader::Unknown), Err(NotReady::NoLeader)),
@@ -154,7 +154,7 @@ mod tests {
                 Err(NotReady::Certificate),
             ),
         ] {
-            assert_eq!(vitals.readiness(3_000), expected, "{vitals:?}");
+            assert_eq!(inputs.readiness(3_000), expected, "{inputs:?}");
         }
     }
 

@@ -1,4 +1,6 @@
-//! Disaster recovery state: the release freeze, and the list of changes that the restore may have lost.
+//! Disaster recovery state. After a restore from a backup, releases are frozen until two officers confirm that they may
+//! resume. The officers work through a list of changes that the restore may have lost. The ledger adds some entries to
+//! that list itself, and others come from reports, such as those of the terminals.
 
 use imbl::{OrdMap, OrdSet, Vector};
 
@@ -13,8 +15,8 @@ pub const ENTRIES_MAX: usize = 20_000;
 /// Maximum number of containers in one report.
 pub const MAX_CONTAINERS_PER_REPORT: usize = 1000;
 
-/// A sentinel note digest for holds reinstated by a recovery. It refers to no record, so these holds do not depend on
-/// the personal data store.
+/// A hold normally refers to its note in the personal data store by digest. Holds reinstated by a recovery use this
+/// sentinel instead. It refers to no record, so these holds do not depend on that store.
 pub const HOLD_NOTE: Digest = Digest([0; 32]);
 /// The text displayed for `HOLD_NOTE`.
 pub const HOLD_NOTE_TEXT: &str = "placed again after a restore";
@@ -35,7 +37,7 @@ pub enum Lost {
 }
 
 canonical!(enum Lost {
-    1 => Hold(key), 2 => Review(equipment), 3 => Gateway(terminal), 4 => Change(what), 5 => Webhook(name)
+    1 => Hold(key), 2 => Review(equipment), 3 => Gateway(terminal), 4 => Change(description), 5 => Webhook(name)
 });
 
 impl Lost {
@@ -82,7 +84,7 @@ canonical!(struct Entry { lost, by });
 pub enum Check {
     /// This scanner's gateway may have scans that the cluster lacks.
     Scanner(DeviceId),
-    /// The former cluster may have had a verdict on an image that is unread here.
+    /// No analyst has reviewed an image in this cluster, but one may have given a verdict in the former cluster.
     Verdict {
         /// The visit.
         inspection: InspectionNo,
@@ -116,6 +118,7 @@ impl Check {
 pub(crate) struct Checks {
     pub(crate) by_number: OrdMap<u16, Check>,
     pub(crate) numbers: OrdMap<Check, u16>,
+    /// For each scanner, the time by which all its records from before the restore were delivered and interpreted.
     pub(crate) caught_up: OrdMap<DeviceId, Timestamp>,
     /// Visits still to be closed by the confirmation being applied. Empty between commands.
     pub(crate) visits_to_close: OrdSet<InspectionNo>,
@@ -128,7 +131,8 @@ canonical!(struct Checks { by_number, numbers, caught_up } besides { visits_to_c
 pub enum EntryState {
     /// The entry blocks confirmation unless both officers accept it.
     Open,
-    /// This cluster has also stopped the container or bill, or the gateway has reported.
+    /// The loss is made good: the container or bill is stopped again in this cluster, or the awaited gateway has
+    /// reported.
     Resolved,
     /// Both officers accepted the entry unresolved.
     Accepted,
@@ -168,7 +172,8 @@ pub struct Recovery {
     pub(crate) reported: Vector<TerminalId>,
     /// The first officer's latest confirmation, which may have lapsed, followed by the second officer's.
     pub(crate) confirmations: Vector<Confirmation>,
-    /// The minute of the restore, used as the leading digits of this cluster's epochs.
+    /// The time of the restore, in minutes since 1970. It forms the leading digits of this cluster's epochs (its
+    /// actors' fencing tokens), so that they exceed those of the former cluster.
     pub(crate) generation: u64,
     /// `None` unless the freeze was in effect at cluster version 6 or later.
     pub(crate) checks: Option<Checks>,

@@ -12,7 +12,7 @@ use crate::screening::selection::draw::{SecretKey, input};
 use crate::screening::selection::{Channel, Ground, Selection, SelectionPolicy, TraderHistory};
 use crate::sensing::evidence::{Evidence, Modality, Weights};
 
-const KEY: SecretKey = SecretKey([7; 32]);
+const DRAW_KEY: SecretKey = SecretKey([7; 32]);
 
 fn container() -> EquipmentId {
     "MSKU1234565".parse().unwrap()
@@ -26,7 +26,8 @@ struct LogBuilder {
 }
 
 impl LogBuilder {
-    /// Starts a log whose policy draws every container for `channel`, or no container if `None`.
+    /// Starts a log whose policy randomly samples 100% of containers for `channel` (a scan or an examination). If
+    /// `channel` is `None`, it samples no containers.
     fn with_draw_policy(channel: Option<Channel>) -> Self {
         let rate = |target| if channel == Some(target) { 1_000_000 } else { 0 };
         let selection = Some(SelectionPolicy {
@@ -42,7 +43,7 @@ impl LogBuilder {
             leaves: Vec::new(),
             latest_inspection: InspectionNo(0),
         };
-        let (public, secret, reason) = (KEY.public(), Digest([1; 32]), String::new());
+        let (public, secret, reason) = (DRAW_KEY.public(), Digest([1; 32]), String::new());
         log.add("ops", Event::PolicyAdopted { policy, reason })
             .add("ops", Event::DrawKeySet { public, secret })
             .announce()
@@ -96,7 +97,7 @@ impl LogBuilder {
         .announce()
     }
 
-    /// Builds a selection for the latest inspection as if its draw had picked `channel`.
+    /// Builds a selection for the latest inspection as if random sampling (the draw) had assigned it to `channel`.
     fn selection(&self, key: &SecretKey, channel: Option<Channel>) -> Selection {
         let proof = key.prove(&input(&container(), self.latest_inspection));
         Selection {
@@ -127,10 +128,11 @@ impl LogBuilder {
         })
     }
 
-    /// Starts a log in which the container is drawn for `channel` and queued, or released if `None`.
+    /// Starts a log in which the container is sampled for `channel` and queued. If `channel` is `None`, the container
+    /// is released instead.
     fn with_selection(channel: Option<Channel>) -> (Self, Selection) {
         let log = Self::with_draw_policy(channel);
-        let selection = log.selection(&KEY, channel);
+        let selection = log.selection(&DRAW_KEY, channel);
         let stage = channel.map_or(Stage::Released, |_| Stage::Queued);
         (log.select(&selection, stage), selection)
     }
@@ -188,23 +190,23 @@ impl LogBuilder {
     }
 
     fn request_approval(self, action: &Action) -> Self {
-        let (action, reason, ends) = (action.clone(), String::new(), Timestamp(1000));
+        let (action, reason, expires_at) = (action.clone(), String::new(), Timestamp(1000));
         self.add_case_event("ana", |no, equipment| Event::ApprovalRequested {
             inspection: Some(no),
             equipment,
             action,
             reason,
-            ends,
+            ends: expires_at,
         })
     }
 
     fn approve(self, principal: &str, action: &Action, stage: Option<Stage>) -> Self {
-        let (action, reason, first) = (action.clone(), String::new(), Principal::new("ana").unwrap());
+        let (action, reason, requester) = (action.clone(), String::new(), Principal::new("ana").unwrap());
         self.add_case_event(principal, |no, equipment| Event::Approved {
             inspection: Some(no),
             equipment,
             action,
-            first,
+            first: requester,
             reason,
             stage,
         })
@@ -217,9 +219,9 @@ impl LogBuilder {
         })
     }
 
-    fn violations_from(&self, from: usize) -> Vec<String> {
+    fn violations_from(&self, first_entry: usize) -> Vec<String> {
         let mut audit = Audit::default();
-        for (entry, leaf) in (0..).zip(&self.leaves).skip(from) {
+        for (entry, leaf) in (0..).zip(&self.leaves).skip(first_entry) {
             audit.check_entry(entry, leaf);
         }
         audit
@@ -253,9 +255,10 @@ fn a_draw_is_proved_under_the_logged_key_and_follows_the_logged_rates() {
     let log = LogBuilder::with_draw_policy(Some(Channel::Scan));
     let select = |selection: &Selection| log.clone().select(selection, Stage::Queued);
     select(&log.selection(&SecretKey([8; 32]), Some(Channel::Scan))).assert_violation("under another key");
-    select(&log.selection(&KEY, None)).assert_violation("does not follow the logged rates");
-    select(&log.selection(&KEY, Some(Channel::Examination))).assert_violation("does not follow the logged rates");
-    let mut forged = log.selection(&KEY, Some(Channel::Scan));
+    select(&log.selection(&DRAW_KEY, None)).assert_violation("does not follow the logged rates");
+    select(&log.selection(&DRAW_KEY, Some(Channel::Examination))).assert_violation("does not follow the logged rates");
+    let mut forged = log.selection(&DRAW_KEY, Some(Channel::Scan));
+    // Change the random number so that it no longer matches its proof.
     forged.draw.as_mut().unwrap().lot ^= 1;
     select(&forged).assert_violation("that its proof does not give");
     (forged.draw, forged.controls) = (None, Controls::default());
@@ -267,7 +270,7 @@ fn draw_is_inherited_after_withdrawal_but_not_after_departure() {
     let (log, selection) = LogBuilder::with_selection(Some(Channel::Scan));
     let reannounced = log.withdraw_and_reannounce().withdraw_and_reannounce();
     reannounced.clone().select(&selection, Stage::Queued).assert_clean();
-    let redrawn = reannounced.selection(&KEY, Some(Channel::Scan));
+    let redrawn = reannounced.selection(&DRAW_KEY, Some(Channel::Scan));
     reannounced
         .select(&redrawn, Stage::Queued)
         .assert_violation("loses the draw");
@@ -282,16 +285,16 @@ fn draw_is_inherited_after_withdrawal_but_not_after_departure() {
 #[test]
 fn dropping_controls_requires_a_two_officer_waiver() {
     let (log, selection) = LogBuilder::with_selection(Some(Channel::Examination));
-    let lowered = Selection {
+    let scan_only = Selection {
         controls: Controls::for_channel(Channel::Scan),
         ..selection.clone()
     };
     log.clone()
-        .select(&lowered, Stage::Queued)
+        .select(&scan_only, Stage::Queued)
         .assert_violation("loses its examination");
     log.clone()
         .withdraw_and_reannounce()
-        .select(&lowered, Stage::Queued)
+        .select(&scan_only, Stage::Queued)
         .assert_violation("loses its examination");
 
     let (waive, released) = (

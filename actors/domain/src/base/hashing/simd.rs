@@ -94,16 +94,16 @@ fn padded_block<'a>(
     scratch: &'a mut [u8; BLOCK_BYTES],
 ) -> (&'a [u8; BLOCK_BYTES], bool) {
     let start = block * BLOCK_BYTES;
-    let message_tail = start.checked_sub(prefix.len()).and_then(|from| message.get(from..));
+    let message_tail = start.checked_sub(prefix.len()).and_then(|offset| message.get(offset..));
     if let Some(full_block) = message_tail.and_then(<[u8]>::first_chunk) {
         return (full_block, false);
     }
     let length = prefix.len() + message.len();
-    for (at, piece) in [(0, prefix), (prefix.len(), message), (length, &[0x80])] {
-        let rest = &piece[start.saturating_sub(at).min(piece.len())..];
-        let to = at.saturating_sub(start).min(BLOCK_BYTES);
-        let count = rest.len().min(BLOCK_BYTES - to);
-        scratch[to..to + count].copy_from_slice(&rest[..count]);
+    for (piece_offset, piece) in [(0, prefix), (prefix.len(), message), (length, &[0x80])] {
+        let rest = &piece[start.saturating_sub(piece_offset).min(piece.len())..];
+        let scratch_offset = piece_offset.saturating_sub(start).min(BLOCK_BYTES);
+        let count = rest.len().min(BLOCK_BYTES - scratch_offset);
+        scratch[scratch_offset..scratch_offset + count].copy_from_slice(&rest[..count]);
     }
     let is_last = length + 1 + 8 <= start + BLOCK_BYTES;
     if is_last {
@@ -122,9 +122,9 @@ fn map_lanes<const N: usize>(values: [&Lanes; N], f: impl Fn([u32; N]) -> u32) -
 #[multiversion(targets("x86_64+avx512f+avx512vl+avx512bw", "x86_64+avx2"))]
 fn compress(state: &mut [Lanes; 8], words: &mut [Lanes; 16]) {
     let [mut a, mut b, mut c, mut d, mut e, mut f, mut g, mut h] = *state;
-    for (number, constant) in ROUND_CONSTANTS.into_iter().enumerate() {
-        let word_index = |distance| (number + distance) % 16;
-        if number >= 16 {
+    for (round, constant) in ROUND_CONSTANTS.into_iter().enumerate() {
+        let word_index = |distance| (round + distance) % 16;
+        if round >= 16 {
             let earlier_words = [
                 &words[word_index(0)],
                 &words[word_index(1)],
@@ -154,15 +154,15 @@ fn compress(state: &mut [Lanes; 8], words: &mut [Lanes; 16]) {
     }
     // Unrolled by hand: given a loop, the compiler would vectorise across the words of one message instead of across
     // lanes.
-    let sum = |number: usize, value| map_lanes([&state[number], value], |[state, value]| state.wrapping_add(value));
+    let add_to_state = |index: usize, value| map_lanes([&state[index], value], |[state, value]| state.wrapping_add(value));
     *state = [
-        sum(0, &a),
-        sum(1, &b),
-        sum(2, &c),
-        sum(3, &d),
-        sum(4, &e),
-        sum(5, &f),
-        sum(6, &g),
-        sum(7, &h),
+        add_to_state(0, &a),
+        add_to_state(1, &b),
+        add_to_state(2, &c),
+        add_to_state(3, &d),
+        add_to_state(4, &e),
+        add_to_state(5, &f),
+        add_to_state(6, &g),
+        add_to_state(7, &h),
     ];
 }
