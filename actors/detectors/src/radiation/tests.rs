@@ -33,8 +33,8 @@ fn sample(gamma: u64, neutron: Option<u64>) -> RadiationSample {
 }
 
 /// Simulates a pass in which the vehicle reduces the background by the fraction `suppression`, except at both ends. In
-/// the middle quarter, a source adds `gamma` and `neutron` counts per second.
-fn simulate_pass(seed: u64, samples: usize, suppression: f64, gamma: f64, neutron: f64) -> Vec<RadiationSample> {
+/// the middle quarter, a source adds `gamma_cps` and `neutron_cps` counts per second.
+fn simulate_pass(seed: u64, samples: usize, suppression: f64, gamma_cps: f64, neutron_cps: f64) -> Vec<RadiationSample> {
     let mut noise = TestRng(seed);
     (0..samples)
         .map(|index| {
@@ -45,8 +45,8 @@ fn simulate_pass(seed: u64, samples: usize, suppression: f64, gamma: f64, neutro
                 1.0
             };
             let source = if (0.4..0.65).contains(&position) { 1.0 } else { 0.0 };
-            let counts = noise.poisson((BACKGROUND_CPS * scale + gamma * source) * 0.25);
-            sample(counts, Some(noise.poisson((NEUTRON_CPS + neutron * source) * 0.25)))
+            let counts = noise.poisson((BACKGROUND_CPS * scale + gamma_cps * source) * 0.25);
+            sample(counts, Some(noise.poisson((NEUTRON_CPS + neutron_cps * source) * 0.25)))
         })
         .collect()
 }
@@ -64,9 +64,11 @@ fn background() -> Background {
     Background::measured(&samples).unwrap()
 }
 
+/// Runs a whole pass. Returns the weight of evidence for nuclear material in milli-decibans, and the interpreter.
 fn interpret(background: Option<Background>, samples: &[RadiationSample]) -> (i32, RadiationInterpreter) {
     let mut interpreter = RadiationInterpreter::new(background, samples.len());
     for sample in samples {
+        // `Shielded` means inconclusive.
         assert_eq!(
             interpreter.push(sample).ability,
             Ability::Shielded,
@@ -137,20 +139,20 @@ fn neutron_weight_can_exceed_gamma_cap() {
 
 #[test]
 fn longer_pass_does_not_inflate_evidence() {
-    let mut worst = i32::MIN;
+    let mut highest_weight = i32::MIN;
     for seed in 0..10 {
         for samples in [60, 200, 600] {
-            worst = worst.max(interpret(Some(background()), &simulate_pass(seed, samples, 0.15, 0.0, 0.0)).0);
+            highest_weight = highest_weight.max(interpret(Some(background()), &simulate_pass(seed, samples, 0.15, 0.0, 0.0)).0);
         }
     }
-    assert!(worst < 0, "{worst}");
+    assert!(highest_weight < 0, "{highest_weight}");
 }
 
 #[test]
 fn mean_likelihood_ratio_of_compliant_traffic_is_at_most_one() {
     // A calibrated likelihood ratio has an expected value of 1 without a threat. One container in 20 is naturally
-    // radioactive. Its goods are declared, because an unexplained alarm gets the weight that the policy needs,
-    // regardless of its likelihood.
+    // radioactive. Its goods are declared, because an unexplained alarm gets at least `UNEXPLAINED_WEIGHT`. That
+    // minimum is chosen to make the policy react, and is not a calibrated likelihood ratio.
     let background = simulate_pass(7, 600, 0.0, 0.0, 0.0);
     let potash = Manifest {
         goods: vec![GoodsItem {
@@ -163,9 +165,9 @@ fn mean_likelihood_ratio_of_compliant_traffic_is_at_most_one() {
         .map(|seed| {
             let mut noise = TestRng(1_000 + seed);
             let (suppression, strength) = (0.3 * noise.uniform(), 0.05 * 30.0_f64.powf(noise.uniform()));
-            let natural = if seed % 20 == 0 { strength * BACKGROUND_CPS } else { 0.0 };
+            let natural_cps = if seed % 20 == 0 { strength * BACKGROUND_CPS } else { 0.0 };
             let mut interpreter = RadiationInterpreter::with_backgrounds(&background, &potash, 60);
-            for sample in simulate_pass(seed, 60, suppression, natural, 0.0) {
+            for sample in simulate_pass(seed, 60, suppression, natural_cps, 0.0) {
                 interpreter.push(&sample);
             }
             let weight = interpreter.finish().weights.for_family(ThreatFamily::Nuclear);
@@ -357,6 +359,7 @@ fn recorded_files_have_expected_weights() {
     assert!((-4_000..-1_000).contains(&quiet), "{weights:?}");
     assert_eq!((barium, pass), (GAMMA_CAP, GAMMA_CAP), "{weights:?}");
     assert!(own_background > 10_000 && flight > 10_000, "{weights:?}");
-    // The uranium's gross counts are in the range of potassium, but no declared goods explain them.
+    // The uranium's gross counts are no higher than those of goods rich in potassium, but no declared goods explain
+    // them.
     assert_eq!(uranium, UNEXPLAINED_WEIGHT, "{weights:?}");
 }

@@ -2,7 +2,8 @@
 //!
 //! 1. Remove gaps between pallets, and estimate the mass resolution of near-black grey levels (`scene`, `greys`).
 //! 2. Predict each column from the most similar columns elsewhere in the load (`prediction`).
-//! 3. Slide windows over the residual, and score them against the load's clutter (`search`).
+//! 3. Slide windows over the residual (image minus prediction), and score them against the clutter, which is the
+//!    normal variation of the load (`search`).
 //! 4. Grow the best windows to their object's outline, so that each object yields one anomaly.
 
 pub(super) mod blobs;
@@ -21,16 +22,17 @@ use super::goods::Packing;
 use super::grid::Grid;
 use super::silhouette::{self, Silhouette};
 
-/// Windows with a lower score are not outlined.
+/// Windows with a lower score are not grown into anomalies.
 const SCORE_MIN: f32 = 1.0;
 const MAX_ANOMALIES: usize = 12;
 /// The maximum distance that an object can extend beyond its best window.
 const MAX_GROWTH_MM: f64 = 450.0;
-/// If a load's median prediction error is below this value in g/cm², the tolerance for edges shrinks proportionally,
-/// down to a factor of `IRREGULARITY_MIN`. This only applies if at least one in `MAX_CELLS_PER_GOODS_CELL` cells
-/// contains goods.
+/// The misfit (median prediction error) of a typical load, in g/cm². A load with a lower misfit is more regular, so the
+/// search allows proportionally less error at the edges of its goods.
 const TYPICAL_MISFIT: f32 = 3.0;
+/// Even the most regular load keeps this fraction of the error allowed at edges.
 const IRREGULARITY_MIN: f32 = 0.25;
+/// The misfit is only trusted if at least one cell in this many contains goods.
 const MAX_CELLS_PER_GOODS_CELL: usize = 10;
 /// The minimum width and height of a cavity in the goods.
 const MIN_CAVITY_MM: (f64, f64) = (180.0, 180.0);
@@ -50,7 +52,7 @@ pub(super) struct Anomaly {
     pub(super) background: f64,
     /// Signal-to-clutter ratio of its best window.
     pub(super) score: f64,
-    /// The score without the tolerance for fittings and edges.
+    /// The score without allowing for the errors that container fittings and the edges of goods cause.
     pub(super) raw_score: f64,
     /// Height of the lower edge above the floor, in millimetres. In a top view, the distance from the right wall.
     pub(super) clearance_mm: f64,
@@ -71,7 +73,8 @@ pub(super) struct AnomalyResults {
     pub(super) windows: WindowScores,
     /// Median absolute prediction error over the goods, in g/cm². High for irregular loads.
     pub(super) misfit: f64,
-    /// The area in cm² where most of the predicted goods are missing, and the remainder is as thick as a limb or body.
+    /// The area of cavities that could hide a person, in cm². In a cavity, most of the predicted mass is missing, and
+    /// the mass that is present is as thick as a limb or body.
     pub(super) cavity_cm2: f64,
 }
 
@@ -127,8 +130,8 @@ pub(super) fn find(grid: &Grid, scene: &Scene, residual: &Field, packing: Packin
 /// Grows a window into an anomaly: the connected region of cells with at least half the window's contrast.
 fn grow_anomaly(peak: &Peak, grid: &Grid, scene: &Scene, residual: &Field) -> Option<Anomaly> {
     let excess = |(column, row): (usize, usize)| peak.sign.factor() * residual.at(column, row);
-    let mut inside: Vec<f32> = peak.window.cells().map(excess).collect();
-    let threshold = 0.5 * quantile(&mut inside, 0.7).max(peak.contrast);
+    let mut window_excesses: Vec<f32> = peak.window.cells().map(excess).collect();
+    let threshold = 0.5 * quantile(&mut window_excesses, 0.7).max(peak.contrast);
     let search_area = peak.window.grown(scene.mm_to_cells((MAX_GROWTH_MM, 0.0)).0, residual);
     let in_window =
         |(column, row): &&(usize, usize)| peak.window.columns.contains(column) && peak.window.rows.contains(row);
@@ -140,28 +143,28 @@ fn grow_anomaly(peak: &Peak, grid: &Grid, scene: &Scene, residual: &Field) -> Op
         .cells
         .iter()
         .map(|&(column, row)| scene.mass.at(column, row) - residual.at(column, row));
-    let dark = region.cells.iter().filter(|cell| scene.is_dark(grid, **cell)).count();
-    let factor = f64::from(peak.sign.factor());
-    let sum = f64::from(excesses.iter().sum::<f32>());
-    let goods: f32 = scene
+    let dark_cells = region.cells.iter().filter(|cell| scene.is_dark(grid, **cell)).count();
+    let sign_factor = f64::from(peak.sign.factor());
+    let total_excess = f64::from(excesses.iter().sum::<f32>());
+    let total_goods_mass: f32 = scene
         .mass
         .values
         .iter()
         .filter(|mass| **mass > scene.goods_threshold)
         .sum();
-    let below = Window {
+    let space_below = Window {
         columns: region.bounds.columns.clone(),
         rows: region.bounds.rows.end..residual.rows,
     };
     Some(Anomaly {
-        clearance_mm: scene.bounds_mm(&below)[3],
-        mass_fraction: sum / f64::from(goods).max(sum),
-        excess_kg: factor * sum * scene.cell_cm2() / 1_000.0,
-        contrast: factor * f64::from(quantile(&mut excesses, 0.7)),
+        clearance_mm: scene.bounds_mm(&space_below)[3],
+        mass_fraction: total_excess / f64::from(total_goods_mass).max(total_excess),
+        excess_kg: sign_factor * total_excess * scene.cell_cm2() / 1_000.0,
+        contrast: sign_factor * f64::from(quantile(&mut excesses, 0.7)),
         background: f64::from(quantile(&mut predicted.collect::<Vec<_>>(), 0.5)),
         score: f64::from(peak.score),
         raw_score: f64::from(search::size_factor(peak.size_index) * peak.raw_score()),
-        opaque: peak.sign == Sign::Denser && dark * 4 >= region.cells.len(),
+        opaque: peak.sign == Sign::Denser && dark_cells * 4 >= region.cells.len(),
         window: region.bounds,
     })
 }

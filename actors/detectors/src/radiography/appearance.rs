@@ -1,7 +1,7 @@
 //! Whole-load statistics used as inputs to the trained model (see `features` and `model`).
 //!
 //! They describe packing density, variation between neighbouring packages and variation in height. The model compares
-//! them with typical values for each Harmonised System chapter.
+//! them with typical values for each category of goods (Harmonised System chapter).
 
 use super::anomaly::field::quantile;
 use super::anomaly::scene::Scene;
@@ -26,7 +26,7 @@ impl Appearance {
     pub(super) fn measure(scene: &Scene) -> Self {
         let mass = &scene.mass;
         let is_goods = |cell: &&f32| **cell > scene.goods_threshold;
-        let goods = mass.values.iter().filter(is_goods).count() as f64;
+        let goods_cells = mass.values.iter().filter(is_goods).count() as f64;
         let mut heights: Vec<f32> = (0..mass.columns)
             .map(|column| mass.column(column).iter().filter(is_goods).count() as f32 / mass.rows as f32)
             .collect();
@@ -34,18 +34,18 @@ impl Appearance {
         heights
             .iter_mut()
             .for_each(|height| *height = (*height - median_height).abs());
-        let (offset, _) = scene.mm_to_cells((PACKAGE_SPACING_MM, 0.0));
-        let neighbours = mass.values.iter().zip(mass.values.iter().skip(offset * mass.rows));
+        let (spacing_columns, _) = scene.mm_to_cells((PACKAGE_SPACING_MM, 0.0));
+        let neighbours = mass.values.iter().zip(mass.values.iter().skip(spacing_columns * mass.rows));
         let mut differences: Vec<f32> = neighbours
             .step_by(7)
             .filter(|(left, right)| is_goods(left) && is_goods(right))
             .map(|(left, right)| (left - right).abs() / left)
             .collect();
         Self {
-            fill_fraction: goods / mass.values.len() as f64,
+            fill_fraction: goods_cells / mass.values.len() as f64,
             thickness_variation: f64::from(quantile(&mut differences, 0.5)),
             height_variation: f64::from(quantile(&mut heights, 0.5)),
-            area_cm2: goods * scene.cell_cm2(),
+            area_cm2: goods_cells * scene.cell_cm2(),
         }
     }
 }

@@ -1,4 +1,7 @@
-//! Computes weights and findings for a located load, combining rules, a trained model and vendor reports.
+//! Computes weights of evidence and findings for a located load, combining rules, a trained model and vendor reports.
+//!
+//! A trained model either scores the image as a whole, or is a site model: one that was trained on a site's own scans
+//! and searches the image for objects. Marks are the image regions that are highlighted for an officer.
 
 pub(super) mod analysis;
 mod assessment;
@@ -43,7 +46,7 @@ impl RadiographyInterpreter {
     }
 
     /// Assesses two containers on one trailer separately, from left to right. Returns `None` unless the pass has ended
-    /// and shows two containers. [`Self::interpret`] returns the worse of the two.
+    /// and shows two containers. [`Self::interpret`] merges the two assessments, keeping the worse values.
     pub fn interpret_twins(&self, manifest: &Manifest) -> Option<[Interpretation; 2]> {
         let grid = self.grid.as_ref().filter(|_| self.finished)?;
         let load = Load::find(grid, self.view, manifest, &DeclaredGoods::from_manifest(manifest))?;
@@ -56,6 +59,7 @@ impl RadiographyInterpreter {
     fn merge_vendor_reports(&self, image: Option<ImageAssessment>) -> Interpretation {
         let vendor = VendorAssessment::from_reports(&self.reports);
         let mut findings = vendor.findings;
+        // `Shielded` means inconclusive. It is the worst and greatest value, so `max` picks the worse of two views.
         let (image_weights, mut ability) = match image {
             Some(image) => {
                 let result = (image.weights, image.ability.max(vendor.ability));
@@ -73,14 +77,14 @@ impl RadiographyInterpreter {
             let detail = format!("{} strips were rejected; the first: {reason}", self.strips_rejected);
             findings.push(Finding::new(FindingCode::ImageUnusable, "image_strip", detail));
         }
-        // A shielded view cannot rule out a threat, so its weights are never negative.
+        // An inconclusive view cannot rule out a threat, so its weights are never negative.
         let min_weight = if ability == Ability::Shielded { 0 } else { -WEIGHT_CAP };
         let mut weights = Weights::ZERO;
         for family in ThreatFamily::ALL {
-            // Both weights come from the same image, so take the maximum rather than the sum.
-            let reported = vendor.log_ratios[family.index()].map(log_ratio_to_weight);
-            if let Some(greater) = image_weights[family.index()].max(reported) {
-                weights = weights.with_weight(family, greater.max(min_weight));
+            // Our weight and the vendor's come from the same image, so take the maximum rather than the sum.
+            let vendor_weight = vendor.log_ratios[family.index()].map(log_ratio_to_weight);
+            if let Some(max_weight) = image_weights[family.index()].max(vendor_weight) {
+                weights = weights.with_weight(family, max_weight.max(min_weight));
             }
         }
         if matches!(self.scoring, ImageScoring::Unreadable) {
@@ -131,9 +135,9 @@ impl RadiographyInterpreter {
         Some((ImageFeatures::extract(&analysis), self.signature(&analysis)))
     }
 
-    /// Returns the windows that a site model would classify, filtered by `wanted`. Returns `None` if site models do not
+    /// Returns the windows that a site model would classify, filtered by `should_include`. Returns `None` if site models do not
     /// apply to this image.
-    pub fn candidates(&self, manifest: &Manifest, wanted: &dyn Fn(Bounds) -> bool) -> Option<Vec<Candidate>> {
+    pub fn candidates(&self, manifest: &Manifest, should_include: &dyn Fn(Bounds) -> bool) -> Option<Vec<Candidate>> {
         let grid = self.grid.as_ref()?;
         let load = Load::find(grid, self.view, manifest, &DeclaredGoods::from_manifest(manifest));
         let load = load.filter(|load| self.is_searchable(grid, load))?;
@@ -145,7 +149,7 @@ impl RadiographyInterpreter {
                 GreyDepth::detect_for_site_model(grid, load),
                 manifest,
             )?;
-            let found = candidates::find(grid, &scene, &anomaly::residual(&scene), wanted);
+            let found = candidates::find(grid, &scene, &anomaly::residual(&scene), should_include);
             Some(Vec::from_iter(found.into_iter().map(|(candidate, _)| candidate)))
         };
         match load.split_twins(grid, self.view, manifest) {
@@ -236,6 +240,7 @@ impl RadiographyInterpreter {
     ) {
         let fully_imaged = self.is_fully_imaged(analysis.grid, analysis.load);
         let signature = self.signature(analysis);
+        // A model may embed a separate site model for images that were exported with only 8 bits per pixel.
         let export_model = model
             .export_model()
             .filter(|_| analysis.scene.grey_depth == GreyDepth::Coarse);
@@ -283,8 +288,8 @@ impl RadiographyInterpreter {
         findings.extend(signature.map(|load_signature| load_signature.finding()));
     }
 
-    /// Returns whether a site model can search the image. It needs a side view with known container rows and enough
-    /// coverage, but accepts dark or degraded images.
+    /// Returns whether a site model can search the image. It needs a side view that covers enough of the load and in
+    /// which the container's rows are known, but accepts dark or degraded images.
     fn is_searchable(&self, grid: &Grid, load: &Load) -> bool {
         let rows_known = grid.is_located() || grid.raster().reported_rows().is_some();
         self.view == View::Side && rows_known && load.coverage >= MIN_USABLE_COVERAGE
@@ -307,7 +312,7 @@ fn mark_by_rules(analysis: &ImageAnalysis<'_>, marks: &mut Marks<'_>) {
     if let Some(packets) = analysis.machinery.as_ref().and_then(Machinery::suspected_packets) {
         marks.add_in_machinery(packets);
     }
-    // In a mostly unpenetrated load, the remaining anomalies are just edges.
+    // If the beam fails to penetrate much of the load, any anomalies that are found are just edges.
     if analysis.load.dark_fraction > MAX_USABLE_DARK_FRACTION {
         return;
     }
@@ -353,13 +358,13 @@ fn apply_whole_image_model(
             continue;
         };
         findings.push(finding);
-        let best = |denser: bool| {
+        let best_anomaly = |denser: bool| {
             let mut anomalies = analysis.search_results.anomalies.iter();
             anomalies.find(|anomaly| (anomaly.excess_kg > 0.0) == denser)
         };
         match (group, &analysis.machinery) {
             (FeatureGroup::Denser | FeatureGroup::Lighter, _) => {
-                best(group == FeatureGroup::Denser).inspect(|anomaly| marks.add_anomaly(anomaly));
+                best_anomaly(group == FeatureGroup::Denser).inspect(|anomaly| marks.add_anomaly(anomaly));
             }
             (FeatureGroup::Machinery, Some(unit)) => {
                 marks.add_in_machinery(unit.suspected_packets().unwrap_or(unit.thickest_block()))
@@ -370,7 +375,7 @@ fn apply_whole_image_model(
 }
 
 /// Returns the finding, if any, about the total mass or about a container declared empty.
-fn whole_load_finding(analysis: &ImageAnalysis<'_>, unmarked: bool) -> Option<Finding> {
+fn whole_load_finding(analysis: &ImageAnalysis<'_>, has_no_marks: bool) -> Option<Finding> {
     let ImageAnalysis { load, manifest, .. } = analysis;
     if let Some(contents) = &analysis.contents {
         if contents.is_load() {
@@ -378,7 +383,7 @@ fn whole_load_finding(analysis: &ImageAnalysis<'_>, unmarked: bool) -> Option<Fi
             return Some(Finding::new(FindingCode::LoadInEmpty, "image", detail));
         }
         let complete = !load.truncated && analysis.grid.row_counts(load.columns).lost == 0;
-        let verified = unmarked
+        let verified = has_no_marks
             && complete
             && load.coverage >= MIN_CLEAR_COVERAGE
             && load.dark_fraction <= 5.0 * MAX_CLEAR_DARK_FRACTION;

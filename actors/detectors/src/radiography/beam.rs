@@ -18,7 +18,7 @@ use portcullis_domain::reading::TRANSMISSION_FULL;
 /// Mass cannot be measured below this transmission, which is about 28 cm of steel at 6 MV.
 pub(super) const PENETRATION_LIMIT: f64 = 4e-4;
 
-/// The supported range of endpoint energies, in keV.
+/// The supported range of endpoint energies (a beam's highest photon energy), in keV.
 pub const ENDPOINTS_KEV: std::ops::RangeInclusive<u32> = 2_000..=10_000;
 
 const TABLE_LEN: usize = 17;
@@ -84,13 +84,13 @@ impl Material {
 
 /// Interpolates a table on a log-log scale. The result is constant outside the table's range.
 fn interpolate(values: &[f64; TABLE_LEN], mev: f64) -> f64 {
-    let above = ENERGIES_MEV.partition_point(|energy| *energy < mev);
-    match above {
+    let upper_index = ENERGIES_MEV.partition_point(|energy| *energy < mev);
+    match upper_index {
         0 => values[0],
         TABLE_LEN => values[TABLE_LEN - 1],
         _ => {
-            let fraction = (mev / ENERGIES_MEV[above - 1]).ln() / (ENERGIES_MEV[above] / ENERGIES_MEV[above - 1]).ln();
-            values[above - 1] * (values[above] / values[above - 1]).powf(fraction)
+            let fraction = (mev / ENERGIES_MEV[upper_index - 1]).ln() / (ENERGIES_MEV[upper_index] / ENERGIES_MEV[upper_index - 1]).ln();
+            values[upper_index - 1] * (values[upper_index] / values[upper_index - 1]).powf(fraction)
         }
     }
 }
@@ -113,7 +113,7 @@ impl TransmissionCurve {
             .map(|mass| {
                 let transmitted: f64 = attenuation
                     .iter()
-                    .map(|(per_mass, weight)| weight * (-per_mass * f64::from(mass)).exp())
+                    .map(|(coefficient, weight)| weight * (-coefficient * f64::from(mass)).exp())
                     .sum();
                 (transmitted / total).ln()
             })
@@ -121,21 +121,22 @@ impl TransmissionCurve {
         Self { log_transmissions }
     }
 
-    /// Converts a log transmission to areal mass in g/cm². The mass is negative if the transmission exceeds open beam.
-    fn mass(&self, log: f64) -> f64 {
-        self.interpolate_mass(self.first_below(log), log)
+    /// Converts a log transmission to areal mass in g/cm². The mass is negative if the transmission exceeds that of the
+    /// unobstructed beam.
+    fn mass(&self, log_transmission: f64) -> f64 {
+        self.interpolate_mass(self.first_below(log_transmission), log_transmission)
     }
 
-    /// Returns the index of the first entry that is at most `log`.
-    fn first_below(&self, log: f64) -> usize {
-        self.log_transmissions.partition_point(|value| *value > log)
+    /// Returns the index of the first entry that is at most `log_transmission`.
+    fn first_below(&self, log_transmission: f64) -> usize {
+        self.log_transmissions.partition_point(|value| *value > log_transmission)
     }
 
     /// Like [`TransmissionCurve::mass`], with a precomputed [`TransmissionCurve::first_below`].
-    fn interpolate_mass(&self, first_below: usize, log: f64) -> f64 {
-        let above = first_below.clamp(1, self.log_transmissions.len() - 1);
-        let (low, high) = (self.log_transmissions[above - 1], self.log_transmissions[above]);
-        ((above - 1) as f64 + (low - log) / (low - high)).min(f64::from(MAX_AREAL_MASS))
+    fn interpolate_mass(&self, first_below: usize, log_transmission: f64) -> f64 {
+        let upper_index = first_below.clamp(1, self.log_transmissions.len() - 1);
+        let (low, high) = (self.log_transmissions[upper_index - 1], self.log_transmissions[upper_index]);
+        ((upper_index - 1) as f64 + (low - log_transmission) / (low - high)).min(f64::from(MAX_AREAL_MASS))
     }
 
     /// Returns the log transmission of an areal mass, extrapolating linearly below 0.
@@ -151,7 +152,8 @@ pub(super) struct Beam {
     curves: [TransmissionCurve; 4],
     /// The cellulose-equivalent areal mass of each corrected pixel value, in g/cm².
     mass_by_level: Vec<f32>,
-    /// For each material, the first curve index that transmits no more than 0, 1, 2, ... g/cm² of cellulose.
+    /// Starting points for searching `curves`. Entry `[material][n]` is the first index at which that material
+    /// transmits no more than `n` g/cm² of cellulose does.
     index_by_cellulose_mass: [Vec<usize>; 4],
 }
 
@@ -192,7 +194,7 @@ impl Beam {
             .collect();
         let index_by_cellulose_mass = curves.each_ref().map(|curve| {
             let cellulose = curves[0].log_transmissions.iter();
-            cellulose.map(|log| curve.first_below(*log)).collect()
+            cellulose.map(|log_transmission| curve.first_below(*log_transmission)).collect()
         });
         Self {
             curves,
@@ -209,10 +211,10 @@ impl Beam {
         let pixel = (transmission * f64::from(TRANSMISSION_FULL))
             .max(0.0)
             .min(f64::from(u16::MAX));
-        // This rounds ties to even, which the next line corrects.
+        // `nearest` rounds ties to even. `tie_correction` adds 1 if that rounded a tie down.
         let nearest = (pixel + ROUNDING_BIAS) - ROUNDING_BIAS;
-        let up = if pixel - nearest >= 0.5 { 1.0 } else { 0.0 };
-        (nearest + up + ROUNDING_BIAS).to_bits() as u16
+        let tie_correction = if pixel - nearest >= 0.5 { 1.0 } else { 0.0 };
+        (nearest + tie_correction + ROUNDING_BIAS).to_bits() as u16
     }
 
     /// Returns the cellulose-equivalent areal mass for a [`Beam::pixel_level`], in g/cm².
@@ -225,9 +227,9 @@ impl Beam {
     #[inline(always)]
     pub(super) fn cellulose_mass_sum(&self, levels: &[u16]) -> f32 {
         // One bounds check instead of one for each level.
-        let (by_pixel, mut sum) = (&self.mass_by_level[..1 << 16], 0.0);
+        let (mass_by_level, mut sum) = (&self.mass_by_level[..1 << 16], 0.0);
         for level in levels {
-            sum += by_pixel[usize::from(*level)];
+            sum += mass_by_level[usize::from(*level)];
         }
         sum
     }
@@ -237,16 +239,16 @@ impl Beam {
         match material {
             Material::Cellulose => cellulose,
             _ => {
-                let log = self.curves[0].log_transmission(cellulose);
+                let log_transmission = self.curves[0].log_transmission(cellulose);
                 let curve = &self.curves[material as usize];
-                // The target is only a step or two past the precomputed index, so search linearly.
+                // The entry sought is only a step or two past the precomputed index, so search linearly.
                 let index = (cellulose.max(0.0) as usize).min(usize::from(MAX_AREAL_MASS));
                 let from = self.index_by_cellulose_mass[material as usize][index];
                 let steps = curve.log_transmissions[from..]
                     .iter()
-                    .take_while(|value| **value > log)
+                    .take_while(|value| **value > log_transmission)
                     .count();
-                curve.interpolate_mass(from + steps, log)
+                curve.interpolate_mass(from + steps, log_transmission)
             }
         }
     }

@@ -1,8 +1,9 @@
-//! Detects and interpolates dead detector rows, including those that the reference readings miss.
+//! Detects and interpolates dead detector rows, including those that look healthy in the scanner's calibration
+//! readings.
 //!
-//! A working row eventually reads open beam, and its value changes as the vehicle passes. A row is dead if it stays
-//! dark or constant while the rows on both sides do not. A steel edge can be equally thin and dark, but its row reads
-//! open beam before the vehicle arrives.
+//! A working row eventually reads open beam (full brightness, with nothing in the way), and its value changes as the
+//! vehicle passes. A row is dead if it stays dark or constant while the rows on both sides do not. A steel edge can be
+//! equally thin and dark, but its row reads open beam before the vehicle arrives.
 
 use std::ops::Range;
 
@@ -20,7 +21,7 @@ const STUCK_ROW_DETECTOR: DipDetector = DipDetector {
     neighbour_min: 0.2,
 };
 
-/// Matches a run of rows whose values are below `ratio` times those of the adjacent rows.
+/// Finds a dip: a run of consecutive rows whose values are below `ratio` times those of the adjacent rows.
 struct DipDetector {
     ratio: f32,
     /// The minimum value of the adjacent rows, as a fraction of open beam.
@@ -28,18 +29,18 @@ struct DipDetector {
 }
 
 impl DipDetector {
-    /// Flags matching runs of up to `max_run` rows in `dead`. `above` is the value assumed above the first row.
-    fn mark(&self, values: &[u16], above: u16, max_run: usize, dead: &mut [bool]) {
+    /// Flags matching runs of up to `max_run` rows in `dead`. `value_above_image` is the value assumed above the first row.
+    fn mark(&self, values: &[u16], value_above_image: u16, max_run: usize, dead: &mut [bool]) {
         let neighbour_min = self.neighbour_min * f32::from(TRANSMISSION_FULL);
         let mut first = 0;
         while first < values.len() {
-            let before = f32::from(first.checked_sub(1).map_or(above, |row| values[row]));
-            let low = |value: &&u16| f32::from(**value) < self.ratio * before;
-            let run = &values[first..][..values[first..].iter().take(max_run + 1).take_while(low).count()];
+            let previous_value = f32::from(first.checked_sub(1).map_or(value_above_image, |row| values[row]));
+            let is_low = |value: &&u16| f32::from(**value) < self.ratio * previous_value;
+            let run = &values[first..][..values[first..].iter().take(max_run + 1).take_while(is_low).count()];
             let end = first + run.len();
-            let neighbour = values.get(end).map_or(before, |after| before.min(f32::from(*after)));
-            let deep = run.iter().all(|value| f32::from(*value) < self.ratio * neighbour);
-            if (1..=max_run).contains(&run.len()) && neighbour >= neighbour_min && deep {
+            let neighbour = values.get(end).map_or(previous_value, |after| previous_value.min(f32::from(*after)));
+            let is_dip = run.iter().all(|value| f32::from(*value) < self.ratio * neighbour);
+            if (1..=max_run).contains(&run.len()) && neighbour >= neighbour_min && is_dip {
                 dead[first..end].fill(true);
                 first = end;
             }

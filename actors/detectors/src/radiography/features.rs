@@ -9,12 +9,12 @@ use super::goods::{self, Packing};
 
 /// Inner width of a container, in centimetres: the beam's path length through the goods.
 const CONTAINER_WIDTH_CM: f64 = 235.0;
-/// The minimum score of a counted anomaly.
+/// Anomalies with a lower score are left out of the features for the number and total mass of anomalies.
 const COUNTED_SCORE_MIN: f64 = 1.8;
 
 /// The number of features from [`anomaly_features`].
 const ANOMALY_FEATURE_COUNT: usize = 3 * WINDOW_SIZES_MM.len() + 12;
-/// The exclusive end index of each feature group.
+/// Each `*_END` constant is the exclusive end index of one [`FeatureGroup`] in the feature vector.
 const DENSER_END: usize = ANOMALY_FEATURE_COUNT + WINDOW_SIZES_MM.len();
 const LIGHTER_END: usize = DENSER_END + ANOMALY_FEATURE_COUNT;
 const SILHOUETTES_END: usize = LIGHTER_END + 4;
@@ -22,7 +22,8 @@ const LOAD_END: usize = SILHOUETTES_END + 7;
 const DARK_END: usize = LOAD_END + 1;
 const MACHINERY_END: usize = DARK_END + 2;
 const MASS_END: usize = MACHINERY_END + 2;
-/// The number of features that do not depend on per-chapter statistics. The last is the declared packing.
+/// The number of features that do not depend on statistics for the declared category of goods (Harmonised System
+/// chapter). The last of these features is the declared packing.
 pub(super) const IMAGE_FEATURE_COUNT: usize = MASS_END + 1;
 /// The number of load statistics (traits) that are compared with typical values for the declared chapter.
 pub const LOAD_TRAIT_COUNT: usize = 4;
@@ -99,7 +100,9 @@ pub(super) enum ImageCondition {
     BitDepth,
     PixelSize,
     Thickness,
+    /// The percentage of the load that the beam does not penetrate.
     Dark,
+    /// The load's irregularity: the median error when each column is predicted from similar columns.
     Misfit,
 }
 
@@ -157,14 +160,14 @@ impl ImageFeatures {
             ..
         } = analysis;
         let appearance = Appearance::measure(&analysis.scene);
-        let largest = search_results.silhouettes.first();
+        let largest_silhouette = search_results.silhouettes.first();
         let mut required = anomaly_features(search_results, Sign::Denser);
         required.extend(search_results.windows.row_scores.map(f64::from));
         required.extend(anomaly_features(search_results, Sign::Lighter));
         required.extend([
             search_results.silhouettes.len() as f64,
-            largest.map_or(0.0, |silhouette| silhouette.kg),
-            largest.map_or(0.0, |silhouette| f64::from(silhouette.areal_mass)),
+            largest_silhouette.map_or(0.0, |silhouette| silhouette.kg),
+            largest_silhouette.map_or(0.0, |silhouette| f64::from(silhouette.areal_mass)),
             search_results.cavity_cm2 / 10_000.0,
             analysis.load.median_areal_mass,
             appearance.fill_fraction,
@@ -175,10 +178,10 @@ impl ImageFeatures {
             f64::from(analysis.load.reefer_unit_columns.is_some()),
             analysis.load.dark_fraction,
         ]);
-        let unit = analysis.machinery.as_ref();
+        let reefer_unit = analysis.machinery.as_ref();
         let optional = [
-            unit.map(|unit| f64::from(unit.evaporator.areal_mass)),
-            unit.map(|unit| f64::from(unit.compressor.areal_mass)),
+            reefer_unit.map(|reefer_unit| f64::from(reefer_unit.evaporator.areal_mass)),
+            reefer_unit.map(|reefer_unit| f64::from(reefer_unit.compressor.areal_mass)),
             mass.as_ref().map(|mass| mass.log_ratio),
             mass.as_ref().map(|mass| mass.excess_kg / mass.sigma_kg),
             (analysis.packing != Packing::Unknown).then_some(f64::from(analysis.packing as u8)),

@@ -15,7 +15,7 @@ pub(super) enum Packing {
     Homogeneous,
     /// One kind of goods in cartons, bales or drums, or on pallets.
     Packed,
-    /// Groupage, or machines and their parts, which are dense in places.
+    /// Several kinds of goods, or machines and their parts, which are dense in places.
     Mixed,
     /// The goods have no usable commodity code.
     Unknown,
@@ -74,8 +74,8 @@ impl DeclaredGoods {
     }
 }
 
-/// Returns the declared Harmonised System chapters and their mass fractions. Empty unless every item has a valid
-/// chapter.
+/// Returns the declared Harmonised System chapters (the first two digits of the commodity codes) and their mass
+/// fractions. Empty unless every item has a valid chapter.
 ///
 /// Items are weighted equally if any of them has no mass.
 pub(super) fn declared_chapters(manifest: &Manifest) -> Vec<(u8, f64)> {

@@ -22,9 +22,10 @@ pub(super) struct Grid {
     view: View,
     /// No more strips are expected.
     finished: bool,
-    /// This and `rectified` are computed lazily and reset by each strip. They are separate because an outline only
-    /// needs the vehicle.
+    /// Computed lazily, and reset whenever a strip is added.
     vehicle: OnceLock<Option<Vehicle>>,
+    /// Computed lazily and reset like `vehicle`. Cached separately, because the container's outline can be found
+    /// without rectifying the image.
     rectified: OnceLock<Rectified>,
 }
 
@@ -162,8 +163,8 @@ impl Grid {
         self.vehicle().is_some()
     }
 
-    pub(super) fn beam(&self, energy: usize) -> Option<&Beam> {
-        self.raster.beam(energy)
+    pub(super) fn beam(&self, energy_index: usize) -> Option<&Beam> {
+        self.raster.beam(energy_index)
     }
 
     /// Returns `(columns, rows)` in cells.
@@ -178,11 +179,11 @@ impl Grid {
 
     /// Returns a cell's mean cellulose-equivalent areal mass in g/cm², or `None` if too few of its pixels have arrived.
     #[inline]
-    pub(super) fn areal_mass(&self, column: usize, row: usize, energy: usize) -> Option<f64> {
-        self.cell(column, row).map(|cell| f64::from(cell.areal_mass[energy]))
+    pub(super) fn areal_mass(&self, column: usize, row: usize, energy_index: usize) -> Option<f64> {
+        self.cell(column, row).map(|cell| f64::from(cell.areal_mass[energy_index]))
     }
 
-    /// Like `areal_mass`, but in the frame of `body`. `row` may be below the floor.
+    /// Like `areal_mass`, but in the coordinate system of `body`. `row` may be below the floor.
     pub(super) fn areal_mass_in_body(&self, body: &ContainerBody, column: usize, row: usize) -> Option<f32> {
         sample(&self.raster, body.frame, column, row).map(|cell| cell.areal_mass[0])
     }
@@ -225,12 +226,12 @@ impl Grid {
     /// Counts the container's pixel columns in which the beam intensity changed too much to be corrected.
     pub(super) fn count_unsteady_columns(&self) -> usize {
         let bodies = self.vehicle().map(|vehicle| &vehicle.bodies);
-        let has_headroom = |column: &usize| {
+        let has_air_above_roof = |column: &usize| {
             let at = *column as f64;
-            let within = bodies.is_none_or(|bodies| bodies.iter().any(|body| body.columns.contains(column)));
-            within && self.roof_row(at) >= Raster::MIN_HEADROOM_ROWS
+            let in_container = bodies.is_none_or(|bodies| bodies.iter().any(|body| body.columns.contains(column)));
+            in_container && self.roof_row(at) >= Raster::MIN_HEADROOM_ROWS
         };
-        self.raster.uncorrected_columns().filter(has_headroom).count()
+        self.raster.uncorrected_columns().filter(has_air_above_roof).count()
     }
 
     /// The pixel row of the top of the roof in a column.
@@ -241,8 +242,8 @@ impl Grid {
 
     /// Counts the total and dead pixel rows that cross the given grid columns.
     pub(super) fn row_counts(&self, (from, to): (usize, usize)) -> RowCounts {
-        let [a, b, c, d] = self.pixel_corners([from as f64, 0.0, to as f64, self.size().1 as f64]);
-        let rows = a.1.min(b.1) as usize..c.1.max(d.1) as usize;
+        let [top_left, top_right, bottom_right, bottom_left] = self.pixel_corners([from as f64, 0.0, to as f64, self.size().1 as f64]);
+        let rows = top_left.1.min(top_right.1) as usize..bottom_right.1.max(bottom_left.1) as usize;
         let dead = self.raster.dead_rows();
         RowCounts {
             total: rows.len(),

@@ -15,22 +15,24 @@ use super::locate::{ContainerBody, END_FRAME_MIN_MM, FloorSource, ReeferUnit, Si
 use super::outline::Outline;
 use super::size_type::SizeType;
 
-/// Areal mass of two 1.6 mm corrugated steel walls, in g/cm²: 2 x 0.16 cm x 7.86 g/cm³ x 1.2 for the corrugation. The
-/// standard deviation covers sheets of 1.5 to 2 mm.
+/// Areal mass of two 1.6 mm corrugated steel walls, in g/cm²: 2 x 0.16 cm x 7.86 g/cm³ x 1.2 for the corrugation.
 pub(super) const WALLS_MASS: f64 = 3.0;
+/// The standard deviation of `WALLS_MASS`. Covers sheets of 1.5 to 2 mm.
 const WALLS_SIGMA: f64 = 0.3;
 /// Areal mass of a reefer's two insulated walls, in g/cm²: thin steel or aluminium skins, foam and lining.
 const INSULATED_WALLS_MASS: f64 = 4.5;
 const INSULATED_SIGMA: f64 = 1.2;
-/// Areal mass of the roof and floor, in g/cm²: one wall sheet, 28 mm of plywood and an average of 2.2 for cross
-/// members. The standard deviation covers variation in the sheet, and members of 3 to 4.5 mm.
+/// Areal mass of the roof and floor, in g/cm²: one wall sheet, 28 mm of plywood and an average of 2.2 g/cm² for cross
+/// members.
 const ROOF_AND_FLOOR_MASS: f64 = 5.9;
+/// The standard deviation of `ROOF_AND_FLOOR_MASS`. Covers variation in the sheet, and cross members of 3 to 4.5 mm.
 const ROOF_AND_FLOOR_SIGMA: f64 = 0.8;
 /// Like `ROOF_AND_FLOOR_MASS`, with insulation.
 const INSULATED_ROOF_AND_FLOOR_MASS: f64 = 7.4;
-/// The imaged and declared lengths may differ by this factor, because column spacing depends on vehicle speed. Lengths
-/// are corrected beyond `LENGTH_TOLERANCE`, which covers doors and rounding to cells.
+/// The imaged and declared lengths may differ by this factor, because column spacing depends on vehicle speed.
 const MAX_LENGTH_RATIO: f64 = 1.25;
+/// If the imaged and declared lengths differ by more than this factor, the image is rescaled to the declared length.
+/// Smaller differences come from the doors and from rounding to cells.
 const LENGTH_TOLERANCE: f64 = 1.04;
 /// The areal mass of a container filled with solid steel, in g/cm².
 const MAX_AREAL_MASS: f64 = 235.0 * 7.86;
@@ -63,8 +65,9 @@ pub(super) struct Load {
     pub(super) truncated: bool,
     /// The unpenetrated fraction of the imaged area. With two containers, the larger of their fractions.
     pub(super) dark_fraction: f64,
-    /// The mass of the goods in the imaged columns. `sigma_kg` is its standard deviation.
+    /// The mass of the goods in the imaged columns.
     pub(super) goods_kg: f64,
+    /// The standard deviation of `goods_kg`.
     pub(super) sigma_kg: f64,
     /// Upper bound on additional mass in the unpenetrated area.
     pub(super) hidden_kg_max: f64,
@@ -144,8 +147,8 @@ impl Extent {
         };
         let ratio = (imaged_mm / declared_mm).max(declared_mm / imaged_mm);
         // A short length is not a mismatch if an end is out of view.
-        let measured = complete || imaged_mm > declared_mm;
-        if measured && ratio <= MAX_LENGTH_RATIO {
+        let length_is_conclusive = complete || imaged_mm > declared_mm;
+        if length_is_conclusive && ratio <= MAX_LENGTH_RATIO {
             extent.length_scale = if ratio > LENGTH_TOLERANCE {
                 declared_mm / imaged_mm
             } else {
@@ -154,22 +157,23 @@ impl Extent {
         } else {
             extent.expected_columns +=
                 (declared_mm - imaged_mm - END_FRAME_MIN_MM).max(0.0) / cell_mm * bodies.len() as f64;
-            if measured {
+            if length_is_conclusive {
                 extent.length = LengthCheck::Mismatch { imaged_mm, declared_mm };
             }
         }
         Some(extent)
     }
 
-    /// The end with the reefer unit, or else the front of the vehicle.
+    /// Returns the container's front: the end with the reefer unit, or else the front of the vehicle.
     fn front(&self, grid: &Grid) -> Side {
-        let by_unit = self.reefer_unit.as_ref().map(|unit| unit.side);
-        by_unit.or_else(|| grid.vehicle()?.front).unwrap_or(Side::Left)
+        let reefer_side = self.reefer_unit.as_ref().map(|unit| unit.side);
+        reefer_side.or_else(|| grid.vehicle()?.front).unwrap_or(Side::Left)
     }
 }
 
-/// Returns whether a container end is outside the image. An image cropped to the container also has no air around it,
-/// but is recognised by its matching ends and declared length.
+/// Returns whether a container end is outside the image. An image that is cropped exactly to the container shows no air
+/// beyond the ends either. It does not count as truncated if it has the declared length and its ends look alike: both
+/// show a corner post, or neither does.
 fn is_truncated(grid: &Grid, size_type: SizeType) -> bool {
     match grid.vehicle().map_or(&[][..], |vehicle| &vehicle.bodies) {
         [body] if !body.complete => {
@@ -189,17 +193,17 @@ fn is_truncated(grid: &Grid, size_type: SizeType) -> bool {
 /// Returns the larger unpenetrated fraction of two containers, so that a light container cannot offset a dark one.
 /// Returns `None` unless there are two.
 fn max_twin_dark_fraction(grid: &Grid, (from, to): (usize, usize)) -> Option<f64> {
-    let share = |body: &ContainerBody| {
+    let dark_fraction = |body: &ContainerBody| {
         let columns = body.columns.start.max(from)..body.columns.end.min(to);
         let cells = columns.flat_map(|column| (0..body.rows).map(move |row| (column, row)));
-        let (dark, area) = cells.fold((0.0, 0.0), |(dark, area), (column, row)| {
-            let cell = grid.area_cm2(column, row);
-            (dark + if grid.is_dark(column, row) { cell } else { 0.0 }, area + cell)
+        let (dark_area, area) = cells.fold((0.0, 0.0), |(dark_area, area), (column, row)| {
+            let cell_area = grid.area_cm2(column, row);
+            (dark_area + if grid.is_dark(column, row) { cell_area } else { 0.0 }, area + cell_area)
         });
-        if area > 0.0 { dark / area } else { 1.0 }
+        if area > 0.0 { dark_area / area } else { 1.0 }
     };
     let twins = grid.vehicle().filter(|vehicle| vehicle.bodies.len() > 1)?;
-    twins.bodies.iter().map(share).reduce(f64::max)
+    twins.bodies.iter().map(dark_fraction).reduce(f64::max)
 }
 
 /// Returns the uncertainty of the floor's position, in rows.
@@ -238,20 +242,20 @@ impl Load {
                 .sum()
         };
         let walls_as_goods = to_goods_mass(wall_mass);
-        let (mut goods_g, mut area, mut dark, mut seen_columns) = (0.0, 0.0, 0.0, 0_usize);
+        let (mut goods_g, mut area, mut dark_area, mut seen_columns) = (0.0, 0.0, 0.0, 0_usize);
         let mut goods_masses = Vec::new();
         let mut floor_sigma_g = 0.0;
         for column in from..to {
             let mut bottom_cell_g = None;
             for row in 0..rows {
-                let Some(areal) = grid.areal_mass(column, row, 0) else {
+                let Some(areal_mass) = grid.areal_mass(column, row, 0) else {
                     continue;
                 };
-                let cell = grid.area_cm2(column, row) * extent.length_scale;
-                goods_masses.extend(Some(areal - wall_mass).filter(|goods| *goods > goods_threshold));
-                goods_g += *bottom_cell_g.insert((to_goods_mass(areal) - walls_as_goods) * cell);
-                area += cell;
-                dark += if grid.is_dark(column, row) { cell } else { 0.0 };
+                let cell_area = grid.area_cm2(column, row) * extent.length_scale;
+                goods_masses.extend(Some(areal_mass - wall_mass).filter(|goods| *goods > goods_threshold));
+                goods_g += *bottom_cell_g.insert((to_goods_mass(areal_mass) - walls_as_goods) * cell_area);
+                area += cell_area;
+                dark_area += if grid.is_dark(column, row) { cell_area } else { 0.0 };
             }
             seen_columns += usize::from(bottom_cell_g.is_some());
             floor_sigma_g += bottom_cell_g.unwrap_or(0.0) * grid.body_at(column as f64).map_or(0.0, floor_sigma_rows);
@@ -278,13 +282,13 @@ impl Load {
             length: extent.length,
             truncated: is_truncated(grid, size_type),
             dark_fraction: max_twin_dark_fraction(grid, (from, to)).unwrap_or(if area > 0.0 {
-                dark / area
+                dark_area / area
             } else {
                 1.0
             }),
             goods_kg,
             sigma_kg: (declared.relative_sigma() * goods_kg).hypot((walls_sigma * area).hypot(floor_sigma_g) / 1_000.0),
-            hidden_kg_max: dark * MAX_AREAL_MASS / 1_000.0,
+            hidden_kg_max: dark_area * MAX_AREAL_MASS / 1_000.0,
             wall_mass,
             goods_threshold,
             median_areal_mass: median(&mut goods_masses),
@@ -292,7 +296,8 @@ impl Load {
     }
 
     /// Returns the grid and load of each container, from left to right, if there are exactly two. Mass and length are
-    /// not checked per container: either may be the declared one, and the truck's speed may have changed between them.
+    /// not checked per container: the manifest could belong to either container, and the truck's speed may have changed
+    /// between them.
     pub(super) fn split_twins(&self, grid: &Grid, view: View, manifest: &Manifest) -> Option<[(Grid, Self); 2]> {
         let [left, right] = grid.split_twins()?.map(|grid| {
             let load = Self {
@@ -313,7 +318,7 @@ impl Load {
         let (cell_width, cell_height) = grid.cell_mm();
         let [left, top, width, height] = bounds_mm;
         let (from, to) = (left / cell_width, (left + width) / cell_width);
-        let [a, b, c, d] = grid.pixel_corners([from, top / cell_height, to, (top + height) / cell_height]);
+        let [top_left, top_right, bottom_right, bottom_left] = grid.pixel_corners([from, top / cell_height, to, (top + height) / cell_height]);
         let body = grid.body_at(from.midpoint(to));
         let columns = body.map_or(0..grid.size().0, |body| body.columns.clone());
         let from_front = match self.front {
@@ -326,10 +331,10 @@ impl Load {
             height / 1_000.0,
             top / 1_000.0,
             view.row_origin_label(),
-            a.0.min(d.0),
-            a.1.min(b.1),
-            b.0.max(c.0),
-            c.1.max(d.1),
+            top_left.0.min(bottom_left.0),
+            top_left.1.min(top_right.1),
+            top_right.0.max(bottom_right.0),
+            bottom_right.1.max(bottom_left.1),
         )
     }
 }
@@ -373,13 +378,13 @@ fn materials(grid: &Grid, columns: (usize, usize), declared: &DeclaredGoods, wal
 /// Returns the material for which the two energies agree best on the mass. Returns `None` with a single energy or too
 /// little mass.
 fn dual_energy_material(grid: &Grid, columns: (usize, usize), wall_mass: f64) -> Option<Material> {
-    let (low, high) = (grid.beam(0)?, grid.beam(1)?);
+    let (low_energy_beam, high_energy_beam) = (grid.beam(0)?, grid.beam(1)?);
     let (_, rows) = grid.size();
     let cells: Vec<(f64, f64)> = (columns.0..columns.1)
         .flat_map(|column| (0..rows).map(move |row| (column, row)))
         .filter(|(column, row)| !grid.is_dark(*column, *row))
         .filter_map(|(column, row)| Some((grid.areal_mass(column, row, 0)?, grid.areal_mass(column, row, 1)?)))
-        .filter(|(areal, _)| *areal > wall_mass + MIN_DUAL_ENERGY_MASS)
+        .filter(|(areal_mass, _)| *areal_mass > wall_mass + MIN_DUAL_ENERGY_MASS)
         .collect();
     if cells.is_empty() {
         return None;
@@ -387,8 +392,8 @@ fn dual_energy_material(grid: &Grid, columns: (usize, usize), wall_mass: f64) ->
     let disagreement = |material: Material| {
         let (a, b) = cells.iter().fold((0.0, 0.0), |(a, b), (at_low, at_high)| {
             (
-                a + low.cellulose_to_material(*at_low, material),
-                b + high.cellulose_to_material(*at_high, material),
+                a + low_energy_beam.cellulose_to_material(*at_low, material),
+                b + high_energy_beam.cellulose_to_material(*at_high, material),
             )
         });
         ((a - b) / (a + b)).abs()

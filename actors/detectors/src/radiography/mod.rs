@@ -23,16 +23,18 @@
 //! own object search, and compares the load's appearance (`signature`) with the declared goods.
 //!
 //! # Image quality
-//! The ability is `Shielded` (inconclusive) until the pass ends. It remains so if less than half the container was
-//! scanned, more than a quarter of the scanned area is unpenetrated, the finished image lacks an end of the container,
-//! or neither the image nor the scanner locates the container.
+//! Each result has a detection capability, which states how well the load could be observed. It is `Shielded`
+//! (inconclusive) until the pass ends. It remains so if less than half the container was scanned, more than a quarter
+//! of the scanned area is unpenetrated, the finished image lacks an end of the container, or neither the image nor the
+//! scanner locates the container.
 //!
-//! The ability is `Degraded` if a noticeable part is missing or dark, no container is found in the reported rows, or
-//! its length does not match the declaration (see `quality`).
+//! The detection capability is `Degraded` if a noticeable part is missing or dark, no container is found in the rows
+//! where the scanner reports one, or its length does not match the declaration (see `quality`).
 //!
 //! # Limits
 //! Rays are treated as horizontal. Their longer paths at the edges of the fan are included in the mass error of 4 to 8
-//! %. Scatter is not corrected. Goods are assumed to consist of the predominant material of their HS chapter.
+//! %. Scatter is not corrected. Goods are assumed to consist of the predominant material of their category
+//! (Harmonised System chapter).
 
 mod anomaly;
 mod appearance;
@@ -86,11 +88,13 @@ const MODEL_VERSION: &str = "radiography-learned/4";
 /// The maximum number of threat reports per pass. Further reports are ignored.
 pub const REPORTS_MAX: usize = 16;
 
-/// The view is shielded below this scanned fraction of the load, and degraded below [`MIN_CLEAR_COVERAGE`].
+/// The image is inconclusive if less than this fraction of the load was scanned.
 const MIN_USABLE_COVERAGE: f64 = 0.5;
+/// The image is degraded if less than this fraction of the load was scanned.
 const MIN_CLEAR_COVERAGE: f64 = 0.93;
-/// The view is shielded above this unpenetrated fraction of the load, and degraded above [`MAX_CLEAR_DARK_FRACTION`].
+/// The image is inconclusive if the beam failed to penetrate more than this fraction of the load.
 const MAX_USABLE_DARK_FRACTION: f64 = 0.25;
+/// The image is degraded if the beam failed to penetrate more than this fraction of the load.
 const MAX_CLEAR_DARK_FRACTION: f64 = 0.01;
 /// `push_strip` requests a new interpretation each time the image grows by this length.
 const UPDATE_INTERVAL_MM: f64 = 500.0;
@@ -106,7 +110,7 @@ pub enum View {
 }
 
 impl View {
-    /// Returns the phrase that follows a row distance in findings.
+    /// Returns the words that say where rows are measured from, as in "0.60 m below the roof".
     fn row_origin_label(self) -> &'static str {
         match self {
             Self::Side => "below the roof",

@@ -6,8 +6,8 @@
 //!
 //! # Abstaining
 //! Trees do not extrapolate reliably. A model records the range of scanners and loads in its training data
-//! (`training`), and abstains outside that range. Algorithm 1 models have no such record and use different features.
-//! They still load with an unchanged digest, but always abstain.
+//! (`training`), and abstains outside that range. Models in the oldest format (`ALGORITHM_LEGACY`) have no such record
+//! and use different features. They still load with an unchanged digest, but always abstain.
 //!
 //! # Comparison with the declared goods
 //! The model stores the typical packing density, variation between packages and variation in height for each Harmonised
@@ -37,13 +37,14 @@ use crate::tree::{self, Tree, check_count, put_list, put_trees, take_list, take_
 const MAGIC: [u8; 6] = *b"PCIMAG";
 /// The algorithm version of tree models, which defines their features and scoring. Unknown versions are rejected.
 const ALGORITHM_TREES: u16 = 2;
-/// Site models, which have a different layout.
+/// The algorithm version of site models, which are trained on one site's own scans and are encoded differently.
 const ALGORITHM_SITE: u16 = 3;
-/// Site models with baselines for reefer units, floors or end walls.
+/// The algorithm version of site models that include reference pictures (baselines) of reefer units, floors or end
+/// walls.
 const ALGORITHM_SITE_STRUCTURES: u16 = 4;
-/// Tree models with an embedded site model for 8-bit exports.
+/// The algorithm version of tree models that embed a site model for images exported with 8 bits per pixel.
 const ALGORITHM_EXPORTS: u16 = 5;
-/// Tree models that do not record their training ranges.
+/// The algorithm version of tree models that do not record their training ranges.
 const ALGORITHM_LEGACY: u16 = 1;
 const MAX_NAME_BYTES: usize = 200;
 /// The maximum number of concealment methods per view.
@@ -110,8 +111,9 @@ impl GoodsBaseline {
         features.values.into_iter().chain(comparison).collect()
     }
 
-    /// Returns the natural-log likelihood ratio of other chapters to the declared chapters, followed by each trait's
-    /// z-score against the declared chapters. Returns `None` unless goods and mass are declared.
+    /// Compares the load with the declared chapters. The first value is a natural-log likelihood ratio, which is
+    /// positive if the load fits other chapters better. The remaining values are each trait's z-score against the
+    /// declared chapters. Returns `None` unless goods and mass are declared.
     fn compare_with_declared(&self, features: &ImageFeatures) -> Option<[f64; 1 + LOAD_TRAIT_COUNT]> {
         /// Z-scores are clamped, because the normal model is unreliable in its tails.
         const MAX_Z_SCORE: f64 = 4.0;
@@ -119,8 +121,8 @@ impl GoodsBaseline {
         let traits = features.traits.filter(|_| !features.chapters.is_empty())?;
         let log_likelihood = |centre: &dyn Fn(usize) -> f64, spread: &dyn Fn(usize) -> f64| -> f64 {
             let term = |(index, value): (usize, &f64)| {
-                let deviations = ((value - centre(index)) / spread(index)).clamp(-MAX_Z_SCORE, MAX_Z_SCORE);
-                -0.5 * deviations * deviations - libm::log(spread(index))
+                let z_score = ((value - centre(index)) / spread(index)).clamp(-MAX_Z_SCORE, MAX_Z_SCORE);
+                -0.5 * z_score * z_score - libm::log(spread(index))
             };
             traits.iter().enumerate().map(term).sum()
         };
@@ -135,12 +137,12 @@ impl GoodsBaseline {
             |index| weighted_mean(TraitStats::spread, index),
         );
         let declared_fit = log_likelihood(&centre, &spread);
-        let is_other = |(chapter, stats): &&(u8, TraitStats)| {
+        let is_alternative = |(chapter, stats): &&(u8, TraitStats)| {
             stats.images >= MIN_IMAGES_PER_CHAPTER && features.chapters.iter().all(|(declared, _)| declared != chapter)
         };
-        let others = || self.chapters.iter().filter(is_other);
-        let images: f64 = others().map(|(_, stats)| f64::from(stats.images)).sum();
-        let terms: Vec<f64> = others()
+        let alternatives = || self.chapters.iter().filter(is_alternative);
+        let images: f64 = alternatives().map(|(_, stats)| f64::from(stats.images)).sum();
+        let terms: Vec<f64> = alternatives()
             .map(|(_, stats)| {
                 let share = f64::from(stats.images) / images;
                 libm::log(share) + log_likelihood(&|index| stats.centre(index), &|index| stats.spread(index))
@@ -185,19 +187,23 @@ pub struct ImageModelParts {
     pub name: String,
     /// Parameters for side views.
     pub side: ViewParameters,
-    /// Parameters for top views, which score the evidence beyond that of the side view. If `ways` is empty, the rules
-    /// are used.
+    /// Parameters for top views, which only score the evidence that a top view adds to the side view. If they have no
+    /// concealment methods, the built-in rules are used.
     pub above: ViewParameters,
 }
 
 impl ViewParameters {
     fn check(&self) -> Result<(), String> {
-        check_count("concealment methods", self.ways.len(), MAX_METHODS)?;
-        check_count("chapters", self.customary.chapters.len(), CHAPTERS)?;
-        if !self.customary.chapters.is_sorted_by(|a, b| a.0 < b.0) {
+        let Self {
+            customary: baseline,
+            ways: methods,
+        } = self;
+        check_count("concealment methods", methods.len(), MAX_METHODS)?;
+        check_count("chapters", baseline.chapters.len(), CHAPTERS)?;
+        if !baseline.chapters.is_sorted_by(|a, b| a.0 < b.0) {
             return Err("chapters are unsorted or duplicated".to_owned());
         }
-        for method in &self.ways {
+        for method in methods {
             check_count(
                 "bytes in the name of a concealment method",
                 method.name.len(),
@@ -258,7 +264,8 @@ impl PartialEq for CachedDigest {
 impl Eq for CachedDigest {}
 
 impl ImageModel {
-    /// Validates `parts` and builds a model. It abstains until [`ImageModel::with_training_ranges`] records its training ranges.
+    /// Validates `parts` and builds a model. It abstains until [`ImageModel::with_training_ranges`] records its
+    /// training ranges.
     ///
     /// # Errors
     /// Fails if a limit is exceeded, the chapters are unsorted or duplicated, or a tree is malformed.
@@ -350,13 +357,13 @@ impl ImageModel {
         }
     }
 
-    /// Adds structure baselines from compliant `(shipment, picture)` pairs. Structures seen in fewer than 8 shipments
-    /// are skipped. Has no effect unless this is a site model.
+    /// Adds structure baselines from `(shipment, picture)` pairs of compliant containers. Structures seen in fewer than
+    /// 8 shipments are skipped. Has no effect unless this is a site model.
     #[must_use]
     pub fn with_structures(self, pictures: &[(u64, &StructurePicture)]) -> Self {
-        let wanted = Structure::ALL.into_iter().filter(|_| self.site.is_some());
+        let structures = Structure::ALL.into_iter().filter(|_| self.site.is_some());
         Self {
-            structure_baselines: wanted
+            structure_baselines: structures
                 .filter_map(|structure| StructureBaseline::train(structure, pictures))
                 .collect(),
             ..self.reset_digest()
@@ -422,7 +429,7 @@ impl ImageModel {
     /// Describes the training data, including that of an embedded site model.
     pub fn training_description(&self) -> String {
         match &self.export_model {
-            Some(exports) => format!("{}; {}", self.parts.name, exports.parts.name),
+            Some(embedded_model) => format!("{}; {}", self.parts.name, embedded_model.parts.name),
             None => self.parts.name.clone(),
         }
     }
@@ -462,7 +469,8 @@ impl ImageModel {
             let scores: Vec<Score<'_>> = methods.map(|method| method.score(&inputs)).collect();
             let best = scores.iter().max_by_key(|score| score.total)?;
             let weight = match view {
-                // Each method's bias includes its prior share of the family, so the likelihood ratios can be summed.
+                // Each method's bias includes the prior probability that this family of threat is hidden that way, so
+                // the likelihood ratios can be summed.
                 View::Side => combined_weight(&scores),
                 View::Above => best.total.clamp(-WEIGHT_CAP, WEIGHT_CAP),
             };
@@ -562,12 +570,13 @@ fn take_stats(from: &mut Reader<'_>) -> Result<TraitStats, CodecError> {
 }
 
 fn put_view(view: &ViewParameters, out: &mut Vec<u8>) {
-    put_stats(&view.customary.all, out);
-    put_list(&view.customary.chapters, out, |(chapter, stats), out| {
+    let (baseline, methods) = (&view.customary, &view.ways);
+    put_stats(&baseline.all, out);
+    put_list(&baseline.chapters, out, |(chapter, stats), out| {
         chapter.put(out);
         put_stats(stats, out);
     });
-    put_list(&view.ways, out, |method, out| {
+    put_list(methods, out, |method, out| {
         method.family.put(out);
         method.name.put(out);
         method.bias.put(out);
@@ -647,7 +656,7 @@ impl Canonical for ImageModel {
             .iter()
             .flatten()
             .for_each(|training| training.put(out));
-        self.export_model.iter().for_each(|exports| exports.put_site(out));
+        self.export_model.iter().for_each(|embedded_model| embedded_model.put_site(out));
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -679,10 +688,10 @@ impl Canonical for ImageModel {
             _ => Some([TrainingRanges::take(from)?, TrainingRanges::take(from)?]),
         };
         let checked = Self::new(parts).map_err(invalid)?;
-        let exports = (algorithm == ALGORITHM_EXPORTS).then(|| Self::take_site(from).map(Box::new));
+        let embedded_model = (algorithm == ALGORITHM_EXPORTS).then(|| Self::take_site(from).map(Box::new));
         Ok(Self {
             training_ranges,
-            export_model: exports.transpose()?,
+            export_model: embedded_model.transpose()?,
             ..checked
         })
     }

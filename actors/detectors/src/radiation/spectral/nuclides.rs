@@ -7,7 +7,7 @@ pub use super::library::LIBRARY;
 pub enum NuclideClass {
     /// Ambient radiation only.
     Background,
-    /// Naturally occurring: potassium, uranium and thorium series in goods.
+    /// Naturally occurring radioactive material (NORM): potassium, uranium and thorium series in goods.
     Norm,
     /// Used in nuclear medicine.
     Medical,
@@ -45,7 +45,7 @@ pub struct Nuclide {
     pub name: &'static str,
     /// The nuclide's usual category.
     pub class: NuclideClass,
-    /// Energy in keV and photons per 100 decays.
+    /// The emission lines, each as `(energy in keV, photons per 100 decays)`.
     pub lines: &'static [(f64, f64)],
     /// Set for beta emitters with detectable bremsstrahlung.
     pub beta: Option<Beta>,
@@ -56,15 +56,15 @@ pub struct Nuclide {
 pub struct Beta {
     /// Endpoint of the beta spectrum, in keV.
     pub endpoint_kev: f64,
-    /// Atomic number of the stopping material.
+    /// Atomic number of the material that stops the beta particles.
     pub stopper: f64,
 }
 
 impl Nuclide {
     /// Returns the highest emitted energy, in keV.
     pub fn highest_kev(&self) -> f64 {
-        let line = self.lines.iter().map(|(kev, _)| *kev).fold(0.0, f64::max);
-        line.max(self.beta.map_or(0.0, |beta| beta.endpoint_kev))
+        let highest_line_kev = self.lines.iter().map(|(kev, _)| *kev).fold(0.0, f64::max);
+        highest_line_kev.max(self.beta.map_or(0.0, |beta| beta.endpoint_kev))
     }
 }
 

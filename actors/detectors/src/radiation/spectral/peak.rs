@@ -11,12 +11,12 @@ const STEPS_PER_SIGMA: f64 = 64.0;
 
 /// The standard normal CDF and PDF, tabulated from `-CUTOFF_SIGMAS` to `CUTOFF_SIGMAS`.
 static NORMAL_TABLE: LazyLock<Vec<(f64, f64)>> = LazyLock::new(|| {
-    let at = |step: usize| {
+    let cdf_and_pdf = |step: usize| {
         let z = step as f64 / STEPS_PER_SIGMA - CUTOFF_SIGMAS;
         let density = libm::exp(-0.5 * z * z) / libm::sqrt(std::f64::consts::TAU);
         (0.5 * libm::erfc(-z / std::f64::consts::SQRT_2), density)
     };
-    (0..=(2.0 * CUTOFF_SIGMAS * STEPS_PER_SIGMA) as usize).map(at).collect()
+    (0..=(2.0 * CUTOFF_SIGMAS * STEPS_PER_SIGMA) as usize).map(cdf_and_pdf).collect()
 });
 
 /// The contribution of a unit-area peak to one bin.
@@ -33,7 +33,7 @@ pub(super) struct BinShare {
 /// Returns each bin's share of a peak with centre `kev` and standard deviation `sigma`, in keV.
 pub(super) fn bin_shares(grid: &Grid, kev: f64, sigma: f64) -> impl Iterator<Item = BinShare> + '_ {
     let table = NORMAL_TABLE.as_slice();
-    let lookup = move |edge: &f64| {
+    let z_cdf_and_pdf_at = move |edge: &f64| {
         let z = ((edge - kev) / sigma).clamp(-CUTOFF_SIGMAS, CUTOFF_SIGMAS);
         let position = (z + CUTOFF_SIGMAS) * STEPS_PER_SIGMA;
         let step = (position as usize).min(table.len() - 2);
@@ -46,7 +46,7 @@ pub(super) fn bin_shares(grid: &Grid, kev: f64, sigma: f64) -> impl Iterator<Ite
     };
     let first = grid.position(kev - CUTOFF_SIGMAS * sigma) as usize;
     let last = grid.position(kev + CUTOFF_SIGMAS * sigma) as usize;
-    let mut edges = grid.edges_kev().iter().skip(first).map(lookup);
+    let mut edges = grid.edges_kev().iter().skip(first).map(z_cdf_and_pdf_at);
     let mut low = edges.next().unwrap_or_default();
     (first..=last).zip(edges).map(move |(bin, high)| {
         let low = std::mem::replace(&mut low, high);

@@ -36,6 +36,7 @@ impl Rebinning {
     /// Fails if there are no channels, the edges are not finite and ascending, or they cover no bin of the grid. The
     /// finding names the field.
     pub fn new(grid: &Grid, edges_kev: &[f64]) -> Result<Self, Finding> {
+        // `CalibrationOdd` is the finding code for an unusable energy calibration.
         let invalid = |detail: String| Finding::new(FindingCode::CalibrationOdd, "calibration", detail);
         let (lowest, highest) = match edges_kev {
             [lowest, .., highest] => (*lowest, *highest),
@@ -78,8 +79,8 @@ impl Rebinning {
         }
         let mut bin = grid.bin_of(from).unwrap_or(0);
         while let Some(edge) = grid.edges_kev().get(bin + 1) {
-            let upto = edge.min(to);
-            let share = (upto - from).max(0.0) / (high - low);
+            let overlap_end = edge.min(to);
+            let share = (overlap_end - from).max(0.0) / (high - low);
             if share >= 1.0 {
                 // Channels are mapped in ascending order, so each bin's channels are contiguous.
                 if let Some(whole) = self.whole_channels.get_mut(bin) {
@@ -92,7 +93,7 @@ impl Rebinning {
             if *edge >= to {
                 break;
             }
-            from = upto.max(from);
+            from = overlap_end.max(from);
             bin += 1;
         }
     }
@@ -118,11 +119,11 @@ impl Rebinning {
             let detail = format!("{} edges for {} channels", self.channels + 1, counts.len());
             return Err(Finding::new(FindingCode::CalibrationOdd, "calibration", detail));
         }
-        let bad = counts.iter().position(|count| {
+        let invalid_channel = counts.iter().position(|count| {
             let count: f64 = (*count).into();
             !(count.is_finite() && count >= 0.0)
         });
-        if let Some(channel) = bad {
+        if let Some(channel) = invalid_channel {
             let detail = format!("channel {channel} has a negative or invalid count; the spectrum was ignored");
             return Err(Finding::new(FindingCode::ValueUnreadable, "counts", detail));
         }
@@ -186,23 +187,23 @@ mod tests {
         fn rebinning_matches_naive_implementation(
             offset in -20.0..80.0_f64,
             width in prop_oneof![0.1..2.0_f64, 2.0..200.0_f64],
-            bend in 0.0..1e-4_f64,
+            quadratic_term in 0.0..1e-4_f64,
             counts in prop::collection::vec(0_u32..100_000, 1..800),
             bins in 1_usize..300,
         ) {
             let grid = Grid::new(bins);
-            let edges = channel_edges(&[offset, width, bend], counts.len()).unwrap();
+            let edges = channel_edges(&[offset, width, quadratic_term], counts.len()).unwrap();
             let Ok(rebinning) = Rebinning::new(&grid, &edges) else {
                 return Ok(());
             };
             let expected = naive_rebin(&grid, &edges, &counts);
-            let mut integers = vec![0.0; bins];
-            rebinning.add(&counts, &mut integers);
-            let floats: Vec<f64> = counts.iter().copied().map(f64::from).collect();
-            let floats = rebinning.rebin(&floats).unwrap();
-            for ((expected, integers), floats) in expected.iter().zip(&integers).zip(&floats.counts) {
-                prop_assert!((expected - integers).abs() <= 1e-6 * expected.max(1.0), "{expected} {integers}");
-                prop_assert!((expected - floats).abs() <= 1e-6 * expected.max(1.0), "{expected} {floats}");
+            let mut from_integers = vec![0.0; bins];
+            rebinning.add(&counts, &mut from_integers);
+            let float_counts: Vec<f64> = counts.iter().copied().map(f64::from).collect();
+            let from_floats = rebinning.rebin(&float_counts).unwrap();
+            for ((expected, from_integers), from_floats) in expected.iter().zip(&from_integers).zip(&from_floats.counts) {
+                prop_assert!((expected - from_integers).abs() <= 1e-6 * expected.max(1.0), "{expected} {from_integers}");
+                prop_assert!((expected - from_floats).abs() <= 1e-6 * expected.max(1.0), "{expected} {from_floats}");
             }
         }
     }

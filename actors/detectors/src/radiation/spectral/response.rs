@@ -5,7 +5,8 @@ use portcullis_domain::reading::{DetectorDescription, DetectorMaterial};
 use super::attenuation::{self, ELECTRON_KEV, GERMANIUM, Material, SODIUM_IODIDE};
 use super::grid::Grid;
 
-/// The number of intervals in a smooth correction. Each spans a factor of 1.4 in energy.
+/// The fit corrects each expected spectrum (template) with piecewise linear functions of log energy. This is the number
+/// of intervals between their knots. Each interval spans a factor of 1.4 in energy.
 pub(super) const KNOT_INTERVALS: usize = 12;
 
 /// A kind of gamma detector.
@@ -20,9 +21,10 @@ pub struct Detector {
     pub fwhm_662_kev: f64,
     /// The energy-independent term of the squared FWHM, in keV².
     pub noise_kev2: f64,
-    /// The number of grid bins, chosen to give two or three per peak width.
+    /// The number of grid bins, chosen to give two or three bins per peak width.
     pub bins: usize,
-    /// The number of energy intervals for smooth corrections. Each is wider than a peak.
+    /// The number of energy intervals in the piecewise linear corrections to a template. Each interval is wider than a
+    /// peak.
     pub continua: usize,
     material: Material,
     /// Mean photon path length through the crystal, in g/cm².
@@ -144,7 +146,7 @@ impl Detector {
         if max_scatters == 0 {
             return absorbed;
         }
-        let scattered = kev - mean_transfer(kev);
+        let scattered = kev - mean_energy_transfer_kev(kev);
         absorbed
             + (1.0 - absorbed)
                 * self.reinteraction_probability(scattered)
@@ -154,36 +156,36 @@ impl Detector {
     /// Returns the response to one photon before broadening: the peaks as `(keV, counts)`, and the Compton continuum.
     pub(super) fn photon_response(&self, grid: &Grid, kev: f64) -> (Vec<(f64, f64)>, Vec<f64>) {
         let detected = self.interaction_probability(kev);
-        let full = self.photopeak_fraction(kev, 6);
-        let single_scatter = (1.0 - self.reinteraction_probability(kev - mean_transfer(kev))).min(1.0 - full);
-        let multiple_scatter = (1.0 - full - single_scatter).max(0.0);
-        let mut peaks = vec![(kev, detected * full)];
+        let full_energy_fraction = self.photopeak_fraction(kev, 6);
+        let single_scatter = (1.0 - self.reinteraction_probability(kev - mean_energy_transfer_kev(kev))).min(1.0 - full_energy_fraction);
+        let multiple_scatter = (1.0 - full_energy_fraction - single_scatter).max(0.0);
+        let mut peaks = vec![(kev, detected * full_energy_fraction)];
         if kev > 2.0 * ELECTRON_KEV + 500.0 {
             // Pair production: one or both annihilation photons escape. At these energies, pair production is the total
             // cross-section minus scattering.
-            let pairs = 1.0 - self.material.scattering_attenuation(kev) / self.material.total_attenuation(kev);
+            let pair_production_fraction = 1.0 - self.material.scattering_attenuation(kev) / self.material.total_attenuation(kev);
             let escape = 1.0 - self.reinteraction_probability(ELECTRON_KEV);
-            peaks.push((kev - ELECTRON_KEV, detected * pairs * escape * (1.0 - escape)));
-            peaks.push((kev - 2.0 * ELECTRON_KEV, detected * pairs * escape * escape * 0.5));
+            peaks.push((kev - ELECTRON_KEV, detected * pair_production_fraction * escape * (1.0 - escape)));
+            peaks.push((kev - 2.0 * ELECTRON_KEV, detected * pair_production_fraction * escape * escape * 0.5));
         }
         let mut continuum = vec![0.0; grid.bins()];
-        let total = attenuation::klein_nishina_total(kev);
-        let edge = attenuation::compton_edge(kev);
-        let pairs = grid.edges_kev().iter().zip(grid.edges_kev().iter().skip(1));
-        for ((low, high), bin) in pairs.zip(continuum.iter_mut()) {
+        let total_cross_section = attenuation::klein_nishina_total(kev);
+        let compton_edge_kev = attenuation::compton_edge(kev);
+        let bin_edges = grid.edges_kev().iter().zip(grid.edges_kev().iter().skip(1));
+        for ((low, high), bin) in bin_edges.zip(continuum.iter_mut()) {
             if *low >= kev {
                 break;
             }
-            let to = high.min(edge);
+            let to = high.min(compton_edge_kev);
             if *low < to {
                 let middle = 0.5 * (low + to);
-                *bin += detected * single_scatter * attenuation::klein_nishina(kev, middle) / total * (to - low);
+                *bin += detected * single_scatter * attenuation::klein_nishina(kev, middle) / total_cross_section * (to - low);
             }
             // Multiple scattering fills the range from the middle of the continuum to the photopeak.
-            let from = low.max(0.5 * edge);
+            let from = low.max(0.5 * compton_edge_kev);
             let to = high.min(kev);
             if from < to {
-                *bin += detected * multiple_scatter * (to - from) / (kev - 0.5 * edge);
+                *bin += detected * multiple_scatter * (to - from) / (kev - 0.5 * compton_edge_kev);
             }
         }
         (peaks, continuum)
@@ -197,7 +199,7 @@ impl Detector {
 
 /// Approximates the mean energy transferred to a Compton electron, in keV, to within a few percent: half the Compton
 /// edge, with a correction for high energies.
-fn mean_transfer(kev: f64) -> f64 {
+fn mean_energy_transfer_kev(kev: f64) -> f64 {
     let a = kev / ELECTRON_KEV;
     kev * a / (1.0 + 2.0 * a) * (1.0 + 0.15 * a / (1.0 + a))
 }

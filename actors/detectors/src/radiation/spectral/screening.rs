@@ -1,4 +1,5 @@
-//! Shortlists templates for a full fit by running a score test of each against the residuals of the current fit.
+//! Shortlists templates (expected nuclide spectra) for a full fit. Each template gets a score test: the slope and
+//! curvature of the log-likelihood at the current fit estimate how much adding the template would improve it.
 
 use super::fit::{Fit, Observation};
 use super::grid::cumulative_sums;
@@ -7,9 +8,10 @@ use super::nuclides::Nuclide;
 use super::templates::Peaks;
 use crate::linear_algebra::weighted_dot;
 
-/// Prior standard deviation of a background scale near 1 during screening. Limits how far the scale can rise.
+/// The background scale is the factor by which the fit multiplies the measured background. If the scale is already near
+/// 1, screening uses this narrow prior standard deviation, which limits how far the scale can rise.
 const SCALE_RISE_DEVIATION: f64 = 0.03;
-/// The number of iterations in a fit without nuisance parameters.
+/// The number of iterations in a `RigidFit`.
 const RIGID_FIT_ITERATIONS: usize = 3;
 
 /// A template that may explain the residuals.
@@ -43,7 +45,8 @@ impl<'o> Residuals<'o> {
             model.map(|(expected, background)| (expected - (fit.scale - background_scale) * background).max(1e-3));
         let residual = |((counts, bin_weight), expected): ((&f64, &f64), f64)| {
             let difference = counts - expected;
-            // Noise-dependent weights would bias a sparse spectrum, so only an excess beyond the noise adds variance.
+            // Weights that followed the random noise in the counts would bias a sparse spectrum. The variance is
+            // therefore the expected counts, and only grows if the excess is too large to be noise.
             let beyond_noise = (difference - 2.0 * libm::sqrt(expected) - 1.0).max(0.0);
             (difference, bin_weight / (expected + beyond_noise / 3.0))
         };
@@ -68,7 +71,8 @@ impl<'o> Residuals<'o> {
             &self.observation.model.background,
         ]
         .map(|values| self.gain_corrected(values, gain));
-        // The background scale can trade off against a template, within the limits of its prior.
+        // A change of the background scale can explain some of the same counts as a template. The scores allow for such
+        // a change, as far as the scale's prior permits.
         let deviation = if self.background_scale < 1.0 - SCALE_RISE_DEVIATION {
             SCALE_DEVIATION
         } else {
@@ -80,9 +84,9 @@ impl<'o> Residuals<'o> {
             let bins = templates.support(template);
             let shape = &templates.shape(template)[bins.clone()];
             let dot_shape = |values: &[f64]| weighted_dot(&weights[bins.clone()], shape, &values[bins.clone()]);
-            let cross = dot_shape(&background);
-            let slope = dot_shape(&counts) - cross * scale_slope / scale_curvature;
-            let curvature = dot_shape(templates.shape(template)) - cross * cross / scale_curvature;
+            let cross_term = dot_shape(&background);
+            let slope = dot_shape(&counts) - cross_term * scale_slope / scale_curvature;
+            let curvature = dot_shape(templates.shape(template)) - cross_term * cross_term / scale_curvature;
             let (shape_score, shape_counts) = score(slope, curvature);
             let (peaks_score, peaks_counts) = score_peaks(&templates.peaks()[template], &peaks, &weights);
             Candidate {
@@ -156,7 +160,8 @@ impl<'o> Residuals<'o> {
     }
 }
 
-/// Fits one template plus the background by iteratively reweighted least squares, without nuisance parameters.
+/// Fits one template plus the background by iteratively reweighted least squares. The fit is rigid in that only the two
+/// amplitudes vary: it has no nuisance parameters, such as gain or resolution, that could change the shapes.
 struct RigidFit<'r> {
     counts: &'r [f64],
     bin_weights: &'r [f64],
@@ -177,38 +182,38 @@ impl<'r> RigidFit<'r> {
     }
 
     /// Updates the residuals and weights. `variance` maps a bin's expected and observed counts to its variance.
-    fn reweight(&mut self, shape: &[f64], scale: f64, amount: f64, variance: impl Fn(f64, f64) -> f64) {
+    fn reweight(&mut self, shape: &[f64], scale: f64, source_counts: f64, variance: impl Fn(f64, f64) -> f64) {
         let bins = self.counts.iter().zip(self.bin_weights).zip(self.background).zip(shape);
         for ((((counts, bin_weight), background), shape), (residual, weight)) in
             bins.zip(self.residuals.iter_mut().zip(&mut self.weights))
         {
-            let expected = scale * background + amount * shape;
+            let expected = scale * background + source_counts * shape;
             *residual = counts - expected;
             *weight = bin_weight / (variance(expected, *counts) + 1e-3);
         }
     }
 
     /// Returns half the deviance, approximated to third order.
-    fn misfit(&mut self, shape: &[f64], scale: f64, amount: f64) -> f64 {
-        self.reweight(shape, scale, amount, |expected, counts| (2.0 * expected + counts) / 3.0);
+    fn misfit(&mut self, shape: &[f64], scale: f64, source_counts: f64) -> f64 {
+        self.reweight(shape, scale, source_counts, |expected, counts| (2.0 * expected + counts) / 3.0);
         0.5 * weighted_dot(&self.weights, &self.residuals, &self.residuals)
     }
 
     /// Fits `shape` and returns the misfit and the fitted source counts.
-    fn fit(&mut self, shape: &[f64], mut scale: f64, mut amount: f64) -> (f64, f64) {
+    fn fit(&mut self, shape: &[f64], mut scale: f64, mut source_counts: f64) -> (f64, f64) {
         for _ in 0..RIGID_FIT_ITERATIONS {
-            self.reweight(shape, scale, amount, |expected, _| expected);
+            self.reweight(shape, scale, source_counts, |expected, _| expected);
             let dot = |a: &[f64], b: &[f64]| weighted_dot(&self.weights, a, b);
-            let (curvature, cross) = (dot(shape, shape).max(f64::MIN_POSITIVE), dot(shape, self.background));
+            let (curvature, cross_term) = (dot(shape, shape).max(f64::MIN_POSITIVE), dot(shape, self.background));
             let slope = dot(shape, &self.residuals);
             let prior = 1.0 / (SCALE_DEVIATION * SCALE_DEVIATION);
-            let scale_slope = dot(self.background, &self.residuals) - cross * slope / curvature - prior * (scale - 1.0);
-            let scale_curvature = dot(self.background, self.background) - cross * cross / curvature + prior;
-            let next = (scale + scale_slope / scale_curvature).clamp(SCALE_MIN, 1.0);
-            amount = (amount + (slope - cross * (next - scale)) / curvature).max(0.2 * amount);
-            scale = next;
+            let scale_slope = dot(self.background, &self.residuals) - cross_term * slope / curvature - prior * (scale - 1.0);
+            let scale_curvature = dot(self.background, self.background) - cross_term * cross_term / curvature + prior;
+            let next_scale = (scale + scale_slope / scale_curvature).clamp(SCALE_MIN, 1.0);
+            source_counts = (source_counts + (slope - cross_term * (next_scale - scale)) / curvature).max(0.2 * source_counts);
+            scale = next_scale;
         }
-        (self.misfit(shape, scale, amount), amount)
+        (self.misfit(shape, scale, source_counts), source_counts)
     }
 }
 
@@ -258,7 +263,7 @@ fn score_peaks(peaks: &Peaks, residuals: &[f64], weights: &[f64]) -> (f64, f64) 
     score(slope, curvature)
 }
 
-/// Maximises a quadratic log-likelihood over non-negative amounts. Returns the improvement and the amount.
+/// Maximises a quadratic log-likelihood over non-negative source counts. Returns the improvement and those counts.
 fn score(slope: f64, curvature: f64) -> (f64, f64) {
     if slope > 0.0 && curvature > 0.0 {
         (0.5 * slope * slope / curvature, slope / curvature)

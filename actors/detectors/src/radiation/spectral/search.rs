@@ -4,7 +4,8 @@ use super::fit::{Fit, Observation};
 use super::nuclides::{Nuclide, NuclideClass};
 use super::screening::{Candidate, Residuals, best_per_nuclide};
 
-/// The number of candidates fitted for the first nuclide, for each of the two screening scores.
+/// When searching for the first nuclide, this many candidates with the best `shape_score` are fitted, and as many with
+/// the best `peaks_score`.
 const FIRST_CANDIDATES: usize = 8;
 /// Like `FIRST_CANDIDATES`, for each additional nuclide.
 const ADDITIONAL_CANDIDATES: usize = 3;
@@ -30,20 +31,22 @@ impl Observation<'_> {
 
     /// Returns one fit per shortlisted candidate, each adding a nuclide to `fit`.
     pub(super) fn extensions(&self, fit: &Fit, allowed: impl Fn(NuclideClass) -> bool) -> Vec<Fit> {
-        let fitted = self.nuclides(fit);
-        // Alongside another source, a nuclide without lines would merely fit that source's scatter.
+        let fitted_nuclides = self.nuclides(fit);
+        // Alongside another source, a nuclide without gamma lines has no peaks to confirm it, and would merely fit the
+        // other source's scattered photons.
         let allowed = |nuclide: &Nuclide| {
             allowed(nuclide.class)
-                && !fitted.contains(&nuclide.name)
-                && (fitted.is_empty() || !nuclide.lines.is_empty())
+                && !fitted_nuclides.contains(&nuclide.name)
+                && (fitted_nuclides.is_empty() || !nuclide.lines.is_empty())
         };
         let residuals = Residuals::new(self, fit);
         let mut candidates = residuals.candidates(allowed);
-        if fitted.is_empty() && candidates.iter().any(|entry| entry.shape_score > RESCORE_THRESHOLD) {
+        if fitted_nuclides.is_empty() && candidates.iter().any(|entry| entry.shape_score > RESCORE_THRESHOLD) {
             residuals.rescore(&mut candidates);
         }
-        // The nuisance parameters have already absorbed part of any further source, so its score is an underestimate.
-        let (limit, min_score) = if fitted.is_empty() {
+        // Additional nuclides have a lower threshold, because their scores are underestimates: the existing fit has
+        // already absorbed part of their counts by adjusting nuisance parameters such as scatter.
+        let (limit, min_score) = if fitted_nuclides.is_empty() {
             (FIRST_CANDIDATES, MIN_FIRST_SCORE)
         } else {
             (ADDITIONAL_CANDIDATES, 0.0)
@@ -51,9 +54,9 @@ impl Observation<'_> {
         let mut chosen: Vec<Candidate> = Vec::new();
         let scores: [fn(&Candidate) -> f64; 2] = [|entry| entry.shape_score, |entry| entry.peaks_score];
         for score in scores {
-            let net = |entry: &Candidate| score(entry) - self.templates().rarity_penalty(entry.template);
-            for candidate in best_per_nuclide(self, &candidates, net).into_iter().take(limit) {
-                if net(&candidate) > min_score && chosen.iter().all(|other| other.template != candidate.template) {
+            let score_after_penalty = |entry: &Candidate| score(entry) - self.templates().rarity_penalty(entry.template);
+            for candidate in best_per_nuclide(self, &candidates, score_after_penalty).into_iter().take(limit) {
+                if score_after_penalty(&candidate) > min_score && chosen.iter().all(|other| other.template != candidate.template) {
                     chosen.push(candidate);
                 }
             }
@@ -85,7 +88,8 @@ impl Observation<'_> {
         self.fit(background.scale.min(1.0), sources.collect())
     }
 
-    /// Tries every form and shielding of the most recently added nuclide, and returns the best fit.
+    /// Tries every template (each source form behind each shielding) of the most recently added nuclide, and returns
+    /// the best fit.
     pub fn refit_with_best_shielding(&self, fit: &Fit) -> Fit {
         let mut best = fit.clone();
         let Some(((current, counts), others)) = fit.sources.split_last() else {
@@ -115,8 +119,8 @@ impl Observation<'_> {
         if fit.sources.len() >= SOURCES_MAX {
             return fit;
         }
-        let fitted = self.nuclides(&fit);
-        let mut candidates = Residuals::new(self, &fit).candidates(|nuclide| fitted.contains(&nuclide.name));
+        let fitted_nuclides = self.nuclides(&fit);
+        let mut candidates = Residuals::new(self, &fit).candidates(|nuclide| fitted_nuclides.contains(&nuclide.name));
         candidates.retain(|entry| {
             entry.shape_score.max(entry.peaks_score) > 1.0
                 && fit.sources.iter().all(|(template, _)| *template != entry.template)
@@ -137,17 +141,18 @@ impl Observation<'_> {
         self.explain_from(start, self.best_extension(start, &allowed), penalty, allowed)
     }
 
-    /// Like `explain`, but takes the precomputed best extension of `start` as `first`.
+    /// Like `explain`, but takes the precomputed best extension of `start` as `first_extension`.
     pub fn explain_from(
         &self,
         start: &Fit,
-        first: Option<Fit>,
+        first_extension: Option<Fit>,
         penalty: f64,
         allowed: impl Fn(NuclideClass) -> bool,
     ) -> Fit {
         let mut best = start.clone();
-        let mut next = first;
-        // Apply only half the penalty at first, since a different shielding may make up the difference.
+        let mut next = first_extension;
+        // Apply only half the penalty at first, since a different shielding may improve the candidate enough to
+        // overcome the full penalty.
         while let Some(candidate) = next.filter(|candidate| {
             self.penalised_score(candidate, 0.5 * penalty) > self.penalised_score(&best, 0.5 * penalty)
         }) {
@@ -194,7 +199,8 @@ impl Observation<'_> {
         self.refit(fit, sources)
     }
 
-    /// Returns the log-likelihood minus each template's rarity and `penalty` for each nuclide after the first.
+    /// Returns the log-likelihood minus two kinds of penalty: each template's rarity penalty, and `penalty` for each
+    /// nuclide after the first.
     pub(super) fn penalised_score(&self, fit: &Fit, penalty: f64) -> f64 {
         let is_mineral = |nuclide: &Nuclide| MINERAL_NUCLIDES.contains(&nuclide.name);
         let mut seen: Vec<&Nuclide> = Vec::new();

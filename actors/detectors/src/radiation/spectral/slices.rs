@@ -85,9 +85,11 @@ pub(super) struct SpectrumReader {
     /// Detectors that have sent a spectrum.
     spectrometers: BTreeSet<String>,
     /// Time during which `spectrometers` reported counts but no usable spectrum, in microseconds.
-    blind_us: u64,
+    missing_spectra_us: u64,
     has_counts: bool,
+    /// The number of usable spectra.
     pub(super) accepted: u64,
+    /// The number of unusable spectra.
     pub(super) rejected: u64,
     pub(super) min_live_time_fraction: f64,
     /// The largest channel width of any accepted calibration, in keV.
@@ -101,7 +103,7 @@ impl SpectrumReader {
             calibrations: Vec::new(),
             findings: Vec::new(),
             spectrometers: BTreeSet::new(),
-            blind_us: 0,
+            missing_spectra_us: 0,
             has_counts: false,
             accepted: 0,
             rejected: 0,
@@ -140,12 +142,12 @@ impl SpectrumReader {
                         || spectrum
                             .counts
                             .iter()
-                            .any(|is_counting_spectrometer| *is_counting_spectrometer > 0);
+                            .any(|count| *count > 0);
                     if self.spectrometers.len() < DETECTORS_MAX && !self.spectrometers.contains(&detector.name) {
                         self.spectrometers.insert(detector.name.clone());
                     }
-                    let share = detector.live_time_us as f64 / sample.real_time_us.max(1) as f64;
-                    self.min_live_time_fraction = self.min_live_time_fraction.min(share);
+                    let live_time_fraction = detector.live_time_us as f64 / sample.real_time_us.max(1) as f64;
+                    self.min_live_time_fraction = self.min_live_time_fraction.min(live_time_fraction);
                     rebinning.add(&spectrum.counts, &mut slice.counts);
                     slice.live_s += detector.live_time_us as f64 / 1e6;
                     let covered = rebinning.covered_bins();
@@ -154,22 +156,22 @@ impl SpectrumReader {
                 }
             }
         }
-        let is_counting_spectrometer =
+        let is_spectrometer_with_counts =
             |panel: &DetectorCounts| panel.counts > 0 && self.spectrometers.contains(&panel.name);
-        if self.accepted == accepted_before && sample.detectors.iter().any(is_counting_spectrometer) {
-            self.blind_us = self.blind_us.saturating_add(sample.real_time_us);
+        if self.accepted == accepted_before && sample.detectors.iter().any(is_spectrometer_with_counts) {
+            self.missing_spectra_us = self.missing_spectra_us.saturating_add(sample.real_time_us);
         }
     }
 
     /// Returns the reason, if any, why a source could have been missed even though spectra arrived.
     pub(super) fn blind_reason(&self) -> Option<String> {
         /// Roughly the time that a source spends in front of the detectors.
-        const BLIND_MAX_US: u64 = 1_000_000;
-        match self.blind_us {
+        const MAX_MISSING_SPECTRA_US: u64 = 1_000_000;
+        match self.missing_spectra_us {
             _ if self.accepted > 0 && !self.has_counts => Some("every gamma spectrum is empty".to_owned()),
-            BLIND_MAX_US.. => Some(format!(
+            MAX_MISSING_SPECTRA_US.. => Some(format!(
                 "no usable spectrum was received for {:.1} s",
-                self.blind_us as f64 / 1e6
+                self.missing_spectra_us as f64 / 1e6
             )),
             _ => None,
         }
@@ -177,11 +179,11 @@ impl SpectrumReader {
 
     fn reject(&mut self, finding: Finding) {
         self.rejected += 1;
-        let existing = self
+        let already_recorded = self
             .findings
             .iter()
             .any(|existing| existing.code == finding.code && existing.field == finding.field);
-        if !existing && self.findings.len() < FINDINGS_MAX {
+        if !already_recorded && self.findings.len() < FINDINGS_MAX {
             self.findings.push(finding);
         }
     }
@@ -210,8 +212,8 @@ impl SpectrumReader {
     }
 }
 
-/// Returns the width of the channel containing 186 keV, or of the last channel if the range ends earlier. Channel width
-/// blurs such low-energy lines the most.
+/// Returns the width of the channel containing 186 keV, or of the last channel if the range ends earlier. Wide channels
+/// blur low-energy lines, such as the 186 keV line of U-235, the most.
 fn channel_width(edges_kev: &[f64]) -> f64 {
     let channels = edges_kev.iter().zip(edges_kev.iter().skip(1));
     let last = channels.take_while(|(low, _)| **low <= 186.0).last();

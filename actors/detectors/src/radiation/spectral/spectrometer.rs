@@ -10,8 +10,8 @@ use super::response::Detector;
 use super::slices::{self, Slice, SpectralBackground, SpectrumReader};
 use super::{background, explain, templates_of};
 
-/// Natural nuclides need this many times more evidence if the background has less live time than the spectrum, because
-/// random deficits in a short background resemble them.
+/// Natural nuclides need this many times more evidence if the background has less live time than the spectrum. If a
+/// short background measurement happens to be too low, the remaining counts look like natural nuclides in the cargo.
 const SHORT_BACKGROUND_ODDS: usize = 100;
 /// Relative uncertainty of a continuum that was estimated from the spectrum itself.
 const CONTINUUM_DEVIATION: f64 = 0.1;
@@ -20,6 +20,7 @@ const CONTINUUM_DEVIATION: f64 = 0.1;
 #[derive(Debug, Clone)]
 pub(super) struct Spectrometer {
     pub(super) detector: Detector,
+    /// Whether the device declared its detector type. Otherwise the type was inferred from the spectra.
     pub(super) declared: bool,
     /// The gain when the background was measured.
     gain: f64,
@@ -50,7 +51,9 @@ impl Spectrometer {
         }
     }
 
-    /// Fits a slice against a background. `trials` is the number of slices that it was selected from.
+    /// Fits a slice against a background. `norm_declared` means that the declared goods are naturally occurring
+    /// radioactive material (NORM). `trials` is the number of slices from which this slice was selected. More trials
+    /// require more evidence, to correct for multiple comparisons.
     pub(super) fn explain(
         &self,
         slice: &Slice,
@@ -75,12 +78,12 @@ impl Spectrometer {
         };
         let result = explain(trials);
         let short_background = background.fine_spectrum().1.live_s < slice.live_s;
-        let natural = result
+        let found_natural_nuclide = result
             .explanation
             .nuclides
             .iter()
             .any(|nuclide| nuclide.class == NuclideClass::Norm);
-        Some(if short_background && natural {
+        Some(if short_background && found_natural_nuclide {
             explain(trials.saturating_mul(SHORT_BACKGROUND_ODDS))
         } else {
             result

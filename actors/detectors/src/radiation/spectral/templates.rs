@@ -14,20 +14,20 @@ use super::transport::{Transport, apply_kernel};
 
 /// No template is built if the shielding transmits less than this fraction of the photons.
 const MIN_TRANSMISSION: f64 = 1e-9;
-/// Prior penalty for nuclides that are not in `COMMON_NUCLIDES`, as a natural log of the frequency ratio.
+/// Prior penalty for nuclides that are not in `COMMON_NUCLIDES`, as the natural log of how many times rarer they are.
 const UNCOMMON_PENALTY: f64 = 3.0;
 /// A typical transmission for a source in cargo. A lower value implies an unusually strong source.
 const TYPICAL_TRANSMISSION: f64 = 0.03;
 /// The prior probability of a source falls with this power of its strength.
 const STRENGTH_EXPONENT: f64 = 0.5;
-/// The maximum number of peaks per template that track the fitted gain and resolution. Fainter peaks are treated as
-/// continuum.
+/// The maximum number of peaks per template that the fit shifts and widens to match the detector's gain and resolution.
+/// Fainter peaks are treated as continuum.
 const LINES_MAX: usize = 24;
 /// Peaks below this fraction of a template's counts are treated as continuum.
 const MIN_PEAK_SHARE: f64 = 1e-5;
 /// K X-rays of lead: energy in keV, and yield per photon that leaves a lead shield.
 const LEAD_X_RAYS: [(f64, f64); 3] = [(72.8, 0.008), (74.97, 0.014), (85.4, 0.006)];
-/// The fraction of normal environmental scatter that remains for a source in the open.
+/// A source in the open has less around it to scatter photons. It gets this fraction of the usual scatter.
 const OPEN_AIR_SCATTER_FRACTION: f64 = 0.15;
 
 /// The material between a source and the detectors.
@@ -79,6 +79,7 @@ impl Shielding {
         }
     }
 
+    /// Returns the shielding's material and its thickness in g/cm².
     fn layer(self) -> Option<(Material, f64)> {
         match self {
             Self::None | Self::Peaks => None,
@@ -94,7 +95,8 @@ impl Shielding {
     }
 }
 
-/// The shape of one nuclide's spectrum, in one of its forms, behind one shielding.
+/// The shape of one nuclide's spectrum behind one shielding. A nuclide that occurs in several forms, such as ore and
+/// metal, has separate templates for each form.
 #[derive(Debug, Clone)]
 pub struct Template {
     /// The nuclide.
@@ -133,7 +135,8 @@ pub struct Templates {
     rarity_penalties: Vec<f64>,
 }
 
-/// The photons that reach any detector from one form of a nuclide behind one shielding.
+/// The photons that reach the detector from one form of a nuclide behind one shielding. They do not depend on the
+/// detector type.
 struct Flux {
     nuclide: &'static Nuclide,
     shielding: Shielding,
@@ -145,16 +148,16 @@ struct Flux {
 impl Flux {
     /// Returns the prior penalty. Lower transmission implies a stronger source, and strong sources are rare.
     fn rarity_penalty(&self) -> f64 {
-        let uncommon = if COMMON_NUCLIDES.contains(&self.nuclide.name) {
+        let uncommon_penalty = if COMMON_NUCLIDES.contains(&self.nuclide.name) {
             0.0
         } else {
             UNCOMMON_PENALTY
         };
-        uncommon + STRENGTH_EXPONENT * libm::log(TYPICAL_TRANSMISSION / self.transmitted).max(0.0)
+        uncommon_penalty + STRENGTH_EXPONENT * libm::log(TYPICAL_TRANSMISSION / self.transmitted).max(0.0)
     }
 }
 
-/// The energy groups, and all fluxes in the order of the library.
+/// The energy groups (the bins used for photon transport), and all fluxes in the order of the library.
 static FLUXES: LazyLock<(Grid, Vec<Flux>)> = LazyLock::new(|| {
     let transport = Transport::new();
     let shieldings = Shielding::BASIC.into_iter().chain(Shielding::THIN_STEEL_AND_LEAD);
@@ -164,7 +167,7 @@ static FLUXES: LazyLock<(Grid, Vec<Flux>)> = LazyLock::new(|| {
             .map(|(material, depth)| transport.layer(material, depth))
     };
     let layers: Vec<_> = shieldings.map(|shielding| (shielding, layer(shielding))).collect();
-    let total = |emission: &Emission| transport.sum_by_group(emission).iter().sum::<f64>();
+    let total_photons = |emission: &Emission| transport.sum_by_group(emission).iter().sum::<f64>();
     let mut fluxes = Vec::new();
     for nuclide in LIBRARY {
         for emitted in Emission::for_nuclide(nuclide, &transport.groups) {
@@ -172,8 +175,8 @@ static FLUXES: LazyLock<(Grid, Vec<Flux>)> = LazyLock::new(|| {
                 let mut photons = layer
                     .as_ref()
                     .map_or_else(|| emitted.clone(), |layer| transport.transmit(&emitted, layer));
-                let arriving = total(&photons);
-                let transmitted = arriving / total(&emitted);
+                let arriving = total_photons(&photons);
+                let transmitted = arriving / total_photons(&emitted);
                 if transmitted < MIN_TRANSMISSION {
                     continue;
                 }
@@ -347,7 +350,7 @@ impl<'d> Response<'d> {
             lines.extend(
                 self.peaks[group]
                     .iter()
-                    .map(|(below, counts)| (kev - below, photons * counts)),
+                    .map(|(offset_kev, counts)| (kev - offset_kev, photons * counts)),
             );
         }
         self.add_lines(&lines, &mut shape);
@@ -384,9 +387,9 @@ impl<'d> Response<'d> {
 fn triangular_basis(grid: &Grid) -> Vec<(f64, Vec<f64>)> {
     let spacing = libm::log(ENERGY_MAX_KEV / ENERGY_MIN_KEV) / KNOT_INTERVALS as f64;
     let triangle = |number: usize| {
-        let tip = ENERGY_MIN_KEV * libm::exp(number as f64 * spacing);
-        let height = |kev: f64| (1.0 - libm::log(kev / tip).abs() / spacing).max(0.0);
-        (tip, grid.centres_kev().map(height).collect())
+        let apex_kev = ENERGY_MIN_KEV * libm::exp(number as f64 * spacing);
+        let height = |kev: f64| (1.0 - libm::log(kev / apex_kev).abs() / spacing).max(0.0);
+        (apex_kev, grid.centres_kev().map(height).collect())
     };
     (0..=KNOT_INTERVALS).map(triangle).collect()
 }

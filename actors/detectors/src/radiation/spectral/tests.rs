@@ -88,19 +88,19 @@ pub(in crate::radiation) fn sample(
 }
 
 fn background() -> SpectralBackground {
-    let empty = [sample(
+    let empty_portal_samples = [sample(
         &mut TestRng(1),
         300.0,
         &[&ambient_spectrum(BACKGROUND_CPS)],
         Some(600),
     )];
-    SpectralBackground::measured(&Detector::NAI, &empty).unwrap()
+    SpectralBackground::measured(&Detector::NAI, &empty_portal_samples).unwrap()
 }
 
-/// Simulates a ten-second pass with 10 % background suppression. `added` is the source spectrum in counts per second.
+/// Simulates a ten-second pass with 10 % background suppression. `source_cps` is the source spectrum in counts per second.
 fn run_pass(
     seed: u64,
-    added: &[f64],
+    source_cps: &[f64],
     manifest: Option<&Manifest>,
     neutrons: u64,
 ) -> (SpectralInterpreter, Vec<Progress>) {
@@ -108,7 +108,7 @@ fn run_pass(
     let suppressed = ambient_spectrum(0.9 * BACKGROUND_CPS);
     let mut interpreter = SpectralInterpreter::new(Some(background()), manifest, 10);
     let mut steps: Vec<Progress> = (0..40)
-        .map(|_| interpreter.push(&sample(&mut noise, 0.25, &[&suppressed, added], Some(neutrons))))
+        .map(|_| interpreter.push(&sample(&mut noise, 0.25, &[&suppressed, source_cps], Some(neutrons))))
         .collect();
     steps.push(interpreter.finish());
     (interpreter, steps)
@@ -118,6 +118,7 @@ fn nuclear_weight(progress: &Progress) -> i32 {
     progress.weights.for_family(ThreatFamily::Nuclear)
 }
 
+/// Returns the interpreter's current weight of evidence for nuclear material, in milli-decibans.
 fn weight(interpreter: &SpectralInterpreter) -> i32 {
     nuclear_weight(&interpreter.progress())
 }
@@ -149,6 +150,7 @@ fn pass_without_source_has_small_negative_weight() {
             interpreter.explanation()
         );
         assert_eq!(interpreter.progress().ability, Ability::Clear);
+        // `Shielded` means inconclusive, which the result is until the pass has ended.
         assert!(steps[..40].iter().all(|step| step.ability == Ability::Shielded));
         let scale = interpreter.explanation().unwrap().background_scale;
         assert!((0.85..0.95).contains(&scale), "{scale}");
@@ -165,11 +167,11 @@ fn distinguishes_uranium_from_potash_at_equal_counts() {
     for seed in 20..25 {
         let (potash, _) = run_pass(seed, &source_spectrum(POTASSIUM, 500.0), None, 0);
         let (uranium, _) = run_pass(seed, &source_spectrum(URANIUM, 500.0), None, 0);
-        let (potassium, found) = (potash.explanation().unwrap(), uranium.explanation().unwrap());
-        assert_eq!(potassium.class, NuclideClass::Norm, "{potassium:?}");
-        assert!(potassium.identifies("K40"));
-        assert_eq!(found.class, NuclideClass::SpecialNuclear, "{found:?}");
-        assert!(found.identifies("U235"));
+        let (potash_explanation, uranium_explanation) = (potash.explanation().unwrap(), uranium.explanation().unwrap());
+        assert_eq!(potash_explanation.class, NuclideClass::Norm, "{potash_explanation:?}");
+        assert!(potash_explanation.identifies("K40"));
+        assert_eq!(uranium_explanation.class, NuclideClass::SpecialNuclear, "{uranium_explanation:?}");
+        assert!(uranium_explanation.identifies("U235"));
         assert!(weight(&uranium) > weight(&potash) + 15_000);
     }
 }
@@ -212,21 +214,22 @@ fn medical_nuclides_are_identified_with_low_nuclear_weight() {
 
 #[test]
 fn potassium_is_explained_only_by_matching_declared_goods() {
-    let added = source_spectrum(POTASSIUM, 500.0);
-    let (potash, _) = run_pass(50, &added, Some(&manifest("310420")), 0);
-    let (shirts, _) = run_pass(50, &added, Some(&manifest("610510")), 0);
+    let source_cps = source_spectrum(POTASSIUM, 500.0);
+    let (potash, _) = run_pass(50, &source_cps, Some(&manifest("310420")), 0);
+    let (shirts, _) = run_pass(50, &source_cps, Some(&manifest("610510")), 0);
     assert!(weight(&potash) < 0 && weight(&potash) + 4_000 < weight(&shirts));
     assert!(finding_codes(&potash).contains(&FindingCode::NaturalExplained));
     assert!(finding_codes(&shirts).contains(&FindingCode::NaturalUnexplained));
 }
 
-/// Simulates a 40-second pass with 35 % background suppression. `added` returns two source spectra for each second.
-fn run_long_pass(seed: u64, manifest: Option<&Manifest>, added: impl Fn(f64) -> [Vec<f64>; 2]) -> SpectralInterpreter {
+/// Simulates a 40-second pass with 35 % background suppression. `source_cps` returns the spectra of two sources for
+/// each second, such as a radioactive load and a point source.
+fn run_long_pass(seed: u64, manifest: Option<&Manifest>, source_cps: impl Fn(f64) -> [Vec<f64>; 2]) -> SpectralInterpreter {
     let mut noise = TestRng(seed);
     let suppressed = ambient_spectrum(0.65 * BACKGROUND_CPS);
     let mut interpreter = SpectralInterpreter::new(Some(background()), manifest, 40);
     for second in 0..40 {
-        let [load, point] = added(f64::from(second));
+        let [load, point] = source_cps(f64::from(second));
         interpreter.push(&sample(&mut noise, 1.0, &[&suppressed, &load, &point], Some(2)));
     }
     interpreter.finish();
@@ -324,7 +327,7 @@ fn evidence_appears_after_one_second_and_grows_with_source_strength() {
 #[test]
 fn invalid_spectra_are_reported_and_ignored() {
     let good = sample(&mut TestRng(80), 1.0, &[&ambient_spectrum(BACKGROUND_CPS)], Some(1));
-    let codes_after = |change: &dyn Fn(&mut DetectorCounts)| {
+    let codes_after_corrupting = |change: &dyn Fn(&mut DetectorCounts)| {
         let mut bad = good.clone();
         change(&mut bad.detectors[0]);
         let mut interpreter = SpectralInterpreter::new(Some(background()), None, 4);
@@ -337,9 +340,9 @@ fn invalid_spectra_are_reported_and_ignored() {
         assert_eq!(interpreter.finish().ability, Ability::Shielded);
         finding_codes(&interpreter)
     };
-    assert!(codes_after(&|bad| bad.live_time_us = 0).contains(&FindingCode::LiveTimeMissing));
+    assert!(codes_after_corrupting(&|bad| bad.live_time_us = 0).contains(&FindingCode::LiveTimeMissing));
     let codes_with_calibration = |calibration: Vec<f64>| {
-        codes_after(&move |bad| {
+        codes_after_corrupting(&move |bad| {
             if let Some(spectrum) = &mut bad.spectrum {
                 spectrum.calibration_kev.clone_from(&calibration);
             }
@@ -378,11 +381,11 @@ fn templates_are_normalised_and_peak_at_line_energy() {
             .find(|template| template.nuclide.name == "Cs137")
             .unwrap();
         let peak = templates.grid.bin_of(661.7).unwrap();
-        let at = |bin: usize| caesium.shape[bin];
+        let share_in = |bin: usize| caesium.shape[bin];
         let valley = templates.grid.bin_of(560.0).unwrap();
-        assert!(at(peak) > 4.0 * at(valley) && at(peak) > at(peak + 8));
-        let above = templates.grid.bin_of(900.0).unwrap();
-        assert!(caesium.shape[above..].iter().sum::<f64>() < 1e-6);
+        assert!(share_in(peak) > 4.0 * share_in(valley) && share_in(peak) > share_in(peak + 8));
+        let bin_above_peak = templates.grid.bin_of(900.0).unwrap();
+        assert!(caesium.shape[bin_above_peak..].iter().sum::<f64>() < 1e-6);
     }
 }
 

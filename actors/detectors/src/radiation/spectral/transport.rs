@@ -4,19 +4,22 @@ use super::attenuation::{self, Material};
 use super::emission::Emission;
 use super::grid::Grid;
 
-/// The number of energy groups.
+/// The number of energy groups, which are the bins into which photons are sorted by energy.
 const GROUPS: usize = 128;
 /// The number of discrete scattering angles.
 const ANGLES: u32 = 96;
 /// The number of integration steps through a shielding layer.
 const LAYER_STEPS: u32 = 24;
-/// The fraction of backscattered photons that still escape, because the shielding surrounds the source.
+/// The fraction of backscattered photons that still escape. The shielding surrounds the source, so a photon that is
+/// scattered backwards can leave on the opposite side.
 const BACKSCATTER_ESCAPE_FRACTION: f64 = 0.6;
 /// Photons reflected by the surroundings per photon that reaches the detector. Roughly the albedo of concrete at a few
 /// hundred keV (Chilton, Shultis, Faw, Principles of Radiation Shielding, 1984).
 const ALBEDO: f64 = 0.17;
-/// Forward and backward weights for the first scattering in the surroundings.
-const FIRST_SCATTER_WEIGHTS: (f64, f64) = (0.3, 2.0);
+/// The weight of forward angles when a photon first scatters in the surroundings.
+const FIRST_SCATTER_FORWARD_WEIGHT: f64 = 0.3;
+/// The weight of backward angles when a photon first scatters in the surroundings.
+const FIRST_SCATTER_BACKWARD_WEIGHT: f64 = 2.0;
 /// The fraction of reflected photons that scatter again at each bounce.
 const RESCATTER_FRACTION: f64 = 0.75;
 /// The number of scatterings simulated in the surroundings.
@@ -46,7 +49,7 @@ impl Transport {
         let groups = Grid::new(GROUPS);
         Self {
             in_shielding: kernel(&groups, 1.0, BACKSCATTER_ESCAPE_FRACTION),
-            first_reflection: kernel(&groups, FIRST_SCATTER_WEIGHTS.0, FIRST_SCATTER_WEIGHTS.1),
+            first_reflection: kernel(&groups, FIRST_SCATTER_FORWARD_WEIGHT, FIRST_SCATTER_BACKWARD_WEIGHT),
             later_reflections: kernel(&groups, 1.0, 1.0),
             groups,
         }
@@ -55,9 +58,9 @@ impl Transport {
     /// Computes a layer of `depth` g/cm² in the straight-ahead approximation: scattered photons continue along the
     /// layer's normal.
     pub(super) fn layer(&self, material: Material, depth: f64) -> Layer {
-        let slice = depth / f64::from(LAYER_STEPS);
+        let step_depth = depth / f64::from(LAYER_STEPS);
         let probabilities = |kev: f64| {
-            let transmission = libm::exp(-material.total_attenuation(kev) * slice);
+            let transmission = libm::exp(-material.total_attenuation(kev) * step_depth);
             (
                 transmission,
                 (1.0 - transmission) * material.scattering_attenuation(kev) / material.total_attenuation(kev),
@@ -67,16 +70,16 @@ impl Transport {
         let scattered_from = |group: usize| {
             let (mut direct, mut scattered) = (1.0, vec![0.0; group + 1]);
             for _ in 0..LAYER_STEPS {
-                let mut hits: Vec<f64> = scattered
+                let mut scattering_events: Vec<f64> = scattered
                     .iter()
                     .zip(&scattering)
                     .map(|(photons, share)| photons * share)
                     .collect();
-                hits[group] += direct * scattering[group];
+                scattering_events[group] += direct * scattering[group];
                 direct *= transmission[group];
-                let gained = apply_kernel(&self.in_shielding, &hits);
+                let gained = apply_kernel(&self.in_shielding, &scattering_events);
                 for ((photons, gained), transmission) in scattered.iter_mut().zip(gained).zip(&transmission) {
-                    // Assume that scattering happens in the middle of the slice.
+                    // Assume that scattering happens in the middle of the step.
                     *photons = *photons * transmission + gained * libm::sqrt(*transmission);
                 }
             }
@@ -133,9 +136,9 @@ impl Transport {
 }
 
 /// Builds the kernel of a single Compton scattering (Klein-Nishina), with separate forward and backward weights.
-fn kernel(groups: &Grid, forward: f64, back: f64) -> Kernel {
+fn kernel(groups: &Grid, forward_weight: f64, backward_weight: f64) -> Kernel {
     let kernel_row = |(group, kev): (usize, f64)| {
-        let (mut to, mut total) = (vec![0.0; group + 1], 0.0);
+        let (mut yields, mut total) = (vec![0.0; group + 1], 0.0);
         for angle in 0..ANGLES {
             let cosine = 1.0 - (2.0 * f64::from(angle) + 1.0) / f64::from(ANGLES);
             let ratio = attenuation::scattered_kev(kev, cosine) / kev;
@@ -144,12 +147,12 @@ fn kernel(groups: &Grid, forward: f64, back: f64) -> Kernel {
             // Each discrete angle represents an interval of angles, and thus of energies.
             let ends = [1.0, -1.0].map(|side| attenuation::scattered_kev(kev, cosine - side / f64::from(ANGLES)));
             let [low, high] = ends.map(|kev| groups.position(kev));
-            let weight = cross_section * if cosine > 0.0 { forward } else { back };
-            for (bin, to) in to.iter_mut().enumerate().take(high as usize + 1).skip(low as usize) {
-                *to += weight * (high.min(bin as f64 + 1.0) - low.max(bin as f64)).max(0.0) / (high - low);
+            let weight = cross_section * if cosine > 0.0 { forward_weight } else { backward_weight };
+            for (bin, group_yield) in yields.iter_mut().enumerate().take(high as usize + 1).skip(low as usize) {
+                *group_yield += weight * (high.min(bin as f64 + 1.0) - low.max(bin as f64)).max(0.0) / (high - low);
             }
         }
-        to.into_iter().map(|share| share / total).collect()
+        yields.into_iter().map(|share| share / total).collect()
     };
     groups.centres_kev().enumerate().map(kernel_row).collect()
 }
@@ -159,8 +162,8 @@ pub(super) fn apply_kernel(kernel: &[Vec<f64>], photons: &[f64]) -> Vec<f64> {
     let rows = kernel.iter().zip(photons);
     let mut result = vec![0.0; rows.clone().map(|(row, _)| row.len()).max().unwrap_or(0)];
     for (row, photons) in rows.filter(|(_, photons)| **photons > 0.0) {
-        for (to, share) in result.iter_mut().zip(row) {
-            *to += photons * share;
+        for (output, share) in result.iter_mut().zip(row) {
+            *output += photons * share;
         }
     }
     result

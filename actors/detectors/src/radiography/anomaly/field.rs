@@ -112,25 +112,26 @@ impl Field {
         columns.map(|column| self.at(column, row)).fold(f32::MAX, f32::min)
     }
 
-    /// Replaces NaN cells (dead rows and missing columns) with the nearest valid cell above, else below, left or right.
+    /// Replaces NaN cells (dead rows and missing columns) with the nearest valid cell. The directions are tried in the
+    /// order above, below, left, right.
     pub(crate) fn fill_missing(mut self) -> Self {
         for column in self.values.chunks_mut(self.rows) {
-            let mut last = column.iter().copied().find(|value| !value.is_nan()).unwrap_or(f32::NAN);
+            let mut last_valid = column.iter().copied().find(|value| !value.is_nan()).unwrap_or(f32::NAN);
             for value in column {
-                last = if value.is_nan() { last } else { *value };
-                *value = last;
+                last_valid = if value.is_nan() { last_valid } else { *value };
+                *value = last_valid;
             }
         }
         let first = (0..self.columns).find(|column| !self.at(*column, 0).is_nan());
-        let Some(mut last) = first else {
+        let Some(mut last_valid) = first else {
             return self.map_cells(|_, _| 0.0);
         };
         for column in 0..self.columns {
             if self.at(column, 0).is_nan() {
-                let source = last * self.rows..(last + 1) * self.rows;
+                let source = last_valid * self.rows..(last_valid + 1) * self.rows;
                 self.values.copy_within(source, column * self.rows);
             } else {
-                last = column;
+                last_valid = column;
             }
         }
         self
@@ -168,22 +169,23 @@ impl Field {
     pub(crate) fn solid_regions(&self, size: (usize, usize), predicate: impl Fn(usize, usize) -> bool) -> Vec<Region> {
         const MIN_FILL: f32 = 0.92;
         let sums = IntegralImage::new(&self.map_cells(|column, row| f32::from(u8::from(predicate(column, row)))));
-        let corners = (
+        // Each window is identified by its top-left corner.
+        let corner_limits = (
             (self.columns + 1).saturating_sub(size.0),
             (self.rows + 1).saturating_sub(size.1),
         );
-        let fits = IntegralImage::new(&self.map_cells(|column, row| {
-            let inside = column < corners.0 && row < corners.1;
+        let solid_window_corners = IntegralImage::new(&self.map_cells(|column, row| {
+            let inside = column < corner_limits.0 && row < corner_limits.1;
             f32::from(u8::from(
                 inside && sums.mean(&Window::new((column, row), size)) >= MIN_FILL,
             ))
         }));
         let covered = |column: usize, row: usize| {
-            let corners = Window {
+            let covering_window_corners = Window {
                 columns: (column + 1).saturating_sub(size.0)..column + 1,
                 rows: (row + 1).saturating_sub(size.1)..row + 1,
             };
-            fits.mean(&corners) > 0.0
+            solid_window_corners.mean(&covering_window_corners) > 0.0
         };
         connected_regions(&self.bounds(), covered)
     }

@@ -10,9 +10,9 @@ const GREY_STEP: f64 = 1.0 / 255.0;
 const ATTENUATION: f64 = 0.033;
 /// Grey levels that rounding and JPEG compression make indistinguishable from black.
 const BLACK_LEVELS: f64 = 2.0;
-/// Neighbouring cells count as equal below this difference, and as noisy from there up to `MAX_NOISE`. Both are in
-/// g/cm².
+/// Neighbouring cells count as equal if they differ by less than this mass, in g/cm².
 const EQUALITY_TOLERANCE: f64 = 2e-5;
+/// Unequal neighbouring cells count as a noisy pair if they differ by less than this mass, in g/cm².
 const MAX_NOISE: f64 = 1.0;
 /// Cells up to this mass in g/cm² are ignored, because air may be clipped to white at any bit depth.
 const MAX_AIR_MASS: f32 = 1.0;
@@ -29,14 +29,14 @@ pub(in crate::radiography) enum GreyDepth {
 }
 
 impl GreyDepth {
-    /// Infers the depth, which strips do not report. Quantisation shows up as equal neighbours where noise would make
-    /// them differ.
+    /// Infers the grey depth from the image, because the scanner does not report it. Quantisation shows up as equal
+    /// neighbours where noise would make them differ.
     pub(crate) fn detect(grid: &Grid, load: &Load) -> Self {
         // Check the pixel values first, because a cluttered load has few equal neighbours.
         if grid.raster().spans_8_bit_range() {
             return Self::Coarse;
         }
-        let (mut pairs, mut equal, mut noisy) = (0.0, 0.0, 0.0);
+        let (mut pairs, mut equal_pairs, mut noisy_pairs) = (0.0, 0.0, 0.0);
         // Use the unrectified image, because interpolation hides quantisation.
         let raster = grid.raster();
         for column in (load.columns.0..load.columns.1).step_by(5) {
@@ -47,19 +47,19 @@ impl GreyDepth {
                 .collect();
             for difference in masses.windows(2).map(|pair| f64::from((pair[1] - pair[0]).abs())) {
                 pairs += 1.0;
-                equal += f64::from(difference < EQUALITY_TOLERANCE);
-                noisy += f64::from((EQUALITY_TOLERANCE..MAX_NOISE).contains(&difference));
+                equal_pairs += f64::from(difference < EQUALITY_TOLERANCE);
+                noisy_pairs += f64::from((EQUALITY_TOLERANCE..MAX_NOISE).contains(&difference));
             }
         }
-        if f64::min(equal, noisy) > MIN_PAIR_FRACTION * pairs {
+        if f64::min(equal_pairs, noisy_pairs) > MIN_PAIR_FRACTION * pairs {
             Self::Coarse
         } else {
             Self::Fine
         }
     }
 
-    /// Like `detect`, but treats every image with 8-bit values as coarse. A site model would otherwise mistake some of
-    /// them for images from a different scanner.
+    /// Like `detect`, but treats every image with 8-bit values as coarse. `detect` classifies some of those images as
+    /// fine, and a model trained on the site's own scans would then take them for images from a different scanner.
     pub(crate) fn detect_for_site_model(grid: &Grid, load: &Load) -> Self {
         if grid.raster().fits_in_8_bits() {
             Self::Coarse
@@ -69,10 +69,10 @@ impl GreyDepth {
     }
 
     /// Compresses areal mass near black, to bound the effect of one grey level (a variance-stabilising transform).
-    pub(crate) fn stabilise(self, areal: f64) -> f64 {
+    pub(crate) fn stabilise(self, areal_mass: f64) -> f64 {
         match self {
-            Self::Fine => areal,
-            Self::Coarse => -libm::log(libm::exp(-ATTENUATION * areal) + BLACK_LEVELS * GREY_STEP) / ATTENUATION,
+            Self::Fine => areal_mass,
+            Self::Coarse => -libm::log(libm::exp(-ATTENUATION * areal_mass) + BLACK_LEVELS * GREY_STEP) / ATTENUATION,
         }
     }
 

@@ -1,9 +1,9 @@
 //! Predicts each column from the most similar columns (its matches) elsewhere in the load.
 //!
 //! Loads repeat along the container, so drums, domed bags, coils, roof rails and soft upper edges all have matches. A
-//! hidden object has none and remains in the residual. Stacks of the same goods differ in height, so side views are
-//! matched a second time with all columns stretched to a common height. That prediction is used where it fits clearly
-//! better.
+//! hidden object has no match, so it stands out when the prediction is subtracted from the image. Stacks of the same
+//! goods differ in height, so side views are matched a second time with all columns stretched to a common height. That
+//! prediction is used where it fits clearly better.
 
 use multiversion::multiversion;
 
@@ -12,20 +12,23 @@ use super::scene::Scene;
 use crate::radiography::View;
 use crate::radiography::sorted_window::SortedWindow;
 
-/// The minimum distance to a match. A closer column may show the same object.
+/// A match must be at least this far from the column that it predicts. A closer column may show the same object.
 const MIN_SEPARATION_MM: f64 = 600.0;
 /// Each segment of this length supplies at most one match, so that a second hidden object cannot dominate the median.
 const SEGMENT_MM: f64 = 360.0;
-/// The minimum and maximum number of matches per column.
-const MATCH_COUNT: (usize, usize) = (2, 5);
-/// A match's distance may be at most this multiple of the best match's, plus [`NOISE_TOLERANCE`].
-const MAX_DISTANCE_RATIO: f32 = 2.0;
+/// This many of a column's best matches are used however dissimilar they are.
+const MIN_MATCHES: usize = 2;
+/// The maximum number of matches per column.
+const MAX_MATCHES: usize = 5;
+/// Further matches are only used if their dissimilarity is at most this multiple of the best match's, plus
+/// [`NOISE_TOLERANCE`] for each cell.
+const MAX_DISSIMILARITY_RATIO: f32 = 2.0;
 /// Noise tolerance per cell, in g/cm².
 const NOISE_TOLERANCE: f32 = 0.5;
 /// The minimum areal mass for measuring a stack's height, in g/cm².
 const MIN_STACK_MASS: f32 = 15.0;
-/// The stretched prediction must reduce the error to below this fraction, because stretching also absorbs part of an
-/// object on top of the goods.
+/// The stretched prediction is only used if its error is below this fraction of the unstretched prediction's error. It
+/// has to be clearly better, because stretching also hides part of an object that lies on top of the goods.
 const STRETCHED_MISFIT_MAX: f32 = 0.5;
 /// Radius of the median filter that chooses between the two predictions, in columns.
 const VOTE_RADIUS: usize = 2;
@@ -49,21 +52,21 @@ pub(super) fn predict_mass(scene: &Scene) -> Field {
     let aligned = median_of_matches(&aligned, scene);
     let height_adjusted =
         mass.map_cells(|column, row| sample_stretched(aligned.column(column), median_top, column_top(column), row));
-    let gains: Vec<f32> = (0..mass.columns)
+    let stretch_benefits: Vec<f32> = (0..mass.columns)
         .map(|column| {
-            let misfit = |expected: &Field| distance(mass.column(column), expected.column(column));
+            let misfit = |expected: &Field| dissimilarity(mass.column(column), expected.column(column));
             STRETCHED_MISFIT_MAX * misfit(&prediction) - misfit(&height_adjusted)
         })
         .collect();
-    let gain = |column: Option<usize>| column.and_then(|at| gains.get(at).copied()).unwrap_or(f32::NAN);
+    let benefit = |column: Option<usize>| column.and_then(|at| stretch_benefits.get(at).copied()).unwrap_or(f32::NAN);
     let mut votes = SortedWindow::default();
-    (0..VOTE_RADIUS).for_each(|column| votes.replace(f32::NAN, gain(Some(column))));
+    (0..VOTE_RADIUS).for_each(|column| votes.replace(f32::NAN, benefit(Some(column))));
     for (column, cells) in prediction.values.chunks_mut(mass.rows).enumerate() {
         votes.replace(
-            gain(column.checked_sub(VOTE_RADIUS + 1)),
-            gain(Some(column + VOTE_RADIUS)),
+            benefit(column.checked_sub(VOTE_RADIUS + 1)),
+            benefit(Some(column + VOTE_RADIUS)),
         );
-        if votes.median().is_some_and(|gain| gain > 0.0) {
+        if votes.median().is_some_and(|benefit| benefit > 0.0) {
             cells.copy_from_slice(height_adjusted.column(column));
         }
     }
@@ -80,15 +83,15 @@ fn median_of_matches(mass: &Field, scene: &Scene) -> Field {
     let mut expected = mass.clone();
     for (cells, matches) in expected.values.chunks_mut(mass.rows).zip(nearest.chunks_mut(segments)) {
         matches.sort_by(|a, b| a.0.total_cmp(&b.0));
-        let limit = MAX_DISTANCE_RATIO * matches[0].0 + NOISE_TOLERANCE * mass.rows as f32;
+        let limit = MAX_DISSIMILARITY_RATIO * matches[0].0 + NOISE_TOLERANCE * mass.rows as f32;
         let found = matches
             .iter()
-            .take(MATCH_COUNT.1)
-            .filter(|(distance, _)| distance.is_finite());
-        let good = found
+            .take(MAX_MATCHES)
+            .filter(|(dissimilarity, _)| dissimilarity.is_finite());
+        let accepted = found
             .enumerate()
-            .filter(|(rank, entry)| *rank < MATCH_COUNT.0 || entry.0 <= limit);
-        let mut matches: Vec<Vec<f32>> = good.map(|(_, entry)| mass.column(entry.1).to_vec()).collect();
+            .filter(|(rank, entry)| *rank < MIN_MATCHES || entry.0 <= limit);
+        let mut matches: Vec<Vec<f32>> = accepted.map(|(_, entry)| mass.column(entry.1).to_vec()).collect();
         if matches.is_empty() {
             continue;
         }
@@ -101,7 +104,7 @@ fn median_of_matches(mass: &Field, scene: &Scene) -> Field {
     expected
 }
 
-/// Returns the `(distance, index)` of each column's best match in each segment.
+/// Returns the `(dissimilarity, column index)` of each column's best match in each segment.
 #[multiversion(targets("x86_64+avx2"))]
 fn best_matches(mass: &Field, min_separation: usize, segment_len: usize) -> Vec<(f32, usize)> {
     let segments = mass.columns.div_ceil(segment_len);
@@ -111,11 +114,11 @@ fn best_matches(mass: &Field, min_separation: usize, segment_len: usize) -> Vec<
     let mut nearest = vec![(f32::INFINITY, 0); mass.columns * segments];
     for left in 0..columns.len() {
         for right in left + min_separation..columns.len() {
-            let distance = distance(columns[left].1, columns[right].1);
+            let dissimilarity = dissimilarity(columns[left].1, columns[right].1);
             let mut update_best = |column: usize, candidate: usize| {
                 let best = &mut nearest[column * segments + columns[candidate].0];
-                if distance < best.0 {
-                    *best = (distance, candidate);
+                if dissimilarity < best.0 {
+                    *best = (dissimilarity, candidate);
                 }
             };
             update_best(left, right);
@@ -139,7 +142,7 @@ fn sort_cellwise(columns: &mut [Vec<f32>]) {
 
 /// Returns the sum of absolute differences. Independent accumulators let the compiler vectorise the loop.
 #[inline(always)]
-fn distance(left: &[f32], right: &[f32]) -> f32 {
+fn dissimilarity(left: &[f32], right: &[f32]) -> f32 {
     const LANES: usize = 8;
     let right = &right[..left.len()];
     let (mut sums, mut at) = ([0.0; LANES], 0);

@@ -12,7 +12,7 @@ use crate::radiography::size_type::SizeType;
 
 /// Half the maximum width of a gap between pallets, drums or bales.
 const HALF_GAP_MM: f64 = 60.0;
-/// The depth of a reefer unit beyond the end frame.
+/// The depth of a reefer's refrigeration unit, beyond the steel frame at the container's end.
 const REEFER_UNIT_DEPTH_MM: f64 = 450.0;
 
 /// The cargo space as a grid of cells.
@@ -68,15 +68,15 @@ impl Scene {
             return None;
         }
         let mass = Field::from_fn(end - first_column, rows, |column, row| {
-            let areal = grid.areal_mass(first_column + column, row, 0);
-            areal.map_or(f32::NAN, |areal| (grey_depth.stabilise(areal) - load.wall_mass) as f32)
+            let areal_mass = grid.areal_mass(first_column + column, row, 0);
+            areal_mass.map_or(f32::NAN, |areal_mass| (grey_depth.stabilise(areal_mass) - load.wall_mass) as f32)
         });
         let distance_to_end = |column: usize| {
             let interior = grid
                 .body_at(column as f64)
                 .map_or(first_column..end, |body| body.interior.clone());
-            let before = column.saturating_sub(interior.start.max(first_column));
-            before.min(interior.end.min(end).saturating_sub(column + 1))
+            let distance_to_start = column.saturating_sub(interior.start.max(first_column));
+            distance_to_start.min(interior.end.min(end).saturating_sub(column + 1))
         };
         let mass = mass.fill_missing();
         Some(Self {
@@ -117,9 +117,9 @@ impl Scene {
             self.first_column + window.columns.start,
             self.first_column + window.columns.end,
         );
-        let [a, b, c, d] =
+        let [top_left, top_right, bottom_right, bottom_left] =
             grid.pixel_corners([left, window.rows.start, right, window.rows.end].map(|cells| cells as f64));
-        [a.0.min(d.0), a.1.min(b.1), b.0.max(c.0), c.1.max(d.1)]
+        [top_left.0.min(bottom_left.0), top_left.1.min(top_right.1), top_right.0.max(bottom_right.0), bottom_right.1.max(bottom_left.1)]
     }
 
     /// Returns whether the beam failed to penetrate a cell.

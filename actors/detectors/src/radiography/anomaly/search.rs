@@ -1,4 +1,5 @@
-//! Slides windows of several sizes over the residual, and scores each against the clutter at the same height.
+//! Slides windows of several sizes over the residual (the image minus its prediction). Scores each window against the
+//! clutter, which is the normal variation of the goods at the same height.
 //!
 //! This is an ordered-statistic constant-false-alarm-rate (CFAR) detector. It finds faint objects in uniform loads, and
 //! requires more contrast among tyres or machine parts.
@@ -21,13 +22,15 @@ pub(in crate::radiography) const WINDOW_SIZES_MM: [(f64, f64); 9] = [
     (420.0, 780.0),
     (780.0, 900.0),
 ];
-/// The number of leading entries in `WINDOW_SIZES_MM` that count as small. Small windows are far more numerous, so
-/// their best score is higher by chance. `LARGE_WINDOW_BOOST` compensates for this.
+/// The number of leading entries in `WINDOW_SIZES_MM` that count as small.
 const SMALL_SIZE_COUNT: usize = 3;
+/// Score multiplier for large windows. It compensates for small windows being far more numerous, which makes their best
+/// score higher by chance.
 const LARGE_WINDOW_BOOST: f32 = 1.2;
-/// The gap between a window and its surrounding strips, which allows for soft edges. The strips are `SURROUND_CELLS`
-/// deep.
+/// A window is compared with a strip of cells on each of its four sides. This gap between the window and the strips
+/// allows for objects with soft edges.
 const GUARD_CELLS: usize = 2;
+/// The thickness of each surrounding strip.
 const SURROUND_CELLS: usize = 3;
 /// Clutter is this quantile of the deviations of the other windows at the same height.
 const CLUTTER_QUANTILE: f32 = 0.8;
@@ -35,7 +38,7 @@ const CLUTTER_QUANTILE: f32 = 0.8;
 const SIMILAR_MASS_RATIOS: (f32, f32) = (0.4, 2.0);
 /// With fewer windows of similar mass, the clutter estimate falls back to all windows at that height.
 const CLUTTER_WINDOWS_MIN: usize = 10;
-/// In that fallback, clutter is at least this fraction of the local goods' mass.
+/// If there are too few windows of similar mass, clutter is at least this fraction of the local goods' mass.
 const FALLBACK_CLUTTER_FRACTION: f32 = 0.1;
 /// Clutter is at least this many times the local texture.
 const TEXTURE_FACTOR: f32 = 1.4;
@@ -46,9 +49,9 @@ const WALL_ERROR: f32 = 0.7;
 /// Error from small fittings such as lashing rings and gussets in a one-cell window, in g/cm². It decreases with window
 /// size.
 const FITTINGS_ERROR: f32 = 13.0;
-/// Error in a window on the frame (castings, posts, rails and cross members), in g/cm². `FRAME_MM` is the frame's
-/// extent from the ends, and from the roof and floor.
+/// Error in a window on the container's frame (castings, posts, rails and cross members), in g/cm².
 const FRAME_ERROR: f32 = 11.0;
+/// How far the frame reaches into the image: `(from each end, from the roof and floor)`.
 const FRAME_MM: (f64, f64) = (120.0, 90.0);
 /// The assumed offset between an edge and its prediction.
 const MISALIGNMENT_CELLS: f32 = 0.2;
@@ -111,12 +114,12 @@ struct Means {
 impl Means {
     #[inline(always)]
     fn side_mean(&self) -> f32 {
-        nan_mean(self.left, self.right)
+        mean_ignoring_nan(self.left, self.right)
     }
 }
 
 #[inline(always)]
-fn nan_mean(a: f32, b: f32) -> f32 {
+fn mean_ignoring_nan(a: f32, b: f32) -> f32 {
     0.5 * (a.min(b) + a.max(b))
 }
 
@@ -163,8 +166,9 @@ struct WindowSearch<'a> {
     residual: IntegralImage,
     texture: Texture,
     irregularity: f32,
-    /// Masks of the columns (`end_mask`) and rows (`rail_mask`) where the frame may appear.
+    /// 1 in the columns where the frame at the container's ends may appear, and 0 elsewhere.
     end_mask: Band,
+    /// 1 in the rows where the roof and floor rails may appear, and 0 elsewhere.
     rail_mask: Band,
 }
 
@@ -173,9 +177,9 @@ struct WindowSearch<'a> {
 pub(in crate::radiography) struct WindowScores {
     /// The best windows at each height, sorted by descending score.
     pub(crate) peaks: Vec<Peak>,
-    /// For each size, the highest ratio of horizontal contrast to row clutter among windows on goods. It has no
-    /// tolerance for edges or fittings, so the rules ignore it. Trained models use it to find faint objects in uniform
-    /// goods.
+    /// The best score for each window size, among windows that lie on goods. This score is a window's excess over its
+    /// left and right neighbours, divided by the clutter at that height. It does not allow for errors at edges or
+    /// fittings, so the built-in rules ignore it. Trained models use it to find faint objects in uniform goods.
     pub(crate) row_scores: [f32; WINDOW_SIZES_MM.len()],
 }
 
@@ -198,30 +202,30 @@ pub(super) fn score_windows(scene: &Scene, residual: &Field, irregularity: f32) 
         mut peaks,
         mut row_scores,
     } = WindowScores::default();
-    for (size, mm) in WINDOW_SIZES_MM.into_iter().enumerate() {
-        let cells = scene.mm_to_cells(mm);
-        let starts = |length: usize, side: usize| {
-            let last = length.checked_sub(side);
-            let step = side.div_ceil(4);
+    for (size_index, size_mm) in WINDOW_SIZES_MM.into_iter().enumerate() {
+        let window_size = scene.mm_to_cells(size_mm);
+        let window_starts = |length: usize, window_length: usize| {
+            let last = length.checked_sub(window_length);
+            let step = window_length.div_ceil(4);
             last.into_iter()
                 .flat_map(move |last| (0..last).step_by(step).chain([last]))
         };
-        for row in starts(residual.rows, cells.1) {
-            let rows = row..row + cells.1;
+        for row in window_starts(residual.rows, window_size.1) {
+            let rows = row..row + window_size.1;
             let (mass, residual_bands) = (Bands::new(&search.mass, &rows), Bands::new(&search.residual, &rows));
             let probe = |column: usize| {
-                let window = Window::new((column, row), cells);
+                let window = Window::new((column, row), window_size);
                 search.probe(
                     &window,
-                    size < SMALL_SIZE_COUNT,
+                    size_index < SMALL_SIZE_COUNT,
                     &mass.means(&window.columns),
                     &residual_bands.means(&window.columns),
                 )
             };
-            let probes: Vec<Probe> = starts(residual.columns, cells.0).map(probe).collect();
-            row_scores[size] = row_scores[size].max(search.row_score(&probes, cells.0));
+            let probes: Vec<Probe> = window_starts(residual.columns, window_size.0).map(probe).collect();
+            row_scores[size_index] = row_scores[size_index].max(search.row_score(&probes, window_size.0));
             for sign in Sign::BOTH {
-                search.collect_peaks(&probes, (size, row), sign, &mut peaks);
+                search.collect_peaks(&probes, (size_index, row), sign, &mut peaks);
             }
         }
     }
@@ -231,24 +235,25 @@ pub(super) fn score_windows(scene: &Scene, residual: &Field, irregularity: f32) 
 
 impl WindowSearch<'_> {
     #[inline(always)]
-    fn probe(&self, window: &Window, small: bool, mass: &Means, residual: &Means) -> Probe {
+    fn probe(&self, window: &Window, is_small: bool, mass: &Means, residual: &Means) -> Probe {
         // Require contrast above and below too, to distinguish an object from a whole stack of different goods.
-        let beside = residual.side_mean();
-        let denser = residual.centre - beside.max(residual.above).max(residual.below).max(0.0);
-        let lighter = beside.min(residual.above).min(residual.below).min(0.0) - residual.centre;
-        // Require contrast in the image too. Otherwise the residual only reflects a deficit in the prediction.
-        let (thinner_side, thinner_end) = (mass.left.min(mass.right), mass.above.min(mass.below));
-        let surround = if small {
+        let side_residual = residual.side_mean();
+        let denser_contrast = residual.centre - side_residual.max(residual.above).max(residual.below).max(0.0);
+        let lighter_contrast = side_residual.min(residual.above).min(residual.below).min(0.0) - residual.centre;
+        // Require contrast in the image too. A window that only stands out in the residual shows that the prediction is
+        // too low there, and not that there is an object.
+        let (min_left_right, min_above_below) = (mass.left.min(mass.right), mass.above.min(mass.below));
+        let surround = if is_small {
             // The tip of a sack or the corner of a stack is small too, but has thicker goods on one side.
-            mass.side_mean().max(nan_mean(mass.above, mass.below))
+            mass.side_mean().max(mean_ignoring_nan(mass.above, mass.below))
         } else {
-            thinner_side.max(thinner_end)
+            min_left_right.max(min_above_below)
         };
-        let denser = denser.min(mass.centre - surround);
+        let denser_contrast = denser_contrast.min(mass.centre - surround);
         // A lighter region that is empty or open on one side is just a gap between goods.
-        let lighter = lighter.min(thinner_side.min(thinner_end) - mass.centre);
-        let lighter = if mass.centre > self.scene.goods_threshold {
-            lighter
+        let lighter_contrast = lighter_contrast.min(min_left_right.min(min_above_below) - mass.centre);
+        let lighter_contrast = if mass.centre > self.scene.goods_threshold {
+            lighter_contrast
         } else {
             0.0
         };
@@ -264,17 +269,17 @@ impl WindowSearch<'_> {
         let on_rails = self.rail_mask.mean(&window.rows);
         let frame_error = FRAME_ERROR * (on_ends + self.irregularity * on_rails);
         let steel_error = WALL_ERROR + FITTINGS_ERROR / (width * height).sqrt();
-        let around = nan_mean(beside, nan_mean(residual.above, residual.below));
+        let surrounding_residual = mean_ignoring_nan(side_residual, mean_ignoring_nan(residual.above, residual.below));
         Probe {
             column: window.columns.start,
             mass: mass.centre,
-            contrasts: [denser, lighter],
+            contrasts: [denser_contrast, lighter_contrast],
             row_contrast: if on_ends > 0.0 {
                 0.0
             } else {
-                residual.centre - beside.max(0.0)
+                residual.centre - side_residual.max(0.0)
             },
-            deviation: (residual.centre - around).abs().max(0.0),
+            deviation: (residual.centre - surrounding_residual).abs().max(0.0),
             noise_floor: add_in_quadrature(steel_error, edge_error, frame_error),
         }
     }
@@ -302,35 +307,35 @@ impl WindowSearch<'_> {
 
     /// Scores the best of the windows of one size at one height.
     fn collect_peaks(&self, probes: &[Probe], (size_index, row): (usize, usize), sign: Sign, peaks: &mut Vec<Peak>) {
-        let cells = self.scene.mm_to_cells(WINDOW_SIZES_MM[size_index]);
+        let window_size = self.scene.mm_to_cells(WINDOW_SIZES_MM[size_index]);
         let contrast = |probe: &Probe| probe.contrasts[sign as usize];
-        let apart = |first: &Probe, other: &Probe| {
-            first.column.abs_diff(other.column) > cells.0 + 2 * (GUARD_CELLS + SURROUND_CELLS)
+        let are_far_apart = |first: &Probe, other: &Probe| {
+            first.column.abs_diff(other.column) > window_size.0 + 2 * (GUARD_CELLS + SURROUND_CELLS)
         };
         let mut selected: Vec<&Probe> = Vec::new();
         while selected.len() < PEAKS_PER_ROW {
             let eligible = probes.iter().filter(|probe| contrast(probe) > 0.5 * probe.noise_floor);
-            let eligible = eligible.filter(|probe| selected.iter().all(|other| apart(probe, other)));
+            let eligible = eligible.filter(|probe| selected.iter().all(|other| are_far_apart(probe, other)));
             let Some(best) =
                 eligible.max_by(|a, b| (contrast(a) / a.noise_floor).total_cmp(&(contrast(b) / b.noise_floor)))
             else {
                 return;
             };
             selected.push(best);
-            let window = Window::new((best.column, row), cells);
-            let goods = best.mass - sign.factor() * contrast(best);
-            let others = || probes.iter().filter(|probe| apart(probe, best));
-            let similar_mass = SIMILAR_MASS_RATIOS.0 * goods - self.scene.goods_threshold
-                ..SIMILAR_MASS_RATIOS.1 * goods + 3.0 * self.scene.goods_threshold;
-            let on_goods = others().filter(|probe| similar_mass.contains(&probe.mass));
-            let mut deviations: Vec<f32> = on_goods.map(|probe| probe.deviation).collect();
+            let window = Window::new((best.column, row), window_size);
+            let goods_mass = best.mass - sign.factor() * contrast(best);
+            let others = || probes.iter().filter(|probe| are_far_apart(probe, best));
+            let similar_mass = SIMILAR_MASS_RATIOS.0 * goods_mass - self.scene.goods_threshold
+                ..SIMILAR_MASS_RATIOS.1 * goods_mass + 3.0 * self.scene.goods_threshold;
+            let similar_probes = others().filter(|probe| similar_mass.contains(&probe.mass));
+            let mut deviations: Vec<f32> = similar_probes.map(|probe| probe.deviation).collect();
             let mut clutter = TEXTURE_FACTOR * self.texture.at(&window);
             if deviations.len() < CLUTTER_WINDOWS_MIN {
-                clutter = clutter.max(FALLBACK_CLUTTER_FRACTION * goods);
+                clutter = clutter.max(FALLBACK_CLUTTER_FRACTION * goods_mass);
                 deviations = others().map(|probe| probe.deviation).collect();
             }
             let clutter = clutter.max(quantile(&mut deviations, CLUTTER_QUANTILE));
-            let rounding = ROUNDING_ERROR * self.scene.grey_depth.quantisation_step(goods);
+            let rounding = ROUNDING_ERROR * self.scene.grey_depth.quantisation_step(goods_mass);
             peaks.push(Peak {
                 window,
                 size_index,
@@ -345,8 +350,8 @@ impl WindowSearch<'_> {
 }
 
 /// Returns the score multiplier for a window size.
-pub(super) fn size_factor(size: usize) -> f32 {
-    if size < SMALL_SIZE_COUNT {
+pub(super) fn size_factor(size_index: usize) -> f32 {
+    if size_index < SMALL_SIZE_COUNT {
         1.0
     } else {
         LARGE_WINDOW_BOOST
@@ -370,17 +375,17 @@ impl Texture {
     fn new(scene: &Scene, residual: &Field) -> Self {
         let block = scene.mm_to_cells((TEXTURE_BLOCK_MM, TEXTURE_BLOCK_MM));
         let (columns, rows) = (residual.columns.div_ceil(block.0), residual.rows.div_ceil(block.1));
-        let sorted = |at: usize| {
+        let sorted_block = |at: usize| {
             let window = Window::new((at / rows * block.0, at % rows * block.1), block).grown(0, residual);
-            let goods = |(column, row): &(usize, usize)| {
+            let is_goods = |(column, row): &(usize, usize)| {
                 scene.mass.at(*column, *row) - residual.at(*column, *row).max(0.0) > scene.goods_threshold
             };
             // In a block that is mostly air, the median would be that of an edge or of the object itself.
-            let mostly_goods = window.cells().filter(goods).count() * 2 >= window.cells().count();
-            let cells = window.cells().filter(|cell| mostly_goods && goods(cell));
+            let mostly_goods = window.cells().filter(is_goods).count() * 2 >= window.cells().count();
+            let cells = window.cells().filter(|cell| mostly_goods && is_goods(cell));
             SortedBlock::from_magnitudes(cells.map(|(column, row)| residual.at(column, row)))
         };
-        let blocks: Vec<SortedBlock> = (0..columns * rows).map(sorted).collect();
+        let blocks: Vec<SortedBlock> = (0..columns * rows).map(sorted_block).collect();
         let around = |at: usize, end: usize| at.saturating_sub(1)..(at + 2).min(end);
         let medians = Field::from_fn(columns, rows, |column, row| {
             let near = around(column, columns).flat_map(|column| &blocks[column * rows..][around(row, rows)]);

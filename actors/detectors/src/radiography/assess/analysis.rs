@@ -26,8 +26,10 @@ pub(in crate::radiography) struct ImageAnalysis<'a> {
     pub(crate) search_results: AnomalyResults,
     /// Measured versus declared mass. `None` unless a mass of goods is declared and the image yields a comparable mass.
     pub(crate) mass_comparison: Option<MassComparison>,
-    /// `None` unless the container is declared empty and was located in the image.
+    /// Goods found in a supposedly empty container. `None` unless the container is declared empty and was located in
+    /// the image.
     pub(crate) contents: Option<Contents>,
+    /// Measurements of the refrigeration unit, if there is one and it could be measured.
     pub(crate) machinery: Option<Machinery>,
 }
 

@@ -10,7 +10,7 @@ pub(super) struct ImageAssessment {
     pub(super) weights: ImageWeights,
     pub(super) ability: Ability,
     pub(super) findings: Vec<Finding>,
-    /// The descriptions of the marks, most important first.
+    /// The descriptions of the image regions that are highlighted for an officer, most important first.
     pub(super) marks: Vec<String>,
 }
 
@@ -22,27 +22,28 @@ impl ImageAssessment {
         marks: Vec::new(),
     };
 
-    /// Merges two assessments, taking the worse value of each weight and of the ability. Either container may be the
-    /// declared one, so a clean result must not offset the other.
+    /// Merges the assessments of two containers on one trailer, taking the higher weight for each threat family and the
+    /// worse detection capability. The manifest could belong to either container, so a clean result for one must not
+    /// offset a suspicious result for the other.
     pub(super) fn worse_of(mut twins: [Self; 2]) -> Self {
-        let is_verified = |finding: &Finding| finding.code == FindingCode::EmptyVerified;
-        let both_verified = twins.iter().all(|twin| twin.findings.iter().any(is_verified));
+        let is_verified_empty = |finding: &Finding| finding.code == FindingCode::EmptyVerified;
+        let both_verified_empty = twins.iter().all(|twin| twin.findings.iter().any(is_verified_empty));
         twins.sort_by_key(|twin| twin.weights.into_iter().max());
         let [mut other, mut worse] = twins;
         for (weight, other) in worse.weights.iter_mut().zip(other.weights) {
             *weight = weight.or(other).map(|_| weight.unwrap_or(0).max(other.unwrap_or(0)));
         }
         worse.ability = worse.ability.max(other.ability);
-        other.findings.retain(|candidate| {
+        other.findings.retain(|finding| {
             !worse
                 .findings
                 .iter()
-                .any(|existing| (existing.code, &existing.field) == (candidate.code, &candidate.field))
+                .any(|existing| (existing.code, &existing.field) == (finding.code, &finding.field))
         });
         worse.findings.append(&mut other.findings);
         worse
             .findings
-            .retain(|candidate| both_verified || !is_verified(candidate));
+            .retain(|finding| both_verified_empty || !is_verified_empty(finding));
         worse.marks.append(&mut other.marks);
         worse
     }

@@ -12,21 +12,26 @@ use crate::radiography::load::Load;
 
 /// The fraction of each row that is assumed to be free of goods.
 const BASELINE_QUANTILE: f32 = 0.15;
-/// The extent of gussets, door gear and a reefer's baffle plate from the ends.
+/// Gussets, door gear and a reefer's baffle plate reach this far in from the container's ends.
 const END_MARGIN_MM: f64 = 330.0;
-/// The extent of rails, fork pockets and the gooseneck tunnel from the top and bottom edges.
+/// Rails, fork pockets and the gooseneck tunnel (a recess in the floor) reach this far in from the top and bottom
+/// edges.
 const RAIL_MARGIN_MM: f64 = 210.0;
 /// The maximum height of the floor's projection in the fan beam.
 const FLOOR_MM: f64 = 450.0;
-/// Goods must exceed the baseline by this mass in g/cm², over this width and height in millimetres.
-const MIN_GOODS: (f32, f64) = (8.0, 150.0);
-/// The minimum excess and height where goods overlap the container's frame.
-const MIN_GOODS_ON_FRAME: (f32, f64) = (50.0, 90.0);
+/// Goods must exceed their row's baseline by this mass, in g/cm².
+const MIN_GOODS_EXCESS: f32 = 8.0;
+/// The minimum width and height of a region of goods.
+const MIN_GOODS_SIZE_MM: f64 = 150.0;
+/// Goods that overlap the container's frame must exceed the baseline by this mass, in g/cm².
+const MIN_EXCESS_ON_FRAME: f32 = 50.0;
+/// The minimum height of goods that overlap the container's frame.
+const MIN_HEIGHT_ON_FRAME_MM: f64 = 90.0;
 /// Upper bound on the walls' excess over their nominal mass at any grey scale, in g/cm².
 const WALLS_EXCESS_MAX: f32 = 12.0;
 /// Upper bound on the mass of the visible floor and frame.
 const MAX_FLOOR_KG: f64 = 700.0;
-/// Anything lighter is dunnage, or is left to the anomaly search.
+/// Anything lighter is dunnage (packing material), or is left to the anomaly search.
 const LOAD_MIN_KG: f64 = 100.0;
 
 /// Goods in a container that should have none.
@@ -42,21 +47,22 @@ impl Contents {
     pub(crate) fn measure(scene: &Scene, load: &Load) -> Self {
         let mass = &scene.mass;
         let baselines = row_baselines(scene);
-        let (ends, rails) = scene.mm_to_cells((END_MARGIN_MM, RAIL_MARGIN_MM));
+        let (end_columns, rail_rows) = scene.mm_to_cells((END_MARGIN_MM, RAIL_MARGIN_MM));
         let excess = |column: usize, row: usize| mass.at(column, row) - baselines[row];
-        let (thin, thick) = ((MIN_GOODS.1, MIN_GOODS.1), (2.0 * MIN_GOODS.1, MIN_GOODS_ON_FRAME.1));
-        let between_ends = |column: usize| scene.distance_to_end[column] >= ends;
-        let mut parts = mass.solid_regions(scene.mm_to_cells(thin), |column, row| {
-            between_ends(column) && row >= rails && row + rails < mass.rows && excess(column, row) > MIN_GOODS.0
+        let (min_size_mm, min_size_on_frame_mm) = ((MIN_GOODS_SIZE_MM, MIN_GOODS_SIZE_MM), (2.0 * MIN_GOODS_SIZE_MM, MIN_HEIGHT_ON_FRAME_MM));
+        let between_ends = |column: usize| scene.distance_to_end[column] >= end_columns;
+        let mut parts = mass.solid_regions(scene.mm_to_cells(min_size_mm), |column, row| {
+            between_ends(column) && row >= rail_rows && row + rail_rows < mass.rows && excess(column, row) > MIN_GOODS_EXCESS
         });
-        parts.extend(mass.solid_regions(scene.mm_to_cells(thick), |column, row| {
-            between_ends(column) && row + rails >= mass.rows && excess(column, row) > MIN_GOODS_ON_FRAME.0
+        parts.extend(mass.solid_regions(scene.mm_to_cells(min_size_on_frame_mm), |column, row| {
+            between_ends(column) && row + rail_rows >= mass.rows && excess(column, row) > MIN_EXCESS_ON_FRAME
         }));
         let cells = parts.iter().flat_map(|part| &part.cells);
         let sum: f32 = cells.map(|&(column, row)| excess(column, row)).sum();
-        // A thin layer across the whole floor forms no region, but a raw image still reveals its mass.
-        let significant = scene.grey_depth == GreyDepth::Fine && load.goods_kg > MAX_FLOOR_KG + 4.0 * load.sigma_kg;
-        let total_kg = if significant { load.goods_kg } else { 0.0 };
+        // A thin layer across the whole floor forms no region, but it still shows in the total mass if the image has
+        // raw, high-resolution grey levels.
+        let total_is_significant = scene.grey_depth == GreyDepth::Fine && load.goods_kg > MAX_FLOOR_KG + 4.0 * load.sigma_kg;
+        let total_kg = if total_is_significant { load.goods_kg } else { 0.0 };
         Self {
             kg: (f64::from(sum) * scene.cell_cm2() / 1_000.0).max(total_kg),
             largest_part: parts
@@ -79,12 +85,12 @@ fn row_baselines(scene: &Scene) -> Vec<f32> {
         quantile(&mut cells, BASELINE_QUANTILE)
     };
     let levels: Vec<f32> = (0..mass.rows).map(row_level).collect();
-    let walls = quantile(&mut levels.clone(), BASELINE_QUANTILE).min(WALLS_EXCESS_MAX);
-    let (_, floor) = scene.mm_to_cells((0.0, FLOOR_MM));
+    let wall_level = quantile(&mut levels.clone(), BASELINE_QUANTILE).min(WALLS_EXCESS_MAX);
+    let (_, floor_rows) = scene.mm_to_cells((0.0, FLOOR_MM));
     let baseline = |(row, level): (usize, &f32)| {
-        let on_floor = scene.view == View::Side && row + floor >= mass.rows;
-        let band_max = if on_floor { MIN_GOODS_ON_FRAME.0 } else { MIN_GOODS.0 };
-        if *level > walls + band_max { walls } else { *level }
+        let on_floor = scene.view == View::Side && row + floor_rows >= mass.rows;
+        let max_structure_excess = if on_floor { MIN_EXCESS_ON_FRAME } else { MIN_GOODS_EXCESS };
+        if *level > wall_level + max_structure_excess { wall_level } else { *level }
     };
     levels.iter().enumerate().map(baseline).collect()
 }

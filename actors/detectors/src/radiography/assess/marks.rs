@@ -10,12 +10,13 @@ use crate::radiography::silhouette::Silhouette;
 use crate::radiography::site::structure::Structure;
 use crate::radiography::size_type::SizeType;
 
-/// The maximum number of marks per container, excluding marks in structures.
+/// The maximum number of marks per container, excluding marks in its structures (reefer unit, floor and end walls).
 pub(super) const MARKS_MAX: usize = 12;
 
 /// The marks of one image, the most important first.
 pub(super) struct Marks<'a> {
     analysis: &'a ImageAnalysis<'a>,
+    /// Each mark's bounds (left, top, width and height in millimetres) and label.
     entries: Vec<([f64; 4], String)>,
     limit: usize,
 }
@@ -69,14 +70,14 @@ impl<'a> Marks<'a> {
     pub(crate) fn add_blob(&mut self, blob: &Blob) {
         let ImageAnalysis { scene, grid, .. } = self.analysis;
         let (bounds_mm, middle) = (scene.bounds_mm(&blob.window), blob.window.centre_cell());
-        let is_within = |existing: &[f64; 4]| {
+        let is_centred_in_blob = |existing: &[f64; 4]| {
             (0..2).all(|axis| {
                 (0.0..bounds_mm[axis + 2]).contains(&(existing[axis] + existing[axis + 2] / 2.0 - bounds_mm[axis]))
             })
         };
-        let existing =
-            self.overlaps(scene.bounds_mm(&middle)) || self.entries.iter().any(|(existing, _)| is_within(existing));
-        if self.entries.len() < self.limit && !existing {
+        let already_marked =
+            self.overlaps(scene.bounds_mm(&middle)) || self.entries.iter().any(|(existing, _)| is_centred_in_blob(existing));
+        if self.entries.len() < self.limit && !already_marked {
             let opaque = middle.cells().all(|cell| scene.is_dark(grid, cell));
             self.entries.push((
                 bounds_mm,
@@ -119,7 +120,8 @@ impl<'a> Marks<'a> {
         self.add(block.bounds_mm, label);
     }
 
-    /// Marks extra mass in a structure. The mark may be the reason for a hold, so it does not count towards the limit.
+    /// Marks extra mass in a structure. The mark may be the reason why the container is held for inspection, so it does
+    /// not count towards the limit.
     pub(crate) fn add_in_structure(&mut self, structure: Structure, block: &Block) {
         self.limit += 1;
         match structure {

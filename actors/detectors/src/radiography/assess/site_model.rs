@@ -1,4 +1,5 @@
-//! Applies a site model to an image, producing weights, marks and findings.
+//! Applies a site model (a model trained on one site's own scans) to an image. Produces a weight of evidence for each
+//! threat family, findings, and marks, which are the image regions highlighted for an officer.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -17,32 +18,39 @@ use crate::radiography::site::structure::{Structure, StructureLocation};
 use crate::radiography::site::structure_match::StructureBaseline;
 use crate::radiography::site::{SiteModelParts, candidates};
 
-/// The minimum natural-log likelihood ratio for marking an object. Equals 0.5 dB, the lowest threshold that
-/// commissioning sets.
+/// The minimum natural-log likelihood ratio for marking an object. Equals 0.5 dB, the lowest threshold that is ever
+/// chosen when a site's policy is first tuned.
 const MARK_THRESHOLD: f64 = 0.115;
 /// The minimum natural-log likelihood ratio for reporting extra mass in a structure. Equals 1 dB.
 const STRUCTURE_THRESHOLD: f64 = 0.23;
-/// The number of top windows used for family weights and for marks, respectively. One object spans many windows.
-const TOP_WINDOWS: (usize, usize) = (12, 48);
+/// The number of best-scoring windows from which the weights are computed. One object spans many windows.
+const TOP_WINDOWS_FOR_WEIGHTS: usize = 12;
+/// The number of best-scoring windows that are considered for marks.
+const TOP_WINDOWS_FOR_MARKS: usize = 48;
 /// The fraction of a family's objects with an atypical size or thickness, for example because they are only partly
 /// visible.
 const ATYPICAL_FRACTION: f64 = 0.03;
-/// The fraction of undeclared goods in containers declared empty that are too small to count as a load.
+/// When a container that is declared empty carries goods, this is the probability that they are too small to count as a
+/// load.
 const SMALL_GOODS_FRACTION: f64 = 0.2;
-/// The minimum contrasts of a weapon and of a shield for nuclear material, in g/cm².
+/// The minimum contrast of a weapon, in g/cm².
 const MIN_WEAPON_CONTRAST: f32 = 10.0;
+/// The minimum contrast of a shield for nuclear material, in g/cm².
 const MIN_SHIELD_CONTRAST: f32 = 55.0;
 /// The minimum contrast of a shield that the beam does not penetrate, in g/cm².
 const MIN_OPAQUE_SHIELD_CONTRAST: f32 = 30.0;
-/// A person's minimum area in cm² and maximum contrast in g/cm².
-const PERSON_LIMITS: (f64, f32) = (1_500.0, 45.0);
+/// The minimum area that a person covers in the image.
+const MIN_PERSON_AREA_CM2: f64 = 1_500.0;
+/// The maximum contrast of a person, in g/cm².
+const MAX_PERSON_CONTRAST: f32 = 45.0;
 
 /// A classified window and its mass in excess of the prediction.
 pub(super) struct Object {
     pub(super) window: Window,
     score: f64,
-    /// Areal mass of the object's thicker part in excess of the predicted goods (`background`). Both are in g/cm².
+    /// Areal mass of the object's thicker part in excess of `background`, in g/cm².
     pub(super) contrast: f32,
+    /// The predicted areal mass of the goods without the object, in g/cm².
     pub(super) background: f32,
     pub(super) kg: f64,
     /// The beam did not penetrate a quarter or more of the window.
@@ -52,26 +60,26 @@ pub(super) struct Object {
 impl Object {
     fn measure(analysis: &ImageAnalysis<'_>, score: f64, window: Window) -> Self {
         let ImageAnalysis { scene, residual, .. } = analysis;
-        let mut added: Vec<f32> = window.cells().map(|(column, row)| residual.at(column, row)).collect();
+        let mut excesses: Vec<f32> = window.cells().map(|(column, row)| residual.at(column, row)).collect();
         let predicted = window
             .cells()
             .map(|(column, row)| scene.mass.at(column, row) - residual.at(column, row));
-        let dark = window
+        let dark_cells = window
             .cells()
             .filter(|cell| scene.is_dark(analysis.grid, *cell))
             .count();
         Self {
             score,
-            kg: f64::from(added.iter().sum::<f32>().max(0.0)) * scene.cell_cm2() / 1_000.0,
-            contrast: quantile(&mut added, 0.8).max(0.0),
+            kg: f64::from(excesses.iter().sum::<f32>().max(0.0)) * scene.cell_cm2() / 1_000.0,
+            contrast: quantile(&mut excesses, 0.8).max(0.0),
             background: quantile(&mut predicted.collect::<Vec<_>>(), 0.5),
-            opaque: 4 * dark >= added.len(),
+            opaque: 4 * dark_cells >= excesses.len(),
             window,
         }
     }
 
     /// Returns whether the size and thickness are plausible for `family`. An image cannot identify the contents or
-    /// wrapping of packets, so the other families always match.
+    /// wrapping of packets, so any object is plausible for families other than weapons, nuclear material and people.
     fn could_be(&self, family: ThreatFamily, analysis: &ImageAnalysis<'_>) -> bool {
         let area_cm2 = (self.window.columns.len() * self.window.rows.len()) as f64 * analysis.scene.cell_cm2();
         match family {
@@ -84,7 +92,7 @@ impl Object {
                         MIN_SHIELD_CONTRAST
                     }
             }
-            ThreatFamily::People => area_cm2 >= PERSON_LIMITS.0 && self.contrast <= PERSON_LIMITS.1,
+            ThreatFamily::People => area_cm2 >= MIN_PERSON_AREA_CM2 && self.contrast <= MAX_PERSON_CONTRAST,
             _ => true,
         }
     }
@@ -100,11 +108,11 @@ pub(super) fn find_objects(
     marks: &mut Marks<'_>,
 ) -> Option<Finding> {
     let found = candidates::find(analysis.grid, &analysis.scene, &analysis.residual, &|_| true);
-    let best = site.classifier.top_candidates(found, TOP_WINDOWS.1).into_iter();
+    let best = site.classifier.top_candidates(found, TOP_WINDOWS_FOR_MARKS).into_iter();
     let object_log_ratio = |score: f64| site.log_ratio(score, 1.0).max(site.rank_weight(score));
     let best = best
         .enumerate()
-        .filter(|(rank, (score, _))| *rank < TOP_WINDOWS.0 || object_log_ratio(*score) >= MARK_THRESHOLD);
+        .filter(|(rank, (score, _))| *rank < TOP_WINDOWS_FOR_WEIGHTS || object_log_ratio(*score) >= MARK_THRESHOLD);
     let objects: Vec<Object> = best
         .map(|(_, (score, window))| Object::measure(analysis, score, window))
         .collect();
@@ -131,22 +139,22 @@ pub(super) fn find_objects(
                 };
                 let log_ratios = objects
                     .iter()
-                    .take(TOP_WINDOWS.0)
+                    .take(TOP_WINDOWS_FOR_WEIGHTS)
                     .map(|object| site.log_ratio(object.score, plausibility(object)));
                 log_ratios.fold(f64::MIN, f64::max)
             }
         };
-        let visible = if fully_imaged { analysis.visible_fraction() } else { 0.0 };
+        let visible_fraction = if fully_imaged { analysis.visible_fraction() } else { 0.0 };
         weights[family.index()] = Some(log_ratio_to_weight(if log_ratio < 0.0 {
-            visible * log_ratio
+            visible_fraction * log_ratio
         } else {
             log_ratio
         }));
     }
-    let suspect = |object: &&Object| object_log_ratio(object.score) >= MARK_THRESHOLD;
+    let is_suspect = |object: &&Object| object_log_ratio(object.score) >= MARK_THRESHOLD;
     objects
         .iter()
-        .filter(suspect)
+        .filter(is_suspect)
         .for_each(|object| marks.add_object(object));
     (object_log_ratio(top_score) >= MARK_THRESHOLD).then(|| {
         let decibans = f64::from(log_ratio_to_weight(object_log_ratio(top_score))) / 1_000.0;
@@ -155,9 +163,9 @@ pub(super) fn find_objects(
     })
 }
 
-/// Takes the higher weight where a rule-based anomaly overlaps one of the model's marks. Rules and model have different
-/// false positives, and a model trained on simulated scans underrates soft objects in real scans. The returned finding
-/// replaces the model's.
+/// Raises the model's weight to the rule-based weight if the rules found an anomaly where the model placed a mark. Such
+/// agreement is meaningful, because rules and model have different false positives. It is needed because a model
+/// trained on simulated scans underrates soft objects in real scans. The returned finding replaces the model's.
 pub(super) fn corroborate_with_rules(
     analysis: &ImageAnalysis<'_>,
     weights: &mut ImageWeights,
@@ -166,30 +174,32 @@ pub(super) fn corroborate_with_rules(
     if analysis.load.dark_fraction > MAX_USABLE_DARK_FRACTION {
         return None;
     }
-    let agrees = |anomaly: &&Anomaly| {
+    let is_corroborated = |anomaly: &&Anomaly| {
         anomaly.excess_kg > 0.0
             && rules::is_suspect(anomaly, analysis)
             && marks.overlaps(analysis.scene.bounds_mm(&anomaly.window))
     };
-    let agreed: Vec<&Anomaly> = analysis.search_results.anomalies.iter().filter(agrees).collect();
-    let mut raised = None;
+    let corroborated: Vec<&Anomaly> = analysis.search_results.anomalies.iter().filter(is_corroborated).collect();
+    let mut raised_weight = None;
     for family in [ThreatFamily::Narcotics, ThreatFamily::Explosives] {
-        let rule_weight = log_ratio_to_weight(rules::log_ratio_for_anomalies(agreed.iter().copied(), family, analysis));
+        let rule_weight = log_ratio_to_weight(rules::log_ratio_for_anomalies(corroborated.iter().copied(), family, analysis));
         if rule_weight > weights[family.index()].unwrap_or(0).max(0) {
             weights[family.index()] = Some(rule_weight);
-            raised = Some(rule_weight);
+            raised_weight = Some(rule_weight);
         }
     }
-    raised.map(|rule_weight| {
+    raised_weight.map(|rule_weight| {
         let decibans = f64::from(rule_weight) / 1_000.0;
         let detail = format!("an object that the model and the rules both find: {decibans:+.1} dB");
         Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
     })
 }
 
-/// Restores the rule-based results that the model for 8-bit exports is not trained on. A silhouette in a container
-/// declared empty retains its weight and mark. A negative nuclear weight is limited to that of the rules, since only a
-/// shield would be visible.
+/// Restores the rule-based results for people and nuclear material, because the model for images exported with 8 bits
+/// per pixel is not trained on those threats.
+///
+/// A human silhouette in a container declared empty retains its weight and mark. The nuclear weight may not be more
+/// negative than the rule-based one, since an image can only show a shield and not the material itself.
 pub(super) fn restore_rule_results(
     rule_weights: &ImageWeights,
     analysis: &ImageAnalysis<'_>,
@@ -275,11 +285,11 @@ pub(super) fn match_goods(
     if analysis.manifest.empty {
         return None;
     }
-    let goods = site
+    let goods_matcher = site
         .goods
         .as_ref()
         .ok_or_else(|| "the model has too few scans with an HS heading".to_owned());
-    match goods.and_then(|goods| goods.assess(signature, analysis.manifest)) {
+    match goods_matcher.and_then(|goods_matcher| goods_matcher.assess(signature, analysis.manifest)) {
         Ok((log_ratio, finding)) => {
             let undeclared = weights[ThreatFamily::Undeclared.index()].get_or_insert(0);
             *undeclared = (*undeclared + log_ratio_to_weight(log_ratio)).clamp(-WEIGHT_CAP, WEIGHT_CAP);

@@ -1,5 +1,5 @@
-//! Searches for multiple similar objects and for slabs in a reefer's air duct. No model is trained on these, so they
-//! run with both rules and models.
+//! Searches for multiple similar objects and for slabs in a reefer's air duct. No model is trained to find either kind
+//! of object, so these searches run whether the image is scored by rules or by a model.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -13,11 +13,15 @@ use crate::radiography::anomaly::greys::GreyDepth;
 use crate::radiography::goods::Packing;
 use crate::radiography::{MAX_USABLE_DARK_FRACTION, SizeType, View};
 
-/// The number of distinct blobs that is suspicious, and the resulting likelihood ratio. The ratio is chosen so that the
-/// shipped policy holds the container.
-const MULTIPLE_BLOBS: (usize, f64) = (3, 20.0);
-/// The minimum score of a distinct blob in raw images, and in 8-bit images, where scores are lower.
-const MIN_DISTINCT_SCORE: (f32, f32) = (3.0, 1.8);
+/// A load is suspicious if it has at least this many prominent blobs (compact objects denser than the goods).
+const MIN_SUSPICIOUS_BLOBS: usize = 3;
+/// The likelihood ratio of a load with suspiciously many blobs. Chosen so that the default policy holds the container
+/// for inspection.
+const MULTIPLE_BLOBS_RATIO: f64 = 20.0;
+/// The minimum score of a prominent blob in a raw image.
+const MIN_PROMINENT_SCORE_RAW: f32 = 3.0;
+/// The minimum score of a prominent blob in an 8-bit image, where scores are lower.
+const MIN_PROMINENT_SCORE_8_BIT: f32 = 1.8;
 
 /// Marks further objects in an already marked load, and raises the narcotics weight for objects that masked each other
 /// in the main search.
@@ -27,7 +31,8 @@ pub(super) fn search_blobs(
     marks: &mut Marks<'_>,
     findings: &mut Vec<Finding>,
 ) {
-    // Blobs are normal in mixed goods, tanks, top views of the floor and a trailer's side guides.
+    // Blobs are normal in mixed goods and tanks. They are also caused by the floor in a top view, and by the trailer's
+    // side guides, which show through an empty container.
     let affects_weight = analysis.scene.view == View::Side
         && !matches!(analysis.packing, Packing::Empty | Packing::Mixed)
         && !SizeType(&analysis.manifest.size_type).is_tank();
@@ -36,39 +41,40 @@ pub(super) fn search_blobs(
     }
     let blobs = blobs::find(&analysis.scene, analysis.manifest.empty);
     let min_score = match analysis.scene.grey_depth {
-        GreyDepth::Fine => MIN_DISTINCT_SCORE.0,
-        GreyDepth::Coarse => MIN_DISTINCT_SCORE.1,
+        GreyDepth::Fine => MIN_PROMINENT_SCORE_RAW,
+        GreyDepth::Coarse => MIN_PROMINENT_SCORE_8_BIT,
     };
-    let distinct = blobs.iter().filter(|blob| blob.score >= min_score).count();
+    let prominent_count = blobs.iter().filter(|blob| blob.score >= min_score).count();
     // More than `MARKS_MAX` blobs are assumed to be part of the goods, such as the motors of appliances.
-    let suspicious = affects_weight && distinct >= MULTIPLE_BLOBS.0 && blobs.len() <= MARKS_MAX;
-    // If any family already has this much weight, trust the existing classification.
+    let suspicious = affects_weight && prominent_count >= MIN_SUSPICIOUS_BLOBS && blobs.len() <= MARKS_MAX;
+    // If any threat family already has at least the weight that the blobs would give, trust the existing
+    // classification.
     if suspicious
         && weights
             .iter()
-            .all(|existing| *existing < Some(log_ratio_to_weight(MULTIPLE_BLOBS.1.ln())))
+            .all(|existing| *existing < Some(log_ratio_to_weight(MULTIPLE_BLOBS_RATIO.ln())))
     {
-        let reason = format!("{distinct} objects that are denser than the goods around them");
-        raise_narcotics(MULTIPLE_BLOBS.1.ln(), &reason, weights, findings);
+        let reason = format!("{prominent_count} objects that are denser than the goods around them");
+        raise_narcotics(MULTIPLE_BLOBS_RATIO.ln(), &reason, weights, findings);
     }
     if suspicious || !marks.is_empty() {
-        let shown = if blobs.len() <= MARKS_MAX {
+        let count_to_mark = if blobs.len() <= MARKS_MAX {
             blobs.len()
         } else {
-            distinct
+            prominent_count
         };
-        blobs[..shown].iter().for_each(|blob| marks.add_blob(blob));
+        blobs[..count_to_mark].iter().for_each(|blob| marks.add_blob(blob));
     }
 }
 
 /// Raises the narcotics weight to `log_ratio` if that is higher. Replaces earlier narcotics findings, because a case
 /// stores only one reason.
 fn raise_narcotics(log_ratio: f64, reason: &str, weights: &mut ImageWeights, findings: &mut Vec<Finding>) {
-    let (family, raised) = (ThreatFamily::Narcotics, log_ratio_to_weight(log_ratio));
-    if Some(raised) > weights[family.index()] {
-        weights[family.index()] = Some(raised);
+    let (family, new_weight) = (ThreatFamily::Narcotics, log_ratio_to_weight(log_ratio));
+    if Some(new_weight) > weights[family.index()] {
+        weights[family.index()] = Some(new_weight);
         findings.retain(|finding| finding.code != FindingCode::ImageWeighed || finding.field != family.as_str());
-        let detail = format!("{reason}: {:+.1} dB", f64::from(raised) / 1_000.0);
+        let detail = format!("{reason}: {:+.1} dB", f64::from(new_weight) / 1_000.0);
         findings.push(Finding::new(FindingCode::ImageWeighed, family.as_str(), detail));
     }
 }

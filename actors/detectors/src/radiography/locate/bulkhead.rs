@@ -1,9 +1,9 @@
-//! Locates a reefer unit's bulkhead in a side view. Centimetre precision is needed, because the adjacent air duct is
-//! only a few cells wide.
+//! Locates the bulkhead, the wall between a reefer's refrigeration unit and its cargo space, in a side view. Centimetre
+//! precision is needed, because the adjacent air duct is only a few cells wide.
 //!
 //! Only the upper half of the unit is used, because contraband in the duct can hide the gap between machinery and load.
-//! An evaporator fan motor distinguishes a unit from doors and goods. Its position also gives the scale if the truck
-//! changed speed.
+//! An evaporator fan motor distinguishes a unit from doors and goods. The motor's position also shows where to expect
+//! the bulkhead, even if a change in the truck's speed has stretched the image.
 
 use std::ops::Range;
 
@@ -13,37 +13,46 @@ use crate::radiography::anomaly::field::{Field, IntegralImage, Window, quantile}
 /// Column width of the resampled picture. All depths in this module count such columns from the container's end.
 const COLUMN_MM: f64 = 10.0;
 const PICTURE_COLUMNS: usize = 100;
-/// A unit's maximum lean from roof to floor, in columns. `PIVOT` is the centre of rotation, as a fraction of the
-/// height.
+/// A unit's maximum lean: the horizontal offset between its top and bottom, in columns.
 const LEAN_MAX: usize = 12;
+/// The height that stays in place when the lean is corrected, as a fraction of the distance from roof to floor.
 const PIVOT: f32 = 0.25;
-/// Search ranges for the metal sheets (used to estimate the lean), the fan motor and the bulkhead.
+/// The depths searched for the unit's vertical metal sheets, from which the lean is estimated.
 const SHEET_DEPTHS: Range<usize> = 25..65;
+/// The depths searched for the fan motor.
 const MOTOR_DEPTHS: Range<usize> = 14..42;
+/// The depths searched for the bulkhead if no fan motor was found.
 const BULKHEAD_DEPTHS: Range<usize> = 36..64;
 /// The minimum and maximum ratio of the bulkhead's depth to the motor's.
 const DEPTH_RATIO: (f32, f32) = (1.45, 2.3);
-/// Vertical extents of the plenum, the fans and the evaporator's fan-beam projection, as fractions of the height from
-/// the roof.
+/// The vertical extent of the plenum, the air chamber above the fans. Heights run from 0 at the roof to 1 at the floor.
 const PLENUM_HEIGHTS: Range<f32> = 0.04..0.14;
+/// The vertical extent of the fans.
 const FAN_HEIGHTS: Range<f32> = 0.08..0.42;
+/// The vertical extent of the evaporator, as the diverging X-ray beam projects it.
 pub(in crate::radiography) const EVAPORATOR_HEIGHTS: Range<f32> = 0.3..0.48;
-/// Contrasts are differences of `ln(areal mass + LOG_OFFSET)`, which makes them insensitive to the grey scale. In
-/// g/cm².
+/// Contrasts are differences of `ln(areal mass + LOG_OFFSET)`, which makes them insensitive to the grey scale. The
+/// offset is in g/cm².
 const LOG_OFFSET: f32 = 4.0;
-/// Higher masses appear black and are clipped. Masses below `MIN_UNIT_MASS` are not part of a unit. Both are in g/cm².
+/// Masses above this value in g/cm² appear black and are clipped.
 const MAX_AREAL_MASS: f32 = 120.0;
+/// Masses below this value in g/cm² are too light to be part of a unit.
 const MIN_UNIT_MASS: f32 = 10.0;
-/// Thresholds for the `(motor, bulkhead)` contrasts. An undeclared unit must reach both of these. A declared reefer
-/// only needs one of `LIKELY_CONTRASTS`.
-const EVIDENT_CONTRASTS: (f32, f32) = (0.5, 0.45);
-const LIKELY_CONTRASTS: (f32, f32) = (0.35, 0.6);
+/// The fan motor contrast required to accept a unit if no reefer is declared.
+const EVIDENT_MOTOR_CONTRAST: f32 = 0.5;
+/// The contrast of the bulkhead's edge that is also required if no reefer is declared.
+const EVIDENT_EDGE_CONTRAST: f32 = 0.45;
+/// In a declared reefer, this fan motor contrast is enough to accept a unit.
+const LIKELY_MOTOR_CONTRAST: f32 = 0.35;
+/// In a declared reefer, this contrast of the bulkhead's edge can make up for a faint motor.
+const LIKELY_EDGE_CONTRAST: f32 = 0.6;
 /// The maximum mass ratio of evaporator to plenum. Goods with empty space above them have a higher ratio.
 const MAX_PLENUM_RATIO: f32 = 6.0;
-/// The minimum mass ratio of evaporator to plenum. Prevents mistaking an object near a dry container's gusset for a
-/// fan.
+/// The minimum mass ratio of evaporator to plenum. Prevents mistaking an object near the gusset (corner plate) of an
+/// unrefrigerated container for a fan.
 const MIN_PLENUM_RATIO: f32 = 1.5;
-/// The relative weight of a rising edge, which occurs where the load touches the bulkhead.
+/// Mass normally falls behind the bulkhead, but rises where the load touches it. This is the weight of a rise relative
+/// to a fall.
 const RISING_EDGE_WEIGHT: f32 = 0.7;
 
 /// A located bulkhead, with a picture of the reefer unit.
@@ -80,8 +89,8 @@ impl Bulkhead {
         let lean = estimate_lean(&log_mass);
         let log_mass = deskew(&log_mass, lean);
         let (motor_contrast, motor_depth) = find_motor(&log_mass, raster.cell_mm().1)?;
-        let depths = if motor_contrast >= LIKELY_CONTRASTS.0 {
-            let [from, to] = [DEPTH_RATIO.0, DEPTH_RATIO.1].map(|times| (times * motor_depth as f32) as usize);
+        let depths = if motor_contrast >= LIKELY_MOTOR_CONTRAST {
+            let [from, to] = [DEPTH_RATIO.0, DEPTH_RATIO.1].map(|ratio| (ratio * motor_depth as f32) as usize);
             from..to.min(PICTURE_COLUMNS * 3 / 4)
         } else {
             BULKHEAD_DEPTHS
@@ -97,15 +106,15 @@ impl Bulkhead {
             motor_contrast,
             edge_contrast,
         };
-        (motor_contrast >= LIKELY_CONTRASTS.0 || (edge_contrast >= LIKELY_CONTRASTS.1 && found.has_light_core()))
+        (motor_contrast >= LIKELY_MOTOR_CONTRAST || (edge_contrast >= LIKELY_EDGE_CONTRAST && found.has_plausible_core_mass()))
             .then_some(found)
     }
 
     /// Returns whether the evidence is strong enough to accept an undeclared reefer unit.
     pub(super) fn is_evident(&self) -> bool {
-        self.motor_contrast >= EVIDENT_CONTRASTS.0
-            && self.edge_contrast >= EVIDENT_CONTRASTS.1
-            && self.has_light_core()
+        self.motor_contrast >= EVIDENT_MOTOR_CONTRAST
+            && self.edge_contrast >= EVIDENT_EDGE_CONTRAST
+            && self.has_plausible_core_mass()
             && self.mass_above_duct() >= MIN_PLENUM_RATIO * self.plenum_mass()
     }
 
@@ -118,7 +127,7 @@ impl Bulkhead {
         self.depth as f64 * COLUMN_MM
     }
 
-    fn has_light_core(&self) -> bool {
+    fn has_plausible_core_mass(&self) -> bool {
         self.core_mass() <= MAX_PLENUM_RATIO * self.plenum_mass()
     }
 
@@ -130,6 +139,7 @@ impl Bulkhead {
         self.median(0.72..0.95, EVAPORATOR_HEIGHTS)
     }
 
+    /// Returns the evaporator's mass halfway between the container's end and the bulkhead.
     fn core_mass(&self) -> f32 {
         self.median(0.35..0.65, EVAPORATOR_HEIGHTS)
     }
@@ -225,9 +235,10 @@ fn find_motor(log_mass: &Field, row_mm: f64) -> Option<(f32, usize)> {
     contrasts.max_by(|a, b| a.0.total_cmp(&b.0))
 }
 
-/// Returns the mean edge strength at `depth` in the upper half. The edge either falls to free space or rises to a load.
+/// Returns the mean edge strength at `depth` in the upper half. Behind the edge, the mass either falls (free space) or
+/// rises (a load).
 fn edge_strength(log_mass: &Field, depth: usize) -> f32 {
-    let (rows, unit_min) = (
+    let (rows, min_unit_log_mass) = (
         scale_range(PLENUM_HEIGHTS.start..EVAPORATOR_HEIGHTS.end, log_mass.rows),
         libm::logf(MIN_UNIT_MASS + LOG_OFFSET),
     );
@@ -236,8 +247,8 @@ fn edge_strength(log_mass: &Field, depth: usize) -> f32 {
             |columns: Range<usize>| columns.clone().map(|at| log_mass.at(at, row)).sum::<f32>() / columns.len() as f32;
         let fall = mean(depth - 2..depth + 1) - log_mass.row_min(depth + 2..depth + 5, row);
         let rise = log_mass.row_min(depth + 1..depth + 8, row) - mean(depth - 6..depth - 1);
-        let touches = log_mass.row_min(depth - 6..depth + 1, row) > unit_min;
-        fall.max(if touches { RISING_EDGE_WEIGHT * rise } else { 0.0 }).max(0.0)
+        let adjoins_unit = log_mass.row_min(depth - 6..depth + 1, row) > min_unit_log_mass;
+        fall.max(if adjoins_unit { RISING_EDGE_WEIGHT * rise } else { 0.0 }).max(0.0)
     };
     rows.clone().map(step).sum::<f32>() / rows.len().max(1) as f32
 }

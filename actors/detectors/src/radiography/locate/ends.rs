@@ -1,13 +1,13 @@
-//! Analyses the ends of a container: their lean, corner posts and doors.
+//! Analyses the ends of a container: their lean (deviation from the vertical), corner posts and doors.
 
 use std::ops::Range;
 
 use super::roof::{Roof, regression};
 use super::{ContainerBody, Frame, MAX_AIR_MASS, Raster, Side, mm_to_cells, quantile, sample_columns};
 
-/// The minimum length obscured by the doors, front wall and corner posts at each end. `END_FRAME_MAX_MM` is the
-/// maximum.
+/// The minimum length obscured by the doors, front wall and corner posts at each end.
 pub(in crate::radiography) const END_FRAME_MIN_MM: f64 = 120.0;
+/// The maximum length that is obscured at each end.
 const END_FRAME_MAX_MM: f64 = 300.0;
 /// A post's minimum areal mass in excess of the walls, in g/cm².
 const MIN_POST_EXCESS: f32 = 4.0;
@@ -25,26 +25,26 @@ pub(super) fn estimate_lean(raster: &Raster, frame: Frame, columns: &Range<usize
         return 0.0;
     }
     let radius = mm_to_cells(LEAN_SEARCH_MM, raster.cell_mm().0);
-    let fit_end = |outwards: Vec<usize>| {
+    let fit_end_lean = |columns_outwards: Vec<usize>| {
         let edge = |row| {
             let is_air = |column: &&usize| {
                 frame
                     .areal_mass(raster, **column, row)
-                    .is_some_and(|areal| areal < MAX_AIR_MASS)
+                    .is_some_and(|areal_mass| areal_mass < MAX_AIR_MASS)
             };
-            Some((row as f64, *outwards.iter().find(is_air)? as f64))
+            Some((row as f64, *columns_outwards.iter().find(is_air)? as f64))
         };
         let points: Vec<_> = (0..rows * 3 / 4).filter_map(edge).collect();
         regression(&points)
             .filter(|_| points.len() * 2 > rows)
             .map(|(_, lean)| lean)
     };
-    let left = fit_end(
+    let left = fit_end_lean(
         (columns.start.saturating_sub(radius)..columns.start + radius)
             .rev()
             .collect(),
     );
-    let right = fit_end((columns.end - radius..columns.end + radius).collect());
+    let right = fit_end_lean((columns.end - radius..columns.end + radius).collect());
     let lean = match (left, right) {
         (Some(left), Some(right)) => left.midpoint(right),
         (one, other) => one.or(other).unwrap_or(0.0),
@@ -91,7 +91,7 @@ impl<'a> PostDetector<'a> {
 
     fn has_post(&self, side: Side, depth: usize) -> bool {
         self.lightest_mass(column_at_depth(&self.roof.columns, side, depth))
-            .is_some_and(|areal| areal > self.wall_mass + MIN_POST_EXCESS)
+            .is_some_and(|areal_mass| areal_mass > self.wall_mass + MIN_POST_EXCESS)
     }
 
     /// Returns whether the left and right ends each have a post.
@@ -100,8 +100,8 @@ impl<'a> PostDetector<'a> {
         [Side::Left, Side::Right].map(|side| (0..max_depth).any(|depth| self.has_post(side, depth)))
     }
 
-    /// Returns whether the column just past the maximum post depth is clear. This distinguishes a post from a tall
-    /// stack cut by the image's edge.
+    /// Returns whether the column just past the maximum post depth is free of anything that looks like a post. This
+    /// distinguishes a post from a tall stack cut by the image's edge.
     pub(super) fn is_clear_behind(&self, side: Side) -> bool {
         !self.has_post(side, mm_to_cells(END_FRAME_MAX_MM, self.raster.cell_mm().0))
     }
@@ -125,16 +125,17 @@ impl<'a> PostDetector<'a> {
     }
 }
 
-/// Returns the front end, if its frame is clearly lighter than the other end, which has the doors.
+/// Returns the container's front, which is lighter than the end with the doors. Returns `None` unless the difference is
+/// clear.
 pub(super) fn end_opposite_doors(raster: &Raster, body: &ContainerBody) -> Option<Side> {
     let depth = mm_to_cells(END_FRAME_MAX_MM, raster.cell_mm().0);
-    let mass = |side| -> Option<f32> {
-        let behind = headroom_mass(raster, body, side, depth)?;
+    let end_frame_mass = |side| -> Option<f32> {
+        let interior_mass = headroom_mass(raster, body, side, depth)?;
         (0..depth)
-            .map(|depth| Some((headroom_mass(raster, body, side, depth)? - behind).max(0.0)))
+            .map(|depth| Some((headroom_mass(raster, body, side, depth)? - interior_mass).max(0.0)))
             .sum()
     };
-    let (left, right) = (mass(Side::Left)?, mass(Side::Right)?);
+    let (left, right) = (end_frame_mass(Side::Left)?, end_frame_mass(Side::Right)?);
     let is_conclusive =
         body.complete && left.max(right) > DOOR_RATIO * left.min(right) + MIN_POST_EXCESS * depth as f32;
     is_conclusive.then_some(if left < right { Side::Left } else { Side::Right })

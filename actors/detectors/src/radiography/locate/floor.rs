@@ -10,33 +10,41 @@ use super::{ContainerBody, Frame, MAX_AIR_MASS, Raster, View, mm_to_cells, quant
 
 /// The minimum interior height of a container.
 const HEIGHT_MIN_MM: f64 = 1_200.0;
-/// Each row is summarised by this low quantile. The vehicle's underside is the first row where the quantile is air.
+/// Each row is summarised by this low quantile of its masses. The vehicle's underside is the first row where that value
+/// is as light as air.
 const PROFILE_QUANTILE: f32 = 0.1;
-/// The deck of a chassis lies at least this share of the way from the roof to the underside of the vehicle.
+/// The deck (the top of the chassis, on which the container rests) lies at least this share of the way from the roof to
+/// the underside of the vehicle.
 const MIN_DECK_POSITION: f64 = 0.7;
 /// The range of distances beyond a container's end in which the deck is measured.
 const DECK_SEARCH_MM: (f64, f64) = (150.0, 600.0);
 /// A rail's minimum areal mass in excess of the rows above and below, in g/cm².
 const MIN_RAIL_CONTRAST: f32 = 2.0;
 /// The expected floor position, as fractions of the distance from roof to deck. ISO 668 gives 0.92 in a parallel beam,
-/// and a fan beam moves it towards the roof. An unobstructed edge is accepted from `MIN_VISIBLE_FLOOR_POSITION`.
+/// and a fan beam moves it towards the roof.
 const FLOOR_POSITION_RANGE: (f64, f64) = (0.85, 0.94);
+/// A floor edge that no goods obstruct may lie higher than expected: from this fraction of the distance from roof to
+/// deck.
 const MIN_VISIBLE_FLOOR_POSITION: f64 = 0.78;
 /// Like `FLOOR_POSITION_RANGE`, for the far wall in a top view.
 const WALL_POSITION_RANGE: (f64, f64) = (0.88, 0.95);
 /// A row counts as unobstructed below this areal mass, in g/cm².
 const MAX_UNOBSTRUCTED_MASS: f32 = 12.0;
-/// A load thins out towards the floor's near edge. It ends where its mass drops below this fraction.
+/// A load thins out towards the floor's near edge. It ends where its mass drops below this fraction of the mass higher
+/// up.
 const THINNING_RATIO: f32 = 0.8;
-/// A floor edge rises within two rows by at least this mass in g/cm², plus `STEP_SHARE` times the mass above it.
+/// The floor's edge appears as a step: an increase in mass within two rows. This is the fixed part of the required
+/// increase, in g/cm².
 const STEP_MIN: f32 = 4.0;
+/// The required increase also includes this fraction of the mass above the step.
 const STEP_SHARE: f32 = 0.1;
 /// A light floor may spread the same rise over this height.
 const RAMP_MM: f64 = 120.0;
 /// Steps behind more than this mass in g/cm² are unreliable and ignored.
 const MAX_RELIABLE_MASS: f32 = 110.0;
-/// Tolerance for the rows reported by the scanner. They may also include up to `BAND_MM` of the floor band.
+/// The tolerance for the floor position that the scanner reports.
 const REPORTED_TOLERANCE_MM: f64 = 90.0;
+/// The container rows that the scanner reports may include up to this much of the floor band.
 const BAND_MM: f64 = 330.0;
 /// The maximum mass of the floor band, in g/cm². Anything heavier is a low load.
 const MAX_FLOOR_BAND_MASS: f32 = 70.0;
@@ -65,24 +73,24 @@ pub(super) fn find(
     view: View,
 ) -> Option<(usize, FloorSource)> {
     let profile = Profile::new(raster, frame, columns);
-    let underside = profile.lightest.len();
+    let underside = profile.low_quantiles.len();
     if underside < mm_to_cells(HEIGHT_MIN_MM, raster.cell_mm().1) {
         return None;
     }
-    let share = |share: f64, total: usize| (share * total as f64).round() as usize;
-    let plausible_decks = share(MIN_DECK_POSITION, underside)..underside;
+    let row_at_fraction = |fraction: f64, total: usize| (fraction * total as f64).round() as usize;
+    let plausible_decks = row_at_fraction(MIN_DECK_POSITION, underside)..underside;
     let deck_rows = find_deck_rows(raster, skyline, frame, combined_columns, &plausible_decks);
-    let reported =
-        reported_floor(raster, frame, columns).filter(|reported| (underside / 2..=underside + 3).contains(reported));
-    if let Some(reported) = reported {
-        let on_deck = view == View::Side && deck_rows.iter().max().is_some_and(|deck| reported + 1 >= *deck);
-        match profile.step_near(reported) {
-            Some(step) if step != reported => return Some((step, FloorSource::Detected)),
-            None if on_deck => {}
-            _ => return Some((reported.min(underside), FloorSource::Reported)),
+    let reported_row =
+        reported_floor(raster, frame, columns).filter(|reported_row| (underside / 2..=underside + 3).contains(reported_row));
+    if let Some(reported_row) = reported_row {
+        let reported_reaches_deck = view == View::Side && deck_rows.iter().max().is_some_and(|deck| reported_row + 1 >= *deck);
+        match profile.step_near(reported_row) {
+            Some(step) if step != reported_row => return Some((step, FloorSource::Detected)),
+            None if reported_reaches_deck => {}
+            _ => return Some((reported_row.min(underside), FloorSource::Reported)),
         }
     }
-    let (lowest, position_range) = match view {
+    let (base_row, position_range) = match view {
         View::Above => (underside, WALL_POSITION_RANGE),
         View::Side => {
             // Take the median, since any one estimate may be a headboard, the tractor's frame or a layer of pallets.
@@ -95,13 +103,13 @@ pub(super) fn find(
             )
         }
     };
-    let expected = share(position_range.0, lowest)..=share(position_range.1, lowest);
+    let expected = row_at_fraction(position_range.0, base_row)..=row_at_fraction(position_range.1, base_row);
     let first = match view {
-        View::Side => share(MIN_VISIBLE_FLOOR_POSITION, lowest),
+        View::Side => row_at_fraction(MIN_VISIBLE_FLOOR_POSITION, base_row),
         View::Above => *expected.start(),
     };
     // Only search unobstructed rows. Behind goods, a step may be another tier, a layer of pallets or the deck.
-    let mut unobstructed = (first..=lowest).take_while(|row| profile.is_clear_above(*row));
+    let mut unobstructed = (first..=base_row).take_while(|row| profile.is_clear_above(*row));
     let edge = |row| {
         profile
             .step_at(row)
@@ -114,8 +122,8 @@ pub(super) fn find(
     })
 }
 
-/// Refines an estimated floor using the detected floor of `twin`, which shares the deck. Accepts an unobstructed edge
-/// at the same level.
+/// Refines an estimated floor using the detected floor of `twin`, the other container on the same deck. If `body` has
+/// an unobstructed edge at the level of the twin's floor, that edge becomes its floor.
 pub(super) fn align_with_twin(raster: &Raster, body: &mut ContainerBody, twin: &ContainerBody) {
     if (body.floor_source, twin.floor_source) != (FloorSource::Estimated, FloorSource::Detected) {
         return;
@@ -171,46 +179,46 @@ struct Profile<'a> {
     frame: Frame,
     columns: &'a Range<usize>,
     /// The `PROFILE_QUANTILE` of each row's areal mass, in g/cm².
-    lightest: Vec<f32>,
+    low_quantiles: Vec<f32>,
 }
 
 impl<'a> Profile<'a> {
     fn new(raster: &'a Raster, frame: Frame, columns: &'a Range<usize>) -> Self {
         let bottom = raster.rows() as f64 - frame.image_position(columns.start.midpoint(columns.end) as f64, 0.0).1;
-        let mut lightest: Vec<f32> = Vec::new();
+        let mut low_quantiles: Vec<f32> = Vec::new();
         for row in 0..bottom.round() as usize {
             let row_masses = sample_columns(columns).filter_map(|column| frame.areal_mass(raster, column, row));
-            // Lost rows repeat the previous value.
-            let light = quantile(row_masses, PROFILE_QUANTILE)
-                .or(lightest.last().copied())
+            // Rows without data repeat the previous value.
+            let row_mass = quantile(row_masses, PROFILE_QUANTILE)
+                .or(low_quantiles.last().copied())
                 .unwrap_or(MAX_AIR_MASS);
-            if light < MAX_AIR_MASS / 2.0 && row >= mm_to_cells(HEIGHT_MIN_MM / 2.0, raster.cell_mm().1) {
+            if row_mass < MAX_AIR_MASS / 2.0 && row >= mm_to_cells(HEIGHT_MIN_MM / 2.0, raster.cell_mm().1) {
                 break;
             }
-            lightest.push(light);
+            low_quantiles.push(row_mass);
         }
         Self {
             raster,
             frame,
             columns,
-            lightest,
+            low_quantiles,
         }
     }
 
     /// Returns the increase from `row - 2` to `row`, relative to the minimum floor step.
     fn rise(&self, row: usize) -> Option<f32> {
         let above = *self
-            .lightest
+            .low_quantiles
             .get(row.checked_sub(2)?)
             .filter(|above| **above < MAX_RELIABLE_MASS)?;
-        Some((self.lightest.get(row)? - above) / (STEP_MIN + STEP_SHARE * above))
+        Some((self.low_quantiles.get(row)? - above) / (STEP_MIN + STEP_SHARE * above))
     }
 
     /// If a step ends at `row`, returns its first row.
     fn step_at(&self, row: usize) -> Option<usize> {
         self.rise(row).filter(|rise| *rise >= 1.0)?;
-        let begun = self.rise(row - 1).is_some_and(|rise| rise >= 0.25);
-        Some(row - usize::from(begun) - usize::from(!self.frame.is_level()))
+        let began_in_previous_row = self.rise(row - 1).is_some_and(|rise| rise >= 0.25);
+        Some(row - usize::from(began_in_previous_row) - usize::from(!self.frame.is_level()))
     }
 
     /// If a gradual rise ends at `row`, returns its middle row. The band below must be too light to be a load on a
@@ -218,11 +226,11 @@ impl<'a> Profile<'a> {
     fn ramp_at(&self, row: usize) -> Option<usize> {
         let rows = mm_to_cells(RAMP_MM, self.raster.cell_mm().1);
         let (above, band) = (
-            self.lightest.get(row.checked_sub(rows)?)?,
-            self.lightest.get(row..row + rows)?,
+            self.low_quantiles.get(row.checked_sub(rows)?)?,
+            self.low_quantiles.get(row..row + rows)?,
         );
-        let light = above + STEP_MIN..MAX_UNOBSTRUCTED_MASS;
-        band.iter().all(|areal| light.contains(areal)).then_some(row - rows / 2)
+        let floor_mass_range = above + STEP_MIN..MAX_UNOBSTRUCTED_MASS;
+        band.iter().all(|areal_mass| floor_mass_range.contains(areal_mass)).then_some(row - rows / 2)
     }
 
     /// Returns the floor's edge if it is visible near the reported row.
@@ -231,41 +239,41 @@ impl<'a> Profile<'a> {
     /// light enough to be a floor and has a chassis below it.
     fn step_near(&self, reported: usize) -> Option<usize> {
         let [tolerance, band] = [REPORTED_TOLERANCE_MM, BAND_MM].map(|mm| mm_to_cells(mm, self.raster.cell_mm().1));
-        let first = if self.lightest.len() > reported + 2 * tolerance {
-            let light = (1..=band).take_while(|up| self.lightest[reported.saturating_sub(*up)] < MAX_FLOOR_BAND_MASS);
-            reported.saturating_sub(light.count().max(tolerance))
-        } else if self.lightest.len() > reported + 1 {
+        let first = if self.low_quantiles.len() > reported + 2 * tolerance {
+            let light_rows = (1..=band).take_while(|rows_above| self.low_quantiles[reported.saturating_sub(*rows_above)] < MAX_FLOOR_BAND_MASS);
+            reported.saturating_sub(light_rows.count().max(tolerance))
+        } else if self.low_quantiles.len() > reported + 1 {
             // Without a chassis, the rows below the reported row are the floor itself.
             return None;
         } else {
             reported.saturating_sub(tolerance)
         };
         // Below the reported row, stop searching at the first significant drop or unreadable row.
-        let passable = |row: &usize| *row < reported || self.rise(*row).is_some_and(|rise| rise > -1.0);
-        let rows = (first..=reported + 2 * tolerance).take_while(passable);
+        let can_continue = |row: &usize| *row < reported || self.rise(*row).is_some_and(|rise| rise > -1.0);
+        let rows = (first..=reported + 2 * tolerance).take_while(can_continue);
         rows.filter(|row| row + tolerance >= reported || self.is_clear_above(*row))
             .find_map(|row| self.step_at(row))
     }
 
     fn is_clear_above(&self, row: usize) -> bool {
-        self.lightest
+        self.low_quantiles
             .get(row.saturating_sub(2))
             .is_some_and(|above| *above < MAX_UNOBSTRUCTED_MASS)
     }
 
     /// Returns the first row where the load thins out or the floor adds mass, defaulting to the last of `rows`.
     fn end_of_load(&self, rows: RangeInclusive<usize>) -> usize {
-        let load = |row| {
+        let load_mass = |row| {
             quantile(
                 sample_columns(self.columns).filter_map(|column| self.frame.areal_mass(self.raster, column, row)),
                 0.6,
             )
         };
         let (first, last) = rows.into_inner();
-        let Some(above) = load(first - 1) else { return first };
-        let unchanged = THINNING_RATIO * above..above + STEP_MIN + STEP_SHARE * above;
+        let Some(mass_above) = load_mass(first - 1) else { return first };
+        let steady_mass_range = THINNING_RATIO * mass_above..mass_above + STEP_MIN + STEP_SHARE * mass_above;
         (first..last)
-            .find(|row| load(*row).is_none_or(|mass| !unchanged.contains(&mass)))
+            .find(|row| load_mass(*row).is_none_or(|mass| !steady_mass_range.contains(&mass)))
             .unwrap_or(last)
     }
 

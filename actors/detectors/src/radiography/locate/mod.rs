@@ -128,6 +128,7 @@ pub(super) struct Vehicle {
     pub(super) reefer_unit: Option<ReeferUnit>,
     /// The end with the cab, or else the end opposite the doors. `None` if neither is visible.
     pub(super) front: Option<Side>,
+    /// The end with the truck's cab, if it is visible.
     cab: Option<Side>,
 }
 
@@ -191,15 +192,15 @@ impl Vehicle {
     }
 }
 
-/// Returns whether `roof` is a second container, shortened by a speed change or the image's edge. Unlike a cab, it must
-/// match the height of `other` and have a corner post at each visible end.
+/// Returns whether `roof` is a second container, which looks short because the truck changed speed or the image cuts it
+/// off. To rule out a cab, the roof must match the height of `other` and have a corner post at each visible end.
 fn is_short_twin(roof: &Roof, other: &Roof, raster: &Raster, skyline: &Skyline) -> bool {
-    let facing = if roof.columns.start < other.columns.start {
+    let facing_end_column = if roof.columns.start < other.columns.start {
         roof.columns.end
     } else {
         roof.columns.start
     };
-    let [own_row, other_row] = [roof, other].map(|roof| roof.frame.image_position(facing as f64, 0.0).1);
+    let [own_row, other_row] = [roof, other].map(|roof| roof.frame.image_position(facing_end_column as f64, 0.0).1);
     let combined_columns = roof.columns.start.min(other.columns.start)..roof.columns.end.max(other.columns.end);
     (own_row - other_row).abs() * raster.cell_mm().1 <= MAX_TWIN_HEIGHT_DIFF_MM
         && ContainerBody::from_roof(roof, &combined_columns, raster, skyline, View::Side)
@@ -214,7 +215,8 @@ impl ContainerBody {
         skyline: &Skyline,
         view: View,
     ) -> Option<Self> {
-        // A shape with no air around it only counts as a container if the scanner reports container rows.
+        // A shape with no air around it only counts as a container if the scanner reports which rows the container
+        // occupies.
         if !roof.has_air_above() && !roof.ends_visible.contains(&true) && raster.reported_rows().is_none() {
             return None;
         }
@@ -228,13 +230,14 @@ impl ContainerBody {
         let ends = PostDetector::new(raster, frame, roof, rows)?;
         let posts = ends.posts_at_ends();
         // A cropped image padded with white appears to have air beyond the cut, but has no post or chassis there.
-        let beyond = [
+        let columns_beyond_end = [
             0..roof.columns.start.saturating_sub(1),
             roof.columns.end + 1..raster.columns(),
         ];
-        let padded =
-            |end: usize| view == View::Side && !posts[end] && posts[1 - end] && skyline.is_blank(beyond[end].clone());
-        // The beam may switch on just as the first post reaches it.
+        let is_padded =
+            |end: usize| view == View::Side && !posts[end] && posts[1 - end] && skyline.is_blank(columns_beyond_end[end].clone());
+        // The beam may switch on just as the first corner post reaches it. The container is then complete, although no
+        // air is visible before it.
         let starts_at_post = view == View::Side
             && roof.ends_visible == [false, true]
             && posts == [true; 2]
@@ -243,7 +246,7 @@ impl ContainerBody {
             frame,
             columns: roof.columns.clone(),
             interior: ends.interior(),
-            complete: starts_at_post || (roof.ends_visible == [true; 2] && !padded(0) && !padded(1)),
+            complete: starts_at_post || (roof.ends_visible == [true; 2] && !is_padded(0) && !is_padded(1)),
             posts,
             roof_rows,
             rows,

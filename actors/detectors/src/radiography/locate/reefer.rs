@@ -6,19 +6,21 @@ use std::ops::Range;
 use super::ends::{END_FRAME_MIN_MM, column_at_depth, headroom_mass};
 use super::{Bulkhead, ContainerBody, Raster, Side, View, mm_to_cells, quantile};
 
-/// Distance ranges from the container's end: the core that any unit fills, the possible bulkhead positions, and the
-/// cargo space.
+/// The range of distances from the container's end that every unit fills with machinery.
 const CORE_MM: (f64, f64) = (200.0, 400.0);
+/// The range of distances from the end in which the bulkhead may lie.
 const BULKHEAD_MM: (f64, f64) = (400.0, 850.0);
+/// The range of distances from the end in which the cargo space is sampled.
 const CARGO_MM: (f64, f64) = (900.0, 1_800.0);
-/// A fan motor's distance range from the end, followed by its minimum mass relative to its surroundings.
+/// The range of distances from the end in which a fan motor may lie.
 const MOTOR_MM: (f64, f64) = (120.0, 450.0);
+/// The minimum ratio of a fan motor's mass to that of its surroundings.
 const MIN_MOTOR_RATIO: f32 = 1.25;
 /// The assumed depth of a unit whose bulkhead is not visible.
 const DEFAULT_DEPTH_MM: f64 = 560.0;
-/// A bulkhead's minimum excess over the cargo space just below the roof, in g/cm². Reaching `EVIDENT_BULKHEAD_EXCESS`
-/// rules out a dry container's gusset.
+/// A bulkhead must exceed the mass of the cargo space by this much, in g/cm². Both are measured just below the roof.
 const MIN_BULKHEAD_EXCESS: f32 = 2.5;
+/// An excess of this much, in g/cm², cannot be just the gusset (corner plate) of an unrefrigerated container.
 const EVIDENT_BULKHEAD_EXCESS: f32 = 5.0;
 /// A bulkhead's minimum excess in a top view, where the beam traverses its full height, in g/cm².
 const MIN_BULKHEAD_EXCESS_TOP_VIEW: f32 = 15.0;
@@ -27,9 +29,11 @@ const MAX_BULKHEAD_WIDTH_MM: f64 = 130.0;
 const MACHINERY_MASS: std::ops::RangeInclusive<f32> = 12.0..=60.0;
 /// Machinery is vertically uneven: the mass ratio of its heavy rows to its light rows is at least this value.
 const MIN_ROW_RATIO: f32 = 1.8;
-/// The ratio needed to accept an undeclared unit in a top view, where a stack of mixed goods looks similar.
+/// The ratio of heavy to light rows that is needed to accept an undeclared unit in a top view, where a stack of mixed
+/// goods looks similar.
 const EVIDENT_ROW_RATIO: f32 = 3.5;
-/// Score multiplier for an end with visible machinery. It is small because packets can hide the machinery.
+/// Score multiplier for an end with visible machinery. It is small because packets of contraband can hide the
+/// machinery.
 const MACHINERY_BONUS: f32 = 2.0;
 
 /// A possible refrigeration unit.
@@ -59,26 +63,26 @@ impl ReeferUnit {
         cab: Option<Side>,
         view: View,
     ) -> Option<Self> {
-        let coarse = Self::find_coarse(raster, [left, right], cab, view);
+        let coarse_unit = Self::find_coarse(raster, [left, right], cab, view);
         let ends = [(Side::Left, left), (Side::Right, right)].map(|(side, body)| ContainerEnd { raster, body, side });
         let bulkheads = ends.iter().filter(|end| {
-            // The fine search is slow, so only run it at plausible ends.
+            // `Bulkhead::find` is precise but slow, so only run it at plausible ends.
             view == View::Side
-                && (coarse.as_ref().is_some_and(|unit| unit.side == end.side) || end.may_have_fan_motor())
+                && (coarse_unit.as_ref().is_some_and(|unit| unit.side == end.side) || end.may_have_fan_motor())
         });
         let bulkheads = bulkheads.filter_map(|end| {
             let bulkhead = Bulkhead::find(raster, end.body, end.side)?;
-            let evident_at_other_end = coarse
+            let evident_at_other_end = coarse_unit
                 .as_ref()
                 .is_some_and(|unit| unit.evident && unit.side != end.side);
             (bulkhead.is_evident() || !evident_at_other_end).then_some((end, bulkhead))
         });
         let Some((end, bulkhead)) = bulkheads.max_by(|a, b| a.1.contrast().total_cmp(&b.1.contrast())) else {
-            return coarse;
+            return coarse_unit;
         };
-        let coarse = coarse.filter(|unit| unit.side == end.side && (unit.evident || !bulkhead.is_evident()));
+        let coarse_unit = coarse_unit.filter(|unit| unit.side == end.side && (unit.evident || !bulkhead.is_evident()));
         let depth = mm_to_cells(bulkhead.depth_mm(), raster.cell_mm().0);
-        let unit = coarse.unwrap_or_else(|| end.build_unit(Some(depth), bulkhead.is_evident()));
+        let unit = coarse_unit.unwrap_or_else(|| end.build_unit(Some(depth), bulkhead.is_evident()));
         Some(Self {
             bulkhead: Some(bulkhead),
             ..unit
@@ -93,7 +97,8 @@ impl ReeferUnit {
                 View::Side => end
                     .detect_in_side_view()
                     .filter(|found| found.unit.evident || cab.is_none_or(|cab| cab == side)),
-                // The front passes the beam first.
+                // Only check the front. If no cab is visible, that is the left end, because the front passes the beam
+                // first.
                 View::Above => (side == cab.unwrap_or(Side::Left)).then(|| end.detect_in_top_view())?,
             }?;
             // The gusset behind the doors has as much contrast as a bulkhead, but no machinery next to it.
@@ -108,7 +113,8 @@ impl ReeferUnit {
         best.map(|(_, _, unit)| unit)
     }
 
-    /// Returns the assumed position of an undetected unit: the front, unless only the front is too light for machinery.
+    /// Returns the assumed position of an undetected unit. This is the front, unless the front is too light to contain
+    /// machinery and the rear is not.
     pub(super) fn at_default_position(raster: &Raster, [left, right]: [&ContainerBody; 2], front: Side) -> Self {
         let mut ends =
             [(Side::Left, left), (Side::Right, right)].map(|(side, body)| ContainerEnd { raster, body, side });
@@ -131,18 +137,18 @@ impl ContainerEnd<'_> {
         let mass_below_roof = |depth| headroom_mass(self.raster, self.body, self.side, depth);
         let cargo_quantile = |share| quantile(self.depths(CARGO_MM).filter_map(mass_below_roof), share);
         let has_machinery = self.shows_machinery();
-        let load = cargo_quantile(0.75)?;
+        let cargo_mass = cargo_quantile(0.75)?;
         let profile: Vec<f32> = self
             .depths(BULKHEAD_MM)
-            .map_while(|depth| Some(mass_below_roof(depth)? - load))
+            .map_while(|depth| Some(mass_below_roof(depth)? - cargo_mass))
             .collect();
         let excess = profile.iter().copied().reduce(f32::max)?;
         // Mass that extends past the maximum unit depth is cargo.
-        let last = profile
+        let last_heavy_index = profile
             .iter()
             .rposition(|value| *value > excess / 3.0)
-            .filter(|last| last + 1 < profile.len());
-        let Some(last) = last.filter(|_| excess >= MIN_BULKHEAD_EXCESS) else {
+            .filter(|last_heavy_index| last_heavy_index + 1 < profile.len());
+        let Some(last_heavy_index) = last_heavy_index.filter(|_| excess >= MIN_BULKHEAD_EXCESS) else {
             // A load that reaches the roof hides the bulkhead, and is heavier than the unit.
             let excess =
                 (quantile(self.depths(CORE_MM).filter_map(mass_below_roof), 0.5)? - cargo_quantile(0.25)?).abs();
@@ -154,15 +160,15 @@ impl ContainerEnd<'_> {
         // A real bulkhead is thin, whereas cargo that resembles one is as thick as a carton.
         let width = profile.iter().filter(|value| **value > excess / 2.0).count();
         let thin = width <= mm_to_cells(MAX_BULKHEAD_WIDTH_MM, self.raster.cell_mm().0);
-        let bulkhead = self.depths(BULKHEAD_MM).start + last;
+        let bulkhead_depth = self.depths(BULKHEAD_MM).start + last_heavy_index;
         (thin || has_machinery).then(|| UnitCandidate {
-            unit: self.build_unit(Some(bulkhead), excess >= EVIDENT_BULKHEAD_EXCESS && has_machinery),
+            unit: self.build_unit(Some(bulkhead_depth), excess >= EVIDENT_BULKHEAD_EXCESS && has_machinery),
             excess,
         })
     }
 
-    /// A top view shows no headroom, so the bulkhead is detected as the first wall-to-wall structure behind the
-    /// machinery.
+    /// A top view does not show the free space below the roof, so the bulkhead is detected as the first wall-to-wall
+    /// structure behind the machinery.
     fn detect_in_top_view(&self) -> Option<UnitCandidate> {
         let rows = self.body.rows;
         let wall_to_wall_mass = |depth| {
@@ -244,12 +250,12 @@ impl ContainerEnd<'_> {
         let cell_mm = self.raster.cell_mm().0;
         // Include one extra column, since the bulkhead may straddle two.
         let depth = bulkhead.unwrap_or(mm_to_cells(DEFAULT_DEPTH_MM, cell_mm)) + 2;
-        let (post, Range { start, end }) = ((END_FRAME_MIN_MM / cell_mm).ceil() as usize, self.body.columns.clone());
+        let (post_columns, Range { start, end }) = ((END_FRAME_MIN_MM / cell_mm).ceil() as usize, self.body.columns.clone());
         ReeferUnit {
             side: self.side,
             columns: match self.side {
-                Side::Left => start + post..start + depth,
-                Side::Right => end - depth..end - post,
+                Side::Left => start + post_columns..start + depth,
+                Side::Right => end - depth..end - post_columns,
             },
             evident,
             bulkhead: None,

@@ -6,8 +6,8 @@ use super::{Frame, LENGTH_MIN_MM, MAX_AIR_MASS, Raster, mm_to_cells, quantile, s
 
 /// The silhouette starts at the first vertical run of this many non-air cells.
 const SOLID_ROWS: usize = 3;
-/// A column is tall if its top is within this fraction of the distance from the highest roof to the bottom of the
-/// image.
+/// A column counts as tall if its top is at most this far down, on a scale from 0 at the highest roof to 1 at the
+/// bottom of the image.
 const TALL_COLUMN_THRESHOLD: f32 = 0.35;
 /// A roof's maximum deviation from a straight line. Allows for sag and protruding corner castings.
 const LINE_TOLERANCE_ROWS: f64 = 2.2;
@@ -17,15 +17,16 @@ const SLOPE_MAX: f64 = 0.12;
 const TRIAL_POINTS: usize = 12;
 /// Dents up to this length do not interrupt a roof.
 const MAX_DENT_MM: f64 = 150.0;
-/// The maximum thickness of the roof and its rail, followed by their minimum excess over the rows below, in g/cm².
+/// The maximum thickness of the roof and its rail.
 const THICKNESS_MAX_MM: f64 = 180.0;
+/// The roof and its rail must exceed the mass of the rows below by this much, in g/cm².
 const MIN_RAIL_CONTRAST: f32 = 1.0;
-/// The minimum combined length of two containers. Their joint must be within `JOINT_OFF_CENTRE` times their length from
-/// the middle.
+/// The minimum combined length of two containers on one chassis.
 const TWINS_MIN_MM: f64 = 7_500.0;
+/// The maximum distance of the joint between two containers from the middle, as a fraction of their combined length.
 const JOINT_OFF_CENTRE: f64 = 0.05;
-/// Corner castings are heavier than the roof rail by this factor, and the gap between them is lighter by the same
-/// factor.
+/// Corner castings (the steel blocks at a container's corners) are heavier than the roof rail by this factor, and the
+/// gap between them is lighter by the same factor.
 const CASTING_RATIO: f32 = 2.2;
 /// The combined length of two adjacent castings and the gap between them.
 const JOINT_MM: std::ops::RangeInclusive<f64> = 150.0..=800.0;
@@ -63,15 +64,15 @@ pub(super) struct Roof {
 impl Skyline {
     pub(super) fn trace(raster: &Raster) -> Self {
         let top = |column| {
-            let (mut has_data, mut first, mut solid) = (false, 0, 0);
+            let (mut has_data, mut first, mut solid_rows) = (false, 0, 0);
             for row in 0..raster.rows() {
-                let Some(areal) = raster.areal_mass(column, row) else {
+                let Some(areal_mass) = raster.areal_mass(column, row) else {
                     continue;
                 };
                 has_data = true;
-                first = if solid == 0 { row } else { first };
-                solid = if areal < MAX_AIR_MASS { 0 } else { solid + 1 };
-                if solid == SOLID_ROWS {
+                first = if solid_rows == 0 { row } else { first };
+                solid_rows = if areal_mass < MAX_AIR_MASS { 0 } else { solid_rows + 1 };
+                if solid_rows == SOLID_ROWS {
                     return Top::Row(first);
                 }
             }
@@ -95,22 +96,22 @@ impl Skyline {
     }
 
     /// Marks the black band at one image edge as missing, including its transition column. Scanners record such bands
-    /// while the beam is off. `inwards` iterates over the columns from that edge.
-    fn discard_beam_off_columns(&mut self, raster: &Raster, inwards: impl Iterator<Item = usize> + Clone) {
+    /// while the beam is off. `columns_inwards` iterates over the columns from that edge.
+    fn discard_beam_off_columns(&mut self, raster: &Raster, columns_inwards: impl Iterator<Item = usize> + Clone) {
         let is_off = |column: &usize| {
             (0..raster.rows()).all(|row| {
                 raster
                     .areal_mass(*column, row)
-                    .is_none_or(|areal| areal > BEAM_OFF_MASS)
+                    .is_none_or(|areal_mass| areal_mass > BEAM_OFF_MASS)
             })
         };
-        let mut band = inwards.clone().take_while(is_off).count();
-        let mut next = inwards
+        let mut band_width = columns_inwards.clone().take_while(is_off).count();
+        let mut reaches_top_row = columns_inwards
             .clone()
-            .skip(band)
+            .skip(band_width)
             .map(|column| self.tops[column] == Top::Row(0));
-        band += usize::from((next.next(), next.next()) == (Some(true), Some(false)));
-        inwards.take(band).for_each(|column| self.tops[column] = Top::Missing);
+        band_width += usize::from((reaches_top_row.next(), reaches_top_row.next()) == (Some(true), Some(false)));
+        columns_inwards.take(band_width).for_each(|column| self.tops[column] = Top::Missing);
     }
 
     /// Returns whether `columns` show nothing, not even a chassis.
@@ -137,7 +138,7 @@ impl Skyline {
 
     /// All roofs that are long enough for a container.
     pub(super) fn roofs(&self, raster: &Raster) -> Vec<Roof> {
-        let shortest = mm_to_cells(LENGTH_MIN_MM, raster.cell_mm().0);
+        let min_columns = mm_to_cells(LENGTH_MIN_MM, raster.cell_mm().0);
         let mut pending = Vec::new();
         let mut first = 0;
         for end in 0..=self.tops.len() {
@@ -148,13 +149,13 @@ impl Skyline {
         }
         let mut roofs = Vec::new();
         while let Some(span) = pending.pop() {
-            if span.len() < shortest {
+            if span.len() < min_columns {
                 continue;
             }
             let Some(roof) = self.roof_within(&span, mm_to_cells(MAX_DENT_MM, raster.cell_mm().0)) else {
                 continue;
             };
-            if roof.columns.len() >= shortest {
+            if roof.columns.len() >= min_columns {
                 pending.extend([span.start..roof.columns.start, roof.columns.end..span.end]);
                 roofs.push(roof);
             }
@@ -165,15 +166,15 @@ impl Skyline {
     /// Returns the longest straight segment in `span`. Objects above the line do not interrupt it.
     fn roof_within(&self, span: &Range<usize>, max_dent: usize) -> Option<Roof> {
         let line = self.best_line(span)?;
-        let (mut longest, mut run, mut below) = (0..0, None::<usize>, 0);
+        let (mut longest, mut run_start, mut dent_columns) = (0..0, None::<usize>, 0);
         for (column, row) in span.clone().filter_map(|column| Some((column, self.top_row(column)?))) {
             let offset = row as f64 - line.image_position(column as f64, 0.0).1;
             if offset > LINE_TOLERANCE_ROWS {
-                below += 1;
-                run = run.filter(|_| below <= max_dent);
+                dent_columns += 1;
+                run_start = run_start.filter(|_| dent_columns <= max_dent);
             } else if offset >= -LINE_TOLERANCE_ROWS {
-                below = 0;
-                let first = *run.get_or_insert(column);
+                dent_columns = 0;
+                let first = *run_start.get_or_insert(column);
                 if column + 1 - first > longest.len() {
                     longest = first..column + 1;
                 }
@@ -196,7 +197,8 @@ impl Skyline {
         columns.filter_map(point).collect()
     }
 
-    /// Picks the candidate line with the lowest truncated error, and refines it by least squares.
+    /// Picks the candidate line with the lowest total error, and refines it by least squares. Each point's error is
+    /// capped, so that outliers have little effect.
     fn best_line(&self, span: &Range<usize>) -> Option<Frame> {
         let points = self.points(sample_columns(span));
         let trials: Vec<_> = points.iter().step_by((points.len() / TRIAL_POINTS).max(1)).collect();
@@ -261,7 +263,7 @@ impl Roof {
         let is_roof = |row: &usize| {
             profile[row + 1..]
                 .iter()
-                .any(|under| profile[*row] > under + MIN_RAIL_CONTRAST + 0.1 * under)
+                .any(|mass_below| profile[*row] > mass_below + MIN_RAIL_CONTRAST + 0.1 * mass_below)
         };
         let rows = (0..profile.len()).rfind(is_roof).map_or(0, |row| row + 1);
         // Add a row if the roof is tilted, because its edge cuts through cells and interpolation reads the row above.
@@ -275,29 +277,29 @@ impl Roof {
         if self.columns.len() < mm_to_cells(TWINS_MIN_MM, cell_mm) {
             return None;
         }
-        let rail = |column| {
+        let rail_mass = |column| {
             (0..2)
                 .filter_map(|row| self.frame.areal_mass(raster, column, row))
                 .reduce(f32::max)
         };
-        let median_rail = quantile(sample_columns(&self.columns).filter_map(rail), 0.5)?;
-        let is_outlier = |rail: f32| rail > CASTING_RATIO * median_rail || rail * CASTING_RATIO < median_rail;
+        let median_rail = quantile(sample_columns(&self.columns).filter_map(rail_mass), 0.5)?;
+        let is_outlier = |rail_mass: f32| rail_mass > CASTING_RATIO * median_rail || rail_mass * CASTING_RATIO < median_rail;
         let (middle, radius) = (
             start.midpoint(end),
             (JOINT_OFF_CENTRE * self.columns.len() as f64) as usize,
         );
         let joint: Vec<usize> = (middle - radius..middle + radius)
-            .filter(|column| rail(*column).is_some_and(is_outlier))
+            .filter(|column| rail_mass(*column).is_some_and(is_outlier))
             .collect();
         let (first, last) = (*joint.first()?, *joint.last()?);
-        let compact = joint.len() * 2 > last - first && JOINT_MM.contains(&((last + 1 - first) as f64 * cell_mm));
+        let is_plausible_joint = joint.len() * 2 > last - first && JOINT_MM.contains(&((last + 1 - first) as f64 * cell_mm));
         let split = first.midpoint(last + 1);
         let part = |columns, ends_visible| Self {
             frame: self.frame,
             columns,
             ends_visible,
         };
-        compact.then(|| {
+        is_plausible_joint.then(|| {
             [
                 part(start..split, [self.ends_visible[0], true]),
                 part(split..end, [true, self.ends_visible[1]]),

@@ -15,10 +15,13 @@ mod duct;
 
 const COLUMNS: u32 = 1_700;
 const ROWS: u32 = 400;
-/// Pixel positions of the first 20-foot container's front, doors, ceiling and floor.
+/// The pixel column of the first 20-foot container's front.
 const FRONT: u32 = 400;
+/// The pixel column at which its doors end.
 const DOORS: u32 = FRONT + 606;
+/// The pixel row of its ceiling.
 const CEILING: u32 = 60;
+/// The pixel row of its floor.
 const FLOOR: u32 = CEILING + 239;
 
 /// A synthetic image made of rectangles, each with its own transmission.
@@ -127,6 +130,8 @@ struct FinishedPass {
 }
 
 impl FinishedPass {
+    /// `size_type` is an ISO 6346 code: `22G1` is a plain 20-foot container, `22R1` a 20-foot reefer, and `42G1` a
+    /// plain 40-foot container.
     fn new(strips: &[ImageStrip], size_type: &str) -> Self {
         let mut interpreter = RadiographyInterpreter::new();
         strips.iter().for_each(|strip| _ = interpreter.push_strip(strip));
@@ -153,6 +158,7 @@ impl FinishedPass {
         .unwrap()
     }
 
+    /// Returns how well the load could be observed. `Shielded` means that the image is inconclusive.
     fn ability(&self) -> Ability {
         self.interpreter.interpret(&self.manifest).ability
     }
@@ -164,7 +170,7 @@ impl FinishedPass {
     }
 
     /// Asserts that container `index` has the given ends, and that its top and bottom are at most `max_inset` pixels
-    /// inside the true rows.
+    /// below the true ceiling and above the true floor, respectively.
     #[track_caller]
     fn assert_container(&self, index: usize, ends: Range<u32>, max_inset: u32) {
         let [(left, top), _, (right, bottom), _] = self.outline().boxes[index];
@@ -436,11 +442,11 @@ fn positions_are_measured_from_front_in_either_direction() {
 fn small_length_error_is_corrected_and_large_error_is_reported() {
     let strips = Drawing::truck().with_goods(0.1).strips(None);
     let expected_kg = FinishedPass::new(&strips, "22G1").load().goods_kg;
-    let with_pitch = |column_um| {
+    let with_column_width = |column_um| {
         let strips = strips.iter().cloned().map(|strip| ImageStrip { column_um, ..strip });
         FinishedPass::new(&strips.collect::<Vec<_>>(), "22G1")
     };
-    for pass in [8_500, 11_500].map(with_pitch) {
+    for pass in [8_500, 11_500].map(with_column_width) {
         assert_eq!(pass.ability(), Ability::Clear);
         assert!(
             (pass.load().goods_kg / expected_kg - 1.0).abs() < 0.02,
@@ -449,8 +455,8 @@ fn small_length_error_is_corrected_and_large_error_is_reported() {
         );
     }
     for pass in [
-        with_pitch(7_000),
-        with_pitch(14_000),
+        with_column_width(7_000),
+        with_column_width(14_000),
         FinishedPass::new(&strips, "42G1"),
     ] {
         assert_ne!(pass.ability(), Ability::Clear);
@@ -493,15 +499,15 @@ fn dead_rows_are_interpolated_whether_dark_stuck_or_reported() {
         );
         strips
     };
-    let mut reported = stuck_at(7);
-    for strip in &mut reported {
+    let mut dead_in_calibration = stuck_at(7);
+    for strip in &mut dead_in_calibration {
         let air = (0..ROWS).map(|row| if DEAD.contains(&row) { 0 } else { TRANSMISSION_FULL });
         strip.energies[0].references = Some(FlatFieldCalibration {
             dark: vec![0; ROWS as usize],
             air: air.collect(),
         });
     }
-    for strips in [stuck_at(0), stuck_at(20_000), stuck_at(TRANSMISSION_FULL), reported] {
+    for strips in [stuck_at(0), stuck_at(20_000), stuck_at(TRANSMISSION_FULL), dead_in_calibration] {
         let pass = FinishedPass::new(&strips, "22G1");
         assert!(pass.finding_detail(FindingCode::RowsDead).unwrap().starts_with("4 of "));
         assert_eq!(pass.ability(), Ability::Clear);
@@ -655,11 +661,11 @@ fn mark_identifies_its_container() {
 
 #[test]
 fn side_guides_over_soft_floor_edge_do_not_count_as_load() {
-    let band = |drawing: Drawing, step: u32| drawing.with_rect(FRONT..DOORS, FLOOR - 33 + 3 * step..FLOOR, 0.92);
-    let guide = |drawing: Drawing, at: u32| drawing.with_rect(FRONT + at..FRONT + at + 90, FLOOR - 50..FLOOR + 40, 0.4);
+    let add_floor_band = |drawing: Drawing, step: u32| drawing.with_rect(FRONT..DOORS, FLOOR - 33 + 3 * step..FLOOR, 0.92);
+    let add_side_guide = |drawing: Drawing, at: u32| drawing.with_rect(FRONT + at..FRONT + at + 90, FLOOR - 50..FLOOR + 40, 0.4);
     let trailer = [60, 260, 450]
         .into_iter()
-        .fold((0..4).fold(Drawing::truck(), band), guide);
+        .fold((0..4).fold(Drawing::truck(), add_floor_band), add_side_guide);
     assert_eq!(
         trailer.scan().declared_empty().finding_detail(FindingCode::LoadInEmpty),
         None

@@ -5,7 +5,7 @@ use portcullis_domain::explanation::{Appearance, ImageRegion};
 
 use super::*;
 
-/// Draws a plenum, fan motor, evaporator, condenser, compressor, and a bulkhead 47 cm behind the front.
+/// Draws a plenum (air chamber), fan motor, evaporator, condenser, compressor, and a bulkhead 47 cm behind the front.
 fn reefer() -> Drawing {
     Drawing::truck()
         .with_rect(FRONT + 8..FRONT + 47, CEILING..FLOOR, 0.75)
@@ -25,7 +25,7 @@ fn only_ducts_with_slabs_are_marked_in_every_configuration() {
         (laden.clone(), true, "22R1"),
         (laden, false, ""),
     ] {
-        let compliant = Drawing { mirrored, ..drawing };
+        let without_slab = Drawing { mirrored, ..drawing };
         let assess = |drawing: &Drawing| {
             let pass = FinishedPass::new(&drawing.strips(None), size_type);
             let weights = pass.interpreter.interpret(&pass.manifest).weights;
@@ -34,20 +34,20 @@ fn only_ducts_with_slabs_are_marked_in_every_configuration() {
                 pass.finding_detail(FindingCode::DensityAnomaly),
             )
         };
-        assert_eq!(assess(&compliant), (false, None), "{size_type}, {mirrored}");
+        assert_eq!(assess(&without_slab), (false, None), "{size_type}, {mirrored}");
         // A thin slab, and a slab that fills the gap between machinery and bulkhead.
-        for (from, height) in [(40, 60), (32, 118)] {
-            let (held, mark) = assess(&compliant.clone().with_rect(
-                FRONT + from..FRONT + 46,
-                FLOOR - height..FLOOR,
+        for (from_front_cm, height_cm) in [(40, 60), (32, 118)] {
+            let (is_suspicious, mark) = assess(&without_slab.clone().with_rect(
+                FRONT + from_front_cm..FRONT + 46,
+                FLOOR - height_cm..FLOOR,
                 0.2,
             ));
-            assert!(held, "{size_type}, {mirrored}, {from}: {mark:?}");
-            let place = ImageRegion::parse(&mark.unwrap()).unwrap();
-            assert_eq!(place.appearance, Appearance::InReeferUnit);
+            assert!(is_suspicious, "{size_type}, {mirrored}, {from_front_cm}: {mark:?}");
+            let region = ImageRegion::parse(&mark.unwrap()).unwrap();
+            assert_eq!(region.appearance, Appearance::InReeferUnit);
             assert!(
-                place.from_front_mm.abs_diff(10 * from) <= 60 && place.height_mm.abs_diff(10 * height) <= 150,
-                "{place:?}"
+                region.from_front_mm.abs_diff(10 * from_front_cm) <= 60 && region.height_mm.abs_diff(10 * height_cm) <= 150,
+                "{region:?}"
             );
         }
     }
@@ -55,9 +55,9 @@ fn only_ducts_with_slabs_are_marked_in_every_configuration() {
 
 #[test]
 fn declared_reefer_without_visible_duct_is_reported() {
-    let note = |drawing: Drawing| {
+    let skipped_search_detail = |drawing: Drawing| {
         FinishedPass::new(&drawing.strips(None), "22R1").finding_detail(FindingCode::InputNotWeighed)
     };
-    assert!(note(Drawing::truck().with_goods(0.1)).unwrap().contains("not searched"));
-    assert_eq!(note(reefer()), None);
+    assert!(skipped_search_detail(Drawing::truck().with_goods(0.1)).unwrap().contains("not searched"));
+    assert_eq!(skipped_search_detail(reefer()), None);
 }
