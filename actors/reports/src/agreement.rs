@@ -1,4 +1,5 @@
-//! Reports how often Portcullis agrees with the port's existing screening process, and lists the disagreements.
+//! Reports how often Portcullis agrees with the port's existing screening process (the reference), and lists the
+//! disagreements.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -20,7 +21,8 @@ const DISAGREEMENTS_MAX: usize = 1000;
 
 const SCOPE_NOTE: &str = "Portcullis flags a container if its automatic assessment, an image analyst or a selection asks for a check. A later release by an officer does not change that. Unread images count by their automatic assessment alone.";
 
-/// Compares the flags from one source with the results of the existing process.
+/// Counts how the containers that one assessor flagged compare with those that the existing process stopped. The
+/// assessor is the automatic assessment, the image analysts, or Portcullis as a whole.
 #[derive(Debug, Default)]
 pub(crate) struct ConfusionMatrix {
     pub(crate) agreement: Rate,
@@ -77,6 +79,8 @@ impl Comparison {
     }
 
     fn add(&mut self, facts: &Facts, result: Option<(EquipmentId, ReferenceOutcome)>) {
+        // `automatic`, `analysts` and `overall` are `Some(true)` if flagged, `Some(false)` if not flagged, and `None`
+        // if not assessed.
         let automatic = facts.tier.map(|tier| tier > Tier::Release);
         let upheld = facts.image_readings.iter().filter(|item| !item.overturned);
         let analysts = upheld.map(|item| item.verdict != ImageVerdict::Clear).max();
@@ -124,7 +128,7 @@ pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
         Column::new("analysts", "Image analysts", ""),
     ];
     let matrices = [&comparison.overall, &comparison.automatic, &comparison.analysts];
-    let counts = |id: &str, title: &str, count: fn(&ConfusionMatrix) -> u64| {
+    let count_row = |id: &str, title: &str, count: fn(&ConfusionMatrix) -> u64| {
         Row::new(id, title, matrices.map(|matrix| Cell::Count(count(matrix))).to_vec())
     };
     let agreement = Section {
@@ -136,37 +140,37 @@ pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
         )],
         columns: columns.clone(),
         rows: vec![
-            counts("compared", "Containers compared", |matrix| matrix.agreement.total),
+            count_row("compared", "Containers compared", |matrix| matrix.agreement.total),
             Row::new(
                 "agreement",
                 "Same result",
                 matrices.map(|matrix| matrix.agreement.cell()).to_vec(),
             ),
-            counts("neither", "Neither flagged nor stopped", |matrix| {
+            count_row("neither", "Neither flagged nor stopped", |matrix| {
                 matrix.agreement.events - matrix.flagged_and_stopped
             }),
-            counts("both", "Flagged and stopped", |matrix| matrix.flagged_and_stopped),
-            counts(
+            count_row("both", "Flagged and stopped", |matrix| matrix.flagged_and_stopped),
+            count_row(
                 "only_portcullis",
                 "Flagged, but released by the present process",
                 |matrix| matrix.only_portcullis,
             ),
-            counts(
+            count_row(
                 "only_present",
                 "Not flagged, but stopped by the present process",
                 |matrix| matrix.only_reference,
             ),
-            counts("missed_finds", "Not flagged, although something was found", |matrix| {
+            count_row("missed_finds", "Not flagged, although something was found", |matrix| {
                 matrix.missed_finds
             }),
         ],
         ..Section::default()
     };
-    let is_full = comparison.disagreements.len() == DISAGREEMENTS_MAX;
+    let is_list_full = comparison.disagreements.len() == DISAGREEMENTS_MAX;
     let disagreements = Section {
         id: "disagreements".to_owned(),
         title: "Containers with different results".to_owned(),
-        notes: Vec::from_iter(is_full.then(|| {
+        notes: Vec::from_iter(is_list_full.then(|| {
             format!("The list ends after {DISAGREEMENTS_MAX} containers. Choose a shorter period to see the others.")
         })),
         label: "Container".to_owned(),

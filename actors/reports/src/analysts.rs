@@ -32,7 +32,7 @@ struct Tally {
 }
 
 impl Tally {
-    fn add(&mut self, reading: &AnalystReading, found: Option<bool>) {
+    fn add(&mut self, reading: &AnalystReading, had_threat: Option<bool>) {
         *self.verdicts.entry(reading.verdict).or_default() += 1;
         self.viewing_seconds
             .extend(reading.viewing_ms.map(|ms| ms as f32 / 1000.0));
@@ -40,9 +40,9 @@ impl Tally {
         if let Some(agreed) = reading.agreed {
             self.agreement.add(agreed);
         }
-        match (reading.verdict, found) {
-            (ImageVerdict::Suspicious, Some(found)) => self.hits.add(found),
-            (ImageVerdict::Clear, Some(found)) => self.misses.add(found),
+        match (reading.verdict, had_threat) {
+            (ImageVerdict::Suspicious, Some(had_threat)) => self.hits.add(had_threat),
+            (ImageVerdict::Clear, Some(had_threat)) => self.misses.add(had_threat),
             _ => {}
         }
     }
@@ -204,7 +204,7 @@ mod tests {
     use crate::source::MemorySource;
 
     /// Builds a case announced at time 0, which the analyst `ida` cleared after viewing it for `number` seconds.
-    fn cleared(number: u64, at: u64, found_at: Option<u64>) -> Facts {
+    fn cleared_case(number: u64, at: u64, found_at: Option<u64>) -> Facts {
         Facts {
             image_readings: vec![AnalystReading {
                 by: "ida".parse().unwrap(),
@@ -232,12 +232,12 @@ mod tests {
     #[test]
     fn filters_by_reading_time_and_counts_only_later_finds_as_misses() {
         let mut source = MemorySource::default();
-        source.extend((1..=19).map(|no| cleared(no, 150, None)));
+        source.extend((1..=19).map(|no| cleared_case(no, 150, None)));
         source.extend([
-            cleared(20, 150, Some(300)),
-            cleared(21, 150, Some(120)),
-            cleared(22, 99, Some(150)),
-            cleared(23, 200, None),
+            cleared_case(20, 150, Some(300)),
+            cleared_case(21, 150, Some(120)),
+            cleared_case(22, 99, Some(150)),
+            cleared_case(23, 200, None),
         ]);
         let (from, until) = (Timestamp(100), Timestamp(200));
         let document = report(&source, Period { from, until }).unwrap();

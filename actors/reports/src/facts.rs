@@ -18,7 +18,7 @@ use portcullis_domain::visit::Closure;
 pub use image_readings::AnalystReading;
 pub use timeline::{Timeline, TrackedInspection};
 
-/// The fact row of one inspection. Exercises have no fact row.
+/// The fact row of one inspection. Exercises, which have no real container, have no fact row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Facts {
     /// The inspection number.
@@ -51,9 +51,10 @@ pub struct Facts {
     pub selection: Option<SelectionSummary>,
     /// Whether the risk score alone was enough to select the container, through a threshold or the scan budget.
     pub selected_by_risk: bool,
-    /// The tier based on evidence alone, ignoring holds and selections. `None` if there is no conclusion.
+    /// The automatic recommendation (release, review or examination) based on evidence alone, ignoring holds and
+    /// selections. `None` if the automatic assessment, called the conclusion, has not been made.
     pub tier: Option<Tier>,
-    /// The sensors used in the conclusion, and whether each was clear, degraded or shielded.
+    /// The sensors used in the conclusion, and whether each had a clear view, a degraded view or no view of the load.
     pub sensors: Vec<(Modality, Ability)>,
     /// Officers' rulings, oldest first.
     pub rulings: Vec<OfficerRuling>,
@@ -85,7 +86,7 @@ pub struct Defects {
 /// The result and inputs of a container's selection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SelectionSummary {
-    /// The strictest control.
+    /// The strictest customs control that the selection requires, such as a scan or an examination.
     pub channel: Channel,
     /// Whether a scan is required.
     pub scan: bool,
@@ -114,7 +115,8 @@ pub struct SelectionSummary {
 pub enum ExaminationReason {
     /// The selection or the scan result requires an examination.
     Demanded(u32),
-    /// The container is in the random sample, which represents all containers with no required examination.
+    /// The container is in the random sample. In estimates, that sample stands in for all containers that did not
+    /// require an examination.
     Random(u32),
 }
 
@@ -191,7 +193,7 @@ impl Facts {
         let measured = evidence.into_iter().filter(|entry| entry.modality.is_measured());
         let selection = case.targeting.selection.as_deref();
         let mut grounds = selection.iter().flat_map(|entry| &entry.grounds);
-        let manifest_total = case.manifest_evidence().and_then(|evidence| evidence.final_step());
+        let manifest_final_step = case.manifest_evidence().and_then(|evidence| evidence.final_step());
         let routing = case.routing();
         let rulings = case.adjudications.iter().zip(&tracked.recommendations);
         Self {
@@ -200,8 +202,9 @@ impl Facts {
             terminal: case.terminal.clone(),
             source: case.source.clone(),
             stage: match case.visit.closure.as_deref() {
-                // Misread container numbers, and unannounced records closed without ever being identified, are not
-                // counted as containers.
+                // Two kinds of visit that a scan opened without an announcement do not count as containers: those whose
+                // scan was later reassigned because the number was misread (`Identified`), and those that were closed
+                // without ever being identified.
                 Some(Closure::Identified) => Stage::Withdrawn,
                 Some(Closure::Unannounced) if case.is_unidentified() => Stage::Withdrawn,
                 _ => case.stage,
@@ -213,7 +216,7 @@ impl Facts {
             call: routing.call().map(call_label).unwrap_or_default(),
             heading: main_item.and_then(|item| item.commodity_code.get(..4)?.parse().ok()),
             defects: Defects::detect(case, manifest),
-            manifest_risk: manifest_total
+            manifest_risk: manifest_final_step
                 .and_then(|step| step.weights.0.into_iter().max())
                 .unwrap_or(0),
             selection: selection.map(|entry| SelectionSummary::from_selection(entry, case.examination_ppm())),
@@ -248,15 +251,15 @@ impl Facts {
     /// Returns the time of the latest activity: arrival, stage change, image reading or examination. Returns the
     /// maximum timestamp while the case awaits an officer.
     pub fn last_active_at(&self) -> Timestamp {
-        let examined = self.examination.as_ref().map_or(Timestamp::ZERO, |record| record.at);
-        let handled = self
+        let examined_at = self.examination.as_ref().map_or(Timestamp::ZERO, |record| record.at);
+        let last_read_or_examined_at = self
             .image_readings
             .iter()
             .map(|record| record.at)
-            .fold(examined, Ord::max);
+            .fold(examined_at, Ord::max);
         match self.stage {
             Stage::UnderReview | Stage::Held => crate::period::MAX_TIMESTAMP,
-            _ => self.timeline.changed_at.max(self.timeline.ready_at).max(handled),
+            _ => self.timeline.changed_at.max(self.timeline.ready_at).max(last_read_or_examined_at),
         }
     }
 
@@ -278,8 +281,8 @@ impl Facts {
         self.examination_had_find().or(self.timeline.seized.then_some(true))
     }
 
-    /// Returns whether the container has a conclusion based on more than the passive sensors that every container
-    /// passes.
+    /// Returns whether the container was scanned and has a conclusion. Passing only the passive sensors, as every
+    /// container does, does not count as a scan.
     pub fn is_scanned(&self) -> bool {
         self.tier.is_some() && self.selection.is_none_or(|selection| selection.scan)
     }
@@ -321,7 +324,7 @@ impl Facts {
             .filter(|_| self.is_scanned() || self.timeline.stopped_at.is_some())
     }
 
-    /// Returns the milliseconds from the ready time to release, or 0 if the container was released before it was ready.
+    /// Returns the milliseconds from arrival ([`Timeline::ready_at`]) to release, or 0 if the release came first.
     pub fn time_to_release_ms(&self) -> Option<u64> {
         Some(self.timeline.released_at?.millis_since(self.timeline.ready_at))
     }
@@ -331,13 +334,13 @@ impl Defects {
     fn detect(case: &Inspection, manifest: &Manifest) -> Self {
         use FindingCode::{CheckDigitMissing, CheckDigitWrong, EquipmentIdShape, GoodsDiffer, GoodsLate};
         let has_finding = |codes: &[FindingCode]| case.findings.iter().any(|finding| codes.contains(&finding.code));
-        let lacks = |missing: fn(&GoodsItem) -> bool| {
+        let goods_lack = |missing: fn(&GoodsItem) -> bool| {
             !manifest.empty && (manifest.goods.is_empty() || manifest.goods.iter().any(missing))
         };
         Self {
             number: has_finding(&[EquipmentIdShape, CheckDigitWrong, CheckDigitMissing]),
-            code: lacks(|item| item.commodity_code.len() < 6),
-            origin: lacks(|item| Country::new(&item.origin).is_none()),
+            code: goods_lack(|item| item.commodity_code.len() < 6),
+            origin: goods_lack(|item| Country::new(&item.origin).is_none()),
             mass: !manifest.empty && manifest.declared_mass_g().is_none(),
             contradicted: has_finding(&[GoodsDiffer, GoodsLate, FindingCode::PlanDiffers]),
         }
@@ -396,7 +399,7 @@ fn recommended_tier(case: &Inspection) -> Option<Tier> {
     });
     // Review is triggered by a contradicting declaration, an exit without release, late evidence, or a find on the same
     // bill of lading.
-    let reopened = case.findings.iter().any(|finding| {
+    let needs_review = case.findings.iter().any(|finding| {
         use FindingCode::{EvidenceAfterConclusion, GoodsDiffer, GoodsLate, LeftUnreleased, PlanDiffers};
         matches!(
             finding.code,
@@ -404,10 +407,10 @@ fn recommended_tier(case: &Inspection) -> Option<Tier> {
         )
     });
     let related = case.visit.related_find.as_ref();
-    let reopened = reopened || related.is_some_and(|find| find.reviewed.is_none());
-    let reopened = reopened || case.image_reviews.iter().any(|review| review.is_adverse());
+    let needs_review = needs_review || related.is_some_and(|find| find.reviewed.is_none());
+    let needs_review = needs_review || case.image_reviews.iter().any(|review| review.is_adverse());
     let suspected = Some(case.suspicion()).filter(|tier| *tier > Tier::Release && !case.has_only_clean_uploads_open());
-    let recommended = tier.max(suspected).max(required).max(reopened.then_some(Tier::Review));
+    let recommended = tier.max(suspected).max(required).max(needs_review.then_some(Tier::Review));
     recommended.filter(|_| case.targeting.examinations.is_empty())
 }
 

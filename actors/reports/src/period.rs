@@ -11,7 +11,7 @@ pub const DAY_MS: u64 = 24 * HOUR_MS;
 /// The start of the year 10000. No period may end later.
 pub const MAX_TIMESTAMP: Timestamp = Timestamp(2_932_897 * DAY_MS);
 
-/// A span of port time.
+/// A half-open time range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Period {
     /// The start time, inclusive.

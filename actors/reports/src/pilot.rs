@@ -13,7 +13,7 @@ use crate::agreement::Comparison;
 use crate::period::Period;
 use crate::source::{Error, Source};
 
-/// Covers a pilot even if each of its planned weeks has to be repeated twice.
+/// How many days back the counts go. Long enough for a pilot in which every planned week has to be repeated twice.
 const PILOT_DAYS: u64 = 90;
 
 /// The progress of a pilot. Counts cover the last 90 days.
@@ -33,8 +33,8 @@ pub struct Progress {
     pub passed_drill: Option<String>,
 }
 
-/// Estimates the number of distinct shipments among compliant scans. Training may count fewer, because it also groups
-/// similar images.
+/// Estimates the number of distinct shipments among compliant scans. Model training may count fewer shipments, because
+/// it also treats similar images as one shipment.
 #[derive(Debug, Default)]
 pub struct ShipmentCounter {
     keys: BTreeSet<String>,
@@ -49,7 +49,7 @@ impl ShipmentCounter {
             .evidence
             .iter()
             .any(|item| item.evidence.modality == Modality::Radiography);
-        let is_compliant = is_settled(case.stage) && case.targeting.examination_has_finds() != Some(true);
+        let is_compliant = may_count_as_compliant(case.stage) && case.targeting.examination_has_finds() != Some(true);
         if has_image && is_compliant && case.conclusion.is_some() && !case.is_exercise() {
             let mut keys = shipment_keys(&case.manifest);
             keys.push(format!("container {}", case.equipment));
@@ -59,7 +59,7 @@ impl ShipmentCounter {
     }
 }
 
-fn is_settled(stage: Stage) -> bool {
+fn may_count_as_compliant(stage: Stage) -> bool {
     !matches!(
         stage,
         Stage::UnderReview | Stage::Held | Stage::Seized | Stage::Withdrawn
@@ -89,7 +89,7 @@ pub fn progress(source: &dyn Source, now: Timestamp) -> Result<Progress, Error> 
             .iter()
             .any(|(modality, _)| *modality == Modality::Radiography);
         progress.decided += u64::from(!facts.rulings.is_empty());
-        progress.compliant_scans += u64::from(has_image && is_settled(facts.stage) && facts.had_threat() != Some(true));
+        progress.compliant_scans += u64::from(has_image && may_count_as_compliant(facts.stage) && facts.had_threat() != Some(true));
     })?;
     source.events(period.until, &mut |_, leaf| match &leaf.event {
         Event::LaneModeSet {

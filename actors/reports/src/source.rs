@@ -27,8 +27,8 @@ pub enum Error {
     Source(Box<dyn std::error::Error + Send + Sync>),
 }
 
-/// A consistent snapshot of a projection of the decision log. Reports may read it several times, and aggregate rows
-/// instead of storing them.
+/// A consistent snapshot of data derived from the decision log. A report may read it several times, and aggregates the
+/// rows as they are visited instead of storing them.
 pub trait Source {
     /// Visits the inspections announced in `period`, oldest first. Includes withdrawn inspections and excludes
     /// exercises.
@@ -77,8 +77,8 @@ pub struct MemorySource {
 /// Returns whether [`Source::events`] includes `event`.
 ///
 /// Included are events about lanes, nodes, policies, models, rules, lists, approvals, alarms, roles, retention and
-/// drills, and a pilot's reference results. Other events whose number grows with traffic are excluded, because every
-/// report reads the whole stream.
+/// drills. So are the results of the port's existing process, which are recorded during a pilot. Other events whose
+/// number grows with traffic are excluded, because every report reads the whole stream.
 pub fn is_administrative(event: &Event) -> bool {
     match event {
         Event::UserChanged { change, .. } => !change.is_login(),
@@ -99,6 +99,7 @@ pub fn is_administrative(event: &Event) -> bool {
         | Event::ShadowCompared { .. } => false,
         Event::DutyEnded { cause, .. } => *cause == DutyEnd::TimedOut,
         Event::Placed { key, .. } => matches!(key, ActorKey::Lane(_)),
+        // `Ruled { first: None }` is a ruling that needed two officers but was made by one.
         Event::NodeUp { .. }
         | Event::NodeDown { .. }
         | Event::LeftUnreleased { .. }

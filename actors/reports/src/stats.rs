@@ -69,12 +69,12 @@ impl Rate {
 
     /// Returns the exact Clopper-Pearson interval, which is valid even with few events.
     pub fn interval(self) -> (f64, f64) {
-        let (events, others) = (self.events as f64, self.total.saturating_sub(self.events) as f64);
-        let lower = |events: f64, others: f64| match events > 0.0 {
-            true => beta_quantile(events, others + 1.0, TAIL_PROBABILITY),
+        let (events, non_events) = (self.events as f64, self.total.saturating_sub(self.events) as f64);
+        let lower_bound = |events: f64, non_events: f64| match events > 0.0 {
+            true => beta_quantile(events, non_events + 1.0, TAIL_PROBABILITY),
             false => 0.0,
         };
-        (lower(events, others), 1.0 - lower(others, events))
+        (lower_bound(events, non_events), 1.0 - lower_bound(non_events, events))
     }
 
     /// Returns a cell with the rate, counts and interval, or `Cell::TooFew` if the sample is too small.
@@ -166,33 +166,33 @@ pub fn weighted_count_interval(sum: f64, variance: f64, max_weight: f64) -> (f64
     )
 }
 
-/// Returns the `share` quantile of values sorted in ascending order, with a distribution-free interval from their order
-/// statistics. Requires at least ten values above the quantile.
+/// Returns a quantile of values sorted in ascending order, such as the median for a `share` of 0.5. The interval is
+/// distribution-free and comes from the order statistics. Requires at least ten values above the quantile.
 pub fn quantile_cell(sorted: &[f32], share: f64, unit: Unit) -> Cell {
     let count = sorted.len() as u64;
-    let need = MIN_OBSERVATIONS.max((10.0 / (1.0 - share)).round() as u64);
-    measure_if_enough(count, need, || {
+    let required_count = MIN_OBSERVATIONS.max((10.0 / (1.0 - share)).round() as u64);
+    measure_if_enough(count, required_count, || {
         let value_at_rank = |rank: f64| f64::from(sorted[(rank.max(1.0) as usize).min(sorted.len()) - 1]);
-        let middle = count as f64 * share;
-        let half_width = Z_95 * sqrt(middle * (1.0 - share));
+        let quantile_rank = count as f64 * share;
+        let half_width = Z_95 * sqrt(quantile_rank * (1.0 - share));
         Measure {
             interval: Some((
-                value_at_rank((middle - half_width).floor()),
-                value_at_rank((middle + half_width).ceil() + 1.0),
+                value_at_rank((quantile_rank - half_width).floor()),
+                value_at_rank((quantile_rank + half_width).ceil() + 1.0),
             )),
             total: Some(count),
-            ..Measure::new(value_at_rank(middle.ceil()), unit)
+            ..Measure::new(value_at_rank(quantile_rank.ceil()), unit)
         }
     })
 }
 
 /// Returns the mean of non-negative values with a Student's t interval, given their count, sum and sum of squares.
-pub fn mean_cell(count: u64, sum: f64, squares: f64, unit: Unit) -> Cell {
+pub fn mean_cell(count: u64, sum: f64, sum_of_squares: f64, unit: Unit) -> Cell {
     measure_if_enough(count, MIN_OBSERVATIONS, || {
         let n = count as f64;
         let mean = sum / n;
         let half_width =
-            student_upper_quantile(n - 1.0, TAIL_PROBABILITY) * sqrt((squares / n - mean * mean).max(0.0) / (n - 1.0));
+            student_upper_quantile(n - 1.0, TAIL_PROBABILITY) * sqrt((sum_of_squares / n - mean * mean).max(0.0) / (n - 1.0));
         Measure {
             interval: Some(((mean - half_width).max(0.0), mean + half_width)),
             total: Some(count),

@@ -107,7 +107,7 @@ impl Day {
 
     fn add(&mut self, facts: &Facts) {
         let (times, period) = (&facts.timeline, self.period);
-        let within = |at: Option<Timestamp>| at.is_some_and(|at| period.contains(at));
+        let is_in_period = |at: Option<Timestamp>| at.is_some_and(|at| period.contains(at));
         self.arrivals += u64::from(period.contains(times.ready_at));
         // Scans by installed scanners have no pass time, so use the time of the result.
         let scanned_at = times.pass_at.or(times.stopped_at).or(times.released_at);
@@ -116,10 +116,10 @@ impl Day {
             .examination
             .as_ref()
             .filter(|examination| !examination.families.is_empty());
-        self.finds += u64::from(within(find.map(|examination| examination.at)));
+        self.finds += u64::from(is_in_period(find.map(|examination| examination.at)));
         let stopped = times.stopped_at.is_some_and(|at| at < period.until);
         self.backlog += u64::from(stopped && decided_at(facts).is_none_or(|at| at >= period.until));
-        if within(times.released_at) {
+        if is_in_period(times.released_at) {
             self.release_ms.extend(facts.controlled_time_to_release_ms());
         }
     }
@@ -168,7 +168,7 @@ mod tests {
     #[test]
     fn scans_and_release_time_match_kpi_report() {
         let mut source = MemorySource::default();
-        // An installed scanner scans a third of the containers. The rest are released immediately on documents.
+        // An installed scanner scans a third of the containers. The rest are released immediately, without a scan.
         source.extend((1..=180).map(|no| {
             let (mut facts, scanned) = (stopped(no, 5, Stage::Released), no <= 60);
             (facts.announced_at, facts.timeline.stopped_at) = (facts.timeline.ready_at, None);

@@ -103,10 +103,10 @@ struct Month {
 /// Returns the last [`DEFAULT_MONTHS`] whole months before `until`.
 pub fn default_period(until: Timestamp) -> Period {
     let month = Date::from_timestamp(until).month_number();
-    let start = |month| Date::from_month_number(month).start();
+    let month_start = |month| Date::from_month_number(month).start();
     Period {
-        from: start(month.saturating_sub(DEFAULT_MONTHS)),
-        until: start(month),
+        from: month_start(month.saturating_sub(DEFAULT_MONTHS)),
+        until: month_start(month),
     }
 }
 
@@ -115,13 +115,13 @@ pub fn default_period(until: Timestamp) -> Period {
 /// # Errors
 /// Fails if the source cannot be read.
 pub fn report(source: &dyn Source, requested: Period, now: Timestamp) -> Result<Document, Error> {
-    let start = |month| Date::from_month_number(month).start();
-    let end = Date::from_timestamp(requested.until.min(now)).month_number();
-    let first = Date::from_timestamp(requested.from).month_number();
-    let first = (first + u64::from(start(first) < requested.from)).min(end);
+    let month_start = |month| Date::from_month_number(month).start();
+    let end_month = Date::from_timestamp(requested.until.min(now)).month_number();
+    let first_month = Date::from_timestamp(requested.from).month_number();
+    let first_month = (first_month + u64::from(month_start(first_month) < requested.from)).min(end_month);
     let period = Period {
-        from: start(first),
-        until: start(end),
+        from: month_start(first_month),
+        until: month_start(end_month),
     };
     let mut months = BTreeMap::<u64, Month>::new();
     source.inspections(period, &mut |facts| {
@@ -132,13 +132,13 @@ pub fn report(source: &dyn Source, requested: Period, now: Timestamp) -> Result<
                 .add(facts);
         }
     })?;
-    // Give every month since bootstrap a row. Otherwise readers could distinguish zero containers from a suppressed
-    // count.
+    // Give every month since the cluster was bootstrapped a row. Otherwise a missing row would reveal that a month had
+    // zero containers, rather than a small, suppressed count.
     let mut bootstrap_month = None;
     source.events(period.until, &mut |_, leaf| {
         bootstrap_month = bootstrap_month.or(Some(Date::from_timestamp(leaf.at).month_number()))
     })?;
-    for month in bootstrap_month.unwrap_or(end).max(first)..end {
+    for month in bootstrap_month.unwrap_or(end_month).max(first_month)..end_month {
         months.entry(month).or_default();
     }
     // Exact counts are discarded here, so the code below cannot leak them.
@@ -241,7 +241,7 @@ fn sections(months: &[(u64, Month)]) -> Vec<Section> {
     let rates = RATES.map(|(id, title, definition, ..)| Column::new(id, title, definition));
     let families = ThreatFamily::ALL.map(ThreatFamily::as_str).into_iter().chain(["other"]);
     let families = families.map(|id| Column::new(id, id[..1].to_uppercase() + &id[1..], ""));
-    let shares = |month: &Month, max_rounding_error| {
+    let rate_cells = |month: &Month, max_rounding_error| {
         Vec::from(
             RATES.map(|(.., events, total)| rate_cell(month.counts[events], month.counts[total], max_rounding_error)),
         )
@@ -256,7 +256,7 @@ fn sections(months: &[(u64, Month)]) -> Vec<Section> {
         }),
         Section {
             chart: Some(chart),
-            ..table("rates", "Rates", rates.to_vec(), false, &shares)
+            ..table("rates", "Rates", rates.to_vec(), false, &rate_cells)
         },
         Section {
             notes: vec!["Containers with a find of each kind.".to_owned()],

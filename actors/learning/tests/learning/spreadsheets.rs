@@ -17,19 +17,19 @@ fn records(name: &str) -> Option<Vec<Record>> {
 
 #[test]
 fn accepts_semicolons_decimal_commas_and_float_flags() {
-    let Some(clean) = records("faults/13-same-with-commas.csv") else {
+    let Some(plain_csv) = records("faults/13-same-with-commas.csv") else {
         return;
     };
     assert_eq!(
-        (clean.len(), clean[0].item.net_mass_g, clean[0].item.tax_rate),
+        (plain_csv.len(), plain_csv[0].item.net_mass_g, plain_csv[0].item.tax_rate),
         (4, 108_250, 6_500)
     );
-    assert_eq!(clean.iter().filter(|record| record.fraud).count(), 2);
+    assert_eq!(plain_csv.iter().filter(|record| record.fraud).count(), 2);
     for name in ["faults/13-excel-semicolons.csv", "faults/14-flags-with-point.csv"] {
-        let Some(saved) = records(name) else { continue };
-        assert_eq!(saved, clean, "{name}");
+        let Some(exported) = records(name) else { continue };
+        assert_eq!(exported, plain_csv, "{name}");
     }
-    let error = train(&clean, &TrainOptions::default(), &|_, _| {}).unwrap_err();
+    let error = train(&plain_csv, &TrainOptions::default(), &|_, _| {}).unwrap_err();
     assert!(
         matches!(error, TrainError::TooFew { .. }),
         "expected only a too-few-rows error: {error}"

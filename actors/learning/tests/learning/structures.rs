@@ -1,5 +1,6 @@
-//! Tests the comparison of real reefer units, floors and end walls with references from other shipments. Tests report a
-//! skip if the scans are absent.
+//! Tests the detection of packages in a container's structure (reefer unit, floor or end wall) on real scans. The
+//! detector compares each structure with reference images from other shipments. Tests report a skip if the scans are
+//! absent.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -28,7 +29,7 @@ struct EmptyScan {
     manifest: Manifest,
     strips: Vec<ImageStrip>,
     outline: Outline,
-    conditions: ImageFeatures,
+    image_features: ImageFeatures,
     structures: Vec<StructurePicture>,
 }
 
@@ -57,7 +58,7 @@ fn load_empty_scans(set: &str) -> Vec<EmptyScan> {
         EmptyScan {
             number,
             outline: interpreter.outline(&manifest).unwrap(),
-            conditions: interpreter.site_features(&manifest).unwrap().0,
+            image_features: interpreter.site_features(&manifest).unwrap().0,
             structures: interpreter.structure_pictures(&manifest),
             manifest,
             strips,
@@ -78,21 +79,21 @@ impl EmptyScan {
     /// Returns the strips with a rounded 25 g/cm² package centred on pixel `middle`. Width and height are in
     /// millimetres.
     fn with_package(&self, middle: (f64, f64), (width, height): (f64, f64)) -> Vec<ImageStrip> {
-        let level = f64::from(TRANSMISSION_FULL) / 255.0;
+        let grey_step = f64::from(TRANSMISSION_FULL) / 255.0;
         let mut strips = self.strips.clone();
         for strip in &mut strips {
-            let half = (
+            let half_size_px = (
                 500.0 * width / f64::from(strip.column_um),
                 500.0 * height / f64::from(strip.row_um),
             );
             let columns = strip.energies[0].pixels.chunks_exact_mut(strip.height as usize);
             for (column, pixels) in (strip.first_column..).zip(columns) {
-                let u = ((f64::from(column) - middle.0) / half.0).abs();
+                let u = ((f64::from(column) - middle.0) / half_size_px.0).abs();
                 for (row, pixel) in (0_u32..).zip(pixels).take_while(|_| u < 1.0) {
-                    let v = ((f64::from(row) - middle.1) / half.1).abs();
+                    let v = ((f64::from(row) - middle.1) / half_size_px.1).abs();
                     let areal_mass = 25.0 * (1.0 - u.powi(3) - v.powi(3)).max(0.0).cbrt();
                     if areal_mass > 0.0 {
-                        *pixel = ((f64::from(*pixel) * (-0.035 * areal_mass).exp() / level).round() * level) as u16;
+                        *pixel = ((f64::from(*pixel) * (-0.035 * areal_mass).exp() / grey_step).round() * grey_step) as u16;
                     }
                 }
             }
@@ -100,6 +101,7 @@ impl EmptyScan {
         strips
     }
 
+    /// Returns 1 if `model` would hold the container on these strips, and 0 otherwise.
     fn hold_count(&self, strips: &[ImageStrip], model: &ImageScoring) -> usize {
         let result = run_interpreter(strips)
             .with_scoring(model.clone())
@@ -121,11 +123,12 @@ fn structures_only_model<'a>(scans: impl Iterator<Item = &'a EmptyScan> + Clone)
         classifier: Classifier::default(),
         calibration: LinearMap::new(0.0, -5.0),
         ratio_max: 10,
+        // The share of hidden objects that are visible in a scan, in thousandths.
         shown: 500,
         ranking: LinearMap::new(0.0, -1.0),
         goods: None,
     };
-    let model = ImageModel::new_site_model("structures", parts, scans.clone().map(|scan| &scan.conditions)).unwrap();
+    let model = ImageModel::new_site_model("structures", parts, scans.clone().map(|scan| &scan.image_features)).unwrap();
     let pictures = scans.flat_map(|scan| scan.structures.iter().map(|picture| (scan.number as u64, picture)));
     let decoded = LearnedModel::read(&to_bytes(&model.with_structures(&Vec::from_iter(pictures)))).unwrap();
     assert_eq!(decoded.min_version(), Version::V4);
@@ -139,25 +142,25 @@ fn structures_only_model<'a>(scans: impl Iterator<Item = &'a EmptyScan> + Clone)
 #[ignore = "slow: statistics"]
 fn detects_packages_in_real_reefer_units() {
     let scans = load_empty_scans("empty_reefer");
-    let (mut false_positives, mut found) = (0, 0);
+    let (mut false_positives, mut detected) = (0, 0);
     for (fold, held_out) in scans.chunks(FOLD_SIZE).enumerate() {
         let others = scans.iter().enumerate().filter(|(index, _)| index / FOLD_SIZE != fold);
         let model = structures_only_model(others.map(|(_, scan)| scan));
         for scan in held_out {
             false_positives += scan.hold_count(&scan.strips, &model);
-            let [a, b, c, _] = scan.outline.reefer_unit.unwrap();
+            let [top_left, top_right, bottom_right, _] = scan.outline.reefer_unit.unwrap();
             for height_fraction in [0.15, 0.35, 0.55, 0.75] {
-                let middle = (interpolate(a, b, 0.5).0, interpolate(b, c, height_fraction).1);
-                found += scan.hold_count(&scan.with_package(middle, (300.0, 350.0)), &model);
+                let middle = (interpolate(top_left, top_right, 0.5).0, interpolate(top_right, bottom_right, height_fraction).1);
+                detected += scan.hold_count(&scan.with_package(middle, (300.0, 350.0)), &model);
             }
         }
     }
     let count = scans.len();
     eprintln!(
-        "compliant reefers held: {false_positives} of {count}; packages found: {found} of {}",
+        "compliant reefers held: {false_positives} of {count}; packages found: {detected} of {}",
         4 * count
     );
-    assert!(false_positives * 5 <= count && found * 2 >= 4 * count);
+    assert!(false_positives * 5 <= count && detected * 2 >= 4 * count);
 }
 
 #[test]
@@ -174,15 +177,15 @@ fn detects_packages_in_real_floors_and_end_walls() {
     let (mut false_positives, mut in_floors, mut in_walls) = (0, 0, 0);
     for scan in &tested {
         false_positives += scan.hold_count(&scan.strips, &model);
-        let ([a, b, c, d], first) = (scan.outline.boxes[0], &scan.strips[0]);
+        let ([top_left, top_right, bottom_right, bottom_left], first_strip) = (scan.outline.boxes[0], &scan.strips[0]);
         for length_fraction in [0.3, 0.75] {
-            let (column, floor) = interpolate(d, c, length_fraction);
-            let middle = (column, floor + 130e3 / f64::from(first.row_um));
+            let (column, floor) = interpolate(bottom_left, bottom_right, length_fraction);
+            let middle = (column, floor + 130e3 / f64::from(first_strip.row_um));
             in_floors += scan.hold_count(&scan.with_package(middle, (900.0, 200.0)), &model);
         }
-        for (top, bottom, inwards) in [(a, d, 1.0), (b, c, -1.0)] {
+        for (top, bottom, inwards) in [(top_left, bottom_left, 1.0), (top_right, bottom_right, -1.0)] {
             let (end, row) = interpolate(top, bottom, 0.6);
-            let middle = (end + inwards * 200e3 / f64::from(first.column_um), row);
+            let middle = (end + inwards * 200e3 / f64::from(first_strip.column_um), row);
             in_walls += scan.hold_count(&scan.with_package(middle, (200.0, 800.0)), &model);
         }
     }

@@ -120,9 +120,9 @@ fn targeting_section(ledger: &Ledger) -> Section {
 fn oversight_section(history: &History, ledger: &Ledger) -> Section {
     let describe_policy = |describe: fn(&Policy) -> String| ledger.policy().map(|(_, policy)| describe(policy));
     let two_officers = describe_policy(|policy| {
-        let pairs = policy.two_officers.iter();
+        let rules = policy.two_officers.iter();
         join_or(
-            pairs.map(|rule| format!("{} after {}", rule.ruling.as_str(), rule.concluded)),
+            rules.map(|rule| format!("{} after {}", rule.ruling.as_str(), rule.concluded)),
             "none",
         )
     });
@@ -206,7 +206,8 @@ fn risk_section(history: &History, ledger: &Ledger) -> Section {
 }
 
 fn monitoring_section(history: &History, ledger: &Ledger) -> Section {
-    let drift = ledger
+    // `policy.watch` holds the drift monitoring settings.
+    let drift_monitoring = ledger
         .policy()
         .map(|(_, policy)| if policy.watch.is_some() { "on" } else { "off" });
     let incidents = history
@@ -214,12 +215,12 @@ fn monitoring_section(history: &History, ledger: &Ledger) -> Section {
         .counts
         .iter()
         .map(|(kind, count)| format!("{kind}: {count}"));
-    let open = ledger.alarms().iter().filter(|(_, alarm)| alarm.acknowledged.is_none());
+    let unacknowledged = ledger.alarms().iter().filter(|(_, alarm)| alarm.acknowledged.is_none());
     let rows = vec![
         ("Monitoring plan", String::new()),
-        ("Drift monitoring", drift.unwrap_or_default().to_owned()),
+        ("Drift monitoring", drift_monitoring.unwrap_or_default().to_owned()),
         ("Incidents in the period", join_or(incidents, "none")),
-        ("Unacknowledged alarms", open.count().to_string()),
+        ("Unacknowledged alarms", unacknowledged.count().to_string()),
         ("Reports of incidents to authorities", String::new()),
     ];
     key_value_table("monitoring", "Annex IV 9: post-market monitoring (current)", "", rows)

@@ -34,7 +34,7 @@ fn owners_section(ledger: &Ledger) -> Section {
     };
     let rules = ledger.rules().filter(|(_, rule)| !rule.has_ended(ledger.now()));
     let rule_owners: BTreeSet<_> = rules.map(|(_, rule)| &rule.spec.owner).collect();
-    let targeters = [Role::Analyst, Role::SeniorOfficer];
+    let targeting_roles = [Role::Analyst, Role::SeniorOfficer];
     let rows = vec![
         row(
             "declarations",
@@ -50,8 +50,8 @@ fn owners_section(ledger: &Ledger) -> Section {
         ),
         row("readings", "Raw readings", &[Role::SeniorOfficer], String::new()),
         row("policies", "Policies and models", &[Role::Analyst], String::new()),
-        row("rules", "Targeting rules", &targeters, join_or(rule_owners, "")),
-        row("lists", "Watch lists", &targeters, String::new()),
+        row("rules", "Targeting rules", &targeting_roles, join_or(rule_owners, "")),
+        row("lists", "Watch lists", &targeting_roles, String::new()),
         row("log", "Decision log and roles", &[Role::Administrator], String::new()),
     ];
     let note =
@@ -99,14 +99,15 @@ fn storage_section(ledger: &Ledger, deployment: &Deployment) -> Section {
         Some(key) => format!("signed checkpoints; the newest key is from entry {}", key.entry.0),
         None => "no checkpoint has been signed".to_owned(),
     };
-    let personal = "in an erasable store on every node; from cluster version 3 on, the log has only commitments";
+    let personal_data_storage =
+        "in an erasable store on every node; from cluster version 3 on, the log has only commitments";
     let mut rows = vec![
         (
             "Decision log",
             format!("{} entries, on every node", ledger.log().size()),
         ),
         ("Tamper evidence", signing),
-        ("Names, notes and photos", personal.to_owned()),
+        ("Names, notes and photos", personal_data_storage.to_owned()),
         (
             "Raw readings",
             format!("{} copies, if there are as many nodes", ledger.replication_factor()),
@@ -202,17 +203,17 @@ fn lineage_section() -> Section {
 fn distribution_section(ledger: &Ledger, deployment: &Deployment) -> Section {
     let webhooks = ledger.webhooks().iter();
     let webhooks = webhooks.map(|(name, _)| (format!("Webhook {name}"), "events of the log".to_owned()));
-    let shares = ledger.shares().map(|(name, share)| {
+    let shared_watch_lists = ledger.shares().map(|(name, shared_list)| {
         let description = format!(
             "answers to blinded queries against a watch list; {} so far",
-            share.total
+            shared_list.total
         );
         (format!("Share {name}"), description)
     });
     let partners = ledger.partners();
     let partners = partners.map(|(name, _)| (format!("Partner {name}"), "blinded identifiers".to_owned()));
     let recipients = webhooks
-        .chain(shares)
+        .chain(shared_watch_lists)
         .chain(partners)
         .chain(deployment.recipients.clone());
     let rows = recipients.enumerate().map(|(index, (name, description))| {
@@ -234,20 +235,20 @@ fn distribution_section(ledger: &Ledger, deployment: &Deployment) -> Section {
 }
 
 fn disposal_section(history: &History, ledger: &Ledger) -> Section {
-    let ((readings, set_by), personal) = (ledger.retention(), ledger.privacy_retention());
+    let ((reading_retention, set_by), personal_retention) = (ledger.retention(), ledger.privacy_retention());
     let days = |days: Option<u32>| days.map_or_else(|| "indefinitely".to_owned(), |days| format!("{days} days"));
-    let low_space_rule = readings
+    let low_space_rule = reading_retention
         .free_percent
         .map(|percent| format!("when less than {percent} % of a disk is free"));
     let set_by = set_by.map(|set_by| attribution(&set_by.by, set_by.at, set_by.entry, &set_by.reason));
     let rows = vec![
         ("Decision log", "indefinitely".to_owned()),
-        ("Personal data", days(Some(personal.days))),
-        ("Personal data after a find or seizure", days(Some(personal.found_days))),
+        ("Personal data", days(Some(personal_retention.days))),
+        ("Personal data after a find or seizure", days(Some(personal_retention.found_days))),
         ("Legal holds", ledger.legal_holds().count().to_string()),
-        ("Readings of released containers", days(readings.released)),
-        ("Readings of held containers", days(readings.held)),
-        ("Readings of seized containers", days(readings.seized)),
+        ("Readings of released containers", days(reading_retention.released)),
+        ("Readings of held containers", days(reading_retention.held)),
+        ("Readings of seized containers", days(reading_retention.seized)),
         (
             "Earlier deletion of readings",
             low_space_rule.unwrap_or_else(|| "never".to_owned()),

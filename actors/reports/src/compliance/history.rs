@@ -32,7 +32,7 @@ pub(super) struct History {
     pub(super) incidents: EventList,
     /// Number of announcements per sending system.
     pub(super) sources: BTreeMap<SourceId, u64>,
-    /// Number of conclusions that used each modality.
+    /// Per modality, the number of inspections whose automatic assessment used it.
     pub(super) sensors: BTreeMap<Modality, u64>,
     pub(super) drills: BTreeMap<&'static str, u64>,
     pub(super) rulings: u64,
@@ -74,6 +74,7 @@ pub(super) struct ListedEvent {
     pub(super) by: String,
     /// The reason for a change, or the acknowledgement of an incident.
     pub(super) remark: String,
+    /// The alarm that an incident raised. Reset to `None` when the alarm is acknowledged.
     alarm: Option<AlarmKey>,
 }
 
@@ -126,16 +127,16 @@ impl History {
     }
 
     fn record_policy_event(&mut self, entry: EntryNo, leaf: &Leaf) {
-        let attribute = |reason: &str| attribution(&leaf.actor, leaf.at, entry, reason);
+        let attribution_with = |reason: &str| attribution(&leaf.actor, leaf.at, entry, reason);
         let digest = match &leaf.event {
-            Event::ModelAdded { model, size } => return self.models.push((*model, *size, attribute(""))),
+            Event::ModelAdded { model, size } => return self.models.push((*model, *size, attribution_with(""))),
             Event::Founded { policy, .. }
             | Event::PolicyAdded { policy }
             | Event::PolicyAdopted { policy, .. }
             | Event::PolicyProposed { policy, .. } => {
                 let digest = policy.digest();
                 if self.policy_index(&digest).is_none() {
-                    self.policies.push(PolicyRecord::new(digest, policy, attribute("")));
+                    self.policies.push(PolicyRecord::new(digest, policy, attribution_with("")));
                 }
                 digest
             }
@@ -152,7 +153,7 @@ impl History {
         };
         let record = &mut self.policies[index];
         let mut activate = |reason: &str| {
-            record.activations.push(attribute(reason));
+            record.activations.push(attribution_with(reason));
             self.activations.push((leaf.at, index));
         };
         match &leaf.event {
@@ -161,23 +162,23 @@ impl History {
             Event::PolicyProposed {
                 evaluation: Some(evaluation),
                 ..
-            } => record.evaluation = Some((*evaluation, attribute(""))),
-            Event::PolicyApproved { reason, .. } => record.approvals.push(attribute(reason)),
+            } => record.evaluation = Some((*evaluation, attribution_with(""))),
+            Event::PolicyApproved { reason, .. } => record.approvals.push(attribution_with(reason)),
             Event::RolloutStarted { canary, reason, .. } => {
                 let share = canary.as_ref().map(|canary| Percent(canary.share_ppm));
                 let run = share.map_or_else(|| "shadow run".to_owned(), |share| format!("canary on {share}"));
                 record
                     .rollout_events
-                    .push(format!("{run} started by {}", attribute(reason)));
+                    .push(format!("{run} started by {}", attribution_with(reason)));
             }
             Event::RolloutStopped { reason, .. } => {
-                record.rollout_events.push(format!("stopped by {}", attribute(reason)))
+                record.rollout_events.push(format!("stopped by {}", attribution_with(reason)))
             }
-            Event::CanaryRolledBack { .. } => record.rollout_events.push(format!("rolled back by {}", attribute(""))),
+            Event::CanaryRolledBack { .. } => record.rollout_events.push(format!("rolled back by {}", attribution_with(""))),
             Event::FairnessChecked { check, .. } => {
                 let (groups, containers) = (check.disparities, check.containers);
                 let result = format!("{groups} disparities in {containers} containers");
-                record.fairness = Some(attribute(&result));
+                record.fairness = Some(attribution_with(&result));
             }
             _ => {}
         }
@@ -185,27 +186,28 @@ impl History {
 
     fn record_incident(&mut self, entry: EntryNo, leaf: &Leaf, period: Period) {
         let mut policy = self.activations.last().map(|(_, index)| *index);
-        let raised = |alarm: AlarmKey, description: String| (alarm.kind(), description, Some(alarm));
+        let alarm_incident = |alarm: AlarmKey, description: String| (alarm.kind(), description, Some(alarm));
         let (kind, description, alarm) = match &leaf.event {
-            Event::AlarmRaised { alarm, detail } => raised(alarm.clone(), format!("{alarm}: {detail}")),
-            Event::DriftAlarmed { alarm } => raised(
+            Event::AlarmRaised { alarm, detail } => alarm_incident(alarm.clone(), format!("{alarm}: {detail}")),
+            Event::DriftAlarmed { alarm } => alarm_incident(
                 AlarmKey::Drift(alarm.chart.clone()),
                 format!("{} {} after {} containers", alarm.chart, alarm.trend, alarm.after),
             ),
-            Event::LeftUnreleased { equipment, .. } => raised(
+            Event::LeftUnreleased { equipment, .. } => alarm_incident(
                 AlarmKey::Exit(equipment.clone()),
                 format!("{equipment} left without a release"),
             ),
+            // A ruling that needs two officers was made by one alone: `first` would name the other officer.
             Event::Ruled {
                 equipment, first: None, ..
-            } => raised(
+            } => alarm_incident(
                 AlarmKey::Alone(equipment.clone()),
                 format!(
                     "{} decided {equipment} without the second officer",
                     actor_name(&leaf.actor)
                 ),
             ),
-            Event::NodeDown { node, .. } => raised(AlarmKey::Node(*node), format!("{node} went down")),
+            Event::NodeDown { node, .. } => alarm_incident(AlarmKey::Node(*node), format!("{node} went down")),
             Event::CanaryRolledBack {
                 policy: canary,
                 held,
@@ -213,7 +215,7 @@ impl History {
                 ..
             } => {
                 policy = self.policy_index(canary);
-                raised(
+                alarm_incident(
                     AlarmKey::Rollout(portcullis_domain::alarm::RolloutAlarm::Canary),
                     format!(
                         "the canary {} held {held} of {containers} containers",
@@ -226,6 +228,7 @@ impl History {
                 ("restore", description, None)
             }
             Event::AlarmAcknowledged { alarm, reason } => return self.acknowledge(alarm, entry, leaf, reason),
+            // Resetting a drift control chart acknowledges its alarm.
             Event::ChartReset { chart, reason, .. } => {
                 return self.acknowledge(&AlarmKey::Drift(chart.clone()), entry, leaf, reason);
             }
@@ -319,10 +322,10 @@ impl History {
             *self.sensors.entry(sensor).or_default() += 1;
         }
         self.rulings += facts.rulings.len() as u64;
-        let first_later = self
+        let first_later_activation = self
             .activations
             .partition_point(|(from, _)| *from <= facts.announced_at);
-        let Some((_, index)) = self.activations[..first_later].last() else {
+        let Some((_, index)) = self.activations[..first_later_activation].last() else {
             return;
         };
         let record = &mut self.policies[*index];

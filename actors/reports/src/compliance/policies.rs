@@ -78,7 +78,7 @@ fn model_section(digest: &Digest, size: u64, added_by: &str, history: &History, 
     };
     let approvals = |record: &PolicyRecord| (!record.approvals.is_empty()).then(|| join_or(&record.approvals, ""));
     let card = deployment.models.get(digest).cloned().unwrap_or_default();
-    let range = if card.records_range {
+    let training_range = if card.records_range {
         "recorded in the model"
     } else {
         ""
@@ -88,7 +88,7 @@ fn model_section(digest: &Digest, size: u64, added_by: &str, history: &History, 
         ("Kind", card.kind),
         ("Added by", added_by.to_owned()),
         ("Training data", card.training_data),
-        ("Range of the training data", range.to_owned()),
+        ("Range of the training data", training_range.to_owned()),
         ("Labelling and cleaning of the training data", String::new()),
         ("Inputs", card.inputs),
         (
@@ -124,10 +124,11 @@ fn describe_selection(policy: &Policy) -> String {
 }
 
 fn describe_evaluation(record: &PolicyRecord) -> Option<String> {
-    let (result, by) = record.evaluation.as_ref()?;
+    let (result, submitted_by) = record.evaluation.as_ref()?;
+    let compliant_containers = result.honest;
     Some(format!(
-        "held {} of {} compliant containers and {} of {} threats, report SHA-256 {}, as stated by {by}",
-        result.held, result.honest, result.detected, result.threats, result.report
+        "held {} of {} compliant containers and {} of {} threats, report SHA-256 {}, as stated by {submitted_by}",
+        result.held, compliant_containers, result.detected, result.threats, result.report
     ))
 }
 

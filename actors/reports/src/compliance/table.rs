@@ -90,13 +90,13 @@ pub(super) fn table(id: &str, title: &str, note: &str, headings: &[&str], rows: 
 }
 
 /// Builds a table of labelled values. Blank values are shown as "not recorded".
-pub(super) fn key_value_table(id: &str, title: &str, note: &str, facts: Vec<(&str, String)>) -> Section {
+pub(super) fn key_value_table(id: &str, title: &str, note: &str, entries: Vec<(&str, String)>) -> Section {
     let row = |(label, value): (&str, String)| Row::new(id_from_title(label), label, vec![text(value)]);
     table(
         id,
         title,
         note,
         &["Item", "Record"],
-        facts.into_iter().map(row).collect(),
+        entries.into_iter().map(row).collect(),
     )
 }

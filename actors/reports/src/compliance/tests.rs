@@ -34,6 +34,7 @@ fn disk_alarm() -> Event {
 fn sample_events() -> Vec<(&'static str, Event)> {
     let evaluation = Some(Evaluation {
         report: Digest([1; 32]),
+        // The number of compliant containers in the evaluation.
         honest: 200,
         held: 9,
         interval: Band {
@@ -96,11 +97,11 @@ fn sample_events() -> Vec<(&'static str, Event)> {
 
 fn document(events: Vec<(&str, Event)>, days: std::ops::Range<u64>) -> Document {
     let (mut source, mut ledger) = (MemorySource::default(), Ledger::new());
-    for (day, (by, event)) in (0..).zip(events) {
+    for (day, (principal, event)) in (0..).zip(events) {
         let actor = Actor::External {
             source: "cli".parse().unwrap(),
             request: "r".parse().unwrap(),
-            principal: by.parse().unwrap(),
+            principal: principal.parse().unwrap(),
         };
         let (number, at) = (CommandNo(day + 1), Timestamp(day * DAY_MS));
         let leaf = Leaf {

@@ -5,7 +5,7 @@ use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
 use super::{AnalystReading, Country, Defects, ExaminationSummary, Facts, OfficerRuling, SelectionSummary, Timeline};
 
-macro_rules! fields {
+macro_rules! impl_canonical {
     ($($name:ident { $($field:ident),* })*) => {$(
         impl Canonical for $name {
             fn put(&self, out: &mut Vec<u8>) {
@@ -19,7 +19,7 @@ macro_rules! fields {
     )*};
 }
 
-fields! {
+impl_canonical! {
     Facts {
         no, announced_at, terminal, source, stage, timeline, origin, dispatch, heading, defects, manifest_risk, selection,
         selected_by_risk, tier, sensors, rulings, examination, direction, call, image_readings

@@ -3,8 +3,8 @@
 use portcullis_domain::id::{Principal, Timestamp};
 use portcullis_domain::image_review::{ImageReview, ImageVerdict, Round};
 
-/// An analyst's first or second reading in a completed review. Readings in open reviews are omitted to keep the review
-/// blind.
+/// The first or second reading of an image in a completed review. Readings in open reviews are omitted, so that a
+/// report cannot reveal one analyst's verdict to the other.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AnalystReading {
     /// The analyst.
@@ -15,8 +15,8 @@ pub struct AnalystReading {
     pub at: Timestamp,
     /// The verdict.
     pub verdict: ImageVerdict,
-    /// Viewing time in milliseconds, capped at how long the analyst held the review according to the log. `None` if
-    /// unknown.
+    /// The reported viewing time in milliseconds, capped at how long the log shows the image as assigned to the
+    /// analyst. `None` if unknown.
     pub viewing_ms: Option<u64>,
     /// Whether the other analyst gave the same verdict. `None` if there was only one reading.
     pub agreed: Option<bool>,

@@ -13,12 +13,12 @@ use super::{Facts, recommended_tier};
 pub struct Timeline {
     /// The best known arrival time: the announced ready time, but no earlier than the announcement.
     pub ready_at: Timestamp,
-    /// `(original ready time, time of the last change)`, if an amendment, rolled booking or early arrival changed
-    /// `ready_at`.
+    /// `(original ready time, time of the last change)`, if `ready_at` was changed by an amendment, a rebooking to
+    /// another vessel or an early arrival.
     pub rescheduled: Option<(Timestamp, Timestamp)>,
     /// When the container was first queued for a lane or claimed by a lane.
     pub queued_at: Option<Timestamp>,
-    /// When the first pass started.
+    /// When the container's first pass through a lane started.
     pub pass_at: Option<Timestamp>,
     /// The lane of the latest pass.
     pub lane: Option<LaneId>,
@@ -127,17 +127,18 @@ impl TrackedInspection {
 
     /// Applies the next log entry that concerns this inspection.
     pub fn advance(&mut self, entry: EntryNo, leaf: Leaf) {
-        let (before, at) = (self.case.stage, leaf.at);
-        // Use the amendment's ready time, because a no-show also changes the inspection's.
+        let (previous_stage, at) = (self.case.stage, leaf.at);
+        // Take the ready time from the amendment. The inspection's own `ready_at` is unsuitable, because it also
+        // changes when the container fails to show up.
         if let Event::Amended { amendment, .. } | Event::Moved { amendment, .. } = &leaf.event
             && let Some(ready_at) = amendment.ready_at
             && self.timeline.passes == 0
         {
-            let first = self
+            let original_ready_at = self
                 .timeline
                 .rescheduled
-                .map_or(self.timeline.ready_at, |(first, _)| first);
-            self.timeline.rescheduled = Some((first, at));
+                .map_or(self.timeline.ready_at, |(original_ready_at, _)| original_ready_at);
+            self.timeline.rescheduled = Some((original_ready_at, at));
             self.timeline.ready_at = ready_at.max(self.case.announced_at);
             self.timeline.queued_at = self.timeline.queued_at.filter(|_| ready_at <= at);
         }
@@ -149,8 +150,8 @@ impl TrackedInspection {
         if is_conclusion {
             self.timeline.record_scans(&self.case);
         }
-        if self.case.stage != before {
-            self.timeline.transition(before, self.case.stage, at);
+        if self.case.stage != previous_stage {
+            self.timeline.transition(previous_stage, self.case.stage, at);
         }
         if matches!(self.case.stage, Stage::UnderReview | Stage::Held) && !self.case.awaits_only_analyst() {
             self.timeline.stopped_at.get_or_insert(at);
@@ -167,7 +168,7 @@ impl TrackedInspection {
 mod tests {
     use super::*;
 
-    fn state_after(stages: &[Stage]) -> (Option<Timestamp>, bool) {
+    fn release_time_and_seized_after(stages: &[Stage]) -> (Option<Timestamp>, bool) {
         let mut timeline = Timeline::new(Timestamp(0));
         for (at, pair) in (1..).zip(stages.windows(2)) {
             timeline.transition(pair[0], pair[1], Timestamp(at));
@@ -178,8 +179,8 @@ mod tests {
     #[test]
     fn closure_keeps_seizure_and_departure_keeps_release_time() {
         use Stage::{Closed, Departed, Held, Released, Seized};
-        assert_eq!(state_after(&[Held, Seized, Closed]), (None, true));
-        assert_eq!(state_after(&[Held, Released, Closed]), (None, false));
-        assert_eq!(state_after(&[Held, Released, Departed]), (Some(Timestamp(1)), false));
+        assert_eq!(release_time_and_seized_after(&[Held, Seized, Closed]), (None, true));
+        assert_eq!(release_time_and_seized_after(&[Held, Released, Closed]), (None, false));
+        assert_eq!(release_time_and_seized_after(&[Held, Released, Departed]), (Some(Timestamp(1)), false));
     }
 }

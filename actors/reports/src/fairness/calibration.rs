@@ -1,9 +1,9 @@
 //! Checks calibration by group: whether a group's find rate matches that of other containers with the same risk score.
 //!
-//! If the score overrates a group, its selected containers hold fewer threats than predicted. The examination hit rate
-//! barely reflects this, because scanning has already filtered out compliant containers, and the random sample alone
-//! has too few finds. This module therefore counts finds among all containers that were scanned or selected for
-//! examination, randomly or not.
+//! If the score overstates a group's risk, its selected containers hold fewer threats than predicted. The examination
+//! hit rate barely shows that shortfall, because scanning has already filtered out compliant containers. The random
+//! sample alone has too few finds to show it. This module therefore counts finds among all containers that were scanned
+//! or selected for examination, randomly or not.
 
 use std::collections::BTreeMap;
 

@@ -15,13 +15,15 @@ use crate::period::{HOUR_MS, Period};
 use crate::source::{Error, Source};
 use crate::stats::{MIN_OBSERVATIONS, PooledRatio, normal_upper_quantile};
 
-/// Ratios above this value or below its inverse are material under the four-fifths rule.
+/// A rate ratio above this value or below its inverse (4/5) is large enough to matter, following the four-fifths rule
+/// for adverse impact.
 const TOLERATED_RATIO: f64 = 1.25;
 /// Probability of any false positive in one check, divided among its tests (Bonferroni correction).
 const FAMILYWISE_ERROR_RATE: f64 = 0.01;
 /// Minimum number of observed or expected events for the score test to be reliable.
 const MIN_EVENTS: f64 = 10.0;
-/// Number of subperiods. A disparity is lasting if it is absent from at most one of them.
+/// Number of equal subperiods into which the period is split. A disparity is lasting if it shows in all of them, or in
+/// all but one.
 pub(super) const SUBPERIODS: u64 = 4;
 /// A container counts as delayed if it is not released within this time of being ready.
 const DELAY_MS: u64 = 4 * HOUR_MS;
@@ -31,7 +33,7 @@ const DELAY_MS: u64 = 4 * HOUR_MS;
 pub enum Treatment {
     /// Selected for a control, other than at random.
     Selected,
-    /// Held for cause, and released with nothing found.
+    /// Held for a reason other than random sampling, and released with nothing found.
     FalseHolds,
     /// Not released within four hours.
     Delayed,
@@ -58,12 +60,13 @@ pub(super) struct Analysis(pub(super) BTreeMap<Group, GroupStats>);
 
 #[derive(Debug, Default)]
 pub(super) struct GroupStats {
-    /// In the order of [`Treatment::ALL`].
+    /// The group's rate compared with that of all other containers, for each treatment in [`Treatment::ALL`].
     pub(super) contrasts: [Contrast; 4],
+    /// For each treatment, the number of subperiods in which the ratio was beyond the tolerance.
     adverse_subperiods: [u64; 4],
-    /// Find rate among the group's scanned or examined containers. `overrated_subperiods` counts the subperiods in
-    /// which it was too low.
+    /// Find rate among the group's scanned or examined containers.
     pub(super) calibration: Contrast,
+    /// Number of subperiods in which the find rate in `calibration` was too low.
     overrated_subperiods: u64,
     /// The count, sum and sum of squares of release times in seconds.
     pub(super) release_time_moments: (u64, f64, f64),
@@ -100,7 +103,8 @@ impl Treatment {
         match self {
             Self::Selected => Some(facts.selection.is_some_and(|selection| selection.targeted)),
             Self::FalseHolds => (times.released_at.is_some() && !has_find).then(|| facts.is_held_for_cause()),
-            // Exclude recent containers. Only the fast ones would have a known outcome, which would bias the rate.
+            // Exclude containers that became ready less than `DELAY_MS` ago. Among those, only the ones released
+            // quickly have a known outcome, which would bias the rate.
             Self::Delayed if has_find || times.observed || now.millis_since(times.ready_at) < DELAY_MS => None,
             Self::Delayed => facts.time_to_release_ms().map(|ms| ms > DELAY_MS).or((!matches!(
                 facts.stage,
@@ -220,17 +224,18 @@ impl Analysis {
                 .enumerate()
                 .filter_map(move |(index, treatment)| {
                     let primary = (stats.contrasts[index].ratio, stats.adverse_subperiods[index]);
-                    // A low find rate can be detected by two tests. Report the one supported by more subperiods.
+                    // A low find rate can show in examinations alone (`primary`) or in scans and examinations together
+                    // (`calibration`). Report the test that is supported by more subperiods.
                     let calibration = (stats.calibration.ratio, stats.overrated_subperiods);
                     let tests = std::iter::once(primary).chain((treatment == Treatment::Finds).then_some(calibration));
                     let significant = tests.filter(|(ratio, _)| treatment.is_significant(ratio, z));
                     significant
-                        .max_by_key(|(_, parts)| *parts)
-                        .map(|(ratio, parts)| Disparity {
+                        .max_by_key(|(_, adverse_subperiods)| *adverse_subperiods)
+                        .map(|(ratio, adverse_subperiods)| Disparity {
                             group: *group,
                             treatment,
                             ratio,
-                            parts,
+                            parts: adverse_subperiods,
                         })
                 })
         });

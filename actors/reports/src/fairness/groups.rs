@@ -37,7 +37,7 @@ impl Group {
         let size = visits.map(|visits| {
             TRADER_SIZES[1..]
                 .iter()
-                .map(|(from, ..)| u8::from(visits >= *from))
+                .map(|(min_visits, ..)| u8::from(visits >= *min_visits))
                 .sum()
         });
         [
@@ -78,10 +78,12 @@ impl fmt::Display for Group {
     }
 }
 
-/// `N` rates per group and stratum, keyed by `(policy, risk band, selected by risk)`.
+/// `N` rates per group and stratum. A stratum is a set of containers of equal risk, keyed by `(policy, risk band,
+/// selected by risk)`.
 ///
-/// The last component splits a band that contains a selection threshold. Scores derived from goods codes are discrete,
-/// so a whole HS chapter can lie just above the threshold.
+/// "Selected by risk" splits a band that contains a selection threshold into the parts below and above it. Scores
+/// derived from goods codes are discrete, so a whole HS chapter can lie just above the threshold. Without the split,
+/// that chapter would appear to be selected more often than the rest of its band.
 #[derive(Debug)]
 pub(super) struct Strata<const N: usize>(BTreeMap<(u32, i32, bool), Stratum<N>>);
 
@@ -125,14 +127,14 @@ impl<const N: usize> Strata<N> {
                 all: [Rate::default(); N],
                 groups: BTreeMap::new(),
             });
-        let count = |rates: &mut [Rate; N]| {
+        let add_events = |rates: &mut [Rate; N]| {
             for (rate, event) in rates.iter_mut().zip(events) {
                 event.into_iter().for_each(|event| rate.add(event));
             }
         };
-        count(&mut stratum.all);
+        add_events(&mut stratum.all);
         for group in Group::for_container(facts) {
-            count(stratum.groups.entry(group).or_insert([Rate::default(); N]));
+            add_events(stratum.groups.entry(group).or_insert([Rate::default(); N]));
         }
     }
 

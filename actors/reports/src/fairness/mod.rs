@@ -22,7 +22,7 @@ pub use alarm::alarm_commands;
 pub use disparity::{Disparity, ShadowDisparity, Treatment, lasting_disparities, shadow_disparities};
 pub use groups::Group;
 
-/// Length of the default reporting period and of the alarm window, in days.
+/// Length in days of the default reporting period, and of the period that the fairness alarm checks.
 pub const DEFAULT_DAYS: u64 = 28;
 /// Minimum number of observed or expected events for a ratio to be shown.
 const RATIO_MIN_EVENTS: u64 = 5;
@@ -159,10 +159,10 @@ fn risk_adjusted_table(groups: &[(&Group, &GroupStats)]) -> (Vec<Column>, Vec<Ro
         ..item
     });
     let calibration = Column::new("finds_per_control", "Finds per control", CALIBRATION_DEFINITION);
-    let large = groups
+    let large_groups = groups
         .iter()
         .filter(|(_, stats)| container_count(stats) >= MIN_OBSERVATIONS);
-    let rows = large.map(|(group, stats)| row(**group, stats.all_contrasts().map(|item| ratio_cell(&item.ratio))));
+    let rows = large_groups.map(|(group, stats)| row(**group, stats.all_contrasts().map(|item| ratio_cell(&item.ratio))));
     (columns.into_iter().chain([calibration]).collect(), rows.collect())
 }
 
@@ -204,11 +204,12 @@ fn disparities_section(analysis: &Analysis) -> Section {
         count => format!("Disparities found: {count}."),
     };
     let rows = disparities.iter().map(|disparity| {
+        let adverse_subperiods = disparity.parts;
         let cells = vec![
             ratio_cell(&disparity.ratio),
             Cell::Count(disparity.ratio.compared.events),
             Cell::Measure(Measure::new(disparity.ratio.expected, Unit::Number)),
-            Cell::Text(format!("{} of {SUBPERIODS}", disparity.parts)),
+            Cell::Text(format!("{adverse_subperiods} of {SUBPERIODS}")),
             Cell::Text(if disparity.is_lasting() { "yes" } else { "no" }.to_owned()),
         ];
         Row::new(

@@ -20,7 +20,9 @@ pub(super) struct OfficerStats {
 struct RulingCounts {
     count: u64,
     overrides: Rate,
+    /// Number of releases where the system recommended an examination.
     holds_released: u64,
+    /// Share of releases among the rulings where the system recommended a review.
     reviews_released: Rate,
 }
 
@@ -56,11 +58,11 @@ impl OfficerStats {
         }
     }
 
-    /// Builds the report section. Includes only the total unless `by_name` is set.
-    pub(super) fn section(&self, by_name: bool) -> Section {
-        let officers = self.by_officer.iter().filter(|_| by_name);
+    /// Builds the report section. Includes only the total unless `list_officers` is set.
+    pub(super) fn section(&self, list_officers: bool) -> Section {
+        let officers = self.by_officer.iter().filter(|_| list_officers);
         let rows = officers.map(|(name, rulings)| Row::new(name.as_str(), name.as_str(), rulings.cells()));
-        let note = match by_name {
+        let note = match list_officers {
             true => {
                 "An override is not a mistake, and officers see different cases. Read the cases before judging a person."
             }

@@ -149,10 +149,10 @@ fn officer_names_require_permission() {
 #[test]
 fn candidate_is_flagged_only_for_new_disparities() {
     let policy = Digest([1; 32]);
-    let check = |mut source: MemorySource, holds_all: bool| {
+    let flagged_groups = |mut source: MemorySource, holds_biased_origin: bool| {
         let tier = |facts: &Facts| {
             facts.tier.map(|tier| {
-                if holds_all && has_biased_origin(facts) {
+                if holds_biased_origin && has_biased_origin(facts) {
                     Tier::Review
                 } else {
                     tier
@@ -171,9 +171,9 @@ fn candidate_is_flagged_only_for_new_disparities() {
                 .map(|disparity| disparity.group.to_string()),
         )
     };
-    assert_eq!(check(simulate_month(None), true), ["origin XD"]);
-    assert!(check(simulate_month(None), false).is_empty());
-    assert!(check(simulate_month(Some(Bias::FalseHolds)), false).is_empty());
+    assert_eq!(flagged_groups(simulate_month(None), true), ["origin XD"]);
+    assert!(flagged_groups(simulate_month(None), false).is_empty());
+    assert!(flagged_groups(simulate_month(Some(Bias::FalseHolds)), false).is_empty());
 }
 
 #[test]
@@ -183,11 +183,12 @@ fn alarm_is_raised_for_new_disparities_and_cleared_when_none_remain() {
             group: Group::Goods(Some(chapter)),
             treatment: Treatment::Delayed,
             ratio: PooledRatio::default(),
+            // The number of subperiods that show the disparity.
             parts: 4,
         });
         Vec::from_iter(per_chapter)
     };
-    let raised = |chapters| match alarm_commands(None, &disparities(chapters)).as_slice() {
+    let raised_alarm = |chapters| match alarm_commands(None, &disparities(chapters)).as_slice() {
         [ClusterCommand::RaiseAlarm { detail, .. }] if detail.len() <= TEXT_MAX => Alarm {
             entry: EntryNo(1),
             raised_at: Timestamp(1),
@@ -201,15 +202,15 @@ fn alarm_is_raised_for_new_disparities_and_cleared_when_none_remain() {
     };
     assert_eq!(alarm_commands(None, &[]), []);
     for (before, now) in [(2, 2), (2, 1), (99, 99)] {
-        assert_eq!(alarm_commands(Some(&raised(before)), &disparities(now)), []);
+        assert_eq!(alarm_commands(Some(&raised_alarm(before)), &disparities(now)), []);
     }
-    let commands = alarm_commands(Some(&raised(2)), &disparities(3));
+    let commands = alarm_commands(Some(&raised_alarm(2)), &disparities(3));
     assert!(matches!(
         commands[..],
         [ClusterCommand::ClearAlarm { .. }, ClusterCommand::RaiseAlarm { .. }]
     ));
     assert!(matches!(
-        alarm_commands(Some(&raised(2)), &[])[..],
+        alarm_commands(Some(&raised_alarm(2)), &[])[..],
         [ClusterCommand::ClearAlarm { .. }]
     ));
 }

@@ -15,7 +15,7 @@ pub(super) struct ShiftSchedule {
     offset_ms: u64,
 }
 
-/// A container's announcement time and ready time.
+/// When a container was announced, and when it is ready for screening, which counts as its arrival.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Arrival {
     pub(super) announced_at: Timestamp,
@@ -32,8 +32,8 @@ pub(super) struct ArrivalCounts {
     /// The index of the shift in progress.
     current: usize,
     actual: Vec<f64>,
-    /// Counts per forecast lead time. Entry `n` describes each shift as it looked `n` shifts in advance.
-    leads: Vec<LeadTimeCounts>,
+    /// Counts per forecast lead time. Entry `n` holds what was known about each shift `n` shifts before it.
+    by_lead_time: Vec<LeadTimeCounts>,
     first_announced_at: Timestamp,
 }
 
@@ -42,14 +42,15 @@ struct LeadTimeCounts {
     already_announced: Vec<f64>,
     announced_later: Vec<f64>,
     /// Number of `already_announced` containers that were later rescheduled to another shift.
-    moved: Vec<f64>,
+    rescheduled_away: Vec<f64>,
 }
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ShiftForecast {
     pub(super) start: Timestamp,
     pub(super) announced: u64,
-    /// If the history is too short, `Err` holds the number of past forecast errors available.
+    /// The predicted arrivals. If the history is too short for a prediction interval, `Err` holds the number of past
+    /// shifts on which the forecast error could be measured.
     pub(super) arrivals: Result<Prediction, usize>,
 }
 
@@ -93,7 +94,7 @@ impl ArrivalCounts {
         let lead = LeadTimeCounts {
             already_announced: zeros.clone(),
             announced_later: zeros.clone(),
-            moved: zeros.clone(),
+            rescheduled_away: zeros.clone(),
         };
         Self {
             shifts,
@@ -101,7 +102,7 @@ impl ArrivalCounts {
             first_shift,
             current,
             actual: zeros,
-            leads: vec![lead; ahead + 1],
+            by_lead_time: vec![lead; ahead + 1],
             first_announced_at: history.until,
         }
     }
@@ -120,21 +121,21 @@ impl ArrivalCounts {
             self.actual[index] += 1.0;
         }
         let (now, current, length) = (self.now.0, self.current, self.shifts.length_ms);
-        for (ahead, lead) in self.leads.iter_mut().enumerate() {
-            // The time at which shift `index` would have been forecast with the same lead time.
-            let cutoff = |index: usize| {
+        for (ahead, lead) in self.by_lead_time.iter_mut().enumerate() {
+            // The time at which a forecast made `ahead` shifts in advance would have been made for shift `index`.
+            let forecast_time = |index: usize| {
                 let shifts_back = (current + ahead).saturating_sub(index) as u64;
                 Timestamp(now.saturating_sub(shifts_back * length))
             };
             match final_shift {
-                Some(index) if arrival.announced_at >= cutoff(index) => lead.announced_later[index] += 1.0,
-                Some(index) if amended_at < cutoff(index) => lead.already_announced[index] += 1.0,
+                Some(index) if arrival.announced_at >= forecast_time(index) => lead.announced_later[index] += 1.0,
+                Some(index) if amended_at < forecast_time(index) => lead.already_announced[index] += 1.0,
                 _ => {}
             }
-            let pending = |index: &usize| arrival.announced_at < cutoff(*index) && amended_at >= cutoff(*index);
-            if let Some(index) = planned.filter(pending) {
+            let is_announced_but_not_yet_amended = |index: &usize| arrival.announced_at < forecast_time(*index) && amended_at >= forecast_time(*index);
+            if let Some(index) = planned.filter(is_announced_but_not_yet_amended) {
                 lead.already_announced[index] += 1.0;
-                lead.moved[index] += f64::from(u8::from(final_shift != Some(index)));
+                lead.rescheduled_away[index] += f64::from(u8::from(final_shift != Some(index)));
             }
         }
     }
@@ -164,15 +165,16 @@ impl ArrivalCounts {
         let LeadTimeCounts {
             already_announced,
             announced_later,
-            moved,
-        } = &self.leads[ahead];
+            rescheduled_away,
+        } = &self.by_lead_time[ahead];
         let past = start..self.current;
         let unannounced = rolling_forecasts(&announced_later[past.clone()], self.shifts.per_week(), ahead + 1);
         let sum = |counts: &[f64]| counts[past.clone()].iter().sum::<f64>();
-        let reschedule_rate = sum(moved) / sum(already_announced).max(1.0);
+        let reschedule_rate = sum(rescheduled_away) / sum(already_announced).max(1.0);
         let forecast = |index: usize| {
             let unannounced = unannounced[index - start]?;
-            // A delayed vessel moves containers from one shift to the next.
+            // A delayed vessel moves containers from one shift to the next. The expected error therefore grows with the
+            // containers announced for this shift and for the previous one.
             let movable =
                 already_announced[index] + index.checked_sub(1).map_or(0.0, |before| already_announced[before]);
             Some((

@@ -1,4 +1,5 @@
-//! Measures out-of-sample forecast accuracy, and the power and false alarm rate of find rate trend detection.
+//! Measures the accuracy of out-of-sample forecasts. Also measures how often trend detection reports a real rise in a
+//! find rate, and how often it raises a false alarm.
 
 use portcullis_domain::id::Timestamp;
 
@@ -15,23 +16,26 @@ pub const SHIFTS_AHEAD: [usize; 3] = [1, 3, 9];
 /// Length of the test period in each simulated port. It follows eight weeks of history.
 const TEST_WEEKS: u32 = 4;
 
-/// Accumulated errors of forecasts that each used only earlier data.
+/// Accumulated errors over many forecasts, each made only from data that preceded its target.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct Accuracy {
     /// The number of forecasts.
     pub forecasts: u64,
+    /// The number of forecasts whose prediction interval contained the actual value.
     covered: u64,
     actual: f64,
     error: f64,
     naive_error: f64,
     announced_error: f64,
+    /// The sum of the widths of the prediction intervals.
     width: f64,
 }
 
 /// Trend detection results over simulated months.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Detection {
-    /// Number of months in which a reported pattern covers most containers on the injected route.
+    /// Number of months in which the simulated smuggling route was detected, meaning that a reported pattern matches
+    /// most of its containers.
     pub found: u64,
     /// Number of months in which an unrelated pattern was reported.
     pub false_alarms: u64,
@@ -98,15 +102,15 @@ pub fn monthly_accuracy(series: &[Vec<f64>], months: usize) -> Result<Accuracy, 
 /// Simulates one port per seed, and evaluates four weeks of shift forecasts at each horizon in [`SHIFTS_AHEAD`].
 pub fn shift_accuracy(seeds: impl Iterator<Item = u64>) -> [Accuracy; 3] {
     let (shifts, mut accuracy) = (Settings::default().shift_schedule(), [Accuracy::default(); 3]);
-    let (week, history_weeks) = (shifts.per_week() as u64, HISTORY_DAYS / 7);
+    let (shifts_per_week, history_weeks) = (shifts.per_week() as u64, HISTORY_DAYS / 7);
     for seed in seeds {
         let arrivals = simulation::vessel_calls(seed, history_weeks as u32 + TEST_WEEKS + 1);
-        let mut ready: Vec<u64> = arrivals.iter().map(|item| shifts.number_at(item.ready_at)).collect();
-        ready.sort_unstable();
+        let mut arrival_shifts: Vec<u64> = arrivals.iter().map(|item| shifts.number_at(item.ready_at)).collect();
+        arrival_shifts.sort_unstable();
         let actual =
-            |shift| (ready.partition_point(|item| *item <= shift) - ready.partition_point(|item| *item < shift)) as f64;
-        let first = shifts.number_at(START) + history_weeks * week;
-        for current in first..first + u64::from(TEST_WEEKS) * week {
+            |shift| (arrival_shifts.partition_point(|item| *item <= shift) - arrival_shifts.partition_point(|item| *item < shift)) as f64;
+        let first = shifts.number_at(START) + history_weeks * shifts_per_week;
+        for current in first..first + u64::from(TEST_WEEKS) * shifts_per_week {
             let now = Timestamp(shifts.start(current + 1).0 - HOUR_MS);
             let mut tally = ArrivalCounts::new(shifts, Period::last_days(HISTORY_DAYS, now), SHIFTS_AHEAD[2]);
             let announced = arrivals.iter().take_while(|item| item.announced_at < now);
@@ -117,7 +121,7 @@ pub fn shift_accuracy(seeds: impl Iterator<Item = u64>) -> [Accuracy; 3] {
                     accuracy.add(
                         actual(target),
                         prediction,
-                        actual(target - week),
+                        actual(target - shifts_per_week),
                         forecast.announced as f64,
                     );
                 }
@@ -134,15 +138,15 @@ pub fn trend_detection(seeds: impl Iterator<Item = u64>, injected_share: f64) ->
     for seed in seeds {
         let (rows, mut trends) = (simulation::inspections(seed, injected_share), Trends::new(MONTH.until));
         rows.iter().for_each(|row| trends.add(row));
-        let is_route = |row: &&Facts| injected_share > 0.0 && row.heading == Some(INJECTED_ROUTE.0);
-        let route: Vec<&Facts> = rows.iter().filter(is_route).collect();
+        let is_on_injected_route = |row: &&Facts| injected_share > 0.0 && row.heading == Some(INJECTED_ROUTE.0);
+        let route_rows: Vec<&Facts> = rows.iter().filter(is_on_injected_route).collect();
         let (rises, _) = trends.significant_rises();
-        let covered = rises
+        let matches_per_rise = rises
             .iter()
-            .map(|rise| route.iter().filter(|row| rise.pattern.matches(row)).count());
-        let covered: Vec<usize> = covered.collect();
-        detection.found += u64::from(covered.iter().any(|count| 2 * count > route.len()));
-        detection.false_alarms += u64::from(covered.contains(&0));
+            .map(|rise| route_rows.iter().filter(|row| rise.pattern.matches(row)).count());
+        let matches_per_rise: Vec<usize> = matches_per_rise.collect();
+        detection.found += u64::from(matches_per_rise.iter().any(|count| 2 * count > route_rows.len()));
+        detection.false_alarms += u64::from(matches_per_rise.contains(&0));
     }
     detection
 }

@@ -27,8 +27,8 @@ pub const HISTORY_DAYS_MAX: u64 = 731;
 /// Maximum number of shifts to forecast after the current one.
 pub const SHIFTS_MAX: u32 = 21;
 const SHIFTS_DEFAULT: u32 = 6;
-/// Announcements made up to this long before the history starts are also read, because their containers may arrive
-/// during it.
+/// How far before the start of the history to read announcements. A container announced before the history may still
+/// arrive within it.
 const ANNOUNCEMENT_LOOKBACK_MS: u64 = 14 * DAY_MS;
 
 /// The forecast horizon, and the port's shift schedule and staffing assumptions.
@@ -125,7 +125,7 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
         0 => SHIFTS_DEFAULT,
         shifts => shifts,
     } as usize;
-    let mut tally = ArrivalCounts::new(settings.shift_schedule(), history, ahead);
+    let mut arrival_counts = ArrivalCounts::new(settings.shift_schedule(), history, ahead);
     let (mut workload, mut trends) = (Workload::default(), Trends::new(history.until));
     let query_period = Period {
         from: Timestamp(history.from.0.saturating_sub(ANNOUNCEMENT_LOOKBACK_MS)),
@@ -135,7 +135,7 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
         if row.is_withdrawn() {
             return;
         }
-        tally.add(Arrival::from_facts(row));
+        arrival_counts.add(Arrival::from_facts(row));
         if history.contains(row.timeline.ready_at) {
             workload.add(row, settings);
         }
@@ -143,9 +143,9 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
             trends.add(row);
         }
     })?;
-    let forecasts: Vec<_> = (0..=ahead).map(|ahead| tally.forecast(ahead)).collect();
-    let overall = trends.overall;
-    let (rises, tests) = trends.significant_rises();
+    let forecasts: Vec<_> = (0..=ahead).map(|ahead| arrival_counts.forecast(ahead)).collect();
+    let overall_find_rate = trends.overall;
+    let (rises, test_count) = trends.significant_rises();
     let rises = with_match_counts(source, history.until, rises)?;
     Ok(Document {
         title: "Forecast".to_owned(),
@@ -159,9 +159,9 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
         sections: vec![
             sections::arrivals(&forecasts),
             sections::resources(&forecasts, &workload, settings),
-            sections::rising_find_rates(&rises, overall, tests),
+            sections::rising_find_rates(&rises, overall_find_rate, test_count),
             sections::proposed_rules(&rises),
-            sections::past_arrivals(tally.recent_shifts(settings.shift_schedule().per_week())),
+            sections::past_arrivals(arrival_counts.recent_shifts(settings.shift_schedule().per_week())),
         ],
     })
 }

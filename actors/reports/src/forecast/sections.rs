@@ -34,14 +34,14 @@ fn shift_row(start: Timestamp, cells: Vec<Cell>) -> Row {
 }
 
 /// Multiplies the forecast by `factor`. The three functions round the lower bound, point value and upper bound.
-fn scaled_forecast_cell(forecast: &ShiftForecast, factor: f64, [low, value, high]: [fn(f64) -> f64; 3]) -> Cell {
+fn scaled_forecast_cell(forecast: &ShiftForecast, factor: f64, [round_low, round_value, round_high]: [fn(f64) -> f64; 3]) -> Cell {
     match forecast.arrivals {
         Ok(prediction) => Cell::Measure(Measure {
             interval: Some((
-                low(prediction.interval.0 * factor),
-                high(prediction.interval.1 * factor),
+                round_low(prediction.interval.0 * factor),
+                round_high(prediction.interval.1 * factor),
             )),
-            ..Measure::new(value(prediction.value * factor), Unit::Number)
+            ..Measure::new(round_value(prediction.value * factor), Unit::Number)
         }),
         Err(have) => Cell::TooFew {
             have: have as u64,
@@ -100,7 +100,7 @@ pub(super) fn resources(forecasts: &[ShiftForecast], workload: &Workload, settin
         Column::new("lanes", "Lanes", definition("lane time")),
         Column::new("officers", "Officers", definition("officers' time")),
     ];
-    let available = f64::from(settings.shift_hours) * 60.0 * settings.utilisation;
+    let available_minutes = f64::from(settings.shift_hours) * 60.0 * settings.utilisation;
     let minutes_per_arrival =
         [workload.lane_minutes, workload.officer_minutes].map(|sum| sum / workload.containers.max(1) as f64);
     let cell = |forecast: &ShiftForecast, minutes: f64| match workload.containers {
@@ -108,7 +108,7 @@ pub(super) fn resources(forecasts: &[ShiftForecast], workload: &Workload, settin
             have,
             need: MIN_OBSERVATIONS,
         },
-        _ => scaled_forecast_cell(forecast, minutes / available, [ceil; 3]),
+        _ => scaled_forecast_cell(forecast, minutes / available_minutes, [ceil; 3]),
     };
     let mut notes = vec![format!(
         "Officers' time is {} minutes for each container under review or held, plus each examination's recorded duration, or \
@@ -139,7 +139,8 @@ pub(super) fn resources(forecasts: &[ShiftForecast], workload: &Workload, settin
     }
 }
 
-/// Shows the rate even for small counts, because the exact test is valid for any sample size.
+/// Shows the rate even for small counts, because Fisher's exact test, which detected the rise, is valid for any sample
+/// size.
 fn rate_cell(rate: Rate) -> Cell {
     Cell::Measure(Measure {
         interval: Some(rate.interval()),
@@ -149,7 +150,7 @@ fn rate_cell(rate: Rate) -> Cell {
     })
 }
 
-pub(super) fn rising_find_rates(rises: &[(Rise, u64)], overall: Rate, tests: usize) -> Section {
+pub(super) fn rising_find_rates(rises: &[(Rise, u64)], overall: Rate, test_count: usize) -> Section {
     let [short, middle, long] = WINDOW_DAYS;
     let mut notes = vec![format!(
         "The find rate is finds among the containers that were examined, or scanned and released: {} of {} in this period. \
@@ -162,7 +163,7 @@ pub(super) fn rising_find_rates(rises: &[(Rise, u64)], overall: Rate, tests: usi
         (0, _) => "No find rate has risen by more than chance explains. A route without earlier inspections cannot be tested."
             .to_owned(),
         _ => format!(
-            "The p-values are corrected for {tests} tests, so that at most {:.0} % of reports show a rise by chance alone. Better \
+            "The p-values are corrected for {test_count} tests, so that at most {:.0} % of reports show a rise by chance alone. Better \
              targeting or a better scanner also raises a find rate.",
             100.0 * FAMILYWISE_ERROR_RATE
         ),

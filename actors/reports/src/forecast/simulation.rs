@@ -18,7 +18,7 @@ pub(super) const MONTH: Period = Period {
     from: START,
     until: Timestamp(START.0 + 30 * DAY_MS),
 };
-/// The injected route: HS heading and country of origin.
+/// The route to which the simulation adds smuggling, as `(HS heading, country of origin)`.
 pub(super) const INJECTED_ROUTE: (u16, &str) = (803, "EC");
 
 const COUNTRIES: [&str; 20] = [
@@ -82,40 +82,40 @@ pub(super) fn vessel_calls(seed: u64, weeks: u32) -> Vec<Arrival> {
     let mut demand = 1.0;
     for week in (0..weeks).map(|week| 168.0 * f64::from(week)) {
         demand *= rng.log_normal(0.04);
-        for (slot, size) in services {
+        for (hour_of_week, size) in services {
             if rng.chance(0.08) {
                 continue;
             }
-            // The first delay is known when the manifest is filed. The second is announced only six hours before
-            // berthing.
-            let expected = week + slot + rng.exponential(6.0);
-            let berth = expected + if rng.chance(0.4) { rng.exponential(6.0) } else { 0.0 };
-            let filed = expected - rng.between(24.0, 96.0);
+            // A vessel can be delayed twice. The delay in `expected_hour` is known when the manifest is filed. The
+            // further delay in `berth_hour` is announced only six hours before berthing.
+            let expected_hour = week + hour_of_week + rng.exponential(6.0);
+            let berth_hour = expected_hour + if rng.chance(0.4) { rng.exponential(6.0) } else { 0.0 };
+            let filing_hour = expected_hour - rng.between(24.0, 96.0);
             for position in 0..(size * demand * rng.log_normal(0.25)) as u32 {
-                let discharged = f64::from(position) / 40.0;
+                let hours_to_discharge = f64::from(position) / 40.0;
                 let announced_late = rng.chance(0.1);
                 arrivals.push(Arrival {
                     announced_at: hours_after_start(if announced_late {
-                        berth - rng.between(0.0, 6.0)
+                        berth_hour - rng.between(0.0, 6.0)
                     } else {
-                        filed
+                        filing_hour
                     }),
-                    ready_at: hours_after_start(berth + discharged),
-                    rescheduled: (!announced_late && berth > expected)
-                        .then(|| (hours_after_start(expected + discharged), hours_after_start(berth - 6.0))),
+                    ready_at: hours_after_start(berth_hour + hours_to_discharge),
+                    rescheduled: (!announced_late && berth_hour > expected_hour)
+                        .then(|| (hours_after_start(expected_hour + hours_to_discharge), hours_after_start(berth_hour - 6.0))),
                 });
             }
         }
         // Trucks arrive unannounced from 06:00 to 22:00, six days a week.
         for day in (0..6).map(|day| week + 24.0 * f64::from(day)) {
-            let (gap, mut hour) = (0.1 / (demand * rng.log_normal(0.1)), 6.0);
+            let (mean_gap_hours, mut hour) = (0.1 / (demand * rng.log_normal(0.1)), 6.0);
             while hour < 22.0 {
                 arrivals.push(Arrival {
                     announced_at: hours_after_start(day + hour),
                     ready_at: hours_after_start(day + hour),
                     rescheduled: None,
                 });
-                hour += rng.exponential(gap);
+                hour += rng.exponential(mean_gap_hours);
             }
         }
     }
@@ -127,14 +127,14 @@ pub(super) fn vessel_calls(seed: u64, weeks: u32) -> Vec<Arrival> {
 /// time.
 ///
 /// Two things change on day 20. The volume of one high-risk combination triples while its find rate stays constant, and
-/// an additional share `injected` of the containers on [`INJECTED_ROUTE`] starts to carry narcotics.
-pub(super) fn inspections(seed: u64, injected: f64) -> Vec<Facts> {
+/// an additional share `injected_share` of the containers on [`INJECTED_ROUTE`] starts to carry narcotics.
+pub(super) fn inspections(seed: u64, injected_share: f64) -> Vec<Facts> {
     const COUNT: u64 = 12_000;
     let mut rng = Sampler(ChaCha8Rng::seed_from_u64(seed));
     let goods: Vec<(u16, f64)> = (0..150)
         .map(|rank| (1001 + rank % 40 * 200 + rank / 40, rng.log_normal(0.8)))
         .collect();
-    let risks = COUNTRIES.map(|_| rng.log_normal(0.6));
+    let country_risks = COUNTRIES.map(|_| rng.log_normal(0.6));
     let (Ok(terminal), Ok(source)) = ("north".parse(), "simulation".parse()) else {
         unreachable!("both IDs are valid")
     };
@@ -143,21 +143,21 @@ pub(super) fn inspections(seed: u64, injected: f64) -> Vec<Facts> {
         let announced_at = START.plus_millis(MONTH.millis() / COUNT * no);
         let is_after_change = announced_at.millis_since(START) >= 20 * DAY_MS;
         let ((heading, risk), country) = (goods[rng.zipf_rank(goods.len())], rng.zipf_rank(COUNTRIES.len()));
-        let (heading, origin, threat) = match rng.uniform() {
+        let (heading, origin, threat_probability) = match rng.uniform() {
             share if share < 0.01 => (
                 INJECTED_ROUTE.0,
                 INJECTED_ROUTE.1,
-                0.01 + if is_after_change { injected } else { 0.0 },
+                0.01 + if is_after_change { injected_share } else { 0.0 },
             ),
             share if share < if is_after_change { 0.04 } else { 0.02 } => (2402, "AE", 0.15),
-            _ => (heading, COUNTRIES[country], (0.01 * risk * risks[country]).min(0.5)),
+            _ => (heading, COUNTRIES[country], (0.01 * risk * country_risks[country]).min(0.5)),
         };
         let dispatch = if rng.chance(0.2) {
             COUNTRIES[rng.zipf_rank(COUNTRIES.len())]
         } else {
             origin
         };
-        let threat = rng.chance(threat);
+        let threat = rng.chance(threat_probability);
         let held = rng.chance(if threat { 0.85 } else { 0.03 });
         let mut row = Facts {
             no: InspectionNo(no),

@@ -42,8 +42,8 @@ fn announced(no: u64, at: Timestamp, ready_at: Timestamp) -> Facts {
 #[test]
 fn announced_vessel_increases_arrivals_and_resources() {
     let mut facts = inspections(1, 0.0);
-    let berth = MONTH.until.plus_millis(15 * HOUR_MS);
-    let vessel = (100_000..100_900).map(|no| announced(no, Timestamp(MONTH.until.0 - HOUR_MS), berth));
+    let berthing_at = MONTH.until.plus_millis(15 * HOUR_MS);
+    let vessel = (100_000..100_900).map(|no| announced(no, Timestamp(MONTH.until.0 - HOUR_MS), berthing_at));
     facts.extend(vessel);
     facts.last_mut().unwrap().stage = Stage::Withdrawn;
     let document = forecast(facts, MONTH);
@@ -97,8 +97,8 @@ fn rejects_excessive_horizon_or_history() {
 
 #[test]
 fn forecasts_periodic_series_containing_zeros() {
-    let week = [40.0, 55.0, 0.0];
-    let values: Vec<f64> = week.iter().copied().cycle().take(60).collect();
+    let season = [40.0, 55.0, 0.0];
+    let values: Vec<f64> = season.iter().copied().cycle().take(60).collect();
     for (length, next) in [(57, 40.0), (58, 55.0), (59, 0.0)] {
         let prediction = forecast_next(&values[..length], 3).unwrap();
         assert!((prediction.value - next).abs() < 1e-6, "{prediction:?}");

@@ -37,7 +37,7 @@ pub(super) struct Pattern {
     dispatch: Option<Country>,
 }
 
-/// Heading, origin and country of dispatch.
+/// `(HS heading, country of origin, country of dispatch)`.
 type DeclarationKey = (u16, Option<Country>, Option<Country>);
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -116,7 +116,8 @@ impl Pattern {
         )
     }
 
-    /// Returns the targeting rule's condition. Only digits and uppercase letters are interpolated from declarations.
+    /// Returns the targeting rule's condition. The declared values need no escaping, because they contain only digits
+    /// and uppercase letters.
     pub(super) fn rule_condition(self) -> String {
         let origin = format_country(" && g.origin == '", self.origin, "'");
         let dispatch = format_country(" && container.dispatch_country == '", self.dispatch, "'");
@@ -142,11 +143,11 @@ impl Trends {
 
     /// Counts a container if it was examined, or scanned and released.
     pub(super) fn add(&mut self, row: &Facts) {
-        let cleared = (row.is_scanned() && row.is_decided()).then_some(false);
-        let (Some(found), Some(heading)) = (row.had_threat().or(cleared), row.heading) else {
+        let outcome_if_scanned = (row.is_scanned() && row.is_decided()).then_some(false);
+        let (Some(found), Some(heading)) = (row.had_threat().or(outcome_if_scanned), row.heading) else {
             return;
         };
-        let age = self.now.millis_since(row.announced_at) / DAY_MS;
+        let age_days = self.now.millis_since(row.announced_at) / DAY_MS;
         let counts = self
             .by_declaration
             .entry((heading, row.origin, row.dispatch))
@@ -157,10 +158,10 @@ impl Trends {
             .recent
             .iter_mut()
             .zip(WINDOW_DAYS)
-            .filter(|(_, days)| age < *days)
+            .filter(|(_, days)| age_days < *days)
         {
             recent.add(found);
-            counts.find_days |= u32::from(found) << age;
+            counts.find_days |= u32::from(found) << age_days;
         }
     }
 
@@ -173,13 +174,13 @@ impl Trends {
             .map(|(rise, _)| min_p_value(rise.recent, rise.before))
             .collect();
         min_p_values.sort_unstable_by(f64::total_cmp);
-        let testable = |tests: usize| min_p_values.partition_point(|p| *p <= FAMILYWISE_ERROR_RATE / tests as f64);
-        let tests = (1..).find(|tests| testable(*tests) <= *tests).unwrap_or(1);
+        let count_able_to_reach_significance = |test_count: usize| min_p_values.partition_point(|p| *p <= FAMILYWISE_ERROR_RATE / test_count as f64);
+        let test_count = (1..).find(|test_count| count_able_to_reach_significance(*test_count) <= *test_count).unwrap_or(1);
         let mut rises = Vec::new();
         while rises.len() < RISES_MAX {
             let eligible = self.candidates().filter(|(_, days)| *days >= FIND_DAYS_MIN);
             let tested = eligible.map(|(rise, _)| Rise {
-                p_value: fisher_p_value(rise.recent, rise.before) * tests as f64,
+                p_value: fisher_p_value(rise.recent, rise.before) * test_count as f64,
                 ..rise
             });
             let strongest = tested.min_by(|a, b| a.p_value.total_cmp(&b.p_value));
@@ -190,7 +191,7 @@ impl Trends {
                 .retain(|declared, _| !rise.pattern.covers(*declared));
             rises.push(rise);
         }
-        (rises, tests)
+        (rises, test_count)
     }
 
     /// Returns a candidate rise for each testable pattern and window, with its number of days with a find. The p-values
@@ -225,10 +226,10 @@ impl Trends {
 
 /// Returns the probability that exactly `events` of the finds fall in `recent`, if both periods have the same rate.
 fn hypergeometric(recent: Rate, before: Rate, events: u64) -> f64 {
-    let choose = |n: u64, k: u64| lgamma((n + 1) as f64) - lgamma((k + 1) as f64) - lgamma((n - k + 1) as f64);
+    let ln_choose = |n: u64, k: u64| lgamma((n + 1) as f64) - lgamma((k + 1) as f64) - lgamma((n - k + 1) as f64);
     let finds = recent.events + before.events;
-    exp(choose(recent.total, events) + choose(before.total, finds - events)
-        - choose(recent.total + before.total, finds))
+    exp(ln_choose(recent.total, events) + ln_choose(before.total, finds - events)
+        - ln_choose(recent.total + before.total, finds))
 }
 
 fn max_events(recent: Rate, before: Rate) -> u64 {

@@ -22,7 +22,7 @@ pub(super) struct LaneHistory {
     pub(super) open_ms: BTreeMap<Vec<Modality>, u64>,
     /// Per day, the milliseconds that the lane was available, out of the milliseconds that it existed.
     availability_by_day: BTreeMap<u64, Rate>,
-    /// Whether any installed scanner had no declared kind, in which case the sensor sets may be incomplete.
+    /// Whether a scanner was installed without declaring its sensors. If so, the keys of `open_ms` may be incomplete.
     has_undeclared_sensors: bool,
 }
 
@@ -33,6 +33,7 @@ struct LaneState {
     /// The declared sensors of each installed scanner.
     scanners: BTreeMap<DeviceId, Vec<Modality>>,
     open: bool,
+    /// The node that runs the lane. A lane is available while it is open and a node runs it.
     node: Option<NodeId>,
     updated_at: Timestamp,
     history: LaneHistory,
@@ -90,35 +91,36 @@ pub(super) fn history(source: &dyn Source, period: Period, now: Timestamp) -> Re
                 lane.scanners.remove(id);
             }
         }
-        let mut change = |id: &LaneId, change: &dyn Fn(&mut LaneState)| {
+        let mut update_lane = |id: &LaneId, apply: &dyn Fn(&mut LaneState)| {
             let lane = lanes.entry(*id).or_default();
             lane.advance(leaf.at, period);
-            change(lane);
+            apply(lane);
         };
         let lost_node = match &leaf.event {
             Event::LaneDefined { spec } => {
-                return change(&spec.id, &|lane| {
+                return update_lane(&spec.id, &|lane| {
                     lane.open |= lane.sensors.replace(spec.modalities()).is_none()
                 });
             }
             Event::ScannerInstalled {
                 spec, lane, sensors, ..
             } => {
-                return change(lane, &|lane| {
+                return update_lane(lane, &|lane| {
                     drop(lane.scanners.insert(spec.id.clone(), sensors.clone()))
                 });
             }
-            Event::LaneOpened { lane } => return change(lane, &|lane| lane.open = true),
-            Event::LaneClosed { lane } => return change(lane, &|lane| lane.open = false),
-            Event::LaneSwitched { lane, open, .. } => return change(lane, &|lane| lane.open = *open),
-            Event::LaneRemoved { lane } => return change(lane, &|lane| (lane.sensors, lane.node) = (None, None)),
+            Event::LaneOpened { lane } => return update_lane(lane, &|lane| lane.open = true),
+            Event::LaneClosed { lane } => return update_lane(lane, &|lane| lane.open = false),
+            Event::LaneSwitched { lane, open, .. } => return update_lane(lane, &|lane| lane.open = *open),
+            Event::LaneRemoved { lane } => return update_lane(lane, &|lane| (lane.sensors, lane.node) = (None, None)),
             Event::Placed {
                 key: ActorKey::Lane(lane),
                 node,
                 ..
-            } => return change(lane, &|lane| lane.node = Some(*node)),
+            } => return update_lane(lane, &|lane| lane.node = Some(*node)),
             // A restarted node loses its actors, so `NodeUp` also clears placements.
             Event::NodeUp { node, .. } | Event::NodeDown { node, .. } => Some(*node),
+            // A restore from a backup clears the placements on all nodes.
             Event::Restored { .. } => None,
             _ => return,
         };
@@ -149,13 +151,13 @@ pub(super) fn availability<'a>(lanes: impl IntoIterator<Item = &'a LaneHistory>)
         return Cell::Empty;
     }
     let (share, count) = (all.value(), days.len() as f64);
-    let squares: f64 = days
+    let squared_residuals: f64 = days
         .values()
         .map(|day| (day.events as f64 - share * day.total as f64).powi(2))
         .sum();
     let interval = (days.len() > 1).then(|| {
         let half_width = student_upper_quantile(count - 1.0, TAIL_PROBABILITY)
-            * libm::sqrt(squares * count / (count - 1.0))
+            * libm::sqrt(squared_residuals * count / (count - 1.0))
             / all.total as f64;
         ((share - half_width).max(0.0), (share + half_width).min(1.0))
     });

@@ -16,7 +16,7 @@ const MIN_RANDOM_FINDS: u64 = 5;
 
 #[derive(Debug, Default)]
 pub(super) struct MissEstimator {
-    /// Containers that the random draw could pick for an examination.
+    /// Number of containers that the estimate covers: those that could be picked at random for an examination.
     pub(super) covered: u64,
     /// Containers excluded from the estimate, such as those with zero probability of examination.
     pub(super) uncovered: u64,
@@ -24,14 +24,14 @@ pub(super) struct MissEstimator {
     pub(super) found: u64,
     required: Stratum,
     random: Stratum,
-    /// The weight of the least likely examination.
+    /// The largest weight that a find could have: the inverse of the lowest examination probability.
     max_weight: f64,
 }
 
 /// A group of containers due for examination, each weighted by the inverse of its examination probability.
 #[derive(Debug, Default)]
 struct Stratum {
-    due: u64,
+    due_count: u64,
     due_weight: f64,
     /// The hit rate among containers with a recorded outcome.
     outcomes: Rate,
@@ -42,7 +42,7 @@ struct Stratum {
 
 impl Stratum {
     fn add(&mut self, weight: f64, outcome: Option<bool>) {
-        self.due += 1;
+        self.due_count += 1;
         self.due_weight += weight;
         let Some(found) = outcome else { return };
         self.outcomes.add(found);
@@ -94,7 +94,7 @@ impl MissEstimator {
     /// Counts the containers that were due for an examination but have no outcome.
     pub(super) fn without_outcome(&self) -> u64 {
         [&self.required, &self.random]
-            .map(|stratum| stratum.due - stratum.outcomes.total)
+            .map(|stratum| stratum.due_count - stratum.outcomes.total)
             .iter()
             .sum()
     }
@@ -143,8 +143,8 @@ impl MissEstimator {
 
     pub(super) fn detection_rate(&self) -> Cell {
         match self.random_hit_rate().events {
-            have @ ..MIN_RANDOM_FINDS => Cell::TooFew {
-                have,
+            finds @ ..MIN_RANDOM_FINDS => Cell::TooFew {
+                have: finds,
                 need: MIN_RANDOM_FINDS,
             },
             _ => self.cell(Unit::Share, |missed| self.found as f64 / (self.found as f64 + missed)),

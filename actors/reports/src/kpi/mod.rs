@@ -35,7 +35,8 @@ pub fn report(
     let (scopes, caveats) = scope::resolve(source, request, now)?;
     let mut trend = trend::Trend::new(&scopes[0], now);
     let mut tallies: Vec<Tally> = scopes.into_iter().map(Tally::new).collect();
-    // Scopes with the same period share a single read of the source.
+    // Each scope selects the containers of one report column. Scopes with the same period share a single read of the
+    // source.
     for group in tallies.chunk_by_mut(|a, b| a.scope.period == b.scope.period) {
         let period = group[0].scope.period;
         source.inspections(period, &mut |facts| {

@@ -11,6 +11,7 @@ pub fn scanner_section(ledger: &Ledger, period: Period, now: Timestamp) -> Optio
     let row = |scanner: &Scanner| {
         let gaps = scanner.downtime(period.from, period.until, now);
         let down_ms: u64 = gaps.iter().map(|gap| gap.until.millis_since(gap.from)).sum();
+        // `quiet_ms` is how long a scanner may go without a scan before it counts as down. Zero disables the check.
         let if_monitored = |cell| if scanner.spec.quiet_ms > 0 { cell } else { Cell::Empty };
         let cells = vec![
             Cell::Count(scanner.scan_count(period.from, period.until)),

@@ -80,19 +80,19 @@ pub(super) fn resolve(
                 );
                 return Err(Error::invalid_request("compare_since_ms", reason));
             }
-            let mut other = lanes::history(source, *period, now)?.0;
-            other.retain(|id, _| whole_port || request.lanes.contains(id));
+            let mut compared_lanes = lanes::history(source, *period, now)?.0;
+            compared_lanes.retain(|id, _| whole_port || request.lanes.contains(id));
             notes.push(format!(
                 "The compared period is {period}. Times and holds of the later period look better while its slowest cases are open."
             ));
-            // A period that ends now is not a whole number of days.
-            let unequal = period.millis().abs_diff(request.period.millis()) >= DAY_MS;
+            // Ignore a difference of less than a day, because a period that ends now is not a whole number of days.
+            let lengths_differ = period.millis().abs_diff(request.period.millis()) >= DAY_MS;
             let caveat = "The periods differ in length, so compare rates, not counts or total costs.";
-            notes.extend(unequal.then(|| caveat.to_owned()));
+            notes.extend(lengths_differ.then(|| caveat.to_owned()));
             notes.extend((!whole_port).then(|| format!("Both columns cover {}.", format_lanes(&selected))));
             vec![
                 scope("This period".to_owned(), request.period, selected, whole_port),
-                scope("Compared period".to_owned(), *period, other, whole_port),
+                scope("Compared period".to_owned(), *period, compared_lanes, whole_port),
             ]
         }
         Some(Comparison::Lanes(ids)) => {
@@ -102,23 +102,23 @@ pub(super) fn resolve(
                     format!("{shared_lane} is in both groups; put it into one"),
                 ));
             }
-            let other = select_lanes("compare_lanes", &all_lanes, ids)?;
-            selected.retain(|id, _| !other.contains_key(id));
+            let compared_lanes = select_lanes("compare_lanes", &all_lanes, ids)?;
+            selected.retain(|id, _| !compared_lanes.contains_key(id));
             if selected.is_empty() {
                 return Err(Error::invalid_request(
                     "compare_lanes",
                     "no other lane is left to compare with; name fewer",
                 ));
             }
-            vec![lane_group_scope("", selected), lane_group_scope("", other)]
+            vec![lane_group_scope("", selected), lane_group_scope("", compared_lanes)]
         }
         Some(Comparison::Sensors(sensors)) => {
             let sensor_names = Vec::from_iter(sensors.iter().map(Modality::name)).join(" or ");
-            let lanes_where = |has: Option<bool>| -> Lanes {
-                let lanes = selected.iter().filter(|(_, lane)| lane.has_any_sensor(sensors) == has);
+            let lanes_where = |has_sensor: Option<bool>| -> Lanes {
+                let lanes = selected.iter().filter(|(_, lane)| lane.has_any_sensor(sensors) == has_sensor);
                 lanes.map(|(id, lane)| (*id, lane.clone())).collect()
             };
-            let (with_sensors, without_sensors, refitted) =
+            let (with_sensors, without_sensors, changed_or_undeclared) =
                 (lanes_where(Some(true)), lanes_where(Some(false)), lanes_where(None));
             if with_sensors.is_empty() || without_sensors.is_empty() {
                 let state = if with_sensors.is_empty() { "had" } else { "was without" };
@@ -127,10 +127,10 @@ pub(super) fn resolve(
                 );
                 return Err(Error::invalid_request("compare_sensors", reason));
             }
-            notes.extend((!refitted.is_empty()).then(|| {
+            notes.extend((!changed_or_undeclared.is_empty()).then(|| {
                 format!(
                     "Left out, because their sensors changed in the period or are not declared: {}.",
-                    format_lanes(&refitted)
+                    format_lanes(&changed_or_undeclared)
                 )
             }));
             vec![

@@ -1,4 +1,4 @@
-//! The running totals of one scope.
+//! The running totals of one scope: the period and lanes that make up one column of the KPI report.
 
 use std::collections::BTreeMap;
 
@@ -23,26 +23,31 @@ pub(super) struct Tally {
     pub(super) counts: Counts,
     pub(super) rulings: u64,
     pub(super) examination_minutes: u64,
+    /// Share of examinations in the random sample that had a find.
     pub(super) random_hits: Rate,
+    /// Among containers released without a find, the share that had been held other than by random sampling.
     pub(super) false_hold_rate: Rate,
+    /// Among decided containers that were held other than by random sampling, the share released without a find.
     pub(super) holds_without_find: Rate,
+    /// Among scanned containers released without a find, the share whose evidence called for a review or examination.
     pub(super) false_alarms: Rate,
     pub(super) misses: MissEstimator,
     pub(super) wait_times: Durations,
     pub(super) lane_times: Durations,
     pub(super) hold_times: Durations,
     pub(super) release_times: Durations,
+    /// Release times of the containers that were scanned, reviewed or held.
     pub(super) controlled_release_times: Durations,
     /// Volume per day of announcement.
     pub(super) volume_by_day: BTreeMap<u64, Volume>,
-    /// The number of first passes in each hour.
+    /// For each hour, the number of containers that began their first pass through a lane.
     pub(super) passes_by_hour: BTreeMap<u64, u64>,
     pub(super) lanes: BTreeMap<LaneId, LaneTally>,
     pub(super) directions: BTreeMap<Option<Direction>, Traffic>,
     /// Traffic per vessel call ([`Facts::call`]), with the number of the call's latest inspection.
     pub(super) vessel_calls: BTreeMap<String, (InspectionNo, Traffic)>,
     pub(super) sources: BTreeMap<SourceId, SourceQuality>,
-    /// Evidence counts per sensor, as `[clear, degraded, shielded]`.
+    /// Evidence counts per sensor, as `[clear, degraded, inconclusive]`.
     pub(super) sensors: BTreeMap<Modality, [u64; 3]>,
 }
 
@@ -65,6 +70,7 @@ pub(super) struct Traffic {
 pub(super) struct Counts {
     pub(super) withdrawn: u64,
     pub(super) concluded: u64,
+    /// Containers assessed by an observe-only lane.
     pub(super) observed: u64,
     pub(super) channels: BTreeMap<Channel, u64>,
     pub(super) tiers: BTreeMap<Tier, u64>,
@@ -261,12 +267,12 @@ impl Tally {
         for (count, defect) in quality.defects.iter_mut().zip(defects) {
             *count += u64::from(defect);
         }
-        for (sensor, ability) in &facts.sensors {
-            let [clear, degraded, shielded] = self.sensors.entry(*sensor).or_default();
-            *match ability {
+        for (sensor, capability) in &facts.sensors {
+            let [clear, degraded, inconclusive] = self.sensors.entry(*sensor).or_default();
+            *match capability {
                 Ability::Clear => clear,
                 Ability::Degraded => degraded,
-                Ability::Shielded => shielded,
+                Ability::Shielded => inconclusive,
             } += 1;
         }
     }

@@ -249,17 +249,18 @@ fn upper_bound_on_misses_exists_without_finds_and_grows_with_missing_outcomes() 
     .0;
     let document = run_report(&source, &[], None, None).unwrap();
     let missed = measure(&document, "misses", "missed", "value");
-    // The Poisson upper bound for zero finds is 3.69, and each find has a weight of 50.
+    // The Poisson upper bound for zero finds is 3.69. One container in 50 is examined at random, so the bound on misses
+    // is 3.69 × 50 = 184.
     assert_eq!((missed.value, missed.interval.unwrap().1.round()), (0.0, 184.0));
     assert_eq!(
         document.cell("misses", "detection_rate", "value"),
         Some(&Cell::TooFew { have: 0, need: 5 })
     );
-    let drawn = source
+    let random_sample = source
         .rows
         .values_mut()
         .filter(|facts| facts.selection.unwrap().drawn == Some(Channel::Examination));
-    drawn.step_by(2).for_each(|facts| facts.examination = None);
+    random_sample.step_by(2).for_each(|facts| facts.examination = None);
     let (_, high) = measure(
         &run_report(&source, &[], None, None).unwrap(),
         "misses",
@@ -294,8 +295,8 @@ fn open_lane_incurs_cost_but_is_available_only_while_placed() {
         ..CostRates::default()
     };
     let document = run_report(&source, &[4, 5, 6], None, Some(&rates)).unwrap();
-    let shares = ["lane-4", "lane-5", "lane-6"].map(|lane| measure(&document, "lanes", lane, "availability").value);
-    assert_eq!(shares, [1.0, 0.7, 1.0]);
+    let availabilities = ["lane-4", "lane-5", "lane-6"].map(|lane| measure(&document, "lanes", lane, "availability").value);
+    assert_eq!(availabilities, [1.0, 0.7, 1.0]);
     let cost = |row| measure(&document, "costs", row, "value");
     assert_eq!(cost("lanes").value, 24.0 * (30.0 * 10.0 + (24.0 + 15.0) * 15.0));
     let hits = measure(&document, "rates", "hit_rate", "value");

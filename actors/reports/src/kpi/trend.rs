@@ -19,19 +19,19 @@ impl Trend {
     pub(super) fn new(scope: &Scope, now: Timestamp) -> Self {
         let until = scope.period.until.min(now.plus_millis(1));
         let from = Timestamp(until.min(now).0.saturating_sub(scope.elapsed_ms));
-        let parts = Period { from, until }
+        let sub_periods = Period { from, until }
             .split_evenly(SUB_PERIOD_COUNT)
-            .filter(|part| part.millis() > 0);
+            .filter(|sub_period| sub_period.millis() > 0);
         Self(
-            parts
-                .map(|part| (part, Traffic::default(), Durations::default()))
+            sub_periods
+                .map(|sub_period| (sub_period, Traffic::default(), Durations::default()))
                 .collect(),
         )
     }
 
     pub(super) fn add(&mut self, facts: &Facts) {
-        let part = self.0.iter_mut().find(|(part, ..)| part.contains(facts.announced_at));
-        if let Some((_, traffic, release_times)) = part.filter(|_| !facts.is_withdrawn()) {
+        let sub_period = self.0.iter_mut().find(|(sub_period, ..)| sub_period.contains(facts.announced_at));
+        if let Some((_, traffic, release_times)) = sub_period.filter(|_| !facts.is_withdrawn()) {
             traffic.add(facts);
             release_times.add(facts.controlled_time_to_release_ms());
         }
@@ -42,11 +42,11 @@ impl Trend {
         let rows = self
             .0
             .into_iter()
-            .map(|(part, Traffic { volume, held, .. }, mut release_times)| {
+            .map(|(sub_period, Traffic { volume, held, .. }, mut release_times)| {
                 release_times.sort();
                 let mut cells = [volume.containers, held, volume.found].map(Cell::Count).to_vec();
                 cells.extend([volume.hit_rate().cell(), release_times.quantile(0.5)]);
-                Row::new(part.from.0.to_string(), format_time(part.from), cells)
+                Row::new(sub_period.from.0.to_string(), format_time(sub_period.from), cells)
             });
         let columns = [
             ("containers", "Containers", ""),

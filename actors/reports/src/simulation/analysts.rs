@@ -36,14 +36,14 @@ impl SimulatedPort<'_> {
             return Ok(());
         };
         let mut rng = ChaCha8Rng::seed_from_u64(review.0);
-        let mut turn = rng.random_range(0..ANALYSTS.len());
+        let mut analyst_index = rng.random_range(0..ANALYSTS.len());
         while let Some(round) = self
             .driver
             .ledger
             .open_review(review)
             .and_then(|open| open.review.pending_round())
         {
-            let (analyst, seconds, disagreement_rate) = ANALYSTS[turn % ANALYSTS.len()];
+            let (analyst, seconds, disagreement_rate) = ANALYSTS[analyst_index % ANALYSTS.len()];
             let flagged = suspicious != (round == Round::Second && rng.random_bool(disagreement_rate));
             let report = ImageReport {
                 verdict: if flagged {
@@ -61,7 +61,7 @@ impl SimulatedPort<'_> {
                 }
                 Round::First | Round::Second => self.submit_reading(analyst, review, report, rng.random())?,
             }
-            turn += 1;
+            analyst_index += 1;
         }
         Ok(())
     }
@@ -71,7 +71,7 @@ impl SimulatedPort<'_> {
         name: &str,
         review: EntryNo,
         report: ImageReport,
-        draw: u32,
+        second_reading_draw: u32,
     ) -> Result<(), SimulationError> {
         self.send_review_command(name, ImageReviewCommand::StartDuty { terminals: Vec::new() })?;
         let analyst = name.parse()?;
@@ -85,7 +85,7 @@ impl SimulatedPort<'_> {
             ImageReviewCommand::Read {
                 review,
                 report,
-                lot: draw,
+                lot: second_reading_draw,
             },
         )
     }

@@ -31,7 +31,7 @@ pub struct DemoHistory {
     pub seed: u64,
     /// The period to simulate.
     pub period: Period,
-    /// The key of the random draw.
+    /// The secret key used to select containers at random.
     pub key: SecretKey,
     /// The id of the record that holds `key` in the personal data store.
     pub key_record: Digest,
@@ -43,8 +43,8 @@ impl std::fmt::Debug for DemoHistory {
     }
 }
 
-/// Simulates the history and passes each leaf to `write`, in order. The returned ledger has the initial policy and the
-/// newest cluster version, and no open inspections, lanes or readings.
+/// Simulates the history and passes each encoded log entry (leaf) to `write`, in order. The returned ledger has the
+/// initial policy and the newest cluster version, and no open inspections, lanes or readings.
 ///
 /// # Errors
 /// Fails if the ledger refuses a step or `write` fails.
@@ -141,21 +141,21 @@ fn latest_departure(container: &Container) -> Timestamp {
     container.announced_at.plus_millis(total_ms + margin)
 }
 
-/// Logs the deletion of raw readings that were never generated (those of most scans). Otherwise the nodes would report
-/// them as lost.
+/// Most simulated scans have no raw readings. Logs those readings as deleted, so that the nodes do not report them as
+/// lost.
 fn delete_readings(port: &mut SimulatedPort<'_>) -> Result<(), SimulationError> {
-    let original = port.driver.ledger.retention().0;
-    let shortest = Retention {
+    let original_retention = port.driver.ledger.retention().0;
+    let shortest_retention = Retention {
         seized: Some(1),
         free_percent: Some(FREE_DISK_PERCENT),
-        ..original
+        ..original_retention
     };
     let set_retention = |rules| ExternalBody::SetRetention {
         rules,
         replaces: None,
         reason: "the simulated history keeps only finds and the latest images".to_owned(),
     };
-    port.send_external(PRINCIPAL, set_retention(shortest))?;
+    port.send_external(PRINCIPAL, set_retention(shortest_retention))?;
     for fate in Fate::ALL {
         let rule = match fate {
             Fate::Seized => DeletionRule::Age { days: 1 },
@@ -175,7 +175,7 @@ fn delete_readings(port: &mut SimulatedPort<'_>) -> Result<(), SimulationError> 
             })?;
         }
     }
-    port.send_external(PRINCIPAL, set_retention(original))
+    port.send_external(PRINCIPAL, set_retention(original_retention))
 }
 
 #[cfg(test)]

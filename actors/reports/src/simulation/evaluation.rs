@@ -32,15 +32,16 @@ pub struct Settings {
 type Metric = (&'static str, &'static str, fn(&GroundTruth, &GroundTruth) -> f64);
 
 const METRICS: [Metric; 8] = [
-    ("rates", "scan_rate", |_, all| all.scanned.value()),
-    ("rates", "hit_rate", |_, all| all.hits.value()),
-    ("rates", "false_hold_rate", |_, all| all.false_holds.value()),
-    ("times", "holding_mean", |_, all| {
-        all.holding.iter().map(|seconds| f64::from(*seconds)).sum::<f64>() / all.holding.len() as f64
+    ("rates", "scan_rate", |_, pooled| pooled.scanned.value()),
+    ("rates", "hit_rate", |_, pooled| pooled.hits.value()),
+    ("rates", "false_hold_rate", |_, pooled| pooled.false_holds.value()),
+    // `holding` lists how long each stopped container was held, in seconds.
+    ("times", "holding_mean", |_, pooled| {
+        pooled.holding.iter().map(|seconds| f64::from(*seconds)).sum::<f64>() / pooled.holding.len() as f64
     }),
-    ("times", "holding_p90", |_, all| {
-        all.holding
-            .get(all.holding.len() * 9 / 10)
+    ("times", "holding_p90", |_, pooled| {
+        pooled.holding
+            .get(pooled.holding.len() * 9 / 10)
             .map_or(0.0, |seconds| f64::from(*seconds))
     }),
     ("misses", "missed", |month, _| month.missed.events as f64),
@@ -63,11 +64,11 @@ const BIASES: [(Option<Bias>, &str, &str); 5] = [
 /// Fails if the ledger refuses a step, which indicates a bug.
 pub fn evaluate(settings: Settings, progress: &dyn Fn(u64, u64)) -> Result<Document, Error> {
     let (done, total) = (std::cell::Cell::new(0), (2 + BIASES.len() as u64) * settings.months + 2);
-    let tick = || progress(done.replace(done.get() + 1) + 1, total);
-    let (mut document, pooled) = evaluate_without_ledger(settings, &tick)?;
+    let advance_progress = || progress(done.replace(done.get() + 1) + 1, total);
+    let (mut document, pooled) = evaluate_without_ledger(settings, &advance_progress)?;
     document
         .sections
-        .push(evaluate_with_ledger(settings.first_month(), &pooled, &tick)?);
+        .push(evaluate_with_ledger(settings.first_month(), &pooled, &advance_progress)?);
     Ok(document)
 }
 
@@ -82,14 +83,14 @@ impl Settings {
 
 /// Evaluates the fast simulation, which bypasses the ledger. Also returns the pooled ground truth of the unbiased
 /// months.
-pub(super) fn evaluate_without_ledger(settings: Settings, tick: &dyn Fn()) -> Result<(Document, GroundTruth), Error> {
+pub(super) fn evaluate_without_ledger(settings: Settings, advance_progress: &dyn Fn()) -> Result<(Document, GroundTruth), Error> {
     let first = settings.first_month();
     let months = |scenario: Scenario| {
         let scenarios = (0..settings.months).map(move |month| Scenario {
             seed: settings.seed.wrapping_add(month),
             ..scenario
         });
-        scenarios.inspect(|_| tick())
+        scenarios.inspect(|_| advance_progress())
     };
     let (baseline, pooled) = evaluate_coverage("coverage", "Coverage with 2 % threats", &mut months(first))?;
     let rare = Scenario {
@@ -153,7 +154,7 @@ fn table(id: &str, title: &str, label: &str, columns: Vec<Column>, rows: Vec<Row
     }
 }
 
-/// Converts a share of months to a cell, without requiring a minimum sample size.
+/// Converts a rate whose trials are simulated months to a cell, without requiring a minimum sample size.
 fn share_cell(rate: Rate) -> Cell {
     match rate.total {
         0 => Cell::Empty,
@@ -180,7 +181,7 @@ fn detected_disparities(source: &MemorySource, month: Scenario) -> Result<[bool;
         Group::Origin(Country::new(BIASED_ORIGIN)),
         lasting_disparities(source, month.period, month.end())?,
     );
-    Ok([true, false].map(|same| found.iter().any(|disparity| (disparity.group == biased_group) == same)))
+    Ok([true, false].map(|is_biased_group| found.iter().any(|disparity| (disparity.group == biased_group) == is_biased_group)))
 }
 
 fn interval_contains(measure: &Measure, truth: f64) -> bool {
@@ -240,9 +241,9 @@ fn evaluate_coverage(
     Ok((table(id, title, "Figure", columns, rows.to_vec()), pooled))
 }
 
-fn evaluate_with_ledger(month: Scenario, pooled: &GroundTruth, tick: &dyn Fn()) -> Result<Section, Error> {
+fn evaluate_with_ledger(month: Scenario, pooled: &GroundTruth, advance_progress: &dyn Fn()) -> Result<Section, Error> {
     let run = |bias| {
-        tick();
+        advance_progress();
         let mut leaves: Vec<Leaf> = Vec::new();
         let history = write_log(Scenario { bias, ..month }, ClusterId([1; 16]), &mut |bytes| {
             leaves.push(codec::from_bytes(&bytes)?);
@@ -268,8 +269,8 @@ fn evaluate_with_ledger(month: Scenario, pooled: &GroundTruth, tick: &dyn Fn()) 
         };
         Row::new(id, id, cells)
     };
-    // The ledger selects scans by budget and the fast simulation by threshold, so the pooled ground truth applies to
-    // the times but not to the rates.
+    // The ledger selects scans by budget, whereas the fast simulation uses a threshold. `pooled` comes from the fast
+    // simulation, so its times are valid here but its rates are not.
     let metrics = METRICS.iter().filter(|(section, ..)| *section != "rates");
     let mut rows = Vec::from_iter(
         metrics.map(|(section, id, true_value)| row(id, report.cell(section, id, "value"), true_value(&truth, pooled))),

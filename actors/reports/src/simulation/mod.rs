@@ -21,9 +21,9 @@ pub use evaluation::{Settings, evaluate};
 pub use port::{LeafSink, SimulationError, SimulationOutcome, write_log};
 pub use traffic::{BIASED_ORIGIN, GroundTruth, simulate};
 
-/// Parameters for simulating a port with eight lanes, of which 5 to 8 have NQR. 10 % of containers are scanned, and 2 %
-/// are examined at random. Risk varies by origin, goods and trader size. Unless `bias` is set, these groups differ in
-/// nothing else.
+/// Parameters for simulating a port with eight lanes. Lanes 5 to 8 have a nuclear quadrupole resonance (NQR) sensor. 10
+/// % of containers are scanned, and 2 % are examined at random. Risk varies by origin, goods and trader size. Unless
+/// `bias` is set, those attributes affect nothing but the risk.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Scenario {
     /// The random seed.
@@ -32,7 +32,7 @@ pub struct Scenario {
     pub period: Period,
     /// The total number of containers.
     pub containers: u64,
-    /// The odds of a threat at a risk of 0 dB.
+    /// The odds of a threat at a risk score of 0 decibans (dB).
     pub threat_odds: f64,
     /// The bias to inject against containers from [`BIASED_ORIGIN`].
     pub bias: Option<Bias>,

@@ -1,5 +1,5 @@
-//! Runs a scenario's containers through the real ledger, including the scan budget and verifiable draw, by sending the
-//! commands that correct actors would send.
+//! Runs a scenario's containers through the real ledger, by sending the commands that the actors of a healthy cluster
+//! would send. This exercises the scan budget and the verifiable random selection (the draw).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +30,7 @@ const TERMINAL: &str = "T1";
 /// never changes the tier.
 const IMAGE_WEIGHT: [i32; 3] = [0, 30_000, 60_000];
 
-/// The ledger refused a step of the simulation, which is a bug, or a leaf could not be written.
+/// The ledger refused a step of the simulation, which is a bug, or a log entry could not be written.
 #[derive(Debug, thiserror::Error)]
 #[error("the simulated port cannot continue: {0}")]
 pub struct SimulationError(String);
@@ -58,7 +58,7 @@ pub(super) struct SimulatedPort<'a> {
     write: &'a mut LeafSink<'a>,
 }
 
-/// A callback that receives each encoded leaf of the log. Returning an error stops the simulation.
+/// A callback that receives each encoded log entry (leaf). Returning an error stops the simulation.
 pub type LeafSink<'a> = dyn FnMut(Vec<u8>) -> Result<(), Box<dyn std::error::Error + Send + Sync>> + 'a;
 
 impl From<InvalidId> for SimulationError {
@@ -119,10 +119,10 @@ fn sensors(lane: LaneId) -> &'static [Modality] {
 /// containers.
 fn equipment_id(number: u64) -> Result<EquipmentId, InvalidId> {
     let serial = format!("{:06}", number % 1_000_000);
-    let values = [30, 19, 24, 32]
+    let character_values = [30, 19, 24, 32]
         .into_iter()
         .chain(serial.bytes().map(|digit| u32::from(digit - b'0')));
-    let sum: u32 = values.enumerate().map(|(place, value)| value << place).sum();
+    let sum: u32 = character_values.enumerate().map(|(place, value)| value << place).sum();
     EquipmentId::new(&format!("SIMU{serial}{}", sum % 11 % 10))
 }
 
@@ -158,7 +158,8 @@ impl<'a> SimulatedPort<'a> {
         }
     }
 
-    /// Bootstraps the cluster with its lanes, policy and draw key. `key_commitment` is the commitment to that key.
+    /// Bootstraps the cluster with its lanes, policy and draw key. `key_commitment` is the digest that the log records
+    /// in place of the secret key.
     pub(super) fn bootstrap(
         &mut self,
         cluster: ClusterId,
@@ -187,7 +188,7 @@ impl<'a> SimulatedPort<'a> {
     /// departed.
     fn step(&mut self, container: &Container) -> Result<Option<u64>, SimulationError> {
         let equipment = equipment_id(container.number)?;
-        let case = |port: &Self| {
+        let current_case = |port: &Self| {
             port.driver
                 .ledger
                 .open_inspection(&equipment)
@@ -197,8 +198,8 @@ impl<'a> SimulatedPort<'a> {
         match self.driver.ledger.open_inspection(&equipment).cloned() {
             None => {
                 self.announce(container, equipment.clone())?;
-                self.select(container, case(self)?.no)?;
-                let selected = case(self)?;
+                self.select(container, current_case(self)?.no)?;
+                let selected = current_case(self)?;
                 if container.referred && selected.stage == Stage::Released {
                     let refer = TargetingCommand::Refer {
                         inspection: selected.no,
@@ -221,7 +222,7 @@ impl<'a> SimulatedPort<'a> {
                 _ => self.adjudicate(container, &case)?,
             },
         }
-        let case = case(self)?;
+        let case = current_case(self)?;
         Ok(Some(match case.stage {
             Stage::Queued => container.wait_ms,
             Stage::InPass { .. } => container.pass_ms,
@@ -297,27 +298,27 @@ impl<'a> SimulatedPort<'a> {
             ..self.evidence(*sensor, if *sensor == Modality::Nqr { 0 } else { weight })
         };
         let mut evidence: Vec<_> = sensors(lane).iter().map(sensor_evidence).collect();
-        let (is_found, mut mark) = (container.threat && will_be_examined(container, case), None);
+        let (will_have_find, mut mark) = (container.threat && will_be_examined(container, case), None);
         // Cleared scans are reused as practice images, so do not generate an image for a missed threat.
         if let Some((cargo, _)) = self
             .cargo
-            .filter(|(_, from)| is_found || (self.driver.now >= *from && !container.threat))
+            .filter(|(_, images_from)| will_have_find || (self.driver.now >= *images_from && !container.threat))
         {
             // Only the X-ray has raw readings to store.
             evidence.truncate(1);
-            mark = cargo.scan(container.number, is_found, case, &mut evidence[0]);
+            mark = cargo.scan(container.number, will_have_find, case, &mut evidence[0]);
             self.with_image.insert(inspection);
         }
         self.run_and_write(|driver| driver.finish_pass(inspection, lane, evidence))?;
         self.run_and_write(|driver| driver.conclude(inspection))?;
-        self.complete_image_review(is_found || (container.opened && container.tier > Tier::Release), mark)
+        self.complete_image_review(will_have_find || (container.opened && container.tier > Tier::Release), mark)
     }
 
     fn adjudicate(&mut self, container: &Container, case: &Inspection) -> Result<(), SimulationError> {
-        let (inspection, opened) = (case.no, will_be_examined(container, case));
+        let (inspection, is_examined) = (case.no, will_be_examined(container, case));
         let ruling = match case.stage {
-            Stage::UnderReview if opened => Ruling::Hold,
-            Stage::Held if opened => {
+            Stage::UnderReview if is_examined => Ruling::Hold,
+            Stage::Held if is_examined => {
                 let find = container.threat.then(|| match self.cargo {
                     Some((cargo, _)) => cargo.find(container.number),
                     None => Find {
@@ -354,7 +355,7 @@ impl<'a> SimulatedPort<'a> {
         let reason = match ruling {
             Ruling::Hold => "The image does not match the declared goods",
             Ruling::Seize => "Narcotics found at the examination",
-            Ruling::Release if opened => "Examined, nothing found",
+            Ruling::Release if is_examined => "Examined, nothing found",
             Ruling::Release => "The declared goods explain the image",
         };
         self.send_external(

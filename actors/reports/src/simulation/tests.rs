@@ -133,16 +133,16 @@ fn estimates_on_public_data_match_fairlearn_and_cover_true_rate() {
     ) else {
         return;
     };
-    let mut headings = BTreeMap::<u16, Rate>::new();
+    let mut fraud_rate_by_heading = BTreeMap::<u16, Rate>::new();
     year.iter()
-        .for_each(|(heading, _, fraud)| headings.entry(*heading).or_default().add(*fraud));
+        .for_each(|(heading, _, fraud)| fraud_rate_by_heading.entry(*heading).or_default().add(*fraud));
     let month = Scenario::month(0);
-    let build_source = |offset: u64, also_targeted: &dyn Fn(u64, Option<Country>) -> bool| {
+    let build_source = |sample_offset: u64, also_targeted: &dyn Fn(u64, Option<Country>) -> bool| {
         let mut source = MemorySource::default();
         source.extend((0..).zip(&quarter).map(|(number, &(heading, origin, fraud))| {
-            let Rate { events, total } = headings.get(&heading).copied().unwrap_or_default();
+            let Rate { events, total } = fraud_rate_by_heading.get(&heading).copied().unwrap_or_default();
             let risk = (10_000.0 * libm::log10(4.0 * (events + 1) as f64 / (total - events + 4) as f64)).round() as i32;
-            let (targeted, drawn) = (risk >= 2400 || also_targeted(number, origin), number % 50 == offset);
+            let (targeted, drawn) = (risk >= 2400 || also_targeted(number, origin), number % 50 == sample_offset);
             let at = month
                 .period
                 .from
@@ -194,18 +194,18 @@ fn estimates_on_public_data_match_fairlearn_and_cover_true_rate() {
         by_officer: false,
         candidates: Vec::new(),
     };
-    let groups = fairness::report(&fair, &request, month.end()).unwrap();
+    let fairness_report = fairness::report(&fair, &request, month.end()).unwrap();
     for (origin, rate) in [
         ("CN", 0.180_092_479_9),
         ("JP", 0.131_168_831_2),
         ("US", 0.171_014_492_8),
     ] {
-        assert!((measure(&groups, "origin", origin, "selected").value - rate).abs() < 1e-9);
+        assert!((measure(&fairness_report, "origin", origin, "selected").value - rate).abs() < 1e-9);
     }
 
-    let covers = |offset: &u64| {
+    let interval_covers_truth = |sample_offset: &u64| {
         let (low, high) = measure(
-            &kpis(&build_source(*offset, &|_, _| false), month),
+            &kpis(&build_source(*sample_offset, &|_, _| false), month),
             "misses",
             "threat_rate",
             "value",
@@ -214,8 +214,8 @@ fn estimates_on_public_data_match_fairlearn_and_cover_true_rate() {
         .unwrap();
         (low..=high).contains(&(1704.0 / quarter.len() as f64))
     };
-    assert!((0..50).filter(covers).count() >= 47);
-    let lasting = |source| {
+    assert!((0..50).filter(interval_covers_truth).count() >= 47);
+    let lasting_disparity_labels = |source| {
         Vec::from_iter(
             fairness::lasting_disparities(source, month.period, month.end())
                 .unwrap()
@@ -224,9 +224,9 @@ fn estimates_on_public_data_match_fairlearn_and_cover_true_rate() {
         )
     };
     let biased = build_source(0, &|number, origin| origin == Country::new("JP") && number % 5 == 0);
-    assert_eq!(lasting(&fair), [""; 0]);
+    assert_eq!(lasting_disparity_labels(&fair), [""; 0]);
     // 44 % of the goods in HS chapter 33 come from JP, so the bias affects that chapter too.
-    assert_eq!(lasting(&biased), ["origin JP (selected)", "goods 33 (selected)"]);
+    assert_eq!(lasting_disparity_labels(&biased), ["origin JP (selected)", "goods 33 (selected)"]);
 }
 
 #[test]

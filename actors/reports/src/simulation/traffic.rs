@@ -54,7 +54,7 @@ pub(super) struct Container {
     pub(super) trader_visits: u32,
     pub(super) risk: i32,
     pub(super) threat: bool,
-    /// Whether an officer refers the container for a scan after a release on documents.
+    /// Whether an officer refers the container for a scan if selection released it without one.
     pub(super) referred: bool,
     pub(super) lane: LaneId,
     pub(super) tier: Tier,
@@ -65,7 +65,7 @@ pub(super) struct Container {
     pub(super) pass_ms: u64,
     pub(super) review_ms: u64,
     pub(super) examine_ms: u64,
-    /// Replaces the ledger's random draw in the fast simulation.
+    /// A uniform random number below one million. [`simulate`] uses it in place of the ledger's random selection.
     draw_ppm: u32,
 }
 
@@ -130,7 +130,7 @@ pub(super) fn has_nqr(lane: LaneId) -> bool {
 /// Generates the containers in announcement order.
 pub(super) fn containers(scenario: Scenario) -> impl Iterator<Item = Container> {
     let mut rng = ChaCha8Rng::seed_from_u64(scenario.seed);
-    let step = scenario.period.millis() / scenario.containers.max(1);
+    let interval_ms = scenario.period.millis() / scenario.containers.max(1);
     (0..scenario.containers).map(move |number| {
         let mut percent = rng.random_range(0..100);
         let picked = ORIGINS.into_iter().find(|(_, share, _)| {
@@ -148,7 +148,7 @@ pub(super) fn containers(scenario: Scenario) -> impl Iterator<Item = Container> 
         let odds = scenario.threat_odds * libm::pow(10.0, f64::from(risk) / 10_000.0);
         let threat = rng.random_bool(odds / (1.0 + odds));
         let lane = LaneId(rng.random_range(1..=LANE_COUNT));
-        let (exam, review) = match (threat, has_nqr(lane)) {
+        let (exam_probability, review_probability) = match (threat, has_nqr(lane)) {
             (true, true) => (0.7, 0.2),
             (true, false) => (0.45, 0.25),
             (false, nqr) => (
@@ -157,8 +157,8 @@ pub(super) fn containers(scenario: Scenario) -> impl Iterator<Item = Container> 
             ),
         };
         let tier = match rng.random::<f64>() {
-            chance if chance < exam => Tier::Exam,
-            chance if chance < exam + review => Tier::Review,
+            chance if chance < exam_probability => Tier::Exam,
+            chance if chance < exam_probability + review_probability => Tier::Review,
             _ => Tier::Release,
         };
         let opened = rng.random_bool(match (tier, threat) {
@@ -171,7 +171,7 @@ pub(super) fn containers(scenario: Scenario) -> impl Iterator<Item = Container> 
         let (wait_ms, review_ms, examine_ms) = (exponential(1.2e6), exponential(0.9e6), exponential(10.8e6));
         Container {
             number,
-            announced_at: scenario.period.from.plus_millis(number * step),
+            announced_at: scenario.period.from.plus_millis(number * interval_ms),
             origin,
             heading: HEADINGS[usize::from(goods)],
             trader_visits: [0, 4, 40, 400][usize::from(trader_size)],
@@ -249,16 +249,16 @@ fn fact_row(container: &Container, selection: SelectionSummary) -> Option<Facts>
         return Some(facts);
     }
     let controls @ (reviewed, examined) = container.controls(true, selection.drawn == Some(Channel::Examination));
-    let concluded = at.plus_millis(container.wait_ms + container.pass_ms);
-    let decided = concluded.plus_millis(container.held_ms(controls));
+    let concluded_at = at.plus_millis(container.wait_ms + container.pass_ms);
+    let decided_at = concluded_at.plus_millis(container.held_ms(controls));
     (times.queued_at, times.pass_at) = (Some(at), Some(at.plus_millis(container.wait_ms)));
     (times.lane, times.lane_ms, times.passes) = (Some(container.lane), container.pass_ms, 1);
-    times.stopped_at = (reviewed || examined).then_some(concluded);
+    times.stopped_at = (reviewed || examined).then_some(concluded_at);
     times.seized = examined && container.threat;
-    times.released_at = (!times.seized).then_some(decided);
+    times.released_at = (!times.seized).then_some(decided_at);
     facts.tier = Some(container.tier);
     facts.examination = examined.then(|| ExaminationSummary {
-        at: decided,
+        at: decided_at,
         minutes: Some(EXAMINATION_MINUTES),
         families: Vec::from_iter(container.threat.then_some(ThreatFamily::Narcotics)),
     });

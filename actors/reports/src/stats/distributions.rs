@@ -40,8 +40,8 @@ pub fn beta_cdf(a: f64, b: f64, x: f64) -> f64 {
             break;
         }
     }
-    let part = prefactor / (a * fraction);
-    if mirrored { 1.0 - part } else { part }
+    let tail_probability = prefactor / (a * fraction);
+    if mirrored { 1.0 - tail_probability } else { tail_probability }
 }
 
 /// Returns a quantile of Beta(a, b).
@@ -68,8 +68,8 @@ pub fn gamma_quantile(shape: f64, probability: f64) -> f64 {
 }
 
 /// Returns the value that Student's t exceeds with probability `tail`, which must be below 0.5.
-pub fn student_upper_quantile(degrees: f64, tail: f64) -> f64 {
-    sqrt(degrees * (1.0 / beta_quantile(degrees / 2.0, 0.5, 2.0 * tail) - 1.0))
+pub fn student_upper_quantile(degrees_of_freedom: f64, tail: f64) -> f64 {
+    sqrt(degrees_of_freedom * (1.0 / beta_quantile(degrees_of_freedom / 2.0, 0.5, 2.0 * tail) - 1.0))
 }
 
 /// Returns the probability of at least `events` successes in `trials` trials with success probability `rate`. This is

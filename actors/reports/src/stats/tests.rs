@@ -55,13 +55,13 @@ fn tails_and_quantiles_match_reference_values() {
         (1.959_966_357, Z_95),
     );
     let values = Vec::from_iter((1..=1000_u16).map(f32::from));
-    for (share, value, exact) in [(0.5, 500.0, (469.0, 532.0)), (0.9, 900.0, (881.0, 919.0))] {
+    for (share, value, exact_interval) in [(0.5, 500.0, (469.0, 532.0)), (0.9, 900.0, (881.0, 919.0))] {
         let Cell::Measure(measure) = quantile_cell(&values, share, Unit::Seconds) else {
             panic!()
         };
         let (low, high) = measure.interval.unwrap();
-        assert_eq!((measure.value, low), (value, exact.0));
-        assert!((exact.1..=exact.1 + 1.0).contains(&high), "{high}");
+        assert_eq!((measure.value, low), (value, exact_interval.0));
+        assert!((exact_interval.1..=exact_interval.1 + 1.0).contains(&high), "{high}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! The sections that break one scope down by day, lane, source, sensor, direction or vessel call.
+//! The KPI sections that break the totals down by day, lane, source, sensor, direction or vessel call.
 
 use std::cmp::Reverse;
 
@@ -55,16 +55,16 @@ pub(super) fn daily(tally: &Tally) -> Section {
 }
 
 pub(super) fn lanes(tally: &Tally) -> Section {
-    let (idle, hours) = (LaneTally::default(), |ms: u64| {
+    let (empty_tally, hours_cell) = (LaneTally::default(), |ms: u64| {
         Cell::Measure(Measure::new(ms as f64 / HOUR_MS as f64, Unit::Number))
     });
     let rows = tally.scope.lanes.iter().map(|(id, lane)| {
-        let lane_tally = tally.lanes.get(id).unwrap_or(&idle);
+        let lane_tally = tally.lanes.get(id).unwrap_or(&empty_tally);
         let cells = vec![
             Cell::Count(lane_tally.volume.containers),
             availability([lane]),
-            hours(lane.open_ms.values().sum()),
-            hours(lane_tally.busy_ms),
+            hours_cell(lane.open_ms.values().sum()),
+            hours_cell(lane_tally.busy_ms),
             lane_tally.false_alarms.cell(),
             lane_tally.volume.hit_rate().cell(),
         ];
@@ -130,13 +130,13 @@ pub(super) fn sources(tally: &Tally) -> Section {
 }
 
 pub(super) fn sensors(tally: &Tally) -> Section {
-    let rows = tally.sensors.iter().map(|(sensor, [clear, degraded, shielded])| {
-        let total = clear + degraded + shielded;
+    let rows = tally.sensors.iter().map(|(sensor, [clear, degraded, inconclusive])| {
+        let total = clear + degraded + inconclusive;
         let share = |events: &u64| Rate { events: *events, total }.cell();
         Row::new(
             sensor.name(),
             sensor.name(),
-            vec![Cell::Count(total), share(degraded), share(shielded)],
+            vec![Cell::Count(total), share(degraded), share(inconclusive)],
         )
     });
     Section {
@@ -181,9 +181,9 @@ pub(super) fn vessel_calls(tally: &Tally) -> Section {
         "A container counts for the call that brings it, or else for the one that takes it away. Those without a call are left out."
             .to_owned();
     if calls.len() > MAX_VESSEL_CALL_ROWS {
-        let all = calls.len();
+        let call_count = calls.len();
         note += &format!(
-            " These are the latest {MAX_VESSEL_CALL_ROWS} of {all} calls; choose a shorter period for the others."
+            " These are the latest {MAX_VESSEL_CALL_ROWS} of {call_count} calls; choose a shorter period for the others."
         );
     }
     let rows = calls.into_iter().take(MAX_VESSEL_CALL_ROWS);

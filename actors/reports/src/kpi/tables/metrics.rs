@@ -1,4 +1,5 @@
-//! The sections with a row for each metric and a column for each scope.
+//! The KPI sections with a row for each metric. They have a column for each scope, which is the period and set of lanes
+//! being reported on or compared.
 
 use portcullis_domain::policy::Tier;
 use portcullis_domain::selection::Channel;
