@@ -5,7 +5,7 @@ use portcullis_domain::targeting::Field;
 /// Describes a field or list that a rule can read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FieldInfo {
-    /// The name. `item` stands for the variable of `goods.exists` or `goods.all`.
+    /// The name as written in a rule. The prefix `item.` stands for the loop variable of `goods.exists` or `goods.all`.
     pub name: &'static str,
     /// The CEL type, such as `int` or `list(string)`.
     pub type_name: &'static str,
@@ -33,7 +33,7 @@ pub(crate) const LISTS: [(&str, &str, &str); 4] = [
 
 /// Returns every name that a rule can read: container fields, then goods item fields, then lists.
 pub fn fields() -> Vec<FieldInfo> {
-    let values = Field::ALL.iter().map(|field| FieldInfo {
+    let scalar_fields = Field::ALL.iter().map(|field| FieldInfo {
         name: field.name(),
         type_name: field.value_type().as_str(),
         optional: field.is_optional(),
@@ -45,7 +45,7 @@ pub fn fields() -> Vec<FieldInfo> {
         optional: false,
         description,
     });
-    values.chain(lists).collect()
+    scalar_fields.chain(lists).collect()
 }
 
 /// Returns the field's name without the `container.` or `item.` prefix.
@@ -59,7 +59,8 @@ pub(crate) fn closest<'a, T>(input: &str, candidates: impl IntoIterator<Item = (
     let input = input.to_ascii_lowercase();
     let scored = candidates.into_iter().filter_map(|(key, candidate)| {
         let key = key.to_ascii_lowercase();
-        // This check also avoids computing the quadratic edit distance on long input.
+        // Input that is much longer than the key is not a typo of it. Skipping it also avoids computing the edit
+        // distance, which takes quadratic time.
         if input.len() > 2 * key.len() + 8 {
             return None;
         }

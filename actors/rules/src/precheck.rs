@@ -26,7 +26,7 @@ fn scan(source: &str) -> Result<(), Problem> {
         return Err((0, message));
     }
     let mut open_brackets: Vec<(usize, char)> = Vec::new();
-    let mut previous = None;
+    let mut last_token_first_char = None;
     let mut position = 0;
     while let Some(c) = source[position..].chars().next() {
         let rest = &source[position..];
@@ -71,9 +71,9 @@ fn scan(source: &str) -> Result<(), Problem> {
             }
             _ => return reject(&format!("unexpected character {c:?} (U+{:04X})", u32::from(c))),
         };
-        previous = Some(c);
+        last_token_first_char = Some(c);
     }
-    match (open_brackets.pop(), previous) {
+    match (open_brackets.pop(), last_token_first_char) {
         (Some((position, c)), _) => Err((position, format!("`{c}` is not closed"))),
         (None, None) => Err((0, "the rule is empty".to_owned())),
         (None, Some(_)) => Ok(()),
@@ -90,8 +90,8 @@ fn scan_word(rest: &str) -> Result<usize, &'static str> {
         "and" => Err("write `&&` instead of `and`"),
         "or" => Err("write `||` instead of `or`"),
         "not" => Err("write `!(...)` instead of `not`"),
-        // Check the last letter, because the lexer also accepts an `r` or `b` prefix right after a number, as in
-        // `1r"..."`.
+        // An `r` or `b` before a quote starts a raw string or a byte string. Check the word's last letter rather than
+        // the whole word, because the lexer also accepts that prefix right after a number, as in `1r"..."`.
         lower if after.starts_with(['"', '\'']) && lower.ends_with(['r', 'b']) => {
             Err("raw strings and bytes are not supported; write a plain string")
         }

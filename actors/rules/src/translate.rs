@@ -12,7 +12,7 @@ use portcullis_domain::targeting::{
 use crate::error::CompileError;
 use crate::names::{LISTS, closest, short_name};
 
-/// Infix operators by their name in the syntax tree, and methods that take one argument.
+/// Maps a function name in the syntax tree to its operation. Covers infix operators and methods with one argument.
 const BINARY_OPS: [(&str, BinaryOp); 14] = [
     (operators::EQUALS, BinaryOp::Equal),
     (operators::NOT_EQUALS, BinaryOp::NotEqual),
@@ -77,7 +77,7 @@ impl Translator<'_> {
             node = &select.operand;
         }
         let mut offset = self.positions.offset_for(node.id).map_or(0, |(at, _)| at as usize);
-        // The parser places a call at its opening parenthesis.
+        // The parser gives a call the position of its opening parenthesis, so move back to the function name.
         if let Cel::Call(call) = &node.expr
             && let Some(before) = self.source.get(..offset)
             && let Some(before) = before.strip_suffix(&call.func_name)
@@ -112,6 +112,7 @@ impl Translator<'_> {
             Cel::Ident(name) => reject(&self.bare_name_message(name)),
             Cel::Select(select) => {
                 let field = self.field(node, select)?;
+                // The parser sets `test` if the field is the argument of `has()`.
                 Ok(match select.test {
                     true => (Expr::Has(field), Type::Bool),
                     false => (Expr::Field(field), field.value_type()),
@@ -167,17 +168,17 @@ impl Translator<'_> {
         };
         let is_item_field = self.variable == Some(root);
         let is_known_root = is_item_field || root == "container";
-        let siblings = Field::ALL
+        let fields_of_root = Field::ALL
             .iter()
             .copied()
             .filter(|field| field.is_item_field() == is_item_field);
-        if is_known_root && let Some(field) = siblings.clone().find(|field| short_name(*field) == name) {
+        if is_known_root && let Some(field) = fields_of_root.clone().find(|field| short_name(*field) == name) {
             return Ok(field);
         }
         let message = match self.suggestion(name, is_item_field) {
             Some(known) => format!("unknown field `{root}.{name}`; did you mean `{known}`?"),
             None if is_known_root => {
-                let known: Vec<_> = siblings.map(short_name).collect();
+                let known: Vec<_> = fields_of_root.map(short_name).collect();
                 format!("unknown field `{root}.{name}`; `{root}` has {}", known.join(", "))
             }
             None => self.bare_name_message(root),
@@ -203,7 +204,7 @@ impl Translator<'_> {
             },
             (_, None, [left, right], Some(op)) if is_operator => self.binary(node, name, op, left, right),
             (_, Some(left), [right], Some(op)) => self.binary(node, name, op, left, right),
-            _ => Err(self.error(node, unsupported_call(name))),
+            _ => Err(self.error(node, unsupported_call_message(name))),
         }
     }
 
@@ -222,17 +223,17 @@ impl Translator<'_> {
     }
 
     fn unary(&self, op: UnaryOp, operand: &Node, context: &str) -> TypedResult {
-        let (expected, result) = op.signature();
+        let (expected, result_type) = op.signature();
         Ok((
             Expr::Unary(op, Box::new(self.expr_of_type(operand, expected, context)?)),
-            result,
+            result_type,
         ))
     }
 
     fn binary(&self, node: &Node, name: &str, op: BinaryOp, left_node: &Node, right_node: &Node) -> TypedResult {
         let (left, left_type) = self.expr(left_node)?;
         let (right, right_type) = self.expr(right_node)?;
-        let (allowed, result) = op.signature();
+        let (allowed, result_type) = op.signature();
         if left_type != right_type || !allowed.contains(&left_type) {
             let hint = match (&left, &right) {
                 (Expr::Int(_), _) | (_, Expr::Int(_)) if allowed.contains(&Type::String) => {
@@ -254,7 +255,7 @@ impl Translator<'_> {
         if is_equality {
             self.check_literal(&right, left_node, true)?;
         }
-        Ok((Expr::Binary(op, Box::new(left), Box::new(right)), result))
+        Ok((Expr::Binary(op, Box::new(left), Box::new(right)), result_type))
     }
 
     /// Rejects a string literal that can never match `subject`, because the test would silently always fail. Checks for
@@ -364,7 +365,8 @@ impl Translator<'_> {
         Err(self.error(node, message))
     }
 
-    /// The parser expands `exists` into the step `@result || predicate`, and `all` into `@result && predicate`.
+    /// Translates `goods.exists` or `goods.all`. The parser has already expanded these macros into a loop, whose step
+    /// is `@result || predicate` for `exists` and `@result && predicate` for `all`.
     fn goods_loop(&self, node: &Node, comprehension: &ComprehensionExpr) -> TypedResult {
         let step = match &comprehension.loop_step.expr {
             Cel::Call(step) if comprehension.iter_var2.is_none() => (step.func_name.as_str(), step.args.as_slice()),
@@ -419,7 +421,7 @@ fn quoting_hint(types: [Type; 2], literal: Type) -> &'static str {
     }
 }
 
-fn unsupported_call(name: &str) -> String {
+fn unsupported_call_message(name: &str) -> String {
     if name == "matches" {
         return "regular expressions are not supported; use `startsWith`, `endsWith` or `contains`".to_owned();
     }

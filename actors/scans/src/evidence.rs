@@ -20,35 +20,36 @@ pub fn sensor_evidence(
     modality: Modality,
     readings: impl IntoIterator<Item = (SampleNo, impl std::borrow::Borrow<ReadingContent>)>,
     declared: DeclaredContainer<'_>,
-    images: &ImageScoring,
+    image_scoring: &ImageScoring,
     at: Timestamp,
 ) -> Option<Evidence> {
-    let mut interpreter = Interpreter::new(modality).with_image_scoring(images.clone());
+    let mut interpreter = Interpreter::new(modality).with_image_scoring(image_scoring.clone());
     let mut trajectory = Trajectory::default();
-    let mut last = SampleNo(0);
+    let mut last_sample = SampleNo(0);
     for (sample, content) in readings {
         let content = content.borrow();
         if let ReadingContent::SourceDocument(document) = content {
             document
                 .findings
                 .iter()
-                .for_each(|finding| trajectory.add_finding(last, finding.clone()));
+                .for_each(|finding| trajectory.add_finding(last_sample, finding.clone()));
         } else if content.precedes_pass() {
             interpreter.push_background(content);
         } else {
-            last = sample;
-            if let Some(next) = interpreter.push(content, declared) {
-                trajectory.record(sample, next, Ability::Clear);
+            last_sample = sample;
+            if let Some(interim_result) = interpreter.push(content, declared) {
+                trajectory.record(sample, interim_result, Ability::Clear);
             }
         }
     }
     if let Some(final_result) = interpreter.finish(declared) {
-        trajectory.record(last, final_result, Ability::Clear);
+        trajectory.record(last_sample, final_result, Ability::Clear);
     }
     evidence_from_trajectory(&trajectory, modality, interpreter.version(), at)
 }
 
-/// Converts a trajectory to evidence that has no stored readings. Returns `None` if the trajectory is empty.
+/// Converts a trajectory, which is the sequence of an interpreter's results during a pass, to evidence that has no
+/// stored readings. Returns `None` if the trajectory is empty.
 pub fn evidence_from_trajectory(
     trajectory: &Trajectory,
     modality: Modality,

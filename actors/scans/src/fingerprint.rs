@@ -5,7 +5,9 @@ use portcullis_domain::scan::Fingerprint;
 
 use crate::scan_file::Scan;
 
+/// Width of the grid of cells to which an image is reduced.
 const COLUMNS: usize = 64;
+/// Height of that grid.
 const ROWS: usize = 32;
 
 /// Returns the perceptual hash of `scan`, falling back to an exact hash of its pixels.
@@ -20,15 +22,16 @@ pub(crate) fn exact(digest: Digest) -> Fingerprint {
     Fingerprint(std::array::from_fn(|index| halves.as_flattened()[index]))
 }
 
-/// Hashes the signs of the diagonal Haar coefficients of the middle half of the rows. Roofs, floors and posts, which
-/// all containers share, cancel out. Returns `None` if the image has too little structure to be distinctive.
+/// Reduces the middle half of the image's rows to a grid, and stores one bit per 2x2 block of cells: the sign of its
+/// diagonal Haar coefficient. That coefficient ignores horizontal and vertical lines, such as the roofs, floors and
+/// posts that all containers have. Returns `None` if the image has too little structure to be distinctive.
 fn perceptual(scan: &Scan) -> Option<Fingerprint> {
     let (width, height) = (scan.width as usize, scan.height as usize);
     let (top, rows) = (height / 4, height / 2);
     if width < COLUMNS || rows < ROWS {
         return None;
     }
-    let mean = |row: usize, column: usize| {
+    let cell_mean = |row: usize, column: usize| {
         let lines = top + row * rows / ROWS..top + (row + 1) * rows / ROWS;
         let edge = |column: usize| column * width / COLUMNS;
         // Cell boundaries and the tie-breaking below are left-right symmetric, so the hash of a mirrored image can be
@@ -44,11 +47,11 @@ fn perceptual(scan: &Scan) -> Option<Fingerprint> {
     let (mut bits, mut nonzero_coefficients) = ([0_u8; 64], 0);
     for bit in 0..ROWS * COLUMNS / 4 {
         let (row, column) = (bit / (COLUMNS / 2) * 2, bit % (COLUMNS / 2) * 2);
-        let detail = (mean(row, column) - mean(row + 1, column)) - (mean(row, column + 1) - mean(row + 1, column + 1));
-        bits[bit / 8] |= u8::from(detail > 0.0 || (detail == 0.0 && column >= COLUMNS / 2)) << (bit % 8);
-        nonzero_coefficients += u32::from(detail != 0.0);
+        let coefficient = (cell_mean(row, column) - cell_mean(row + 1, column)) - (cell_mean(row, column + 1) - cell_mean(row + 1, column + 1));
+        bits[bit / 8] |= u8::from(coefficient > 0.0 || (coefficient == 0.0 && column >= COLUMNS / 2)) << (bit % 8);
+        nonzero_coefficients += u32::from(coefficient != 0.0);
     }
-    // Saturated air, as in a noiseless empty container, gives zero coefficients. With too many of them, different
-    // images would get similar hashes.
+    // Uniformly white areas, as in a noiseless image of an empty container, give zero coefficients. With too many
+    // zeros, different images would get similar hashes.
     (nonzero_coefficients >= 320).then_some(Fingerprint(bits))
 }

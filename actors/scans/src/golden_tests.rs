@@ -41,7 +41,8 @@ fn interpret_file(file: &Path) -> RadiographyInterpreter {
     interpreter
 }
 
-/// Hashes each image's outline, mass, candidate features, rule-based result and shipped-model result.
+/// Hashes, for each image, the container's outline, the mass of the goods, the features of candidate objects, and the
+/// results of scoring by rules and by the shipped model.
 fn digest_of_results(files: impl IntoIterator<Item = PathBuf>) -> String {
     let model: ImageModel = from_bytes(include_bytes!("../../../cluster-config/models/images.model")).unwrap();
     let (learned, manifest) = (ImageScoring::Learned(model.into()), &Manifest::default());

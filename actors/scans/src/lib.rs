@@ -3,7 +3,7 @@
 //!
 //! Start with `originals`, which ties the decoders together.
 //!
-//! - [`record`] parses a device's XML, JSON or CSV records using a mapping, and a portal's daily file.
+//! - [`record`] parses a device's XML, JSON or CSV records using a mapping, and a radiation portal's daily log.
 //! - [`scan_file`] and [`recording`] decode images and N42 files into device readings.
 //! - [`originals`] turns the files of one record into evidence for each of its containers.
 //! - [`projection`] inserts synthetic threats into real scans, and [`practice`] builds exercises from them.

@@ -40,9 +40,9 @@ impl SeededRng {
         loop {
             let x = 2.0 * self.unit() - 1.0;
             let y = 2.0 * self.unit() - 1.0;
-            let square = x * x + y * y;
-            if square > 0.0 && square < 1.0 {
-                let factor = libm::sqrt(-2.0 * libm::log(square) / square);
+            let radius_squared = x * x + y * y;
+            if radius_squared > 0.0 && radius_squared < 1.0 {
+                let factor = libm::sqrt(-2.0 * libm::log(radius_squared) / radius_squared);
                 self.spare = Some(y * factor);
                 return x * factor;
             }

@@ -31,7 +31,8 @@ const LONG_CONTAINER_MM: f64 = 9_000.0;
 /// Per-file results, computed lazily because an image's readings are large.
 type FileResults<'a> = Box<dyn Iterator<Item = (SensorResult, Option<Derivation>)> + 'a>;
 
-/// The decoded images, portal passes and other device files of one scan record.
+/// The decoded files of one scan record: X-ray images, passes through a radiation portal, and the files of weighbridges
+/// and cameras.
 #[derive(Debug)]
 pub struct Originals {
     setup: ImageSetup,
@@ -92,8 +93,8 @@ pub fn portal_start_ms(bytes: &[u8]) -> Option<u64> {
 impl Originals {
     /// Decodes the files that the interpreters use. Each file is given as `(index in the record, kind, content)`.
     ///
-    /// If any image is defective or unreadable, the X-ray evidence is marked as shielded: it can raise suspicion, but
-    /// cannot count as a clean scan.
+    /// If any image is defective or unreadable, the X-ray evidence is marked as inconclusive (`Shielded`): it can raise
+    /// suspicion, but cannot count as a clean scan.
     pub fn read(files: &[(usize, FileKind, &[u8])], setup: ImageSetup) -> Self {
         let mut originals = Self {
             setup,
@@ -177,12 +178,12 @@ impl Originals {
         let (scan, low) =
             read_energies(bytes, self.setup.low_endpoint_kev, Scan::salvage).map_err(|error| error.to_string())?;
         let outlines = OutlineCache::default();
-        let cause = |error: ScanError| {
+        let describe_error = |error: ScanError| {
             scan.defect
                 .as_ref()
                 .map_or_else(|| error.to_string(), Defect::to_string)
         };
-        let pitch = scan.usable_pitch(&self.geometry(""), &outlines).map_err(cause)?;
+        let pitch = scan.usable_pitch(&self.geometry(""), &outlines).map_err(describe_error)?;
         Ok(Image {
             files: vec![position],
             low_energy_defect: low.as_ref().and_then(|low| low.defect.clone()),
@@ -202,7 +203,8 @@ impl Originals {
             return Err(defect.to_string());
         }
         match self.images.first_mut() {
-            // Skip pairing, because the dual-energy ratio of repaired pixels would indicate the wrong materials.
+            // Do not attach it to a defective image. Materials are identified from the ratio between the two energies,
+            // and that ratio is wrong for repaired pixels.
             Some(image) if image.defect().is_some() => {}
             Some(Image {
                 scan,
@@ -269,8 +271,8 @@ impl Originals {
         results.into_iter().map(|(measured, _)| measured).collect()
     }
 
-    /// Like [`Self::measure`], but also returns a derivation for an intact image, so that its readings can be
-    /// recomputed instead of stored.
+    /// Like [`Self::measure`], but for an intact image also returns the inputs needed to recompute its readings, so
+    /// that the readings need not be stored.
     pub fn measure_with_derivations(&self, subject: &ScanSubject<'_>) -> Vec<(SensorResult, Option<Derivation>)> {
         let severity = |(measured, _): &(SensorResult, _)| subject.severity(&measured.evidence);
         let by_sensor = self.measure_each_file(subject).into_iter();
@@ -324,15 +326,15 @@ impl Originals {
         {
             return None;
         }
-        let both = ScanSubject {
+        let shared_subject = ScanSubject {
             neighbour: Some(neighbour),
             containers: 2,
             ..*subject
         };
-        let measured = self.device_files.iter().filter_map(|file| file.measure(&both));
-        let together = measured
+        let measured = self.device_files.iter().filter_map(|file| file.measure(&shared_subject));
+        let combined_result = measured
             .filter(|result| result.evidence.modality == Modality::Weighbridge)
-            .max_by_key(|result| both.severity(&result.evidence))?;
+            .max_by_key(|result| shared_subject.severity(&result.evidence))?;
         let mismatch_codes = [
             FindingCode::MassOverDeclared,
             FindingCode::MassUnderDeclared,
@@ -340,8 +342,8 @@ impl Originals {
         ];
         mismatch_codes
             .into_iter()
-            .all(|code| !has_finding(&together, code))
-            .then_some(together)
+            .all(|code| !has_finding(&combined_result, code))
+            .then_some(combined_result)
     }
 
     fn measure_image(&self, image: &Image, subject: &ScanSubject<'_>) -> Option<(SensorResult, ImageRecipe)> {
@@ -359,18 +361,18 @@ impl Originals {
             let declared = image.scan.usable_pitch(&self.geometry(size_type), &image.outlines);
             recipe.pitch = declared.unwrap_or(image.pitch);
         }
-        let whole = recipe.strips(&image.scan, image.low_energy.as_ref()).ok()?;
+        let all_strips = recipe.strips(&image.scan, image.low_energy.as_ref()).ok()?;
         if is_alone {
-            let readings = recipe.readings(whole);
+            let readings = recipe.readings(all_strips);
             let evidence = interpret(&readings, subject.declared)?;
             return Some((SensorResult { evidence, readings }, recipe));
         }
-        let Some(parts) = trailer::container_columns(&whole).filter(|_| subject.containers == 2) else {
+        let Some(parts) = trailer::container_columns(&all_strips).filter(|_| subject.containers == 2) else {
             let undeclared = DeclaredContainer {
                 manifest: &Manifest::default(),
                 ..subject.declared
             };
-            let readings = recipe.readings(whole);
+            let readings = recipe.readings(all_strips);
             let mut evidence = interpret(&readings, undeclared)?;
             evidence
                 .steps
@@ -383,27 +385,28 @@ impl Originals {
         if self.setup.order != Order::Unknown {
             let is_right = (self.setup.order == Order::LeftToRight) == (subject.position == 1);
             recipe.columns = parts[usize::from(is_right)].clone();
-            let readings = recipe.readings(whole);
+            let readings = recipe.readings(all_strips);
             let detail = format!("this container is the {} one", if is_right { "right" } else { "left" });
             let evidence = with_shared_image_finding(interpret(&readings, subject.declared)?, detail);
             return Some((SensorResult { evidence, readings }, recipe));
         }
-        // The order is unknown, so try both assignments of image parts to manifests and take the less suspicious
-        // assignment. Its more suspicious part applies to both containers.
-        let parts = parts.map(|columns| recipe.readings(trailer::mask_outside(whole.clone(), &columns)));
+        // It is unknown which container is on the left, so try both ways of pairing the two image parts with the two
+        // manifests. Rate each pairing by its more suspicious part, and take the less suspicious pairing. The evidence
+        // from that pairing's more suspicious part then applies to both containers.
+        let parts = parts.map(|columns| recipe.readings(trailer::mask_outside(all_strips.clone(), &columns)));
         let severity = |evidence: &Evidence| subject.severity(evidence);
         let worse_part = |subject_part: usize| {
             let other = subject.neighbour.unwrap_or(subject.declared);
-            let both = [
+            let part_evidence = [
                 interpret(&parts[1 - subject_part], other)?,
                 interpret(&parts[subject_part], subject.declared)?,
             ];
-            both.into_iter().max_by_key(severity)
+            part_evidence.into_iter().max_by_key(severity)
         };
         let orders = 0..if subject.neighbour.is_some() { 2 } else { 1 };
         let evidence = orders.filter_map(worse_part).min_by_key(severity)?;
         let detail = "their order is unknown, so the more suspicious part counts for both".to_owned();
-        let (evidence, readings) = (with_shared_image_finding(evidence, detail), recipe.readings(whole));
+        let (evidence, readings) = (with_shared_image_finding(evidence, detail), recipe.readings(all_strips));
         Some((SensorResult { evidence, readings }, recipe))
     }
 }
@@ -449,8 +452,8 @@ impl ScanSubject<'_> {
         sensor_evidence(modality, with_sample_numbers(readings), declared, self.images, self.at)
     }
 
-    /// Returns a sort key that orders evidence by tier, then by ability (clear, degraded, shielded), then by highest
-    /// weight.
+    /// Returns a sort key that orders evidence by the action it calls for (release, review, examination), then by
+    /// detection capability (clear, degraded, inconclusive), then by its highest evidence weight.
     fn severity(&self, evidence: &Evidence) -> (Tier, Option<(Ability, Option<i32>)>) {
         let without_requirements = Policy {
             required: Vec::new(),
@@ -461,13 +464,14 @@ impl ScanSubject<'_> {
             evidence: &[evidence],
             passes: 0,
             now: self.at,
+            // No device is treated as drifting.
             adrift: &[],
             findings: &[],
         };
-        let total = evidence
+        let capability_and_weight = evidence
             .final_step()
             .map(|step| (step.ability, step.weights.0.into_iter().max()));
-        (FusionRule::AllEvidence.judge(&without_requirements, &case).tier, total)
+        (FusionRule::AllEvidence.judge(&without_requirements, &case).tier, capability_and_weight)
     }
 }
 

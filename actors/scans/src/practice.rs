@@ -1,5 +1,5 @@
-//! Generates and grades exercises for image analysts. An exercise is a cleared scan, with or without a projected
-//! object.
+//! Generates and grades exercises for image analysts. An exercise is the scan of a cleared container, into which a
+//! synthetic threat object may have been inserted (projected).
 
 use portcullis_domain::casework::ImageMark;
 use portcullis_domain::evidence::Modality;
@@ -18,8 +18,10 @@ const PLACEMENT_ATTEMPTS: usize = 6;
 const MIN_VISIBLE_AREAL_MASS: f32 = 8.0;
 /// The full width or height of an image in `ImageMark` coordinates.
 const MARK_SCALE: u64 = 10_000;
-/// `(multiple of the object's area, divisor of the image's area)`. A mark may cover the larger of the two areas.
-const MARK_AREA_LIMITS: (u64, u64) = (6, 50);
+/// A mark may cover up to this multiple of the object's area.
+const MARK_TO_OBJECT_AREA_MAX: u64 = 6;
+/// However small the object is, a mark may cover this area, which is 2 % of the image.
+const ALWAYS_ALLOWED_MARK_AREA: u64 = MARK_SCALE * MARK_SCALE / 50;
 
 /// A practice image and its solution.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,8 +41,8 @@ impl Exercise {
         let canvas = Canvas::from_scan(&strips, &interpret_strips(&strips), manifest)?;
         let rng = &mut SeededRng::new(seed, 0);
         let shape = Shape::TESTING[(rng.unit() * Shape::TESTING.len() as f64) as usize];
-        // Require a visible placement even if the exercise will have no object. Otherwise a dark load would reveal the
-        // answer.
+        // Require a visible placement even if the exercise will have no object. Otherwise dark loads would appear only
+        // in exercises without an object, which would reveal the answer.
         let (projected, imprint) = (0..PLACEMENT_ATTEMPTS).find_map(|_| {
             let (mut copy, position) = (strips.clone(), canvas.random_position_in_load(rng));
             let imprint = canvas.add_object(&mut copy, shape, position, rng).filter(is_visible)?;
@@ -77,7 +79,7 @@ impl Exercise {
                 bottom: mark.bottom.min(object.bottom),
                 ..object
             });
-            let max_area = (MARK_AREA_LIMITS.0 * area(&object)).max(MARK_SCALE * MARK_SCALE / MARK_AREA_LIMITS.1);
+            let max_area = (MARK_TO_OBJECT_AREA_MAX * area(&object)).max(ALWAYS_ALLOWED_MARK_AREA);
             3 * overlap > area(mark).min(area(&object)) && area(mark) <= max_area
         })
     }

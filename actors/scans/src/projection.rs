@@ -16,10 +16,14 @@ use self::shapes::Object;
 pub use self::shapes::Shape;
 use crate::noise::SeededRng;
 
-/// `(mass attenuation coefficient at 6 MV in cm²/g, exponent of its dependence on beam energy)`.
-const ATTENUATION: (f64, f64) = (0.035, -0.4);
-/// The minimum distance of an object's centre from the container's `(ends, roof and floor)`, in metres.
-const MARGIN_M: (f64, f64) = (0.5, 0.25);
+/// The mass attenuation coefficient for a 6 MV beam, in cm²/g.
+const MASS_ATTENUATION_AT_6_MV: f64 = 0.035;
+/// The attenuation coefficient is proportional to the beam energy raised to this power.
+const ATTENUATION_ENERGY_EXPONENT: f64 = -0.4;
+/// The minimum distance of an object's centre from the container's ends, in metres.
+const END_MARGIN_M: f64 = 0.5;
+/// The minimum distance of an object's centre from the roof and the floor, in metres.
+const ROOF_AND_FLOOR_MARGIN_M: f64 = 0.25;
 /// A region with a lower transmission is considered to contain goods.
 const GOODS_TRANSMISSION: f64 = 0.6;
 /// The number of random positions to check for goods before placing the object on the floor.
@@ -75,7 +79,8 @@ pub struct Canvas<'a> {
 pub struct Imprint {
     /// The object's bounding box.
     pub bounds: Bounds,
-    /// The object's pixels, each with its increase in apparent areal mass after quantisation, in g/cm².
+    /// Each pixel of the object as `(column, row)`, with the areal mass that the object appears to add there, in g/cm².
+    /// That mass is computed from the change in the quantised pixel value.
     pub pixels: Vec<((u32, u32), f32)>,
 }
 
@@ -91,8 +96,8 @@ impl<'a> Canvas<'a> {
         let pitch = (f64::from(first.column_um) / 1e6, f64::from(first.row_um) / 1e6);
         let boxes: Vec<Bounds> = match interpreter.outline(manifest) {
             Some(outline) => {
-                let inner = |[a, b, c, d]: &[(u32, u32); 4]| [a.0.max(d.0), a.1.max(b.1), b.0.min(c.0), c.1.min(d.1)];
-                outline.boxes.iter().map(inner).collect()
+                let inscribed_bounds = |[a, b, c, d]: &[(u32, u32); 4]| [a.0.max(d.0), a.1.max(b.1), b.0.min(c.0), c.1.min(d.1)];
+                outline.boxes.iter().map(inscribed_bounds).collect()
             }
             None => {
                 let (rows, ends) = (first.container_rows?, strips.iter());
@@ -100,18 +105,18 @@ impl<'a> Canvas<'a> {
                 vec![[first.first_column, rows.first, end, rows.end]]
             }
         };
-        let (margin_x, margin_y) = (MARGIN_M.0 / pitch.0, MARGIN_M.1 / pitch.1);
+        let (margin_x, margin_y) = (END_MARGIN_M / pitch.0, ROOF_AND_FLOOR_MARGIN_M / pitch.1);
         let regions = boxes.iter().map(|bounds| {
             let [left, top, right, bottom] = bounds.map(f64::from);
             [left + margin_x, top + margin_y, right - margin_x, bottom - margin_y]
         });
-        let regions: Vec<[f64; 4]> = regions.filter(|at| at[0] < at[2] && at[1] < at[3]).collect();
+        let regions: Vec<[f64; 4]> = regions.filter(|region| region[0] < region[2] && region[1] < region[3]).collect();
         (!regions.is_empty()).then(|| Self {
             strips,
             pitch,
             regions,
             noise_models: (0..first.energies.len())
-                .map(|at| NoiseModel::estimate(strips, at))
+                .map(|energy_index| NoiseModel::estimate(strips, energy_index))
                 .collect(),
         })
     }
@@ -178,7 +183,7 @@ impl<'a> Canvas<'a> {
     ) -> Option<Imprint> {
         let object = Object::random(shape, rng);
         let (half_width, half_height) = (object.half_extent.0 / self.pitch.0, object.half_extent.1 / self.pitch.1);
-        let mut touched = Vec::new();
+        let mut covered_pixels = Vec::new();
         for strip in strips {
             let (first, height) = (strip.first_column, strip.height);
             let columns = first.max((centre_x - half_width) as u32)
@@ -200,26 +205,26 @@ impl<'a> Canvas<'a> {
                 let mut apparent_mass = None;
                 for (energy, noise_model) in strip.energies.iter_mut().zip(&self.noise_models) {
                     let coefficient =
-                        ATTENUATION.0 * libm::pow(f64::from(energy.endpoint_kev) / 6_000.0, ATTENUATION.1);
+                        MASS_ATTENUATION_AT_6_MV * libm::pow(f64::from(energy.endpoint_kev) / 6_000.0, ATTENUATION_ENERGY_EXPONENT);
                     let (dark, _) = reference_levels(energy, row as usize);
                     let pixel = &mut energy.pixels[((column - first) * height + row) as usize];
                     let before = *pixel;
                     *pixel = noise_model.attenuate(before, dark, libm::exp(-coefficient * areal_mass), rng);
                     apparent_mass.get_or_insert(noise_model.log_ratio(before, *pixel, dark) / coefficient);
                 }
-                touched.push(((column, row), areal_mass as f32, apparent_mass.unwrap_or(0.0) as f32));
+                covered_pixels.push(((column, row), areal_mass as f32, apparent_mass.unwrap_or(0.0) as f32));
             }
         }
-        let thickest = touched.iter().map(|(_, areal_mass, _)| *areal_mass).fold(0.0, f32::max);
-        touched.retain(|(_, areal_mass, _)| *areal_mass >= OBJECT_MASK_THRESHOLD * thickest);
-        let pixel_bounds = touched
+        let thickest = covered_pixels.iter().map(|(_, areal_mass, _)| *areal_mass).fold(0.0, f32::max);
+        covered_pixels.retain(|(_, areal_mass, _)| *areal_mass >= OBJECT_MASK_THRESHOLD * thickest);
+        let pixel_bounds = covered_pixels
             .iter()
             .map(|&((column, row), ..)| [column, row, column + 1, row + 1]);
         Some(Imprint {
             bounds: pixel_bounds.reduce(|a, b| [a[0].min(b[0]), a[1].min(b[1]), a[2].max(b[2]), a[3].max(b[3])])?,
-            pixels: touched
+            pixels: covered_pixels
                 .into_iter()
-                .map(|(areal_mass_at, _, apparent_mass)| (areal_mass_at, apparent_mass))
+                .map(|(position, _, apparent_mass)| (position, apparent_mass))
                 .collect(),
         })
     }
@@ -228,7 +233,7 @@ impl<'a> Canvas<'a> {
     /// another compliant load of the same kind.
     pub fn thickened(&self, factor: f64, rng: &mut SeededRng) -> Vec<ImageStrip> {
         const STEPS: usize = 4_096;
-        let table: Vec<f64> = (0..=STEPS)
+        let extra_transmission: Vec<f64> = (0..=STEPS)
             .map(|step| libm::pow((step as f64).max(0.5) / STEPS as f64, factor - 1.0))
             .collect();
         let mut strips = self.strips.to_vec();
@@ -239,7 +244,7 @@ impl<'a> Canvas<'a> {
                     .collect();
                 for (pixel, (dark, air)) in energy.pixels.iter_mut().zip(rows.iter().cycle()) {
                     let step = (f64::from(*pixel) - dark) / (air - dark).max(1.0) * STEPS as f64;
-                    *pixel = noise_model.attenuate(*pixel, *dark, table[(step as usize).min(STEPS)], rng);
+                    *pixel = noise_model.attenuate(*pixel, *dark, extra_transmission[(step as usize).min(STEPS)], rng);
                 }
             }
         }

@@ -1,4 +1,5 @@
-//! Converts an N42 file to the readings that a live portal would send: the samples of a pass, and a background.
+//! Converts an N42 file to the readings that a live radiation portal would send: the samples taken while a vehicle
+//! passes, and a background.
 
 use std::collections::BTreeSet;
 
@@ -94,14 +95,14 @@ impl Recording {
     /// Fails if the background comes from another instrument, meaning that its gamma detectors differ in both name and
     /// number.
     pub fn with_background(mut self, background: Background) -> Result<Self, RecordingError> {
-        let names = |samples: &[RadiationSample]| -> BTreeSet<String> {
+        let gamma_detector_names = |samples: &[RadiationSample]| -> BTreeSet<String> {
             let detectors = samples.iter().flat_map(|sample| &sample.detectors);
             detectors
                 .filter(|detector| detector.kind == RadiationKind::Gamma)
                 .map(|detector| detector.name.clone())
                 .collect()
         };
-        let (pass_names, background_names) = (names(&self.samples), names(std::slice::from_ref(&background.sample)));
+        let (pass_names, background_names) = (gamma_detector_names(&self.samples), gamma_detector_names(std::slice::from_ref(&background.sample)));
         if pass_names.len() != background_names.len() && pass_names.is_disjoint(&background_names) {
             return Err(RecordingError::OtherInstrument {
                 pass: pass_names.len(),
@@ -136,9 +137,9 @@ impl Background {
     /// Fails unless `bytes` is an N42 record with counts.
     pub fn read(bytes: &[u8]) -> Result<Self, RecordingError> {
         let (document, record) = parse_document(bytes)?;
-        let marked = sum_samples(samples_of(&record, SampleClass::Background));
+        let marked_as_background = sum_samples(samples_of(&record, SampleClass::Background));
         let fallback = || sum_samples(samples(&record, |class| class != SampleClass::Calibration));
-        let sample = marked.or_else(fallback).ok_or(RecordingError::NoBackground)?;
+        let sample = marked_as_background.or_else(fallback).ok_or(RecordingError::NoBackground)?;
         Ok(Self { document, sample })
     }
 }
@@ -343,14 +344,14 @@ mod tests {
         assert_eq!(sum_samples(Vec::new()), None);
     }
 
-    /// Builds an N42 measurement lasting `seconds`: natural background plus `caesium` (Cs-137) and `neutrons` counts
-    /// per second.
+    /// Builds an N42 measurement lasting `seconds`. The gamma spectrum is natural background plus a Cs-137 peak of
+    /// `caesium` counts per second. `neutrons` is also in counts per second.
     fn measurement(class: &str, seconds: u32, caesium: f64, neutrons: u32) -> String {
         let channel = |index: u32| {
             let kev = 24.0 * f64::from(index);
-            let quiet = if index < 2 { 0.0 } else { 60.0 * (-kev / 300.0).exp() };
+            let natural_background = if index < 2 { 0.0 } else { 60.0 * (-kev / 300.0).exp() };
             let peak = caesium * (-0.5 * ((kev - 661.7) / 24.0).powi(2)).exp() / 2.5;
-            (f64::from(seconds) * (quiet + peak)).round().to_string()
+            (f64::from(seconds) * (natural_background + peak)).round().to_string()
         };
         let channels: Vec<String> = (0..128).map(channel).collect();
         let live = format!("<LiveTimeDuration>PT{seconds}S</LiveTimeDuration>");

@@ -1,4 +1,4 @@
-//! Decodes X-ray images in TIFF, PNG, JPEG and PGM files into strips for the interpreter.
+//! Decodes X-ray images in TIFF, PNG, JPEG and PGM files into strips (groups of adjacent columns) for the interpreter.
 //!
 //! Grey values are assumed to be proportional to transmission. The files include neither the open-beam level nor the
 //! pixel size. The open-beam level is measured in the air around the vehicle, and the pixel size is derived from the
@@ -39,7 +39,7 @@ pub const BYTES_MAX: u64 = 256 << 20;
 pub const PIXELS_MAX: u64 = 64_000_000;
 /// The allowed width and height, in pixels.
 const SIDE_PIXELS_RANGE: std::ops::RangeInclusive<u32> = 32..=65_535;
-/// Larger images are binned so that they fit into [`TARGET_STRIP_COUNT`] strips.
+/// Larger images are binned (downsampled by averaging blocks of pixels) to fit into [`TARGET_STRIP_COUNT`] strips.
 const BINNED_PIXELS_MAX: u64 = 12_000_000;
 const TARGET_STRIP_COUNT: u32 = 30;
 /// A dual-energy image with more pixels would not fit into one blob of the reading store.
@@ -47,7 +47,7 @@ const DUAL_ENERGY_PIXELS_MAX: usize = 8_000_000;
 /// The typical beam energy of a cargo scanner.
 const DEFAULT_ENDPOINT_KEV: u32 = 6_000;
 
-/// At least this share of an image is air.
+/// Every image is assumed to show at least this share of air, so its brightest pixels give the open-beam level.
 const AIR_SHARE_MIN: f64 = 0.005;
 /// Pixels count as air down to this fraction of the brightest air. The walls of an empty container are darker.
 const AIR_BRIGHTNESS_RATIO_MIN: f64 = 0.93;
@@ -146,7 +146,8 @@ pub struct Scan {
     cropped_rows: u32,
     /// The number of columns cropped from the left, after binning.
     cropped_columns: u32,
-    /// The source file's digest and findings. Set only if part of the file was not read as transmission.
+    /// The source file's digest and findings. Set only if there is a finding, such as a part of the file that was
+    /// cropped, interpolated or ignored.
     pub(crate) document: Option<SourceDocument>,
     /// The defect that prevents the image from counting as clean. It is also a finding in `document`.
     pub(crate) defect: Option<Defect>,
@@ -155,7 +156,8 @@ pub struct Scan {
 impl Scan {
     /// Reads a TIFF, PNG, JPEG or PGM file of 8 or 16 bits, which may be gzipped.
     ///
-    /// An image with gaps or an implausible grey range is read, but its [prelude](Self::prelude) makes the evidence inconclusive.
+    /// An image with gaps or an implausible grey range is still read. The reading that [`Self::prelude`] returns then
+    /// has a finding that makes the evidence inconclusive.
     ///
     /// # Errors
     /// Fails if the file has an unsupported format, is damaged or too large, has several images, or has grey values
@@ -199,8 +201,9 @@ impl Scan {
         let gaps = scan.missing_rows(air_level, is_damaged);
         let top_fifth = &scan.pixels[..scan.pixels.len() / 5];
         if top_fifth.iter().filter(|pixel| **pixel <= air_level / 4).count() * 4 > top_fifth.len() * 3 {
-            // The air in an inverted image can also look like missing rows, but there the vehicle extends into the
-            // lower half.
+            // The top of the image is dark, so the file is either inverted or mostly unwritten. The black air of an
+            // inverted image can look like missing rows, but its vehicle extends into the lower half. Only an unwritten
+            // file has a gap from the top fifth to the last row.
             let is_unwritten = |gap: &Range<usize>| gap.end == scan.height as usize && gap.start < gap.end / 5;
             return Err(match scan.defect {
                 Some(Defect::Damaged(error)) => error,
@@ -240,15 +243,15 @@ impl Scan {
             _ => 0,
         };
         let gain = f64::from(TRANSMISSION_FULL) / f64::from(air_level - black);
-        let scaled =
+        let transmission_by_grey =
             Vec::from_iter((0..=u16::MAX).map(|grey| (f64::from(grey.saturating_sub(black)) * gain + 0.5) as u16));
         for pixel in &mut scan.pixels {
-            *pixel = scaled[usize::from(*pixel)];
+            *pixel = transmission_by_grey[usize::from(*pixel)];
         }
         Ok(scan)
     }
 
-    /// Runs the checks that need the caption bars removed.
+    /// Checks for missing columns, an implausible grey range and missing tiles. Caption bars must already be cropped.
     fn pixel_defect(&self, air_level: u16) -> Option<Defect> {
         let column = |index| self.file_coordinate(index, self.cropped_columns);
         if let Some(gap) = self.missing_columns(air_level) {
@@ -263,12 +266,13 @@ impl Scan {
         })
     }
 
-    /// Converts a row or column index to file coordinates, given the number cropped before it.
+    /// Converts a row or column index to file coordinates. `cropped` is the number of rows cropped from the top, or of
+    /// columns cropped from the left.
     fn file_coordinate(&self, index: usize, cropped: u32) -> usize {
         (index + cropped as usize) * self.binning as usize
     }
 
-    /// Adds a finding to the prelude. The scan must have been read from `file`.
+    /// Adds a finding to the source document. The scan must have been read from `file`.
     pub(crate) fn add_finding(&mut self, file: &[u8], finding: Finding) {
         let document = self.document.get_or_insert_with(|| SourceDocument {
             digest: Digest::of(file),
@@ -292,18 +296,19 @@ impl Scan {
         self.strips_with(geometry, None, None, &OutlineCache::default())
     }
 
-    /// Like `strips`, but `low` can add a same-sized low-energy image with its energy in keV. That image is dropped if
-    /// the pair would be too large to store. `pitch` is an optional precomputed result of [`Self::usable_pitch`].
+    /// Like `strips`, but `low_energy` can add a same-sized low-energy image with its energy in keV. That image is
+    /// dropped if the pair would be too large to store. `pitch` is an optional precomputed result of
+    /// [`Self::usable_pitch`].
     pub(crate) fn strips_with(
         &self,
         geometry: &Geometry,
         pitch: Option<Pitch>,
-        low: Option<(&Self, u32)>,
+        low_energy: Option<(&Self, u32)>,
         outlines: &OutlineCache,
     ) -> Result<Vec<ImageStrip>, ScanError> {
         self.check_size()?;
-        let low = low.filter(|_| self.pixels.len() <= DUAL_ENERGY_PIXELS_MAX);
-        self.split_into_strips(geometry, pitch.map_or_else(|| self.pitch(geometry, outlines), Ok)?, low)
+        let low_energy = low_energy.filter(|_| self.pixels.len() <= DUAL_ENERGY_PIXELS_MAX);
+        self.split_into_strips(geometry, pitch.map_or_else(|| self.pitch(geometry, outlines), Ok)?, low_energy)
     }
 
     /// Returns the pixel size that [`Self::strips`] would use, or the error that it would return.
@@ -351,7 +356,7 @@ impl Scan {
         is_valid.then_some(()).ok_or(ScanError::Size(self.width, self.height))
     }
 
-    /// Validates the geometry, and returns the beam's endpoint in keV and the container's rows in this image.
+    /// Validates the geometry, and returns the maximum beam energy in keV and the container's rows in this image.
     fn beam_and_rows(&self, geometry: &Geometry) -> Result<(u32, Option<RowRange>), ScanError> {
         let endpoint_kev = geometry.endpoint_kev.unwrap_or(DEFAULT_ENDPOINT_KEV);
         if !ENDPOINTS_KEV.contains(&endpoint_kev) {
@@ -380,16 +385,16 @@ impl Scan {
         &self,
         geometry: &Geometry,
         pitch: Pitch,
-        low: Option<(&Self, u32)>,
+        low_energy: Option<(&Self, u32)>,
     ) -> Result<Vec<ImageStrip>, ScanError> {
         let Pitch { column_um, row_um } = pitch;
         let (endpoint_kev, container_rows) = self.beam_and_rows(geometry)?;
         let analysed = self.analysed_columns(column_um);
         let length = analysed.len() as u32;
-        let columns = length.div_ceil(TARGET_STRIP_COUNT).max(32);
-        let columns = columns.min(STRIP_SAMPLES_MAX as u32 / self.height / (1 + u32::from(low.is_some())));
+        let columns_per_strip = length.div_ceil(TARGET_STRIP_COUNT).max(32);
+        let columns_per_strip = columns_per_strip.min(STRIP_SAMPLES_MAX as u32 / self.height / (1 + u32::from(low_energy.is_some())));
         let strip = |first_column: u32| {
-            let width = columns.min(length - first_column);
+            let width = columns_per_strip.min(length - first_column);
             let energy = |(scan, endpoint_kev): (&Self, u32)| EnergyImage {
                 endpoint_kev,
                 references: None,
@@ -403,10 +408,10 @@ impl Scan {
                 column_um,
                 row_um,
                 container_rows,
-                energies: low.into_iter().chain([(self, endpoint_kev)]).map(energy).collect(),
+                energies: low_energy.into_iter().chain([(self, endpoint_kev)]).map(energy).collect(),
             }
         };
-        Ok((0..length).step_by(columns as usize).map(strip).collect())
+        Ok((0..length).step_by(columns_per_strip as usize).map(strip).collect())
     }
 
     /// Copies `columns` columns, starting at `first`, in column-major order. Iterates by row to read memory
@@ -482,10 +487,10 @@ fn estimate_air_level(pixels: &[u16]) -> u16 {
         level.unwrap_or(0)
     };
     let bright = level_at_rank((AIR_SHARE_MIN * pixels.len() as f64) as usize);
-    let air: usize = counts[(AIR_BRIGHTNESS_RATIO_MIN * bright as f64) as usize..]
+    let air_pixel_count: usize = counts[(AIR_BRIGHTNESS_RATIO_MIN * bright as f64) as usize..]
         .iter()
         .sum();
-    level_at_rank(air / 2).max(1) as u16
+    level_at_rank(air_pixel_count / 2).max(1) as u16
 }
 
 // Former names, kept for compatibility with earlier releases.

@@ -14,6 +14,7 @@ pub(crate) fn container_columns(strips: &[ImageStrip]) -> Option<[Range<u32>; 2]
     }
     interpreter.finish();
     let outline = interpreter.outline(&Manifest::default())?;
+    // Take the corners at which the left and the right container face each other.
     let [[_, left_top, left_bottom, _], [right_top, _, _, right_bottom]] = outline.boxes[..] else {
         return None;
     };

@@ -1,5 +1,5 @@
-//! Reads the files that a user uploads for one vehicle. Incomplete or ambiguous uploads are rejected because the user
-//! can correct them, whereas a gateway must deliver every file that it finds.
+//! Reads the files that a user uploads for one vehicle. Incomplete or ambiguous uploads are rejected, because the user
+//! can correct them. This is stricter than the scanner gateway, which must deliver every file that it finds.
 
 use std::collections::BTreeSet;
 
@@ -40,8 +40,8 @@ pub fn read(files: &[(&str, &[u8])], entered_numbers: &str, time_zone: &str) -> 
         }
     }
     // If a record comes with several pictures, some may be photos or previews.
-    let pictures = kinds.iter().filter(|kind| **kind == FileKind::Image).count();
-    let may_be_photos = !record.measurements.is_empty() || (pictures > 1 && record != Record::default());
+    let picture_count = kinds.iter().filter(|kind| **kind == FileKind::Image).count();
+    let may_be_photos = !record.measurements.is_empty() || (picture_count > 1 && record != Record::default());
     for (index, kind) in kinds.into_iter().enumerate() {
         let kind = match kind {
             _ if classified.iter().any(|(seen, _)| *seen == index) => continue,
@@ -86,8 +86,8 @@ pub fn read(files: &[(&str, &[u8])], entered_numbers: &str, time_zone: &str) -> 
     })
 }
 
-/// Parses the upload's record, or returns an empty record if there is none. Also corrects the kind of N42 files that
-/// have a record's extension.
+/// Parses the upload's record, or returns an empty record if there is none. If a file with a record's extension turns
+/// out to be an N42 file, corrects its entry in `kinds`.
 fn find_record(files: &[(&str, &[u8])], kinds: &mut [FileKind], time_zone: &str) -> Result<Record, String> {
     let mapping = match files.iter().find(|(name, _)| glob_matches("*.toml", name)) {
         Some((name, content)) => {
@@ -118,12 +118,12 @@ fn find_record(files: &[(&str, &[u8])], kinds: &mut [FileKind], time_zone: &str)
     }
 }
 
-fn choose_numbers(record: &Record, text: &str, file_name_numbers: Option<Vec<String>>) -> Result<Vec<String>, String> {
+fn choose_numbers(record: &Record, entered_text: &str, file_name_numbers: Option<Vec<String>>) -> Result<Vec<String>, String> {
     let (entered, recorded) = (
-        container_numbers_in(text),
+        container_numbers_in(entered_text),
         container_numbers_in(&record.containers.join(",")),
     );
-    if text.chars().filter(|c| c.is_alphanumeric()).count() != entered.concat().len() {
+    if entered_text.chars().filter(|c| c.is_alphanumeric()).count() != entered.concat().len() {
         Err("a typed container number is incomplete; write it like MSKU1234565".to_owned())
     } else if entered.is_empty() {
         let from_record = Some(record.containers.clone()).filter(|numbers| !numbers.is_empty());

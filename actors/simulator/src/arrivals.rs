@@ -46,7 +46,7 @@ type WeeklyProfile = [[u16; 24]; 6];
 
 /// Hourly arrivals from Monday to Saturday, in units of 1e-5 of the weekly total. The data is from a real terminal,
 /// slightly perturbed (conflowgen, MIT licence).
-const WITHOUT_BOOKING: WeeklyProfile = [
+const PROFILE_WITHOUT_BOOKING: WeeklyProfile = [
     [
         0, 0, 0, 0, 0, 396, 828, 787, 905, 1065, 1275, 1664, 1403, 1480, 1497, 1114, 1389, 1082, 833, 699, 515, 300,
         226, 249,
@@ -80,7 +80,7 @@ const BOOKED_MONDAY: [u16; 24] = [
     0, 0, 0, 157, 157, 157, 941, 1176, 1333, 1412, 1451, 1490, 1451, 1412, 1490, 1569, 1569, 1176, 784, 549, 471, 235,
     196, 157,
 ];
-const WITH_BOOKING: WeeklyProfile = [
+const PROFILE_WITH_BOOKING: WeeklyProfile = [
     BOOKED_MONDAY,
     BOOKED_DAY,
     BOOKED_DAY,
@@ -96,10 +96,10 @@ const WITH_BOOKING: WeeklyProfile = [
 pub(crate) struct ArrivalTimes {
     arrivals: Arrivals,
     seed: u64,
-    /// The plan's start time since the Unix epoch, modulo one week.
+    /// The simulation's start time since the Unix epoch, modulo one week.
     phase_ms: u64,
     index: u64,
-    /// Relative to the start of the plan.
+    /// The time of the previous arrival, relative to the start of the simulation.
     last_arrival_ms: f64,
 }
 
@@ -118,27 +118,27 @@ impl ArrivalTimes {
     pub(crate) fn next_ms(&mut self) -> u64 {
         let index = self.index;
         self.index += 1;
-        let wait = || SeededRng::for_visit(self.seed, "arrival", index).exponential();
+        let exponential_sample = || SeededRng::for_visit(self.seed, "arrival", index).exponential();
         match self.arrivals {
             Arrivals::AtOnce | Arrivals::Poisson { per_hour: 0 } | Arrivals::Weekly { per_week: 0, .. } => return 0,
             Arrivals::Constant { every_ms } => return index.saturating_mul(every_ms),
             Arrivals::Poisson { per_hour } => {
-                self.last_arrival_ms += wait() * HOUR_MS as f64 / f64::from(per_hour);
+                self.last_arrival_ms += exponential_sample() * HOUR_MS as f64 / f64::from(per_hour);
             }
             Arrivals::Weekly { per_week, slot_booking } => {
-                let week = if slot_booking { &WITH_BOOKING } else { &WITHOUT_BOOKING };
+                let week = if slot_booking { &PROFILE_WITH_BOOKING } else { &PROFILE_WITHOUT_BOOKING };
                 let total: u32 = week.iter().flatten().map(|share| u32::from(*share)).sum();
-                let mut remaining = wait();
+                let mut remaining = exponential_sample();
                 // The rate changes every hour, so integrate it hour by hour until it reaches the exponential sample.
                 loop {
                     let now_ms = self.last_arrival_ms as u64;
                     let share = share_of_hour(week, self.phase_ms + now_ms);
-                    let per_ms = f64::from(per_week) * f64::from(share) / f64::from(total) / HOUR_MS as f64;
+                    let arrivals_per_ms = f64::from(per_week) * f64::from(share) / f64::from(total) / HOUR_MS as f64;
                     let into_hour = (self.phase_ms + now_ms) % HOUR_MS;
                     let hour_end = (now_ms + HOUR_MS - into_hour) as f64;
-                    let expected_until_hour_end = (hour_end - self.last_arrival_ms) * per_ms;
+                    let expected_until_hour_end = (hour_end - self.last_arrival_ms) * arrivals_per_ms;
                     if remaining < expected_until_hour_end {
-                        self.last_arrival_ms += remaining / per_ms;
+                        self.last_arrival_ms += remaining / arrivals_per_ms;
                         break;
                     }
                     remaining -= expected_until_hour_end;
@@ -202,18 +202,18 @@ mod tests {
         // A week that starts on a Thursday at midnight.
         let times = times(weekly, THURSDAY, 12_000);
         assert!(times.is_sorted());
-        let in_hour = |day: u64, hour: u64| {
+        let arrivals_in_hour = |day: u64, hour: u64| {
             let from = (day * 24 + hour) * HOUR_MS;
             times.iter().filter(|at| (from..from + HOUR_MS).contains(*at)).count()
         };
-        assert!((180..290).contains(&in_hour(0, 12)), "{}", in_hour(0, 12));
-        assert!(in_hour(0, 3) < 30);
-        assert_eq!((0..24).map(|hour| in_hour(3, hour)).sum::<usize>(), 0);
+        assert!((180..290).contains(&arrivals_in_hour(0, 12)), "{}", arrivals_in_hour(0, 12));
+        assert!(arrivals_in_hour(0, 3) < 30);
+        assert_eq!((0..24).map(|hour| arrivals_in_hour(3, hour)).sum::<usize>(), 0);
     }
 
     #[test]
     fn weekly_profiles_are_normalised() {
-        for week in [&WITHOUT_BOOKING, &WITH_BOOKING] {
+        for week in [&PROFILE_WITHOUT_BOOKING, &PROFILE_WITH_BOOKING] {
             let total: u32 = week.iter().flatten().map(|share| u32::from(*share)).sum();
             assert!((99_000..101_000).contains(&total), "{total}");
         }

@@ -42,8 +42,8 @@ pub struct Assessment {
 }
 
 impl Assessment {
-    /// Compares decisions with the plan's ground truth. `tier_of` returns a container's tier, or `None` if it is
-    /// undecided.
+    /// Compares decisions with the plan's ground truth. `tier_of` returns the decision on a container (release, review
+    /// or examination), or `None` if it is undecided.
     pub fn from_decisions(plan: &PortPlan, tier_of: impl Fn(&EquipmentId) -> Option<Tier>) -> Self {
         let mut assessment = Self::default();
         for visit in plan.visits() {

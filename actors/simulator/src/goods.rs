@@ -316,13 +316,13 @@ mod tests {
 
     #[test]
     fn a_few_percent_of_dry_cargo_is_naturally_radioactive() {
-        let share = |min_cps: u32| -> u32 {
+        let frequency_with_min_cps = |min_cps: u32| -> u32 {
             let dry = CATALOGUE.iter().filter(|goods| goods.cargo == CargoCategory::Standard);
             dry.filter(|goods| goods.norm_cps >= min_cps)
                 .map(|goods| goods.share)
                 .sum()
         };
-        let permille = 1000 * share(100) / share(0);
+        let permille = 1000 * frequency_with_min_cps(100) / frequency_with_min_cps(0);
         assert!((30..70).contains(&permille), "{permille}");
     }
 }

@@ -6,8 +6,9 @@
 //!
 //! - [`plan`]: [`PortPlan`] lists the [`Visit`]s, each with its truck, container, declaration and ground truth.
 //! - [`sensors`]: [`Sensors`] models the response of the radiation portal, weighbridge, OCR camera, X-ray portal, trace
-//!   detector, NQR station and magnetometer arch. The models are separate from the interpreters, so an interpreter is
-//!   never tested against its own model. X-ray images show realistic cargo or blocks (see [`CargoModel`]), and
+//!   detector, NQR station and magnetometer arch. The models are separate from the interpreters that analyse the
+//!   readings, so an interpreter is never tested on data generated from its own assumptions.
+//!   X-ray images show either realistic cargo or simple blocks (see [`CargoModel`]), and
 //!   [`ScanTruth`] gives the true positions of the objects in them.
 //! - [`pass`]: [`ReadingSource`] generates one device's readings for a pass, in order. A [`SensorSet`] selects the
 //!   devices that the lanes have.

@@ -19,8 +19,8 @@ const DOMAIN_SEPARATOR: &[u8] = b"portcullis.simulator.v1\0";
 
 /// A stream of random values determined by a seed and a label.
 ///
-/// The stream is ChaCha8 keyed with the SHA-256 of both. Logarithms and exponentials use a pure-Rust implementation, so
-/// results are bit-identical on every platform.
+/// The stream is ChaCha8 keyed with the SHA-256 of the seed and the label. Logarithms and exponentials use a pure-Rust
+/// implementation, so results are bit-identical on every platform.
 #[derive(Debug, Clone)]
 pub struct SeededRng(ChaCha8Rng);
 
@@ -42,7 +42,7 @@ impl SeededRng {
     }
 
     /// Returns the stream for the energy spectra of one radiation sample of a container. The stream for sample 0
-    /// determines the emitters.
+    /// determines which radioactive materials emit the radiation.
     pub(crate) fn for_spectra(seed: u64, equipment: &EquipmentId, sample: SampleNo) -> Self {
         Self::from_label(seed, "spectra", equipment.as_str(), "", u64::from(sample.0))
     }
@@ -117,9 +117,9 @@ impl SeededRng {
     pub fn normal(&mut self) -> f64 {
         loop {
             let (x, y) = (self.range(-1.0, 1.0), self.range(-1.0, 1.0));
-            let square = x * x + y * y;
-            if square > 0.0 && square < 1.0 {
-                return x * libm::sqrt(-2.0 * libm::log(square) / square);
+            let radius_squared = x * x + y * y;
+            if radius_squared > 0.0 && radius_squared < 1.0 {
+                return x * libm::sqrt(-2.0 * libm::log(radius_squared) / radius_squared);
             }
         }
     }
@@ -135,11 +135,11 @@ impl SeededRng {
         let total: u64 = items.iter().map(|item| u64::from(weight(item))).sum();
         let mut remaining = self.below(total);
         for item in items {
-            let share = u64::from(weight(item));
-            if remaining < share {
+            let item_weight = u64::from(weight(item));
+            if remaining < item_weight {
                 return Some(item);
             }
-            remaining -= share;
+            remaining -= item_weight;
         }
         items.last()
     }
@@ -173,9 +173,9 @@ mod tests {
     #[test]
     fn stream_is_determined_by_seed_and_label() {
         let id = EquipmentId::new("CBHU6192031").unwrap();
-        let first = |rng: &mut SeededRng| (rng.bits(), rng.bits());
+        let first_two_draws = |rng: &mut SeededRng| (rng.bits(), rng.bits());
         let reading =
-            |seed, modality, sample| first(&mut SeededRng::for_reading(seed, &id, modality, SampleNo(sample)));
+            |seed, modality, sample| first_two_draws(&mut SeededRng::for_reading(seed, &id, modality, SampleNo(sample)));
         let baseline = reading(1, Modality::Radiation, 1);
         assert_eq!(baseline, reading(1, Modality::Radiation, 1));
         assert_ne!(baseline, reading(2, Modality::Radiation, 1));
@@ -184,7 +184,7 @@ mod tests {
         let other = EquipmentId::new("CBHU6192032").unwrap();
         assert_ne!(
             baseline,
-            first(&mut SeededRng::for_reading(1, &other, Modality::Radiation, SampleNo(1)))
+            first_two_draws(&mut SeededRng::for_reading(1, &other, Modality::Radiation, SampleNo(1)))
         );
     }
 

@@ -23,7 +23,8 @@ pub(crate) fn generate(seed: u64, index: u64, taken: &BTreeSet<EquipmentId>) -> 
     generate_from_stream(seed, "number", index, taken)
 }
 
-/// Like [`generate`], but uses a separate stream to generate the number actually painted on a swapped container.
+/// Like [`generate`], but for the number painted on a container that was swapped for the announced one. Uses a separate
+/// random stream.
 pub(crate) fn generate_painted(seed: u64, index: u64, taken: &BTreeSet<EquipmentId>) -> EquipmentId {
     generate_from_stream(seed, "painted number", index, taken)
 }
@@ -77,24 +78,24 @@ fn well_formed_number(
 
 fn irregular_number(rng: &mut SeededRng) -> String {
     let owner = owner(rng, 0);
-    let any = |_| true;
+    let any_remainder = |_| true;
     match rng.below(8) {
         // A wrong check digit, as from a typo or a different algorithm.
         0..=2 => {
-            let mut number = well_formed_number(rng, &owner, 'U', any);
+            let mut number = well_formed_number(rng, &owner, 'U', any_remainder);
             let digit = number.pop().and_then(|digit| digit.to_digit(10)).unwrap_or(0);
             let wrong = (u64::from(digit) + rng.between(1, 9)) % 10;
             format!("{number}{wrong}")
         }
         3 | 4 => well_formed_number(rng, &owner, 'U', |remainder| remainder == 10),
         5 => {
-            let mut number = well_formed_number(rng, &owner, 'U', any);
+            let mut number = well_formed_number(rng, &owner, 'U', any_remainder);
             number.pop();
             number
         }
         6 => {
             let category = if rng.chance(500) { 'J' } else { 'I' };
-            well_formed_number(rng, &owner, category, any)
+            well_formed_number(rng, &owner, category, any_remainder)
         }
         _ => format!(
             "{}{:0width$}",
@@ -111,8 +112,8 @@ fn checksum_remainder(first_ten: &str) -> u32 {
     let value = |c: char| match c {
         '0'..='9' => u32::from(c) - u32::from('0'),
         letter => {
-            let plain = u32::from(letter) - u32::from('A') + 10;
-            plain + u32::from(plain > 10) + u32::from(plain > 20) + u32::from(plain > 30)
+            let value_before_skips = u32::from(letter) - u32::from('A') + 10;
+            value_before_skips + u32::from(value_before_skips > 10) + u32::from(value_before_skips > 20) + u32::from(value_before_skips > 30)
         }
     };
     first_ten

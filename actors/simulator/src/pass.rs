@@ -1,4 +1,4 @@
-//! Generates the readings that each device sends during a pass.
+//! Generates the readings that each device sends while a container passes through a lane.
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::SampleNo;
@@ -12,8 +12,8 @@ use crate::truck::SAMPLE_PERIOD_MS;
 /// The set of devices installed on a simulated lane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum SensorSet {
-    /// The devices that every container must pass: a gross-counting radiation portal, a weighbridge and a camera. Cheap
-    /// to simulate.
+    /// The devices that every container must pass: a radiation portal that only counts (no spectra), a weighbridge and
+    /// a camera. Cheap to simulate.
     #[default]
     Basic,
     /// Every detector used in a first scan, with a spectroscopic portal. A pass produces about two megabytes of
@@ -88,8 +88,8 @@ impl ReadingSource {
     /// - radiation: a background as sample 0 and then samples 1, 2, ...
     /// - radiography, from the side and from above: image columns while the container is in the beam
     /// - magnetometer: the whole profile, at the last sample
-    /// - NQR: one excitation for each carrier frequency, at samples 1, 2, ...
-    /// - trace: two blanks as sample 0 and two swabs
+    /// - nuclear quadrupole resonance (NQR): one excitation for each carrier frequency, at samples 1, 2, ...
+    /// - trace: two blanks (reference measurements), both as sample 0, and then two swabs as samples 1 and 2
     /// - weighbridge and camera: one reading each, at sample 1
     pub fn readings<'a>(
         &self,
@@ -97,25 +97,25 @@ impl ReadingSource {
         visit: &'a Visit,
     ) -> impl Iterator<Item = (SampleNo, ReadingContent)> + use<'a> {
         let sensors = self.sensors;
-        let last = sensors.pass_samples(visit);
+        let last_sample = sensors.pass_samples(visit);
         let samples = match modality {
-            Modality::Radiation => 0..last + 1,
+            Modality::Radiation => 0..last_sample + 1,
             Modality::Weighbridge | Modality::Ocr => 1..2,
-            Modality::Radiography | Modality::RadiographyAbove => 1..last + 1,
-            Modality::Magnetometer => last..last + 1,
+            Modality::Radiography | Modality::RadiographyAbove => 1..last_sample + 1,
+            Modality::Magnetometer => last_sample..last_sample + 1,
             Modality::Nqr => 1..CARRIER_COUNT + 1,
             Modality::Trace => 0..4,
             Modality::Manifest | Modality::Custom(_) => 0..0,
         };
         let mut radiograph = None;
-        samples.filter_map(move |number| {
+        samples.filter_map(move |reading_index| {
             let sample = match modality {
                 // The four trace readings have sample numbers 0, 0, 1, 2.
-                Modality::Trace => SampleNo(number.saturating_sub(1)),
-                _ => SampleNo(number),
+                Modality::Trace => SampleNo(reading_index.saturating_sub(1)),
+                _ => SampleNo(reading_index),
             };
             let content = match modality {
-                Modality::Radiation if number == 0 => ReadingContent::RadiationBackground(sensors.background()),
+                Modality::Radiation if reading_index == 0 => ReadingContent::RadiationBackground(sensors.background()),
                 Modality::Radiation => ReadingContent::Radiation(sensors.radiation(visit, sample)?),
                 Modality::Weighbridge => ReadingContent::Weighing(sensors.weighing(visit)),
                 Modality::Ocr => ReadingContent::Recognition(sensors.recognition(visit)),
@@ -130,8 +130,8 @@ impl ReadingSource {
                 Modality::Magnetometer => ReadingContent::MagneticProfile(sensors.magnetic_profile(visit)),
                 Modality::Nqr => ReadingContent::Nqr(sensors.nqr(visit, nqr_access(visit), sample)?),
                 // Readings 0 and 1 are the blanks for samples 1 and 2. Both precede the pass.
-                Modality::Trace if number < 2 => {
-                    ReadingContent::IonMobility(sensors.trace_blank(visit, SampleNo(number + 1))?)
+                Modality::Trace if reading_index < 2 => {
+                    ReadingContent::IonMobility(sensors.trace_blank(visit, SampleNo(reading_index + 1))?)
                 }
                 Modality::Trace => ReadingContent::IonMobility(sensors.trace(visit, sample)?),
                 Modality::Manifest | Modality::Custom(_) => return None,
@@ -140,7 +140,7 @@ impl ReadingSource {
         })
     }
 
-    /// Returns when a sample is complete, in milliseconds of port time after the start of the pass. Returns 0 for a
+    /// Returns when a sample is complete, in simulated milliseconds after the start of the pass. Returns 0 for a
     /// background.
     pub fn captured_after_ms(sample: SampleNo) -> u64 {
         u64::from(sample.0) * SAMPLE_PERIOD_MS

@@ -20,7 +20,7 @@ use crate::truth::{GroundTruth, GroundTruthParams, threat_rate_permille};
 pub struct PortOptions {
     /// The terminal that containers are announced at.
     pub terminal: TerminalId,
-    /// The port time at the start of the plan.
+    /// The time on the simulated port's clock (port time) at the start of the plan.
     pub starts_at: Timestamp,
     /// The truck arrival process.
     pub arrivals: Arrivals,
@@ -40,7 +40,7 @@ pub struct PortOptions {
 
 impl PortOptions {
     /// Returns the default options for a terminal. Threats are more frequent than in reality (where most families are
-    /// far below one in a thousand), so that 500 containers cover every tier.
+    /// far below one in a thousand), so that 500 containers are enough to produce releases, reviews and examinations.
     pub fn new(terminal: TerminalId) -> Self {
         Self {
             terminal,
@@ -66,11 +66,11 @@ impl PortOptions {
 impl PortOptions {
     /// Returns the probability that a container from `origin` carries a threat of `family`.
     fn threat_probability(&self, family: ThreatFamily, origin: &str) -> f64 {
-        let hidden = f64::from(threat_rate_permille(&self.threat_permille, family, origin)) / 1_000.0;
+        let concealment_probability = f64::from(threat_rate_permille(&self.threat_permille, family, origin)) / 1_000.0;
         match family {
             // A swapped container counts as undeclared goods too.
-            ThreatFamily::Undeclared => 1.0 - (1.0 - hidden) * (1.0 - f64::from(self.swapped_permille) / 1_000.0),
-            _ => hidden,
+            ThreatFamily::Undeclared => 1.0 - (1.0 - concealment_probability) * (1.0 - f64::from(self.swapped_permille) / 1_000.0),
+            _ => concealment_probability,
         }
     }
 }
@@ -106,8 +106,8 @@ impl Visit {
     }
 
     /// Returns the importance-sampling weight of a visit generated with the options `sampled`, for a port with the
-    /// options `target`. This is the ratio of the probabilities of the visit's combination of present and absent
-    /// threats.
+    /// options `target`. The weight is the probability of exactly this visit's set of threats under `target`, divided
+    /// by that probability under `sampled`.
     pub fn importance_weight(&self, sampled: &PortOptions, target: &PortOptions) -> f64 {
         let origin = self.announcement.manifest.dispatch_country.as_str();
         let ratio = |family: ThreatFamily| {
@@ -121,7 +121,7 @@ impl Visit {
         ThreatFamily::ALL.into_iter().map(ratio).product()
     }
 
-    /// Returns the time from call-up to arrival at the lane, in milliseconds of port time.
+    /// Returns the time from when the truck is called to a lane until it arrives there, in milliseconds of port time.
     pub fn travel_ms(&self) -> u64 {
         self.truck.travel_ms
     }
@@ -190,18 +190,19 @@ impl PortPlan {
 struct ContainerSize {
     /// The first two characters of the size and type code, which give length and height.
     code: &'static str,
+    /// The share of containers with this size, per thousand.
     share: u32,
     length_mm: u32,
     tare_kg: u64,
-    /// Relative frequencies of the gross mass classes 2, 4, ... 30 tonnes, multiplied by 2.
+    /// Relative frequencies of the gross mass classes 2, 4, ... 30 tonnes. The frequencies are stored multiplied by 2.
     mass_frequencies: [u32; 15],
 }
 
 const MASS_FREQUENCIES_20FT: [u32; 15] = [2, 2, 4, 5, 5, 6, 6, 6, 5, 5, 4, 4, 4, 2, 2];
 const MASS_FREQUENCIES_40FT: [u32; 15] = [0, 4, 10, 12, 18, 22, 22, 18, 8, 6, 6, 6, 2, 2, 2];
 
-/// Shares and mass classes are from conflowgen (MIT licence). As in real data, manifests mix old all-digit size codes
-/// with current codes.
+/// Shares and mass classes are from the container flow generator conflowgen (MIT licence). As in real data, manifests
+/// mix old all-digit size codes with current codes.
 const SIZES: [ContainerSize; 5] = [
     ContainerSize {
         code: "22",
@@ -305,14 +306,14 @@ fn plan_visit(
 
     let mut rng = SeededRng::for_visit(seed, "times", number);
     let ready_at = options.starts_at.plus_millis(ready_after_ms);
-    let has_cut_off = rng.chance(350);
+    let has_deadline = rng.chance(350);
     let until_due_ms = rng.between(6, 48) * 3_600_000;
     let priority = if rng.chance(30) { rng.between(1, 3) as u8 } else { 0 };
     let announcement = Announcement {
         equipment: equipment.clone(),
         terminal: options.terminal.clone(),
         ready_at: Some(ready_at),
-        due_at: has_cut_off.then(|| ready_at.plus_millis(until_due_ms)),
+        due_at: has_deadline.then(|| ready_at.plus_millis(until_due_ms)),
         priority,
         manifest: manifest.into(),
         findings: Vec::new(),
@@ -445,8 +446,8 @@ fn build_manifest(rng: &mut SeededRng, cargo: CargoCategory, size: &ContainerSiz
         CargoCategory::Reefer => "R1",
         _ => "G1",
     };
-    let old_code = rng.chance(60) && size.code.bytes().all(|byte| byte.is_ascii_digit());
-    let size_type = if old_code && kind == "G1" {
+    let uses_old_code = rng.chance(60) && size.code.bytes().all(|byte| byte.is_ascii_digit());
+    let size_type = if uses_old_code && kind == "G1" {
         format!("{}10", size.code)
     } else {
         format!("{}{kind}", size.code)

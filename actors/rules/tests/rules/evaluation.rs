@@ -45,26 +45,26 @@ fn fields_and_operators_give_the_declared_values() {
 
 #[test]
 fn missing_optional_field_is_unknown_and_fails_presence_test() {
-    let mut bare = inspection(Manifest {
+    let mut undeclared_case = inspection(Manifest {
         goods: vec![GoodsItem::default()],
         ..Manifest::default()
     });
-    bare.equipment = EquipmentId::new("12345").unwrap();
+    undeclared_case.equipment = EquipmentId::new("12345").unwrap();
     for field in Field::ALL {
         let name = field.name();
         let (expected_equality, expected_presence) = match field.is_optional() {
             true => (missing(*field), NoMatch),
             false => (Match, Match),
         };
-        check(&bare, &format!("goods.all(item, {name} == {name})"), expected_equality);
-        check(&bare, &format!("goods.all(item, has({name}))"), expected_presence);
+        check(&undeclared_case, &format!("goods.all(item, {name} == {name})"), expected_equality);
+        check(&undeclared_case, &format!("goods.all(item, has({name}))"), expected_presence);
         check(&battery_shipment(), &format!("goods.exists(item, has({name}))"), Match);
     }
 }
 
 #[test]
 fn decisive_operand_overrides_unknown_in_either_order() {
-    let bare = inspection(Manifest::default());
+    let undeclared_case = inspection(Manifest::default());
     let (test, unknown) = ("container.tare_kg > 0", missing(Field::TareKg));
     for (other, expected) in [
         (["false", "&&"], NoMatch),
@@ -73,10 +73,10 @@ fn decisive_operand_overrides_unknown_in_either_order() {
         (["false", "||"], unknown),
     ] {
         let [value, op] = other;
-        check(&bare, &format!("{value} {op} {test}"), expected);
-        check(&bare, &format!("{test} {op} {value}"), expected);
+        check(&undeclared_case, &format!("{value} {op} {test}"), expected);
+        check(&undeclared_case, &format!("{test} {op} {value}"), expected);
     }
-    check(&bare, &format!("!({test})"), unknown);
+    check(&undeclared_case, &format!("!({test})"), unknown);
 }
 
 #[test]
@@ -133,12 +133,12 @@ fn step_budget_allows_20_keywords_but_not_80_on_largest_manifest() {
         goods: vec![item; GOODS_ITEMS_MAX],
         ..Manifest::default()
     });
-    let keywords = |count| {
+    let rule_with_keywords = |count| {
         let tests = vec!["g.description.lowerAscii().contains('y')"; count];
         format!("goods.exists(g, {})", tests.join(" || "))
     };
-    check(&largest, &keywords(20), NoMatch);
+    check(&largest, &rule_with_keywords(20), NoMatch);
     let exceeded = Evaluation::Unknown(Unknown::BudgetExceeded);
-    check(&largest, &keywords(80), exceeded);
-    check(&largest, &format!("{} || true", keywords(80)), exceeded);
+    check(&largest, &rule_with_keywords(80), exceeded);
+    check(&largest, &format!("{} || true", rule_with_keywords(80)), exceeded);
 }

@@ -43,12 +43,12 @@ fn compile_and_check(source: &str) -> bool {
 #[test]
 fn mutated_rules_never_panic() {
     let pieces: Vec<&str> = FRAGMENTS.split(' ').collect();
-    let mut seeds = examples();
-    seeds.extend([RULE_WITH_EVERY_NODE, "", "1", "(1)"]);
+    let mut corpus = examples();
+    corpus.extend([RULE_WITH_EVERY_NODE, "", "1", "(1)"]);
     let mut random = Random(1);
     let mut compiled = 0;
     for _ in 0..10_000 {
-        let mut text: Vec<char> = seeds[random.below(seeds.len())].chars().collect();
+        let mut text: Vec<char> = corpus[random.below(corpus.len())].chars().collect();
         for _ in 0..=random.below(4) {
             let start = random.below(text.len() + 1);
             let end = text.len().min(start + random.below(3) * random.below(4));
@@ -78,12 +78,12 @@ fn the_longest_and_deepest_rules_fit_into_half_the_default_stack() {
 
 #[test]
 fn mutated_bytes_are_rejected_or_round_trip() {
-    let seeds = examples().into_iter().chain([RULE_WITH_EVERY_NODE]);
-    let seeds: Vec<_> = seeds.map(|rule| to_bytes(&compile(rule).unwrap())).collect();
+    let corpus = examples().into_iter().chain([RULE_WITH_EVERY_NODE]);
+    let corpus: Vec<_> = corpus.map(|rule| to_bytes(&compile(rule).unwrap())).collect();
     let (mut random, case) = (Random(2), battery_shipment());
     let mut decoded = 0;
     for _ in 0..100_000 {
-        let mut bytes = seeds[random.below(seeds.len())].clone();
+        let mut bytes = corpus[random.below(corpus.len())].clone();
         for _ in 0..=random.below(3) {
             let at = random.below(bytes.len());
             let bound = [16, 48, 256][random.below(3)];

@@ -32,7 +32,9 @@ pub(crate) fn inspection(manifest: Manifest) -> Inspection {
         adjudications: Vec::new(),
         departed_at: None,
         declarations: Vec::new(),
+        // No officer has locked the case, and no ruling awaits a second officer.
         attention: RulingState::default(),
+        // No rescan has been granted.
         second_look: None,
         rollout: Default::default(),
         targeting: Targeting::default(),

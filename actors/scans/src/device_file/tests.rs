@@ -9,7 +9,7 @@ use super::*;
 const SUBJECT_NUMBER: &str = "MSKU1234565";
 
 /// Returns the finding codes and the evidence weight for undeclared goods. `tonnes` lists the declared cargo mass of
-/// each 20-foot container, starting with the subject.
+/// each 20-foot container, starting with the container being assessed.
 fn assess(kind: FileKind, json: &str, number: &str, tonnes: &[Option<u64>]) -> (Vec<FindingCode>, i32) {
     let manifests = Vec::from_iter(tonnes.iter().map(|tonnes| {
         tonnes.map(|tonnes| Manifest {
@@ -142,15 +142,15 @@ fn second_container_explains_excess_mass_only_if_declared_total_matches() {
         images: &ImageScoring::default(),
         at: Timestamp(1),
     };
-    let (alone, _) = originals.measure_with_derivations(&subject).remove(0);
-    for (tonnes, fits) in [(Some(20), true), (Some(8), false), (None, false)] {
+    let (single_container_result, _) = originals.measure_with_derivations(&subject).remove(0);
+    for (tonnes, is_explained) in [(Some(20), true), (Some(8), false), (None, false)] {
         let neighbour = DeclaredContainer {
             manifest: &manifest(tonnes),
             equipment,
         };
         assert_eq!(
-            originals.explain_excess_mass(&alone, &subject, neighbour).is_some(),
-            fits,
+            originals.explain_excess_mass(&single_container_result, &subject, neighbour).is_some(),
+            is_explained,
             "{tonnes:?}"
         );
     }

@@ -2,7 +2,7 @@
 
 use crate::scan_file::dimensions;
 
-/// Enough for one image of the largest size, or four of 20 megapixels.
+/// The total pixel limit per record. Enough for one image of the maximum size, or four images of 20 megapixels.
 const RECORD_PIXELS_MAX: u64 = 80_000_000;
 
 /// Counts the pixels that are decoded for one record.

@@ -1,9 +1,9 @@
 //! Recomputes an image's readings from its original files.
 //!
-//! A recipe stores the detectors' outputs and the text of the findings, so the code that produces those may change
-//! between releases. Decoding and splitting into strips must not change, because stored recipes must keep producing the
-//! same bytes. To change either, add a decoder version and keep the old code for old recipes. Golden tests pin the
-//! output.
+//! A recipe stores the results of image analysis (the pixel size and the container's columns) and the text of the
+//! findings. The code that produces those values may therefore change between releases. Decoding and splitting into
+//! strips must not change, because stored recipes must keep producing the same bytes. To change one of those two steps,
+//! add a decoder version and keep the old code for old recipes. Golden tests pin the output.
 
 use std::ops::Range;
 
@@ -32,7 +32,7 @@ pub struct ImageRecipe {
     endpoint_kev: Option<u32>,
     low_endpoint_kev: Option<u32>,
     pub(super) pitch: Pitch,
-    /// The container's part of the image. Other columns become air.
+    /// The columns that show the container. All other columns are blanked to look like air.
     pub(super) columns: Range<u32>,
     document: Option<SourceDocument>,
 }
@@ -80,9 +80,9 @@ impl ImageRecipe {
 
     /// Returns the readings of the container's part of `strips`.
     pub(super) fn readings(&self, strips: Vec<ImageStrip>) -> Vec<ReadingContent> {
-        let prelude = self.document.clone().map(ReadingContent::SourceDocument);
+        let document_reading = self.document.clone().map(ReadingContent::SourceDocument);
         let strips = trailer::mask_outside(strips, &self.columns).into_iter();
-        prelude
+        document_reading
             .into_iter()
             .chain(strips.map(ReadingContent::ImageStrip))
             .collect()

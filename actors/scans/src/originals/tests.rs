@@ -124,22 +124,23 @@ fn load_is_attributed_to_its_container_or_to_both_if_order_is_unknown() {
 #[test]
 fn inseparable_containers_are_marked_shielded() {
     let originals = read_images(&[&sample_file("honest.png")], ImageSetup::default());
-    let ability = |empty: &[bool]| measure(&originals, empty, 0)[0].evidence.final_step().unwrap().ability;
-    assert!(ability(&[false]) < Ability::Shielded && ability(&[false; 2]) == Ability::Shielded);
+    // `Shielded` means that the evidence is inconclusive.
+    let capability = |empty: &[bool]| measure(&originals, empty, 0)[0].evidence.final_step().unwrap().ability;
+    assert!(capability(&[false]) < Ability::Shielded && capability(&[false; 2]) == Ability::Shielded);
 }
 
 #[test]
 fn most_suspicious_image_of_a_record_wins() {
-    let (clean, hidden) = (sample_file("honest.png"), sample_file("hidden.png"));
+    let (clean, with_hidden_object) = (sample_file("honest.png"), sample_file("hidden.png"));
     let evidence = |images: &[&[u8]]| {
         measure(&read_images(images, ImageSetup::default()), &[false], 0)
             .remove(0)
             .evidence
     };
-    let alone = evidence(&[&hidden]);
+    let alone = evidence(&[&with_hidden_object]);
     assert_ne!(evidence(&[&clean]), alone);
     assert_eq!(
-        [evidence(&[&clean, &hidden]), evidence(&[&hidden, &clean])],
+        [evidence(&[&clean, &with_hidden_object]), evidence(&[&with_hidden_object, &clean])],
         [alone.clone(), alone]
     );
 }
@@ -168,12 +169,12 @@ fn truncated_image_is_reported_and_portal_file_is_still_used() {
 
 /// Builds an uncompressed 8-bit TIFF file from `pages`.
 fn tiff(pages: &[&GrayImage]) -> Vec<u8> {
-    let (mut bytes, mut link) = (b"II*\0\0\0\0\0".to_vec(), 4);
+    let (mut bytes, mut next_directory_pointer) = (b"II*\0\0\0\0\0".to_vec(), 4);
     for page in pages {
         let (start, (width, height)) = (bytes.len() as u32, page.dimensions());
         bytes.extend(page.as_raw());
         let directory = (bytes.len() as u32).to_le_bytes();
-        bytes[link..link + 4].copy_from_slice(&directory);
+        bytes[next_directory_pointer..next_directory_pointer + 4].copy_from_slice(&directory);
         let tags = [
             (256_u16, width),
             (257, height),
@@ -188,7 +189,7 @@ fn tiff(pages: &[&GrayImage]) -> Vec<u8> {
         for (tag, value) in tags {
             bytes.extend([&tag.to_le_bytes()[..], &[4, 0, 1, 0, 0, 0], &value.to_le_bytes()].concat());
         }
-        link = bytes.len();
+        next_directory_pointer = bytes.len();
         bytes.extend([0; 4]);
     }
     bytes
@@ -312,27 +313,27 @@ fn fingerprints_of_all_real_scans_are_distinct_and_match_copies() {
 
 #[test]
 fn fingerprints_of_samples_and_blank_images_match_only_themselves() {
-    let file = |kind, name| {
+    let fingerprint_of_sample = |kind, name| {
         Originals::read(&[(0, kind, &sample_file(name))], ImageSetup::default())
             .fingerprint()
             .unwrap()
     };
-    let blank = |width| {
+    let fingerprint_of_blank = |width| {
         let bytes = encoded(GrayImage::from_pixel(width, 200, Luma([255])), ImageFormat::Png);
         fingerprint::compute(&Scan::read(&bytes).unwrap())
     };
-    let all = || {
+    let fingerprints = || {
         [
-            file(FileKind::Portal, "quiet.n42"),
-            file(FileKind::Portal, "caesium.n42"),
-            file(FileKind::Image, "honest.png"),
-            file(FileKind::Image, "hidden.png"),
-            blank(400),
-            blank(401),
+            fingerprint_of_sample(FileKind::Portal, "quiet.n42"),
+            fingerprint_of_sample(FileKind::Portal, "caesium.n42"),
+            fingerprint_of_sample(FileKind::Image, "honest.png"),
+            fingerprint_of_sample(FileKind::Image, "hidden.png"),
+            fingerprint_of_blank(400),
+            fingerprint_of_blank(401),
         ]
     };
-    let recomputed = all();
-    for (index, hash) in all().iter().enumerate() {
+    let recomputed = fingerprints();
+    for (index, hash) in fingerprints().iter().enumerate() {
         assert_eq!(
             recomputed.map(|other| hash.matches(&other)),
             std::array::from_fn(|other| other == index)
@@ -367,28 +368,28 @@ fn assert_derivable(
 #[test]
 fn recipe_reproduces_analysed_readings() {
     use FileKind::{Image, LowEnergyImage};
-    let (clean, hidden, plain) = (
+    let (clean, with_hidden_object, default_setup) = (
         sample_file("honest.png"),
         sample_file("hidden.png"),
         ImageSetup::default(),
     );
     for (containers, size_type) in [(1, ""), (1, "22G1"), (1, "????"), (2, "")] {
-        assert_derivable(&[(Image, &clean)], plain, containers, size_type);
+        assert_derivable(&[(Image, &clean)], default_setup, containers, size_type);
     }
-    let several = [(Image, &b"damaged"[..]), (Image, &hidden), (Image, &clean)];
-    assert_eq!(assert_derivable(&several, plain, 1, "").0, [1]);
+    let several = [(Image, &b"damaged"[..]), (Image, &with_hidden_object), (Image, &clean)];
+    assert_eq!(assert_derivable(&several, default_setup, 1, "").0, [1]);
 
     let mut marked = DynamicImage::from(decode_grey(&clean)).into_rgb8();
     (100..140).for_each(|x| marked.put_pixel(x, 60, image::Rgb([255, 0, 0])));
     let mut file = Cursor::new(Vec::new());
     marked.write_to(&mut file, ImageFormat::Png).unwrap();
-    let (_, readings) = assert_derivable(&[(Image, file.get_ref())], plain, 1, "");
+    let (_, readings) = assert_derivable(&[(Image, file.get_ref())], default_setup, 1, "");
     assert!(matches!(readings[0], ReadingContent::SourceDocument(_)));
 
     let dual = ImageSetup {
         endpoint_kev: Some(9_000),
         low_endpoint_kev: Some(6_000),
-        ..plain
+        ..default_setup
     };
     let mut darker = decode_grey(&clean);
     darker.iter_mut().for_each(|pixel| *pixel -= *pixel / 8);

@@ -22,8 +22,8 @@ const GRID_SIZE: usize = 16;
 /// The largest mean difference in transmission between an image and its preview.
 const PREVIEW_DIFFERENCE_MAX: f64 = 0.02;
 
-/// Reclassifies photos that are really X-ray views as images. Each entry of `files` is `(name, kind, source)`. Does
-/// nothing if there is no image yet and `expects_image` is false.
+/// Changes the kind of each [`FileKind::Photo`] that is really an X-ray view to [`FileKind::Image`]. Each entry of
+/// `files` is `(name, kind, source)`. Does nothing if no file is an X-ray image yet and `expects_image` is false.
 pub fn find_views<T, B: AsRef<[u8]>>(
     files: &mut [(String, FileKind, T)],
     expects_image: bool,
@@ -46,7 +46,7 @@ pub fn find_views<T, B: AsRef<[u8]>>(
             .copied()
             .find(|index| expects_image && is_view(&mut finder, &files[*index]))
     };
-    // If the labelled image is missing, do not substitute another picture.
+    // If the file that the record labels as the X-ray image cannot be read, do not substitute another picture.
     let Some((main_index, main)) = labelled
         .or_else(inferred)
         .and_then(|index| Some((index, read(&files[index].2)?)))
@@ -140,11 +140,11 @@ fn shows_vehicle_in_air(scan: &Scan) -> bool {
         let air = pixels.iter().filter(|pixel| **pixel > TRANSMISSION_FULL / 10 * 9);
         air.count() as f64 / pixels.len() as f64
     };
-    let (pixels, edge) = (&scan.pixels, scan.pixels.len() / 50);
-    let is_top_view = air_share(&pixels[pixels.len() - edge..]) > 0.9 && air_share(pixels) < 0.7;
+    let (pixels, edge_pixel_count) = (&scan.pixels, scan.pixels.len() / 50);
+    let is_top_view = air_share(&pixels[pixels.len() - edge_pixel_count..]) > 0.9 && air_share(pixels) < 0.7;
     let is_side_view =
         || air_share(&pixels[pixels.len() / 2..]) > 0.03 && scan.container_count(&OutlineCache::default()) > 0;
-    air_share(&pixels[..edge]) > 0.6 && (is_top_view || is_side_view())
+    air_share(&pixels[..edge_pixel_count]) > 0.6 && (is_top_view || is_side_view())
 }
 
 /// Returns the mean transmission in each cell of the grid.
@@ -152,10 +152,10 @@ fn cell_means(scan: &Scan) -> Vec<f64> {
     let (width, height) = (scan.width as usize, scan.height as usize);
     let mut cells = [(0.0, 0.0_f64); GRID_SIZE * GRID_SIZE];
     for (index, pixel) in scan.pixels.iter().enumerate() {
-        let (sum, full) =
+        let (sum, sum_if_all_air) =
             &mut cells[index / width * GRID_SIZE / height * GRID_SIZE + index % width * GRID_SIZE / width];
         *sum += f64::from(*pixel);
-        *full += f64::from(TRANSMISSION_FULL);
+        *sum_if_all_air += f64::from(TRANSMISSION_FULL);
     }
-    cells.iter().map(|(sum, full)| sum / full.max(1.0)).collect()
+    cells.iter().map(|(sum, sum_if_all_air)| sum / sum_if_all_air.max(1.0)).collect()
 }

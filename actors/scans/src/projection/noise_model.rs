@@ -1,20 +1,25 @@
 //! Estimates a scan's noise and quantisation from its own pixels.
 //!
-//! Multiplying a pixel scales its noise proportionally, whereas real detector noise falls more slowly. It also produces
-//! values between the grey levels of an 8-bit image. A classifier would learn either artefact instead of the object.
+//! Simply multiplying a pixel by an object's transmission leaves two artefacts. The noise shrinks in proportion to the
+//! signal, whereas real detector noise shrinks more slowly. And the product falls between the grey levels of an 8-bit
+//! image. A classifier would learn to recognise these artefacts instead of the object.
 
 use portcullis_domain::reading::ImageStrip;
 
 use super::reference_levels;
 use crate::noise::SeededRng;
 
-/// Noise is measured for each power of two of the signal.
+/// Noise is measured separately for each octave, which is the range of signal values between two powers of two.
 const OCTAVES: usize = 17;
-/// The minimum and the target number of 2x2 pixel blocks sampled per octave.
-const BLOCKS_PER_OCTAVE: (usize, usize) = (30, 2_000);
-/// The largest differences are edges and are trimmed. This is
-/// `(fraction of samples retained, their variance relative to untrimmed normal noise)`.
-const TRIM: (f64, f64) = (0.8, 0.438);
+/// The minimum number of 2x2 pixel blocks needed to measure an octave's noise.
+const BLOCKS_PER_OCTAVE_MIN: usize = 30;
+/// The number of 2x2 pixel blocks that sampling aims for in each octave.
+const BLOCKS_PER_OCTAVE_TARGET: usize = 2_000;
+/// The fraction of the pixel differences that is kept. The largest differences are discarded, because they come from
+/// edges rather than noise.
+const KEPT_FRACTION: f64 = 0.8;
+/// For normally distributed noise, the variance of the kept differences divided by the true variance.
+const KEPT_VARIANCE_RATIO: f64 = 0.438;
 /// An image with at most this many distinct values is assumed to be quantised to 8 bits.
 const EIGHT_BIT_LEVELS: usize = 256;
 /// In a 16-bit image, a signal below this value is treated as black.
@@ -31,9 +36,9 @@ pub(super) struct NoiseModel {
 impl NoiseModel {
     pub(super) fn estimate(strips: &[ImageStrip], energy: usize) -> Self {
         let mut value_occurs = vec![false; 1 << 16];
-        let mut squares: [Vec<f64>; OCTAVES] = Default::default();
+        let mut squared_differences: [Vec<f64>; OCTAVES] = Default::default();
         let pixels: usize = strips.iter().map(|strip| strip.energies[energy].pixels.len()).sum();
-        let stride = 2 * (pixels / (BLOCKS_PER_OCTAVE.1 * OCTAVES * 4)).max(1);
+        let stride = 2 * (pixels / (BLOCKS_PER_OCTAVE_TARGET * OCTAVES * 4)).max(1);
         for strip in strips {
             let (image, height) = (&strip.energies[energy], strip.height as usize);
             image
@@ -47,16 +52,17 @@ impl NoiseModel {
                     .0
                     .midpoint(reference_levels(image, index % height + 1).0);
                 // Stripes along rows and columns cancel in this difference.
-                squares[octave((a + b + c + d) / 4.0 - dark)].push((a - b - c + d) * (a - b - c + d) / 4.0);
+                squared_differences[octave((a + b + c + d) / 4.0 - dark)].push((a - b - c + d) * (a - b - c + d) / 4.0);
             }
         }
-        let measured = squares.map(|mut squares| {
-            squares.sort_unstable_by(f64::total_cmp);
-            let kept = &squares[..(TRIM.0 * squares.len() as f64) as usize];
-            (squares.len() >= BLOCKS_PER_OCTAVE.0).then(|| kept.iter().sum::<f64>() / kept.len() as f64 / TRIM.1)
+        let measured = squared_differences.map(|mut squared_differences| {
+            squared_differences.sort_unstable_by(f64::total_cmp);
+            let kept = &squared_differences[..(KEPT_FRACTION * squared_differences.len() as f64) as usize];
+            (squared_differences.len() >= BLOCKS_PER_OCTAVE_MIN).then(|| kept.iter().sum::<f64>() / kept.len() as f64 / KEPT_VARIANCE_RATIO)
         });
-        // Noise grows with the signal, so variance above that of a brighter octave is texture and is capped. Below the
-        // darkest measured octave, extrapolate assuming photon noise.
+        // Noise grows with the signal. If an octave has more variance than a brighter octave, the excess is texture in
+        // the cargo, so cap the variance. Below the darkest measured octave, assume photon noise, whose variance halves
+        // with each octave.
         let mut variances = [0.0; OCTAVES];
         let mut brighter: Option<f64> = None;
         for (variance, measured) in variances.iter_mut().zip(measured).rev() {
@@ -80,20 +86,20 @@ impl NoiseModel {
         let current_variance =
             transmission * transmission * self.variances[octave(signal)] + self.step * self.step / 12.0;
         let missing_variance = self.variances[octave(transmission * signal)] - current_variance;
-        let added = if missing_variance > 0.0 && transmission < 1.0 {
+        let added_noise = if missing_variance > 0.0 && transmission < 1.0 {
             missing_variance.sqrt() * rng.normal()
         } else {
             0.0
         };
-        let level = ((dark + transmission * signal + added) / self.step + 0.5) as u32;
+        let level = ((dark + transmission * signal + added_noise) / self.step + 0.5) as u32;
         (f64::from(level) * self.step + 0.5) as u16
     }
 
-    /// Returns the natural logarithm of the ratio of two signals, damped near black, where the grey levels cannot
-    /// resolve it.
+    /// Returns `ln(before / after)` for the signals above `dark`. Near black, the grey levels are too coarse to give a
+    /// meaningful ratio, so an offset is added to both signals to damp it.
     pub(super) fn log_ratio(&self, before: u16, after: u16, dark: f64) -> f64 {
-        let visible = |pixel: u16| (f64::from(pixel) - dark).max(0.0) + BLACK_LEVEL.max(2.0 * self.step);
-        libm::log(visible(before) / visible(after))
+        let offset_signal = |pixel: u16| (f64::from(pixel) - dark).max(0.0) + BLACK_LEVEL.max(2.0 * self.step);
+        libm::log(offset_signal(before) / offset_signal(after))
     }
 }
 

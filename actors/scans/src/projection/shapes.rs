@@ -32,7 +32,7 @@ pub enum Shape {
 impl Shape {
     /// The shapes used for testing. They are superellipsoids, which training never uses.
     pub const TESTING: [Self; 4] = [Self::Bags, Self::Body, Self::DenseBlock, Self::Rods];
-    /// The shapes used to train a site model. Repeated entries are used proportionally more often.
+    /// The shapes used to train a port's own image model. Repeated entries are used proportionally more often.
     pub const TRAINING: [Self; 7] = [
         Self::Lumps,
         Self::Bars,
@@ -199,17 +199,17 @@ impl Profile {
             return 0.0;
         }
         match self {
-            Self::Superellipsoid(power) => {
-                let remainder = 1.0 - libm::pow(u.abs(), power) - libm::pow(v.abs(), power);
-                libm::pow(remainder.max(0.0), 1.0 / power)
+            Self::Superellipsoid(exponent) => {
+                let remainder = 1.0 - libm::pow(u.abs(), exponent) - libm::pow(v.abs(), exponent);
+                libm::pow(remainder.max(0.0), 1.0 / exponent)
             }
             Self::Box(bevel) => ((1.0 - u.abs()) / bevel).clamp(0.0, 1.0) * ((1.0 - v.abs()) / bevel).clamp(0.0, 1.0),
-            Self::Lump(power, harmonics) => {
+            Self::Lump(exponent, harmonics) => {
                 let angle = libm::atan2(v, u);
                 let waves = (2..).zip(harmonics);
-                let waves = waves.map(|(order, (size, phase))| size * libm::cos(f64::from(order) * angle + phase));
+                let waves = waves.map(|(order, (amplitude, phase))| amplitude * libm::cos(f64::from(order) * angle + phase));
                 let radius = 1.0 + waves.sum::<f64>();
-                libm::pow((1.0 - (u * u + v * v) / (radius * radius)).max(0.0), power)
+                libm::pow((1.0 - (u * u + v * v) / (radius * radius)).max(0.0), exponent)
             }
             Self::Tube(_) if u.abs() > 1.0 => 0.0,
             Self::Tube(bore) => (1.0 - v * v).max(0.0).sqrt() - (bore * bore - v * v).max(0.0).sqrt(),

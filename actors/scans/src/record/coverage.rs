@@ -1,4 +1,5 @@
-//! Finds the paths of a mapping that match nothing. A wrong path would otherwise look like a record without an alarm.
+//! Finds the paths in a mapping that match nothing in a record. Without this check, a misspelt alarm path would make
+//! every record appear to have no alarm.
 
 use portcullis_documents::tree::{Node, Path};
 
@@ -33,7 +34,8 @@ impl Mapping {
 
     pub(super) fn unmatched_paths(&self, root: &Node) -> Vec<String> {
         let is_matched = |key: &str, path: &Path| {
-            // Ignore the value condition of alarm and failure paths, which a normal record does not meet.
+            // An alarm or failure path may have a value condition, such as `[.=ALERT]`. A normal record does not meet
+            // that condition, so only require the element to exist.
             path.exists(root) || (matches!(key, "alarms" | "failures") && path.without_value_predicates().exists(root))
         };
         self.keyed_paths()

@@ -10,7 +10,8 @@ use serde::Deserialize;
 use super::{GeneratedFile, Mapping, Record};
 use crate::device_file::{DeviceFile, Markings, Masses};
 
-/// The range is narrower than a factor of 1,000, so a wrong decimal mark, or tonnes read as kilograms, always falls outside it.
+/// A wrong decimal mark, or tonnes read as kilograms, changes a mass by a factor of 1,000. This range spans less than
+/// that factor, so such a mass always falls outside it.
 const PLAUSIBLE_KG: RangeInclusive<f64> = 1_000.0..=200_000.0;
 const KG_PER_POUND: f64 = 0.453_592_37;
 
@@ -39,9 +40,9 @@ impl Mapping {
     }
 
     pub(super) fn check_measurement_keys(&self) -> Result<(), &'static str> {
-        let has_details = self.vehicle_mass.is_some() || self.mass_unit.is_some() || self.decimal_mark.is_some();
+        let has_other_mass_keys = self.vehicle_mass.is_some() || self.mass_unit.is_some() || self.decimal_mark.is_some();
         match self.gross_mass {
-            None if has_details => Err("vehicle_mass, mass_unit and decimal_mark need the key gross_mass"),
+            None if has_other_mass_keys => Err("vehicle_mass, mass_unit and decimal_mark need the key gross_mass"),
             Some(_) if self.mass_unit.is_none() => Err("gross_mass needs the key mass_unit: \"kg\", \"t\" or \"lb\""),
             _ if self.camera && self.containers.is_empty() => Err("camera needs the key containers"),
             _ => Ok(()),
@@ -50,7 +51,8 @@ impl Mapping {
 
     /// Adds the normalised measurement files to `record`, or a problem if they cannot be produced.
     pub(super) fn add_measurements(&self, root: &Node, record: &mut Record) {
-        // Next to a real number, NOREAD means that there is a second container. A dash means that there is none.
+        // A dash means that there is no container, so drop it. NOREAD is kept if the record also has a real number,
+        // because it then stands for a second container whose number could not be read.
         let is_blank = |text: &str| text.trim_matches(['-', '0']).is_empty() || text.eq_ignore_ascii_case("n/a");
         record.containers.retain(|text| !is_blank(text));
         if !record

@@ -1,5 +1,5 @@
-//! Parses a scanner's XML or JSON record. A mapping gives the path of each value, and two layouts are built in.
-//! [`LogReader`] reads files that contain many records.
+//! Parses a scanner's XML or JSON record. A [`Mapping`] gives the path of each value within the record. The mappings
+//! for two record layouts are built in. [`LogReader`] reads files that contain many records.
 
 mod coverage;
 mod log;
@@ -112,9 +112,9 @@ pub struct Record {
     pub staff: Vec<String>,
     /// The referenced files, by name or path as written in the record.
     pub files: Vec<(String, FileKind)>,
-    /// The vendor's alarms.
+    /// The alarms raised by the device's own software.
     pub alarms: Vec<String>,
-    /// The vendor's algorithms that failed.
+    /// The failures reported by the device's own software, such as a detection algorithm that failed.
     pub failures: Vec<String>,
     /// Descriptions of values that could not be read.
     pub problems: Vec<String>,
@@ -203,8 +203,8 @@ impl Mapping {
             containers: concat(|mapping| &mapping.containers),
             plates: concat(|mapping| &mapping.plates),
             staff: concat(|mapping| &mapping.staff),
-            // Image paths replace the layout's paths, because a site may need to avoid a default image that is in false
-            // colour.
+            // If this mapping's image paths match, they replace the layout's instead of extending them. A site may need
+            // to exclude the layout's default image, if that image is in false colour.
             images: if self.images.iter().any(|path| path.first_text(root).is_some()) {
                 self
             } else {
@@ -289,22 +289,22 @@ impl Mapping {
     }
 
     fn parse_time(&self, text: &str) -> Result<u64, &'static str> {
-        let unreadable = "the capture time cannot be read; set time_format in the mapping";
-        let (exact, local) = match &self.time_format {
+        let unreadable_message = "the capture time cannot be read; set time_format in the mapping";
+        let (absolute, local) = match &self.time_format {
             Some(format) => {
-                let parts = jiff::fmt::strtime::parse(format, text).map_err(|_| unreadable)?;
+                let parts = jiff::fmt::strtime::parse(format, text).map_err(|_| unreadable_message)?;
                 (parts.to_timestamp().ok(), parts.to_datetime().ok())
             }
             None => (text.parse().ok(), text.parse().ok()),
         };
-        let moment: jiff::Timestamp = match (exact, local) {
-            (Some(exact), _) => exact,
-            (None, None) => return Err(unreadable),
+        let moment: jiff::Timestamp = match (absolute, local) {
+            (Some(absolute), _) => absolute,
+            (None, None) => return Err(unreadable_message),
             (None, Some(local)) => {
                 let zone = self
                     .zone()
                     .ok_or("the capture time has no zone; set time_zone in the mapping")?;
-                zone.to_timestamp(local).map_err(|_| unreadable)?
+                zone.to_timestamp(local).map_err(|_| unreadable_message)?
             }
         };
         let ms = u64::try_from(moment.as_millisecond()).ok();
@@ -352,7 +352,8 @@ impl Record {
         self.containers.is_empty() || !self.containers.iter().all(|text| is_valid_number(text))
     }
 
-    /// Adds `numbers` to `mentioned`. If the limit is exceeded, valid numbers take priority, then those added first.
+    /// Adds `numbers` to `mentioned`, which keeps at most [`CONTAINERS_MAX`]. Valid numbers take priority, then those
+    /// added first.
     pub fn add_mentioned_numbers(&mut self, numbers: Vec<String>) {
         let mut seen = BTreeSet::from_iter(self.containers.iter().cloned());
         self.mentioned.extend(numbers);

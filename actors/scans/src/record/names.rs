@@ -8,7 +8,7 @@ use portcullis_domain::scan::FileKind;
 
 /// The time from the start of a UTC date until that date has ended in every time zone.
 const LATEST_DAY_END_MS: u64 = 36 * 3600 * 1000;
-/// The length of a container number with two characters missing.
+/// The shortest word that may be a misread container number: eleven characters, with two of them missing.
 const MISREAD_LENGTH_MIN: usize = 9;
 
 /// Infers a file's kind from its extension. All picture formats map to [`FileKind::Image`].
@@ -41,7 +41,7 @@ pub fn container_numbers_in(text: &str) -> Vec<String> {
         let characters = owner.iter().chain(serial.iter().map(|(_, byte)| *byte));
         let number = is_number.then(|| characters.map(|byte| char::from(*byte)).collect::<String>())?;
         match rest[serial[6].0 + 1..] {
-            // A size and type code, such as 45G1.
+            // A digit may follow the number only if it starts a size and type code, such as 45G1.
             [b'2' | b'4', b'0'..=b'9', b'A'..=b'Z', ..] if is_valid_number(&number) => Some(number),
             [b'0'..=b'9', ..] => None,
             _ => Some(number),
@@ -152,6 +152,7 @@ pub(super) fn date_in(name: &str) -> Option<Date> {
                 .filter(|date| date.strftime(format).to_string() == text)
         })
     };
-    // A time of day such as 201105 can look like the start of an earlier date.
+    // Take the latest date, because a time of day such as 201105 (20:11:05) can be mistaken for the start of a date in
+    // May 2011.
     starts.filter_map(date_at).max()
 }

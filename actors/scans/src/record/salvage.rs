@@ -1,4 +1,5 @@
-//! Recovers values from a record that cannot be parsed. The result can cause a hold, but never a release.
+//! Recovers values from a scanner record that cannot be parsed. The recovered values can cause a container to be held,
+//! but never to be released.
 
 use encoding_rs::{UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use portcullis_documents::tree::Node;
@@ -11,8 +12,8 @@ use super::{Mapping, RECORD_BYTES_MAX, Record, RecordError, container_numbers_in
 const NAME_BYTES_MAX: usize = 128;
 
 impl Record {
-    /// Extracts the intact values from a file that [`Self::read`] rejected. All container numbers go into `mentioned`,
-    /// not `containers`.
+    /// Extracts the intact values from a file that [`Self::read`] rejected. All container numbers go into `mentioned`
+    /// rather than `containers`, because a number that is only mentioned cannot cause a release.
     pub fn salvage(bytes: &[u8], mapping: Option<&Mapping>, error: &RecordError) -> Self {
         let text = decode_lossy(&bytes[..bytes.len().min(RECORD_BYTES_MAX)], mapping);
         let is_json = text.trim_start().starts_with(['{', '[']);
@@ -87,8 +88,8 @@ impl OpenNodes {
     }
 }
 
-/// Returns whether `text` has no NUL or replacement characters. A zero-filled verdict must not raise an alarm, because
-/// the alarm would remain after the record is repaired.
+/// Returns whether `text` has no NUL or replacement characters. A scanner's verdict that was overwritten with zeros
+/// must not be read as an alarm, because the alarm would remain after the record is repaired.
 fn is_intact(text: &str) -> bool {
     !text.contains(['\0', char::REPLACEMENT_CHARACTER])
 }
@@ -102,13 +103,13 @@ fn xml_tree(text: &str) -> Option<Node> {
     let text = text.replace("<![CDATA[", "").replace("]]>", "");
     let (mut nodes, mut content) = (OpenNodes::default(), "");
     for piece in text.split('<').skip(1).take(2 * LIMITS.elements) {
-        let before = std::mem::take(&mut content);
-        let Some((tag, after)) = piece.split_once('>').filter(|_| !piece.starts_with(['?', '!'])) else {
+        let text_before_tag = std::mem::take(&mut content);
+        let Some((tag, text_after_tag)) = piece.split_once('>').filter(|_| !piece.starts_with(['?', '!'])) else {
             continue;
         };
         if let Some(name) = tag.strip_prefix('/').map(|name| local_name(name.trim())) {
-            if let Some(node) = nodes.0.last_mut().filter(|node| node.name == name && is_intact(before)) {
-                before.trim().clone_into(&mut node.text);
+            if let Some(node) = nodes.0.last_mut().filter(|node| node.name == name && is_intact(text_before_tag)) {
+                text_before_tag.trim().clone_into(&mut node.text);
             }
             if let Some(depth) = nodes.0.iter().rposition(|node| node.name == name) {
                 nodes.close_to(depth);
@@ -127,7 +128,7 @@ fn xml_tree(text: &str) -> Option<Node> {
         if tag.ends_with('/') {
             nodes.close();
         } else {
-            content = after;
+            content = text_after_tag;
         }
     }
     nodes.into_root()
@@ -136,8 +137,8 @@ fn xml_tree(text: &str) -> Option<Node> {
 /// Parses damaged JSON leniently. A value is accepted only if a comma or a closing bracket follows it.
 fn json_tree(text: &str) -> Option<Node> {
     let (mut nodes, mut name, mut value) = (OpenNodes::default(), String::new(), String::new());
-    let (mut characters, mut is_quoted, mut count) = (text.chars(), false, 0);
-    while let Some(character) = characters.next().filter(|_| count < LIMITS.elements) {
+    let (mut characters, mut is_quoted, mut element_count) = (text.chars(), false, 0);
+    while let Some(character) = characters.next().filter(|_| element_count < LIMITS.elements) {
         match character {
             '"' => is_quoted = !is_quoted,
             '\\' => value.extend(characters.next()),
@@ -148,11 +149,11 @@ fn json_tree(text: &str) -> Option<Node> {
                     .unwrap_or_default()
             }
             '{' => {
-                count += 1;
+                element_count += 1;
                 nodes.open(&name);
             }
             ',' | ']' | '}' => {
-                count += 1;
+                element_count += 1;
                 if !value.is_empty() && value != "null" {
                     nodes.add_value(&name, &value);
                 }

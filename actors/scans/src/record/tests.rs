@@ -5,6 +5,8 @@ use proptest::prelude::*;
 
 use super::*;
 
+/// A record in the built-in `DataForm` layout. Each `ATR` element is the result of an automatic threat recognition
+/// algorithm.
 const DATA_FORM: &str = r#"<DataForm><TruckId>7</TruckId><Date>2026-03-01T12:00:00Z</Date>
 <Vehicle><PlateNumber>HH-A 1</PlateNumber><ContainerId>MSKU1234565</ContainerId><ContainerId/></Vehicle>
 <Operation Type="3"><Login>ana</Login><Verdict>0</Verdict></Operation>
@@ -122,11 +124,11 @@ fn invalid_mapping_error_explains_the_problem() {
 
 #[test]
 fn finds_numbers_in_file_names_with_any_separator() {
-    let found = |name| container_numbers_in(name).join(" ");
-    assert_eq!(found("20260301msku1234565.jpg"), "MSKU1234565");
-    assert_eq!(found("MSKU 123456-5_TSTU1000019_01.tif"), "MSKU1234565 TSTU1000019");
+    let numbers_in = |name| container_numbers_in(name).join(" ");
+    assert_eq!(numbers_in("20260301msku1234565.jpg"), "MSKU1234565");
+    assert_eq!(numbers_in("MSKU 123456-5_TSTU1000019_01.tif"), "MSKU1234565 TSTU1000019");
     assert_eq!(
-        [found("MSKU123456.jpg"), found("MENU20260301.jpg"), found("é")],
+        [numbers_in("MSKU123456.jpg"), numbers_in("MENU20260301.jpg"), numbers_in("é")],
         ["", "", ""]
     );
 }
@@ -218,13 +220,13 @@ fn read_with_mapping(text: &str, mapping: &str) -> Record {
 
 #[test]
 fn mapping_extends_matching_built_in_layout() {
-    let local = DATA_FORM.replace("12:00:00Z", "13:00:00");
+    let with_local_time = DATA_FORM.replace("12:00:00Z", "13:00:00");
     for keys in [
         "",
         "time = 'Date'\ncontainers = ['//ContainerId']",
         "time = 'At'\ntime_format = '%s'\nstaff = ['//Login']",
     ] {
-        let record = read_with_mapping(&local, &format!("time_zone = 'Europe/Berlin'\n{keys}"));
+        let record = read_with_mapping(&with_local_time, &format!("time_zone = 'Europe/Berlin'\n{keys}"));
         assert_eq!(
             Ok(Record {
                 unmatched_paths: None,

@@ -12,7 +12,7 @@ use portcullis_domain::finding::Finding;
 use super::{BYTES_MAX, PIXELS_MAX, SIDE_PIXELS_RANGE, ScanError, jpeg, pages};
 
 pub(super) const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
-/// The shortest run of zeros in compressed data that may be an unwritten block.
+/// The shortest run of zeros in compressed data that may be an unwritten block, as left by an interrupted copy.
 const ZERO_RUN_BYTES_MIN: usize = 16;
 /// LZW, PackBits and JPEG with standard tables never write this many zeros in a row.
 const TIFF_ZERO_RUN_BYTES: usize = 256;
@@ -48,7 +48,7 @@ pub(crate) fn dimensions(file: &[u8]) -> Result<(u32, u32), ScanError> {
 
 /// Removes gzip compression, if any. For a damaged stream, returns its beginning and the error.
 pub(super) fn decompress(bytes: &[u8]) -> Result<(Cow<'_, [u8]>, Option<ScanError>), ScanError> {
-    let (mut plain, mut damage) = (Cow::Borrowed(bytes), None);
+    let (mut uncompressed, mut damage) = (Cow::Borrowed(bytes), None);
     if bytes.starts_with(&GZIP_MAGIC) {
         let mut inflated = Vec::new();
         let inflate = |from: &[u8], to: &mut Vec<u8>| MultiGzDecoder::new(from).take(BYTES_MAX + 1).read_to_end(to);
@@ -57,12 +57,12 @@ pub(super) fn decompress(bytes: &[u8]) -> Result<(Cow<'_, [u8]>, Option<ScanErro
             inflated.clear();
             _ = inflate(truncate_at_zero_run(bytes), &mut inflated);
         }
-        plain = Cow::Owned(inflated);
+        uncompressed = Cow::Owned(inflated);
     }
-    if plain.len() as u64 > BYTES_MAX {
+    if uncompressed.len() as u64 > BYTES_MAX {
         return Err(ScanError::TooLarge);
     }
-    Ok((plain, damage))
+    Ok((uncompressed, damage))
 }
 
 fn format_of(bytes: &[u8]) -> Result<ImageFormat, ScanError> {
@@ -128,7 +128,8 @@ fn has_zeroed_tiff_chunk(bytes: &[u8]) -> bool {
     let Some((compression, mut chunks)) = pages::tiff_chunks(bytes).filter(|(code, _)| *code != UNCOMPRESSED) else {
         return false;
     };
-    // Chunks may overlap, so the size of the file does not bound the work.
+    // Limit the total bytes examined. Chunks (the TIFF's strips or tiles) may overlap, so the size of the file is not a
+    // limit.
     let mut bytes_left = 3 * BYTES_MAX;
     chunks.any(|chunk| {
         bytes_left = bytes_left.saturating_sub(chunk.len() as u64);
@@ -152,7 +153,7 @@ fn recover(bytes: &[u8]) -> Option<DynamicImage> {
         ImageFormat::Jpeg => jpeg::truncate_at_damage(bytes),
         ImageFormat::Png => truncate_at_zero_run(bytes).to_vec(),
         _ if has_zeroed_tiff_chunk(bytes) => return None,
-        // Uncompressed data can only be truncated, so pad it with zeros.
+        // The only way for uncompressed data to be undecodable is truncation, so pad it with zeros.
         _ => [bytes, &vec![0; sample_bytes]].concat(),
     };
     let mut cursor = Cursor::new(&repaired[..]);

@@ -8,17 +8,25 @@ use std::ops::Range;
 use super::overlays::Edge;
 use super::{AIR_BRIGHTNESS_RATIO_MIN, Scan};
 
-/// The interpreter treats a thinner band as dead detectors and interpolates it.
+/// The fewest uniform rows that count as a gap. The interpreter treats fewer rows as dead detectors and interpolates
+/// them.
 const GAP_ROWS_MIN: usize = 3;
-/// The `(top, bottom)` fractions of the height that show no cargo and may contain borders or caption bars.
-const BORDER_FRACTIONS: (f64, f64) = (0.03, 0.125);
-/// The `(top, bottom)` fractions of the height that a white margin may cover, even if the vehicle ends abruptly there.
-const MARGIN_FRACTIONS: (f64, f64) = (0.33, 0.17);
+/// The fraction of the height at the top that shows no cargo and may contain a border or caption bar.
+const TOP_BORDER_FRACTION: f64 = 0.03;
+/// The fraction of the height at the bottom that shows no cargo and may contain a border or caption bar.
+const BOTTOM_BORDER_FRACTION: f64 = 0.125;
+/// A white band at the top that covers at most this fraction of the height is a margin rather than a gap, even if the
+/// vehicle ends abruptly at the band.
+const TOP_MARGIN_FRACTION_MAX: f64 = 0.33;
+/// Like `TOP_MARGIN_FRACTION_MAX`, for a white band at the bottom.
+const BOTTOM_MARGIN_FRACTION_MAX: f64 = 0.17;
 /// The minimum width of a `(dark, white)` column gap, as a fraction of the image width. The white limit is higher to
 /// allow for the air between two containers.
 const GAP_WIDTH_FRACTIONS_MIN: (f64, f64) = (0.01, 0.03);
-/// The smallest black rectangle that counts as a missing tile, in columns and rows.
-const TILE_MIN: (usize, usize) = (48, 16);
+/// The minimum width of a black rectangle that counts as a missing tile.
+const TILE_COLUMNS_MIN: usize = 48;
+/// The minimum height of a black rectangle that counts as a missing tile.
+const TILE_ROWS_MIN: usize = 16;
 /// The rows next to a gap may be partly written, up to the height of a JPEG macroblock.
 const PARTIAL_ROWS_MAX: usize = 16;
 
@@ -35,7 +43,7 @@ impl Scan {
     /// instead of a border.
     pub(super) fn missing_rows(&self, air_level: u16, is_damaged: bool) -> Vec<Range<usize>> {
         let height = self.height as usize;
-        let rows = |share: f64| (share * height as f64) as usize;
+        let rows_for_fraction = |share: f64| (share * height as f64) as usize;
         let is_blank = |index: usize| is_uniform(self.row(index).iter());
         let crosses_vehicle = |index: usize| covered_share(self.row(index.min(height - 1)).iter(), air_level) >= 0.25;
         let is_in_caption = |band: &Range<usize>| {
@@ -43,24 +51,24 @@ impl Scan {
             top.is_some_and(|top| band.start >= top && !(top + 1..height).all(is_blank))
         };
         let mut bands = runs(height, is_blank);
-        bands.retain(|band| band.len() >= GAP_ROWS_MIN && band.end > rows(BORDER_FRACTIONS.0));
+        bands.retain(|band| band.len() >= GAP_ROWS_MIN && band.end > rows_for_fraction(TOP_BORDER_FRACTION));
         bands.retain(|band| {
             let (level, above) = (self.row(band.start)[0], band.start.saturating_sub(2));
             if is_air(level, air_level) {
                 return match (band.start == 0, band.end == height) {
-                    (true, _) => band.len() > rows(MARGIN_FRACTIONS.0) && crosses_vehicle(band.end + 1),
-                    (_, true) => band.len() > rows(MARGIN_FRACTIONS.1) && crosses_vehicle(above),
+                    (true, _) => band.len() > rows_for_fraction(TOP_MARGIN_FRACTION_MAX) && crosses_vehicle(band.end + 1),
+                    (_, true) => band.len() > rows_for_fraction(BOTTOM_MARGIN_FRACTION_MAX) && crosses_vehicle(above),
                     _ => {
                         let is_inside =
-                            above > rows(BORDER_FRACTIONS.0) && band.start < height - rows(BORDER_FRACTIONS.1);
+                            above > rows_for_fraction(TOP_BORDER_FRACTION) && band.start < height - rows_for_fraction(BOTTOM_BORDER_FRACTION);
                         is_inside && crosses_vehicle(above) && crosses_vehicle(band.end + 1)
                     }
                 };
             }
             // A border starts at a row boundary, whereas an interrupted copy can stop mid-row.
             let zeros_at_end = |index: usize| self.row(index).iter().rev().take_while(|pixel| **pixel == 0).count();
-            let starts_mid_row = band.end == height && zeros_at_end(above + 1) >= zeros_at_end(above) + TILE_MIN.0;
-            is_damaged || starts_mid_row || (band.start < height - rows(BORDER_FRACTIONS.1) && !is_in_caption(band))
+            let starts_mid_row = band.end == height && zeros_at_end(above + 1) >= zeros_at_end(above) + TILE_COLUMNS_MIN;
+            is_damaged || starts_mid_row || (band.start < height - rows_for_fraction(BOTTOM_BORDER_FRACTION) && !is_in_caption(band))
         });
         bands
     }
@@ -79,7 +87,8 @@ impl Scan {
                 } else {
                     dark
                 };
-                // A column through a container has some air at the top. A column with a weak beam has none.
+                // A column through a container is mostly darker than air, but has some air at the top. If it has no air
+                // at all, it is dark because the beam was weak.
                 let crosses_vehicle = |index: usize| (0.5..1.0).contains(&covered_share(self.column(index), air_level));
                 band.len() as f64 >= share_min * width as f64
                     && crosses_vehicle(band.start - 1)
@@ -91,23 +100,23 @@ impl Scan {
     /// `(column, row)`.
     pub(super) fn missing_tile(&self, air_level: u16) -> Option<(usize, usize)> {
         let (width, height) = (self.width as usize, self.height as usize);
-        let columns = TILE_MIN.0.max(width / 32);
-        let end = height.saturating_sub(TILE_MIN.1.max((BORDER_FRACTIONS.1 * height as f64) as usize));
+        let tile_width_min = TILE_COLUMNS_MIN.max(width / 32);
+        let end = height.saturating_sub(TILE_ROWS_MIN.max((BOTTOM_BORDER_FRACTION * height as f64) as usize));
         (GAP_ROWS_MIN..end).find_map(|row| {
-            let is_edge = |column: usize| {
+            let is_top_edge = |column: usize| {
                 let is_cargo = |pixel: u16| pixel > air_level / 8 && !is_air(pixel, air_level);
-                (row..row + TILE_MIN.1).all(|below| self.pixels[below * width + column] == 0)
+                (row..row + TILE_ROWS_MIN).all(|below| self.pixels[below * width + column] == 0)
                     && (row - GAP_ROWS_MIN..row).all(|above| is_cargo(self.pixels[above * width + column]))
             };
-            (0..width).step_by(columns).find(|column| is_edge(*column))?;
-            let is_side = |column: usize| {
-                (row..row + TILE_MIN.1)
+            (0..width).step_by(tile_width_min).find(|column| is_top_edge(*column))?;
+            let is_bright_beside_tile = |column: usize| {
+                (row..row + TILE_ROWS_MIN)
                     .all(|below| self.row(below).get(column).is_some_and(|pixel| *pixel > air_level / 8))
             };
-            let has_corner = |edge: &Range<usize>| is_side(edge.start.saturating_sub(1)) || is_side(edge.end);
-            let edge = runs(width, is_edge)
+            let has_corner = |edge: &Range<usize>| is_bright_beside_tile(edge.start.saturating_sub(1)) || is_bright_beside_tile(edge.end);
+            let edge = runs(width, is_top_edge)
                 .into_iter()
-                .find(|edge| edge.len() >= columns && has_corner(edge))?;
+                .find(|edge| edge.len() >= tile_width_min && has_corner(edge))?;
             Some((edge.start, row))
         })
     }

@@ -17,9 +17,11 @@ use super::decode::longest_zero_run;
 const PROGRESSIVE_FRAME: u8 = 0xc2;
 const START_OF_SCAN: u8 = 0xda;
 const END_OF_IMAGE: [u8; 2] = [0xff, 0xd9];
-/// Encoders pad a pass with fewer bytes than this.
+/// Encoders pad a pass with fewer bytes than this. If the decoder ignores this many bytes at the end of a pass, they
+/// are surplus data, which indicates damage.
 const SURPLUS_BYTES: usize = 4;
-/// Arbitrary data, which changes the image if the decoder reads it.
+/// Arbitrary bytes that are spliced into a file to test whether the decoder reads that position. If it does, the
+/// decoded image changes.
 const FILLERS: [&[u8]; 2] = [&[0x55; 64], &[0xca; 64]];
 /// Limits the tests for surplus data, because each test decodes the file again.
 const SURPLUS_TESTS_MAX: usize = 3;
@@ -49,7 +51,7 @@ impl Layout {
     /// Parses the segment structure. Segments are skipped by length, because an embedded thumbnail has its own end
     /// marker.
     fn parse(bytes: &[u8]) -> Self {
-        let (mut layout, mut offset, mut luminance) = (Self::default(), 2, None);
+        let (mut layout, mut offset, mut luminance_component) = (Self::default(), 2, None);
         loop {
             offset = next_marker(bytes, offset);
             match bytes[offset..] {
@@ -64,7 +66,7 @@ impl Layout {
                     match (marker, header) {
                         (PROGRESSIVE_FRAME, _) => {
                             (layout.is_progressive, layout.unfinished_coefficients) = (true, u64::MAX);
-                            luminance = header.get(6);
+                            luminance_component = header.get(6);
                         }
                         (START_OF_SCAN, [_, component, .., first, last, bits]) if layout.passes.len() <= PASSES_MAX => {
                             offset = next_marker(bytes, end);
@@ -72,7 +74,7 @@ impl Layout {
                                 data: end..offset,
                                 is_refinement: bits >> 4 != 0,
                             });
-                            if Some(component) == luminance && bits & 0x0f == 0 {
+                            if Some(component) == luminance_component && bits & 0x0f == 0 {
                                 (*first..=(*last).min(63))
                                     .for_each(|index| layout.unfinished_coefficients &= !(1 << index));
                             }
@@ -121,8 +123,9 @@ pub(super) fn decode(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, ScanErr
         return Err(damaged("truncated"));
     }
     let samples = decode_samples(bytes, colour).map_err(|_| damaged("truncated or corrupt"))?;
-    let is_equivalent = |changed: &[u8]| decode_samples(changed, colour).is_ok_and(|other| other == samples);
-    // Even strict mode pads a progressive pass that ends early, so test whether the decoder would read further.
+    let decodes_identically = |changed: &[u8]| decode_samples(changed, colour).is_ok_and(|other| other == samples);
+    // Even in strict mode, the decoder accepts a progressive pass that ends early, by padding it. To detect that,
+    // append filler to every pass. The image changes only if a pass was short of data.
     if layout.is_progressive {
         let mut extended = bytes.to_vec();
         for pass in layout.passes.iter().rev() {
@@ -133,24 +136,24 @@ pub(super) fn decode(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, ScanErr
                 .count();
             extended.splice(pass.data.end - fill_bytes..pass.data.end, FILLERS[0].iter().copied());
         }
-        if !is_equivalent(&extended) {
+        if !decodes_identically(&extended) {
             return Err(damaged("truncated or corrupt"));
         }
     }
-    // Zeros can be a valid encoding of blank blocks. If they overwrote other data instead, the decoder completes the
-    // image before the end of the pass and ignores the rest. Detect this by testing whether the last bytes affect the
-    // result.
+    // A run of zeros can be a valid encoding of blank blocks. But if the zeros overwrote other data, the decoder
+    // completes the image before the end of the pass and ignores the rest. So the file is damaged if removing or
+    // replacing the last bytes of such a pass leaves the image unchanged.
     let main_passes = layout.passes.iter().filter(|pass| !pass.is_refinement);
-    let mut with_zeros = Vec::from_iter(main_passes.map(|pass| &pass.data).filter_map(|pass| {
+    let mut passes_with_zeros = Vec::from_iter(main_passes.map(|pass| &pass.data).filter_map(|pass| {
         let last = pass.start + bytes[pass.clone()].iter().rposition(|byte| !matches!(byte, 0 | 0xff))?;
         Some((
             longest_zero_run(&bytes[pass.start..last])?.len(),
             last - SURPLUS_BYTES..pass.end,
         ))
     }));
-    with_zeros.sort_by_key(|(zeros, _)| Reverse(*zeros));
-    for (_, tail) in with_zeros.into_iter().take(SURPLUS_TESTS_MAX) {
-        let is_ignored = |filler: &[u8]| is_equivalent(&[&bytes[..tail.start], filler, &bytes[tail.end..]].concat());
+    passes_with_zeros.sort_by_key(|(zero_run_length, _)| Reverse(*zero_run_length));
+    for (_, tail) in passes_with_zeros.into_iter().take(SURPLUS_TESTS_MAX) {
+        let is_ignored = |filler: &[u8]| decodes_identically(&[&bytes[..tail.start], filler, &bytes[tail.end..]].concat());
         if is_ignored(&[]) && FILLERS.into_iter().all(is_ignored) {
             return Err(damaged("partly overwritten with zeros"));
         }
@@ -179,9 +182,9 @@ fn decode_samples(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, DecodeErro
 pub(super) fn truncate_at_damage(bytes: &[u8]) -> Vec<u8> {
     let layout = Layout::parse(bytes);
     let image = &bytes[..layout.end.unwrap_or(bytes.len())];
-    let zeros = |first: &Pass| Some(first.data.start + longest_zero_run(&image[first.data.start..])?.start);
+    let zero_run_start = |first: &Pass| Some(first.data.start + longest_zero_run(&image[first.data.start..])?.start);
     [
-        &image[..layout.passes.first().and_then(zeros).unwrap_or(image.len())],
+        &image[..layout.passes.first().and_then(zero_run_start).unwrap_or(image.len())],
         &END_OF_IMAGE,
     ]
     .concat()

@@ -7,8 +7,10 @@ use portcullis_domain::reading::TRANSMISSION_FULL;
 
 use super::Scan;
 
-/// `(lower limit for air, upper limit with the beam off)`, as pixel values.
-const BLANK_THRESHOLDS: (u16, u16) = (TRANSMISSION_FULL / 4 * 3, TRANSMISSION_FULL / 10);
+/// Brighter pixels count as air.
+const AIR_THRESHOLD: u16 = TRANSMISSION_FULL / 4 * 3;
+/// Darker pixels count as recorded while the beam was off.
+const BEAM_OFF_THRESHOLD: u16 = TRANSMISSION_FULL / 10;
 /// A blank column may have one faulty pixel per this many rows.
 const ROWS_PER_FAULTY_PIXEL: usize = 50;
 /// The width of air to leave on each side of the vehicle when cropping.
@@ -23,9 +25,9 @@ impl Scan {
         if excess == 0 {
             return 0..width;
         }
-        let air = (AIR_MARGIN_UM / column_um) as usize;
-        let right = self.blank_width((0..width).rev()).saturating_sub(air).min(excess);
-        let left = self.blank_width(0..width).saturating_sub(air).min(excess - right);
+        let margin_columns = (AIR_MARGIN_UM / column_um) as usize;
+        let right = self.blank_width((0..width).rev()).saturating_sub(margin_columns).min(excess);
+        let left = self.blank_width(0..width).saturating_sub(margin_columns).min(excess - right);
         left..width - right
     }
 
@@ -37,16 +39,16 @@ impl Scan {
     }
 
     /// Counts the blank columns from an edge inwards: first a black band, then air.
-    fn blank_width(&self, inwards: impl Iterator<Item = usize> + Clone) -> usize {
-        let band = self.black_band_width(inwards.clone());
-        let is_air = |column: &usize| self.column_mostly_matches(*column, |pixel| pixel > BLANK_THRESHOLDS.0);
-        band + inwards.skip(band).take_while(is_air).count()
+    fn blank_width(&self, columns_from_edge: impl Iterator<Item = usize> + Clone) -> usize {
+        let band = self.black_band_width(columns_from_edge.clone());
+        let is_air = |column: &usize| self.column_mostly_matches(*column, |pixel| pixel > AIR_THRESHOLD);
+        band + columns_from_edge.skip(band).take_while(is_air).count()
     }
 
-    /// Counts the black columns from an edge inwards, plus the two in which the beam ramps up.
-    fn black_band_width(&self, inwards: impl Iterator<Item = usize>) -> usize {
-        match inwards
-            .take_while(|column| self.column_mostly_matches(*column, |pixel| pixel < BLANK_THRESHOLDS.1))
+    /// Counts the black columns from an edge inwards, plus the two columns in which the beam ramps up.
+    fn black_band_width(&self, columns_from_edge: impl Iterator<Item = usize>) -> usize {
+        match columns_from_edge
+            .take_while(|column| self.column_mostly_matches(*column, |pixel| pixel < BEAM_OFF_THRESHOLD))
             .count()
         {
             0 => 0,

@@ -60,7 +60,8 @@ mod tests {
             assert_eq!(scan.strips_with(&geometry, None, None, &shared), scan.strips(&geometry));
         }
         assert_eq!(scan.container_count(&shared), 1);
-        // One entry for the rough scale, and one for the scale of a 40-foot high cube.
+        // One entry for the initial guess of the pixel size, and one for the pixel size that the size code 45G1
+        // implies.
         assert_eq!(shared.0.lock().unwrap().len(), 2);
     }
 }

@@ -13,7 +13,7 @@ const COLOUR_THRESHOLD: u16 = 6_000;
 const COLOURED_SHARE_MAX: f64 = 0.05;
 /// The widest coloured line that is interpolated, in pixels.
 const LINE_WIDTH_MAX: usize = 6;
-/// The minimum thickness of a bar, and of the air next to it, in pixels.
+/// The minimum thickness of a caption bar, and of the air next to it, in pixels.
 const BAR_THICKNESS_MIN: usize = 4;
 
 /// An edge of the image.
@@ -42,20 +42,20 @@ pub(super) fn to_greyscale(image: DynamicImage, findings: &mut Vec<Finding>) -> 
     if !coloured.contains(&true) {
         return Ok(pixels);
     }
-    let marked = || (0..coloured.len()).filter(|index| coloured[*index]);
-    let count = marked().count();
+    let coloured_indices = || (0..coloured.len()).filter(|index| coloured[*index]);
+    let count = coloured_indices().count();
     if count as f64 > COLOURED_SHARE_MAX * pixels.len() as f64 {
         return Err(ScanError::FalseColour);
     }
     let (mut left, mut right, mut solid_pixels) = (width, 0, 0);
-    for index in marked() {
+    for index in coloured_indices() {
         (left, right) = (left.min(index % width), right.max(index % width));
         match interpolate_across_line(&pixels, &coloured, width, index) {
             Some(value) => pixels[index] = value,
             None => solid_pixels += 1,
         }
     }
-    if let Some((first, last)) = marked().next().zip(marked().next_back()) {
+    if let Some((first, last)) = coloured_indices().next().zip(coloured_indices().next_back()) {
         let (top, bottom) = (first / width, last / width);
         let detail = format!(
             "coloured marks cover {count} pixels in columns {left} to {right}, rows {top} to {bottom}: {} in lines were \
@@ -75,8 +75,8 @@ fn grey_and_colour_mask<T: Copy>(channels: &[T], widen: impl Fn(T) -> u16) -> (V
         let [red, green, blue] = rgb.map(&widen);
         let (low, high) = (red.min(green), red.max(green));
         *coloured = high.max(blue) - low.min(blue) > COLOUR_THRESHOLD;
-        // Use the median channel, because a mean would turn chroma noise into grey levels that the file does not have.
-        // A coloured area could hide anything, so use its darkest channel.
+        // For a grey pixel, use the median channel, because a mean would turn chroma noise into grey levels that the
+        // file does not have. A coloured area could hide anything, so use its darkest channel.
         *pixel = if *coloured {
             low.min(blue)
         } else {
@@ -97,7 +97,7 @@ fn has_varying_alpha(image: &DynamicImage) -> bool {
 /// Interpolates a coloured pixel from the nearest grey pixels on opposite sides. Returns `None` if the coloured area is
 /// wider than [`LINE_WIDTH_MAX`] in every direction.
 fn interpolate_across_line(pixels: &[u16], coloured: &[bool], width: usize, index: usize) -> Option<u16> {
-    let nearest = |right: isize, down: isize| {
+    let nearest_grey = |right: isize, down: isize| {
         (1..=LINE_WIDTH_MAX).find_map(|steps| {
             let column = (index % width).checked_add_signed(right * steps.cast_signed())?;
             let row = (index / width).checked_add_signed(down * steps.cast_signed())?;
@@ -108,10 +108,10 @@ fn interpolate_across_line(pixels: &[u16], coloured: &[bool], width: usize, inde
     let spans = [(1, 0), (0, 1), (1, 1), (1, -1)]
         .into_iter()
         .filter_map(|(right, down)| {
-            let ((before, start_value), (after, other)) = (nearest(-right, -down)?, nearest(right, down)?);
+            let ((steps_before, start_value), (steps_after, end_value)) = (nearest_grey(-right, -down)?, nearest_grey(right, down)?);
             Some((
-                before + after,
-                (start_value * after + other * before) / (before + after),
+                steps_before + steps_after,
+                (start_value * steps_after + end_value * steps_before) / (steps_before + steps_after),
             ))
         });
     let (span, value) = spans.min_by_key(|(span, _)| *span)?;
@@ -171,9 +171,10 @@ impl Scan {
         if level.abs_diff(air) <= 2 * air_tolerance {
             return None;
         }
-        // Text covers less than two thirds of a line, and leaves some lines free.
+        // Text covers less than two thirds of any line of pixels in a bar. The bar therefore ends at the first line in
+        // which less than a third has the bar's grey level. Some lines of a bar have no text at all.
         let thickness = (0..=lines / 4).find(|depth| share_near_level(*depth, level, bar_tolerance) < 1.0 / 3.0)?;
-        let has_margin = (0..thickness).any(|depth| share_near_level(depth, level, bar_tolerance) > 0.98);
+        let has_line_without_text = (0..thickness).any(|depth| share_near_level(depth, level, bar_tolerance) > 0.98);
         // A side band without text is harmless padding added by the scanner.
         let has_text = (0..thickness.saturating_sub(BAR_THICKNESS_MIN))
             .any(|depth| share_near_level(depth, level, air / 4) < 0.98);
@@ -184,6 +185,6 @@ impl Scan {
         let air_min = if edge == Edge::Bottom { 0.5 } else { 0.85 };
         let borders_air =
             (1..=BAR_THICKNESS_MIN).all(|beyond| share_near_level(thickness + beyond, air, air_tolerance) >= air_min);
-        (thickness >= BAR_THICKNESS_MIN && has_margin && borders_air).then_some(thickness)
+        (thickness >= BAR_THICKNESS_MIN && has_line_without_text && borders_air).then_some(thickness)
     }
 }

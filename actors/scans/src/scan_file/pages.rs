@@ -8,7 +8,7 @@ use super::{ScanError, jpeg};
 
 const PNG_MAGIC: &[u8] = b"\x89PNG\r\n\x1a\n";
 const JPEG_MAGIC: &[u8] = b"\xff\xd8\xff";
-/// A TIFF file with more directories is rejected.
+/// A TIFF file with more image file directories (one per page or preview) is rejected.
 const DIRECTORIES_MAX: usize = 64;
 
 /// Rejects a file with an extra page, frame or appended image, and returns a finding for other unread content.
@@ -87,16 +87,16 @@ pub(crate) fn split_two_pages(bytes: &[u8]) -> Option<[Vec<u8>; 2]> {
     let first = tiff.first_directory_offset()?;
     let (_, linked) = tiff.directory(first)?;
     let entries = tiff.read_uint(first, tiff.entry_count_size())?;
-    let link = first + tiff.entry_count_size() + entries * (4 + 2 * tiff.offset_size);
+    let next_pointer_offset = first + tiff.entry_count_size() + entries * (4 + 2 * tiff.offset_size);
     let second = tiff
-        .read_uint(link, tiff.offset_size)
+        .read_uint(next_pointer_offset, tiff.offset_size)
         .filter(|second| linked == [*second])?;
     if tiff.directory(second)? != (false, Vec::new()) {
         return None;
     }
     let (mut first_page, mut second_page) = (bytes.to_vec(), bytes.to_vec());
-    first_page[link..][..tiff.offset_size].fill(0);
-    second_page.copy_within(link..link + tiff.offset_size, tiff.offset_size);
+    first_page[next_pointer_offset..][..tiff.offset_size].fill(0);
+    second_page.copy_within(next_pointer_offset..next_pointer_offset + tiff.offset_size, tiff.offset_size);
     Some([first_page, second_page])
 }
 
@@ -110,6 +110,7 @@ fn check_tiff_pages(bytes: &[u8]) -> Result<Option<Finding>, ScanError> {
         // An unreadable directory may be another page of a truncated file.
         let (is_preview, linked) = tiff.directory(offset).ok_or(ScanError::SeveralImages)?;
         directories.extend(linked);
+        // With several directories, the first must be the full image and all others must be previews.
         if directories.len() > DIRECTORIES_MAX || (directories.len() > 1 && is_preview == (visited == 0)) {
             return Err(ScanError::SeveralImages);
         }
@@ -155,10 +156,10 @@ impl<'a> Tiff<'a> {
 
     fn read_uint(self, offset: usize, size: usize) -> Option<usize> {
         let digits = self.bytes.get(offset..)?.get(..size)?.iter();
-        let push = |number: u64, byte: &u8| number << 8 | u64::from(*byte);
+        let append_byte = |number: u64, byte: &u8| number << 8 | u64::from(*byte);
         let number = match self.little_endian {
-            true => digits.rev().fold(0, push),
-            false => digits.fold(0, push),
+            true => digits.rev().fold(0, append_byte),
+            false => digits.fold(0, append_byte),
         };
         number.try_into().ok()
     }
@@ -183,14 +184,14 @@ impl<'a> Tiff<'a> {
             16 => 8,
             _ => return None,
         };
-        let (count, value) = (
+        let (count, value_offset) = (
             self.read_uint(entry + 4, self.offset_size)?,
             entry + 4 + self.offset_size,
         );
         let start = if count <= self.offset_size / size {
-            value
+            value_offset
         } else {
-            self.read_uint(value, self.offset_size)?
+            self.read_uint(value_offset, self.offset_size)?
         };
         (0..count)
             .map(|index| self.read_uint(start + index * size, size))
@@ -203,15 +204,15 @@ impl<'a> Tiff<'a> {
         let count = self.read_uint(at, self.entry_count_size())?;
         let (mut entry, mut is_preview, mut linked) = (at + self.entry_count_size(), false, Vec::new());
         for _ in 0..count {
-            let value = entry + 4 + self.offset_size;
+            let value_offset = entry + 4 + self.offset_size;
             match self.read_uint(entry, 2)? {
-                Self::SUBFILE_TYPE => is_preview = self.read_uint(value, 4)? & 1 == 1,
+                Self::SUBFILE_TYPE => is_preview = self.read_uint(value_offset, 4)? & 1 == 1,
                 // Multiple sub-directories are not supported.
                 Self::SUB_DIRECTORIES if self.read_uint(entry + 4, self.offset_size)? > 1 => return None,
-                Self::SUB_DIRECTORIES => linked.push(self.read_uint(value, self.offset_size)?),
+                Self::SUB_DIRECTORIES => linked.push(self.read_uint(value_offset, self.offset_size)?),
                 _ => {}
             }
-            entry = value + self.offset_size;
+            entry = value_offset + self.offset_size;
         }
         linked.extend(self.read_uint(entry, self.offset_size));
         linked.retain(|offset| *offset != 0);

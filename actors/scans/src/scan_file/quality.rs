@@ -1,24 +1,28 @@
 //! Defines the defects that prevent an image from counting as clean, and checks an image's grey range.
 //!
-//! Levels are fractions of the open-beam level. The limits have a safety factor of about two over the 169 real scans in
-//! `docs/measurements.md`.
+//! Grey levels are given as fractions of the level of air (the open beam). The limits have a safety factor of about two
+//! over the 169 real scans in `docs/measurements.md`.
 
 use std::ops::Range;
 
 use super::gaps::{covered_share, is_air};
 use super::{Scan, ScanError};
 
-/// Axles and corner posts stop the beam. The darkest 0.5 % of the pixels of real scans are below 0.06.
+/// Upper limit for the darkest 0.5 % of the pixels. In real scans they are below 0.06, because axles and corner posts
+/// stop the beam.
 const DARK_MAX: f64 = 0.12;
-/// The darkest 0.05 % of real scans are below 0.012. A higher black level hides objects in dense cargo.
+/// Upper limit for the black level, which is the level of the darkest 0.05 % of the pixels. In real scans it is below
+/// 0.012. A higher black level hides objects in dense cargo.
 const BLACK_MAX: f64 = 0.025;
-/// A higher black level is harmless if all but 2 % of the pixels are at least this many times as bright.
+/// A black level above `BLACK_MAX` is harmless if 98 % of the pixels are at least this many times as bright as it.
 const CONTRAST_MIN: f64 = 1.8;
-/// Real scans use all 256 levels. With 16, the analysis misses a block of lead.
+/// The minimum number of distinct grey levels. Real scans use all 256. With only 16, the analysis misses a block of
+/// lead.
 const LEVELS_MIN: usize = 48;
-/// The largest step between two grey levels that occur in the darker half of the range.
+/// The largest allowed step between consecutive grey levels of an image, within the darker half of the range.
 const GREY_STEP_MAX: f64 = 0.12;
-/// Container walls absorb a tenth of the beam, so most pixels under the roof are not saturated.
+/// The largest allowed share of pure white pixels under the roof. Container walls absorb a tenth of the beam, so most
+/// of those pixels should be darker.
 const SATURATED_SHARE_MAX: f64 = 0.75;
 /// The grey range is estimated from at least this many pixels.
 const SAMPLES_MIN: usize = 100_000;
@@ -100,17 +104,17 @@ impl Scan {
 /// Returns whether the upper rows of an image show a roof with mostly saturated pixels below it.
 fn is_overexposed(rows: &[&[u16]], columns: &[usize], air_level: u16, white: u16) -> bool {
     let mut has_roof = vec![false; columns.len()];
-    let (mut inside, mut saturated) = (0, 0);
-    // Skip lines that span the whole image, since they cannot be a roof.
+    let (mut pixels_under_roof, mut saturated) = (0, 0);
+    // Skip rows that are dark across the whole width of the image, since they cannot be a roof.
     for row in rows
         .iter()
         .filter(|row| covered_share(columns.iter().map(|column| &row[*column]), air_level) < 0.98)
     {
         for (column, has_roof) in columns.iter().zip(&mut has_roof) {
             *has_roof |= !is_air(row[*column], air_level);
-            inside += usize::from(*has_roof);
+            pixels_under_roof += usize::from(*has_roof);
             saturated += usize::from(*has_roof && row[*column] == white);
         }
     }
-    inside * 5 > rows.len() * columns.len() && saturated as f64 > SATURATED_SHARE_MAX * inside as f64
+    pixels_under_roof * 5 > rows.len() * columns.len() && saturated as f64 > SATURATED_SHARE_MAX * pixels_under_roof as f64
 }

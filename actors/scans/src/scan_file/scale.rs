@@ -1,8 +1,8 @@
 //! Derives a scan's pixel size from the container that it shows.
 //!
 //! Pixels are not square, because their width depends on the vehicle's speed. Length and height are therefore scaled to
-//! the nominal size separately, and the aspect ratio is a poor indicator of that size. The door frame is used instead,
-//! since it has the same depth on every container.
+//! the container's nominal size separately. For the same reason, the aspect ratio is a poor way to tell a 20-foot
+//! container from a 40-foot container. The door frame is used instead, since it has the same depth on every container.
 
 use portcullis_detectors::radiography::{Corners, HEIGHT_MAX_UM, LENGTH_MAX_UM, Outline, PITCH_UM, SizeType};
 use portcullis_domain::reading::TRANSMISSION_FULL;
@@ -11,20 +11,22 @@ use super::{Geometry, OutlineCache, Pitch, Scan, ScanError};
 
 /// The `(length, height)` initially assumed for the image in order to locate the container.
 const ASSUMED_VEHICLE_SIZE_UM: (u32, u32) = (17_000_000, 4_400_000);
-/// A door frame of about 15 cm is 2.5 % of a 20-foot container and 1.25 % of a 40-foot container. This threshold
-/// separates the two. An end frame deeper than `DOOR_SHARE_MAX` is a reefer unit.
+/// A container counts as 20-foot if its door frame takes up at least this share of its length. A door frame of about 15
+/// cm is 2.5 % of a 20-foot container and 1.25 % of a 40-foot container.
 const DOOR_SHARE_20FT_MIN: f64 = 0.018;
+/// An end frame that takes up a larger share of the length is a refrigeration unit, not a door.
 const DOOR_SHARE_MAX: f64 = 0.042;
-/// The search region for an end frame: its depth as a fraction of the length, and (below) its rows as fractions of the
-/// height.
+/// How far from each end to search for the frame, as a fraction of the container's length.
 const END_SEARCH_DEPTH: f64 = 0.06;
+/// The first and last row to search for the frame, as fractions of the container's height, measured from the roof.
 const END_SEARCH_ROWS: (f64, f64) = (0.05, 0.25);
 /// A 40-foot container fills at least this share of the image width. Otherwise the image would be longer than any
 /// vehicle.
 const WIDTH_SHARE_40FT_MIN: f64 = 0.45;
-/// Assumptions for a container with one end outside the image:
-/// `(maximum visible fraction of its length, maximum pixel width-to-height ratio)`.
-const PARTIAL_VIEW_LIMITS: (f64, f64) = (0.85, 2.0);
+/// If one end of a container is outside the image, at most this share of its length is assumed to be visible.
+const PARTIAL_VIEW_LENGTH_SHARE_MAX: f64 = 0.85;
+/// If one end of a container is outside the image, pixels are assumed to be at most this many times as wide as high.
+const PARTIAL_VIEW_PIXEL_ASPECT_MAX: f64 = 2.0;
 /// A container that fills this share of the image width has both ends outside the image.
 const CROPPED_SHARE: f64 = 0.98;
 
@@ -91,7 +93,7 @@ impl Scan {
             true => column_mm,
             false if columns >= CROPPED_SHARE * f64::from(self.width) => return Err(ScanError::Cropped),
             // Scaling the visible part to the nominal length would make it look like the whole container.
-            false => (PARTIAL_VIEW_LIMITS.0 * column_mm).min(PARTIAL_VIEW_LIMITS.1 * row_mm),
+            false => (PARTIAL_VIEW_LENGTH_SHARE_MAX * column_mm).min(PARTIAL_VIEW_PIXEL_ASPECT_MAX * row_mm),
         };
         Ok([column_mm, row_mm].map(|mm| (mm * 1_000.0).round() as u32))
     }
@@ -110,11 +112,11 @@ impl Scan {
     }
 
     fn rough_pitch(&self) -> Pitch {
-        let rough = |whole_um: u32, pixels: u32| (whole_um / pixels).clamp(*PITCH_UM.start(), *PITCH_UM.end());
+        let spacing_um = |whole_um: u32, pixels: u32| (whole_um / pixels).clamp(*PITCH_UM.start(), *PITCH_UM.end());
         Pitch {
-            column_um: rough(ASSUMED_VEHICLE_SIZE_UM.0, self.exposed_width())
-                .min(rough(LENGTH_MAX_UM as u32, self.width)),
-            row_um: rough(ASSUMED_VEHICLE_SIZE_UM.1, self.height),
+            column_um: spacing_um(ASSUMED_VEHICLE_SIZE_UM.0, self.exposed_width())
+                .min(spacing_um(LENGTH_MAX_UM as u32, self.width)),
+            row_um: spacing_um(ASSUMED_VEHICLE_SIZE_UM.1, self.height),
         }
     }
 
@@ -190,11 +192,11 @@ fn container_size([top_left, top_right, _, bottom_left]: &Corners) -> (f64, f64)
 /// Returns the height of the profile's peak relative to its last value, and the peak's width at a quarter of that
 /// height.
 fn peak(profile: &[f64]) -> (f64, f64) {
-    let Some((top, highest)) = profile.iter().enumerate().max_by(|a, b| a.1.total_cmp(b.1)) else {
+    let Some((peak_index, highest)) = profile.iter().enumerate().max_by(|a, b| a.1.total_cmp(b.1)) else {
         return (0.0, 0.0);
     };
     let height = highest - profile[profile.len() - 1];
-    let high = |value: &&f64| **value > highest - 0.75 * height;
-    let width = profile[..top].iter().rev().take_while(high).count() + profile[top..].iter().take_while(high).count();
+    let is_within_peak = |value: &&f64| **value > highest - 0.75 * height;
+    let width = profile[..peak_index].iter().rev().take_while(is_within_peak).count() + profile[peak_index..].iter().take_while(is_within_peak).count();
     (height, width as f64)
 }

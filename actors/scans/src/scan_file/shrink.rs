@@ -30,18 +30,19 @@ fn gzipped(file: &[u8], bytes_max: usize) -> Option<Vec<u8>> {
     encoder.finish().ok()
 }
 
-/// Re-encodes the image as PNG, replacing each block of pixels that the analysis would bin with its mean. The
-/// dimensions and pixel size are unchanged.
+/// Re-encodes the image as PNG. The analysis downsamples (bins) a large image by averaging blocks of pixels. Filling
+/// each block with its mean therefore leaves the analysed pixels the same, and compresses better. The dimensions and
+/// pixel size are unchanged.
 fn binned(file: &[u8]) -> Option<Vec<u8>> {
     let (scan, (width, height)) = Scan::decode(file, &mut Vec::new()).ok()?;
     // Re-encoding a damaged file would hide the damage.
     if scan.defect.is_some() {
         return None;
     }
-    let source = |index: u32, size: u32| (index / scan.binning).min(size - 1) as usize;
+    let binned_index = |index: u32, size: u32| (index / scan.binning).min(size - 1) as usize;
     let mut samples = Vec::with_capacity(2 * width as usize * height as usize);
-    for row in (0..height).map(|index| scan.row(source(index, scan.height))) {
-        (0..width).for_each(|index| samples.extend(row[source(index, scan.width)].to_ne_bytes()));
+    for row in (0..height).map(|index| scan.row(binned_index(index, scan.height))) {
+        (0..width).for_each(|index| samples.extend(row[binned_index(index, scan.width)].to_ne_bytes()));
     }
     let mut png = Vec::new();
     let encoder = PngEncoder::new_with_quality(&mut png, CompressionType::Level(2), FilterType::Paeth);

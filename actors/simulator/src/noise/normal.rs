@@ -28,8 +28,8 @@ fn density(x: f64) -> f64 {
 
 impl Layers {
     fn new() -> Self {
-        let tail = libm::sqrt(std::f64::consts::FRAC_PI_2) * libm::erfc(TAIL_START / std::f64::consts::SQRT_2);
-        let area = TAIL_START * density(TAIL_START) + tail;
+        let tail_area = libm::sqrt(std::f64::consts::FRAC_PI_2) * libm::erfc(TAIL_START / std::f64::consts::SQRT_2);
+        let area = TAIL_START * density(TAIL_START) + tail_area;
         let mut widths = [0.0; LAYERS + 1];
         widths[0] = area / density(TAIL_START);
         widths[1] = TAIL_START;
@@ -105,10 +105,10 @@ mod tests {
         let mut values: Vec<f64> = (0..n).map(|_| normal.draw(&mut rng)).collect();
         values.sort_by(f64::total_cmp);
         for limit in [-4.0_f64, -3.7, -3.0, -1.0, -0.1, 0.0, 0.5, 2.0, 3.5, 3.7, 4.2] {
-            let share = 0.5 * libm::erfc(-limit / std::f64::consts::SQRT_2);
-            let expected = share * f64::from(n);
+            let probability_below = 0.5 * libm::erfc(-limit / std::f64::consts::SQRT_2);
+            let expected = probability_below * f64::from(n);
             let actual = values.partition_point(|value| *value < limit) as f64;
-            let sigma = (expected * (1.0 - share)).sqrt();
+            let sigma = (expected * (1.0 - probability_below)).sqrt();
             assert!(
                 (actual - expected).abs() < 4.5 * sigma,
                 "below {limit}: {actual} of {expected}"

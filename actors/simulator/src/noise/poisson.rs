@@ -9,6 +9,7 @@ pub(super) struct Poisson {
     mean: f64,
     /// Set only for the multiplication method.
     exp_neg_mean: f64,
+    // The remaining fields are the constants of the PTRS algorithm, named as in Hörmann's paper.
     a: f64,
     b: f64,
     inverse_alpha: f64,
@@ -58,15 +59,15 @@ impl Poisson {
             let us = 0.5 - libm::fabs(u);
             let k = (2.0 * a / us + b) * u + mean + 0.43;
             if us >= 0.07 && v <= self.v_r {
-                // `k` is above 0 this close to the mean, so truncation equals `floor`.
+                // This branch is taken only near the mean, where `k` is positive, so truncation equals `floor`.
                 return k as u64;
             }
             let k = libm::floor(k);
             if k < 0.0 || (us < 0.013 && v > us) {
                 continue;
             }
-            let left = libm::log(v * self.inverse_alpha / (a / (us * us) + b));
-            if left <= k * libm::log(mean) - mean - log_factorial(k) {
+            let log_scaled_v = libm::log(v * self.inverse_alpha / (a / (us * us) + b));
+            if log_scaled_v <= k * libm::log(mean) - mean - log_factorial(k) {
                 return k as u64;
             }
         }

@@ -1,4 +1,4 @@
-//! Resolves the timestamps in a portal's daily file, which often lack a date and a time zone.
+//! Resolves the timestamps in a radiation portal's daily log file, which often lack a date and a time zone.
 
 use jiff::civil::{Date, Time};
 use jiff::tz::{Offset, TimeZone};
@@ -10,8 +10,8 @@ use crate::record::names::date_in;
 const MINUTE_MS: i64 = 60_000;
 const HOUR_MS: i64 = 60 * MINUTE_MS;
 const DAY_MS: i64 = 24 * HOUR_MS;
-/// A larger backward jump means that a new day has started. A smaller jump is a clock correction or the end of daylight
-/// saving time.
+/// If the time of day jumps back by more than this, a new day has started. A smaller jump is a clock correction or the
+/// end of daylight saving time.
 const STEP_BACK_MAX_MS: i64 = 2 * HOUR_MS;
 /// A portal's clock may be this far ahead of the file server's.
 const CLOCK_LEAD_MAX_MS: i64 = 2 * HOUR_MS;
@@ -145,14 +145,14 @@ impl Clock {
     /// Infers the date of the file's first line.
     fn first_date(&self, zone: &TimeZone, modified_ms: i64) -> Option<Date> {
         let (first, latest) = (self.first?, self.latest?);
-        let limit = zone.to_datetime(Timestamp::from_millisecond(modified_ms.saturating_add(CLOCK_LEAD_MAX_MS)).ok()?);
+        let latest_plausible = zone.to_datetime(Timestamp::from_millisecond(modified_ms.saturating_add(CLOCK_LEAD_MAX_MS)).ok()?);
         let Some(name_date) = self.date_in_name else {
-            return add_days(limit.date(), -latest.day - i64::from(latest.raw.time > limit.time()));
+            return add_days(latest_plausible.date(), -latest.day - i64::from(latest.raw.time > latest_plausible.time()));
         };
         // A file may start with the last lines of the previous day. Assume so if those lines would otherwise be in the
         // future, or if most of the file would fall after the date in its name.
-        let starts_early = first.raw.ms_of_day() > DAY_MS - MIDNIGHT_MARGIN_MS
-            && (name_date.to_datetime(first.raw.time) > limit || latest.ms_since(first) > DAY_MS / 2);
-        add_days(name_date, -i64::from(starts_early))
+        let starts_on_previous_day = first.raw.ms_of_day() > DAY_MS - MIDNIGHT_MARGIN_MS
+            && (name_date.to_datetime(first.raw.time) > latest_plausible || latest.ms_since(first) > DAY_MS / 2);
+        add_days(name_date, -i64::from(starts_on_previous_day))
     }
 }

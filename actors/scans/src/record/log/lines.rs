@@ -12,17 +12,17 @@ pub(super) struct Lines {
     form: UnicodeForm,
     /// The fallback encoding for lines that are not valid UTF-8.
     fallback_encoding: &'static Encoding,
-    partial: Vec<u8>,
+    partial_line: Vec<u8>,
     completed_lines: u64,
     follows_cr: bool,
 }
 
 impl Lines {
-    pub(super) fn new(head: &[u8], legacy: Option<&'static Encoding>) -> Self {
+    pub(super) fn new(head: &[u8], legacy_encoding: Option<&'static Encoding>) -> Self {
         Self {
             form: DetectedEncoding::detect(head).form,
-            fallback_encoding: legacy.unwrap_or(WINDOWS_1252),
-            partial: Vec::new(),
+            fallback_encoding: legacy_encoding.unwrap_or(WINDOWS_1252),
+            partial_line: Vec::new(),
             completed_lines: 0,
             follows_cr: false,
         }
@@ -31,17 +31,17 @@ impl Lines {
     /// Calls `emit` with the number and text of each line that these bytes complete.
     pub(super) fn push(&mut self, bytes: &[u8], mut emit: impl FnMut(u64, &str)) {
         for &byte in bytes {
-            self.partial.push(byte);
-            let unit = match (self.form, self.partial.as_chunks::<2>()) {
+            self.partial_line.push(byte);
+            let code_unit = match (self.form, self.partial_line.as_chunks::<2>()) {
                 (UnicodeForm::Utf8, _) => u16::from(byte),
                 (UnicodeForm::Utf16Little, ([.., pair], [])) => u16::from_le_bytes(*pair),
                 (UnicodeForm::Utf16Big, ([.., pair], [])) => u16::from_be_bytes(*pair),
                 _ => continue,
             };
-            let (is_cr, is_lf) = (unit == u16::from(b'\r'), unit == u16::from(b'\n'));
+            let (is_cr, is_lf) = (code_unit == u16::from(b'\r'), code_unit == u16::from(b'\n'));
             if std::mem::replace(&mut self.follows_cr, is_cr) && is_lf {
-                self.partial.clear();
-            } else if is_cr || is_lf || self.partial.len() >= LINE_BYTES_MAX {
+                self.partial_line.clear();
+            } else if is_cr || is_lf || self.partial_line.len() >= LINE_BYTES_MAX {
                 self.flush(&mut emit);
                 self.completed_lines += u64::from(is_cr || is_lf);
             }
@@ -53,15 +53,15 @@ impl Lines {
         let encoding = match self.form {
             UnicodeForm::Utf16Little => UTF_16LE,
             UnicodeForm::Utf16Big => UTF_16BE,
-            UnicodeForm::Utf8 if std::str::from_utf8(&self.partial).is_ok() => UTF_8,
+            UnicodeForm::Utf8 if std::str::from_utf8(&self.partial_line).is_ok() => UTF_8,
             UnicodeForm::Utf8 => self.fallback_encoding,
         };
-        let (text, _) = encoding.decode_without_bom_handling(&self.partial);
+        let (text, _) = encoding.decode_without_bom_handling(&self.partial_line);
         // A power cut leaves zeros, and DOS programs end a file with Ctrl-Z.
         let text = text.trim_matches(['\r', '\n', '\u{feff}', '\0', '\u{1a}']);
         if !text.trim().is_empty() {
             emit(self.completed_lines + 1, text);
         }
-        self.partial.clear();
+        self.partial_line.clear();
     }
 }

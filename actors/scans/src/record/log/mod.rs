@@ -1,5 +1,5 @@
-//! Reads device logs, which are files that a device appends records to: a portal's daily file, or the CSV table of a
-//! weighbridge or camera.
+//! Reads device logs, which are files that a device appends records to: a radiation portal's daily file, or the CSV
+//! table of a weighbridge or camera.
 //!
 //! The records do not depend on how the bytes are divided into reads, and their ids do not depend on the file's name.
 
@@ -38,7 +38,7 @@ enum Format {
     Csv(Box<CsvLog>),
 }
 
-/// One pass or row of a log.
+/// One record of a log: a vehicle's pass through a portal, or a CSV row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogRecord {
     /// The 1-based number of the record's first line.
@@ -75,8 +75,8 @@ impl LogReader {
         self.lines.push(bytes, |number, text| self.format.push(number, text));
     }
 
-    /// Removes and returns the finished records. Call this only at end of file, because the last line's date may be
-    /// inferred from `modified_ms`.
+    /// Removes and returns the finished records. Call this only after pushing everything that the file contains so far,
+    /// because the date of the last line pushed may be inferred from `modified_ms`, the file's modification time.
     pub fn take_records(&mut self, modified_ms: u64) -> Vec<LogRecord> {
         match &mut self.format {
             Format::Portal(log) => log.take_records(modified_ms),

@@ -1,4 +1,5 @@
-//! Writes the counts of a pass as an N42-2012 record. A change to the output gives resubmitted passes a new revision.
+//! Writes the counts of a vehicle's pass through a radiation portal as an N42-2012 record. If this output changes, a
+//! pass that is submitted again counts as a new revision of its record.
 
 use std::fmt::Write as _;
 
@@ -6,9 +7,11 @@ use jiff::Timestamp;
 use portcullis_domain::id::Digest;
 
 const SAMPLE_MS: u64 = 200;
-/// A neutron line covers a second. Its counts are spread over the gamma samples, because the interpreter expects both in each sample.
+/// A line of neutron counts in the portal's log covers one second, which is this many gamma samples. Its counts are
+/// spread over those samples, because the interpreter expects gamma and neutron counts in each sample.
 const SAMPLES_PER_NEUTRON_LINE: u32 = 5;
-/// The averaging time of a background. In recorded files, unrounded gamma rates are multiples of 0.05 counts/s.
+/// The time over which the portal averages a background, in seconds. Inferred from recorded files, whose unrounded
+/// gamma rates are multiples of 0.05 counts/s, or one count in 20 s.
 const BACKGROUND_S: u64 = 20;
 const DETECTORS: usize = 4;
 
@@ -46,8 +49,8 @@ struct Measurement {
 }
 
 impl DetectorBank<'_> {
-    /// Converts background rates to counts. The portal rounds rates down, which would make a few neutrons per second
-    /// look like a source, so this adds 0.5 counts/s for every active detector.
+    /// Converts background rates to counts. The portal rounds rates down. Against such an understated background, a
+    /// normal few neutrons per second would look like a source, so this adds 0.5 counts/s for every active detector.
     fn background_counts(&self) -> Option<[u64; DETECTORS]> {
         let rates = self.background?;
         Some(std::array::from_fn(|detector| {
@@ -104,10 +107,10 @@ impl PassCounts {
     }
 
     pub(super) fn to_n42(&self, start_ms: u64) -> String {
-        let share =
-            |count: u32, part| count / SAMPLES_PER_NEUTRON_LINE + u32::from(part < count % SAMPLES_PER_NEUTRON_LINE);
-        let spread = |line: Counts| (0..SAMPLES_PER_NEUTRON_LINE).map(move |part| line.map(|count| share(count, part)));
-        let neutron = Vec::from_iter(self.neutron.iter().copied().flat_map(spread));
+        let count_in_sample =
+            |count: u32, sample_index| count / SAMPLES_PER_NEUTRON_LINE + u32::from(sample_index < count % SAMPLES_PER_NEUTRON_LINE);
+        let spread_over_samples = |line: Counts| (0..SAMPLES_PER_NEUTRON_LINE).map(move |sample_index| line.map(|count| count_in_sample(count, sample_index)));
+        let neutron = Vec::from_iter(self.neutron.iter().copied().flat_map(spread_over_samples));
         let banks = [
             DetectorBank {
                 category: "Gamma",

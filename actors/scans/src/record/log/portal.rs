@@ -1,4 +1,4 @@
-//! Divides the daily file of a Rapiscan or TSA portal into passes.
+//! Divides the daily log file of a Rapiscan or TSA radiation portal into passes, one per vehicle.
 //!
 //! Each line has a tag, values and a time. `docs/reference/device-files.md` lists the tags.
 
@@ -52,6 +52,7 @@ struct Pass {
     line: u64,
     start: Option<LineTime>,
     latest_sample: Option<LineTime>,
+    /// The pass's lines as written in the file, preceded by the latest background lines.
     original: String,
     counts: PassCounts,
     alarms: BTreeSet<&'static str>,
@@ -80,14 +81,14 @@ impl<'a> Line<'a> {
         });
         // After a crash, a new line may be appended directly to a truncated line, so also look for alarm tags mid-line.
         let is_count = |cell: &&str| cell.parse::<u32>().is_ok();
-        let is_embedded = |tag| {
+        let appears_mid_line = |tag| {
             cells
                 .windows(6)
                 .any(|rest| rest[0].ends_with(tag) && rest[1..5].iter().all(is_count))
         };
         let alarm = ALARMS
             .into_iter()
-            .find(|(tag, _)| cells[0].starts_with(tag) || is_embedded(*tag));
+            .find(|(tag, _)| cells[0].starts_with(tag) || appears_mid_line(*tag));
         Self {
             tag: cells[0],
             counts,
@@ -120,8 +121,8 @@ impl PortalLog {
 
     pub(super) fn push(&mut self, line_number: u64, text: &str) {
         let line = Line::parse(text);
-        // A truncated alarm line belongs to the open pass, but ends with the timestamp of the line appended after the
-        // crash.
+        // If a crash cut an alarm line short, the next line was appended directly to it. The alarm belongs to the open
+        // pass, but the timestamp is that of the appended line, so it must not advance the clock.
         let may_be_truncated = self.open_pass.is_some() && ALARMS.iter().any(|(tag, _)| line.tag.starts_with(tag));
         if let Some(time) = line
             .time
@@ -182,8 +183,8 @@ impl PortalLog {
         let backgrounds = || self.neutron_background.iter().chain(&self.gamma_background);
         let original = String::from_iter(backgrounds().flat_map(|background| [background.text.as_str(), "\n"]));
         Pass {
-            // The times and counts of these three lines do not recur on another day, so the id can omit the date, which
-            // is uncertain.
+            // The id is a hash of the two background lines and the first line of the pass. Their times and counts do
+            // not recur on another day, so the id can omit the date, which is uncertain.
             id: record_id("pass", &format!("{original}{text}")),
             line: line_number,
             start: None,

@@ -1,4 +1,5 @@
-//! Reads each row of a CSV table as a record, with the columns as its elements.
+//! Reads each row of a CSV table as a record. Each cell becomes a tree node named after its column, so that a mapping's
+//! paths can select it.
 //!
 //! `portcullis_documents::table` is not used because it needs the whole file and rejects it if any row is invalid.
 //! Here, an invalid row never affects other rows.
@@ -19,7 +20,8 @@ pub(super) struct CsvLog {
     header: Option<Header>,
     /// The first line number and the text of a row whose quoted cell continues on the next line.
     partial_row: Option<(u64, String)>,
-    /// The identity of the previous row, and the number of consecutive rows before it with the same identity.
+    /// The text that identifies the previous row (see `add_record`), and how many rows directly before it had the same
+    /// text. The count gives repeated rows distinct ids.
     previous: (String, u64),
     finished: Vec<LogRecord>,
 }
@@ -157,8 +159,8 @@ impl CsvLog {
             return;
         };
         let row = header.row(cells);
-        // Identify a row by its ticket number if possible, so that a corrected row updates the same record. Include the
-        // time, because devices reuse ticket numbers.
+        // Identify a row by the device's own id (its ticket number) if possible, so that a corrected row updates the
+        // same record. Include the time, because devices reuse ticket numbers.
         let ticket = row.as_ref().ok().and_then(|row| {
             Some(format!(
                 "{}@{}",
@@ -174,9 +176,9 @@ impl CsvLog {
         } else {
             0
         };
-        let no_values = || "the mapped columns of the row are empty; check the device's export".to_owned();
+        let empty_row_problem = || "the mapped columns of the row are empty; check the device's export".to_owned();
         let unmatched_paths = row.as_ref().ok().map(|row| mapping.unmatched_paths(row));
-        let record = row.and_then(|row| mapping.apply(&row).ok_or_else(no_values));
+        let record = row.and_then(|row| mapping.apply(&row).ok_or_else(empty_row_problem));
         let mut record = Record {
             unmatched_paths,
             id: Some(record_id("row", &format!("{identity}#{repeats}"))),

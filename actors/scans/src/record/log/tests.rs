@@ -65,7 +65,7 @@ fn codes(pass: &LogRecord) -> Vec<FindingCode> {
 }
 
 /// Returns the content of the record's normalised file or, if there is none, its problems.
-fn outcome(record: &Record) -> String {
+fn measurement_or_problems(record: &Record) -> String {
     match record.measurements.first() {
         Some(file) => String::from_utf8(file.content.clone()).unwrap(),
         None => record.problems.join("; "),
@@ -74,7 +74,7 @@ fn outcome(record: &Record) -> String {
 
 #[test]
 fn findings_match_recorded_alarms_with_or_without_dates() {
-    for (name, date, alarms) in [("S2-C0-NONE", "2016-05-31", false), ("S2-C3-NORM2", "2016-06-01", true)] {
+    for (name, date, has_alarm) in [("S2-C0-NONE", "2016-05-31", false), ("S2-C3-NORM2", "2016-06-01", true)] {
         let Some(text) = read_external_xz(&format!("portal-rapiscan/{name}.csv.xz")) else {
             return;
         };
@@ -90,14 +90,14 @@ fn findings_match_recorded_alarms_with_or_without_dates() {
             assert!(pass.files()[0] == undated.files()[0], "line {}", pass.line);
             assert_eq!(
                 (!pass.record.alarms.is_empty(), pass.record.problems.len()),
-                (alarms, 0)
+                (has_alarm, 0)
             );
             let (mut found, evidence) = (codes(pass), evidence(pass));
             found.retain(|code| *code != FindingCode::BackgroundSuppressed);
             let expected = [FindingCode::GammaAlarm, FindingCode::GammaUnexplained];
             assert_eq!(
                 found,
-                if alarms { &expected[..] } else { &[] },
+                if has_alarm { &expected[..] } else { &[] },
                 "{:?}",
                 evidence.findings
             );
@@ -108,11 +108,11 @@ fn findings_match_recorded_alarms_with_or_without_dates() {
 
 #[test]
 fn preserves_counts_and_distinguishes_neutron_source_from_rounded_background() {
-    for (neutrons, per_second, alarms) in [("NS,1,1,0,1", 3, false), ("NA,12,14,16,18", 60, true)] {
-        let second = format!("{neutrons},10:00:01\n{}", "GS,70,70,70,70,10:00:01\n".repeat(5));
+    for (neutrons, per_second, has_alarm) in [("NS,1,1,0,1", 3, false), ("NA,12,14,16,18", 60, true)] {
+        let lines_of_one_second = format!("{neutrons},10:00:01\n{}", "GS,70,70,70,70,10:00:01\n".repeat(5));
         let text = format!(
             "NB,0,0,0,0,10:00:00\nGB,350,350,350,350,10:00:00\n{}GX\n",
-            second.repeat(8)
+            lines_of_one_second.repeat(8)
         );
         let pass = &read(text, "")[0];
         let samples = Recording::read(&pass.files()[0].content).unwrap().samples;
@@ -122,8 +122,8 @@ fn preserves_counts_and_distinguishes_neutron_source_from_rounded_background() {
             .map(|detector| detector.counts)
             .sum();
         assert_eq!(total, 8 * (1400 + per_second));
-        assert_eq!(codes(pass), Vec::from_iter(alarms.then_some(FindingCode::NeutronAlarm)));
-        assert_eq!(pass.record.alarms == ["the portal's neutron alarm"], alarms);
+        assert_eq!(codes(pass), Vec::from_iter(has_alarm.then_some(FindingCode::NeutronAlarm)));
+        assert_eq!(pass.record.alarms == ["the portal's neutron alarm"], has_alarm);
     }
 }
 
@@ -198,7 +198,7 @@ fn a_table_is_read_in_any_encoding_and_with_any_separator() {
         let rows = read(bytes, WEIGHBRIDGE_MAPPING);
         let found = rows
             .iter()
-            .map(|row| format!("{} {:?} {}", row.line, row.record.containers, outcome(&row.record)));
+            .map(|row| format!("{} {:?} {}", row.line, row.record.containers, measurement_or_problems(&row.record)));
         assert_eq!(
             Vec::from_iter(found),
             [r#"4 ["MSKU1234565"] {"gross_kg":31000}"#, r#"7 [] {"gross_kg":24500}"#]
@@ -226,8 +226,8 @@ fn mass_is_parsed_or_rejected_without_affecting_next_row() {
             format!("time;box;Größe (kg)\n{NOON};;{cell}\n{NOON};;30000\n"),
             &format!("{WEIGHBRIDGE_MAPPING}{setting}"),
         );
-        assert!(outcome(&rows[0].record).contains(expected), "{cell}: {rows:?}");
-        assert_eq!(outcome(&rows[1].record), r#"{"gross_kg":30000}"#);
+        assert!(measurement_or_problems(&rows[0].record).contains(expected), "{cell}: {rows:?}");
+        assert_eq!(measurement_or_problems(&rows[1].record), r#"{"gross_kg":30000}"#);
     }
 }
 
@@ -257,12 +257,12 @@ fn camera_records_normalise_identically_from_csv_xml_and_json() {
             document(format!("<r><at>{NOON}</at><no>{number}</no></r>")),
             document(format!(r#"{{"at": "{NOON}", "no": "{number}"}}"#)),
         ];
-        assert_eq!(records.each_ref().map(outcome), [expected; 3]);
+        assert_eq!(records.each_ref().map(measurement_or_problems), [expected; 3]);
     }
     let list = document(format!(
         r#"{{"reads": [{{"at": "{NOON}"}}, {{"at": "2026-03-01T13:00Z"}}]}}"#
     ));
-    assert!(outcome(&list).contains("several times"));
+    assert!(measurement_or_problems(&list).contains("several times"));
 }
 
 proptest! {
@@ -271,7 +271,7 @@ proptest! {
     #[test]
     fn fuzzed_log_yields_same_valid_records_for_any_chunk_size(
         is_table in any::<bool>(),
-        chunk in 1..40_usize,
+        chunk_size in 1..40_usize,
         edits in prop::collection::vec((any::<prop::sample::Index>(), 0..6_usize, "[-+,;:.\"\r\n GANXZTe0-9é\\x00]{0,5}"), 1..6),
     ) {
         let portal = pass_lines("23-59-59", "GA") + &pass_lines("9999-12-30 00:00:09", "NA");
@@ -280,7 +280,7 @@ proptest! {
             let at = at.index(bytes.len());
             bytes.splice(at..(at + removed).min(bytes.len()), inserted.bytes());
         }
-        let records = read_in_chunks(&bytes, "log", WEIGHBRIDGE_MAPPING, NOON, chunk);
+        let records = read_in_chunks(&bytes, "log", WEIGHBRIDGE_MAPPING, NOON, chunk_size);
         prop_assert_eq!(&records, &read_in_chunks(&bytes, "log", WEIGHBRIDGE_MAPPING, NOON, bytes.len()));
         for entry in records.unwrap_or_default() {
             let is_reported = !entry.record.problems.is_empty() || !entry.record.alarms.is_empty();
