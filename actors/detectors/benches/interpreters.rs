@@ -1,4 +1,5 @@
-//! Benchmarks each interpreter on one container. A lane's actor cannot handle other messages during this time.
+//! Benchmarks each interpreter on one container. The time matters because the actor that runs a scanning lane cannot
+//! handle other messages while it interprets a reading.
 //!
 //! Run with `cargo bench -p portcullis-detectors --bench interpreters`. Gamma spectra have a separate benchmark,
 //! `radiation`.

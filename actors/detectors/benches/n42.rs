@@ -1,5 +1,6 @@
-//! Benchmarks N42.42 parsing on a pass of 24 samples from 8 germanium detectors, in both editions, with and without
-//! `CountedZeroes` compression. Also uses a recorded pass if the test data is available.
+//! Benchmarks N42.42 parsing on a vehicle's pass through a radiation portal: 24 samples from 8 germanium detectors.
+//! Covers the 2006 and 2012 editions of the format, with and without `CountedZeroes` compression. Also uses a recorded
+//! pass if the test data is available.
 //!
 //! Run with `cargo bench -p portcullis-detectors --bench n42`, with `PORTCULLIS_TEST_DATA` set to the test data
 //! directory. The `anchor` row is a baseline that counts newlines in the same bytes with memchr.
@@ -31,10 +32,10 @@ fn documents() -> Vec<(String, Vec<u8>)> {
         } else {
             "all channels"
         };
-        let old = documents::n42_2006(&mut rng, SAMPLES, DETECTORS, CHANNELS, compress_zeros);
-        let new = documents::n42_2012(&mut rng, SAMPLES, DETECTORS, CHANNELS, compress_zeros);
-        documents.push((format!("2006, {form}"), old.into_bytes()));
-        documents.push((format!("2012, {form}"), new.into_bytes()));
+        let xml_2006 = documents::n42_2006(&mut rng, SAMPLES, DETECTORS, CHANNELS, compress_zeros);
+        let xml_2012 = documents::n42_2012(&mut rng, SAMPLES, DETECTORS, CHANNELS, compress_zeros);
+        documents.push((format!("2006, {form}"), xml_2006.into_bytes()));
+        documents.push((format!("2012, {form}"), xml_2012.into_bytes()));
     }
     let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(std::path::PathBuf::from);
     match root.and_then(|root| std::fs::read(root.join("n42/passthrough.n42")).ok()) {

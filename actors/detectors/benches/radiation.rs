@@ -1,7 +1,8 @@
 //! Benchmarks rebinning one second of germanium portal data (8 detectors, 4 samples, 16,384 channels), and nuclide
 //! identification at the end of the pass.
 //!
-//! Run with `cargo bench -p portcullis-detectors --bench radiation`. Both start after 8 s of a pass with a potash load.
+//! Run with `cargo bench -p portcullis-detectors --bench radiation`. Each benchmark starts with an interpreter that has
+//! already received the first 8 s of a passing load of potash.
 #![allow(clippy::unwrap_used, missing_docs, reason = "benchmarks may panic")]
 
 use criterion::{Criterion, criterion_group, criterion_main};
@@ -14,12 +15,12 @@ const CHANNELS: usize = 16_384;
 const KEV_PER_CHANNEL: f64 = 0.1875;
 
 /// Generates a sample of `real_s` seconds: a background that falls with energy, plus `lines` given as (keV, counts).
-fn sample(real_s: f64, slot: usize, lines: &[(f64, u32)]) -> RadiationSample {
+fn sample(real_s: f64, seed: usize, lines: &[(f64, u32)]) -> RadiationSample {
     let mut counts: Vec<u32> = (0..CHANNELS)
         .map(|channel| {
             // Deterministic pseudo-random counts, denser at low energies.
             let mean = real_s * 0.35 * (-(channel as f64) / 1_500.0).exp();
-            let pseudo_random = (channel * 7_919 + slot * 104_729) % 1_000;
+            let pseudo_random = (channel * 7_919 + seed * 104_729) % 1_000;
             mean as u32 + u32::from((pseudo_random as f64) < mean.fract() * 1_000.0)
         })
         .collect();
@@ -48,11 +49,11 @@ fn sample(real_s: f64, slot: usize, lines: &[(f64, u32)]) -> RadiationSample {
 }
 
 fn germanium_portal(criterion: &mut Criterion) {
-    let empty = [sample(60.0, 0, &[])];
-    let background = SpectralBackground::measured(&Detector::HPGE, &empty).unwrap();
+    let background_samples = [sample(60.0, 0, &[])];
+    let background = SpectralBackground::measured(&Detector::HPGE, &background_samples).unwrap();
     templates_of(&Detector::HPGE);
     let samples: Vec<RadiationSample> = (0..36)
-        .map(|slot| sample(0.25, slot, &[(1_460.8, 12), (185.7, 6)]))
+        .map(|seed| sample(0.25, seed, &[(1_460.8, 12), (185.7, 6)]))
         .collect();
     let mut primed = SpectralInterpreter::new(Some(background), None, PLANNED_SECONDS);
     for sample in &samples[..32] {

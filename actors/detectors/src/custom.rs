@@ -1,4 +1,5 @@
-//! Aggregates the scores and gas concentrations from a custom sensor. The policy later converts them into weights.
+//! Aggregates the scores and gas concentrations from a custom sensor. The policy later converts them into weights of
+//! evidence.
 
 use portcullis_domain::air::CarbonDioxideResult;
 use portcullis_domain::evidence::{Ability, Score, Weights};
@@ -9,12 +10,12 @@ use portcullis_domain::reading::ScoreReading;
 
 use crate::Interpretation;
 
-/// Tracks the highest score and worst quality in a pass, so that a later clean reading never cancels an alarm or a
-/// fault.
+/// Tracks the highest score and the worst detection capability in a pass, so that a later clean reading never cancels
+/// an alarm or a fault.
 #[derive(Debug, Clone, Default)]
 pub struct ScoreInterpreter {
     highest_score: Option<Score>,
-    worst_ability: Option<Ability>,
+    worst_capability: Option<Ability>,
     /// The worst reading of each gas.
     pub(crate) gases: Vec<GasReading>,
 }
@@ -23,10 +24,10 @@ impl ScoreInterpreter {
     /// Adds a reading and returns the interpretation of the pass so far.
     pub fn push(&mut self, reading: &ScoreReading) -> Interpretation {
         self.highest_score = self.highest_score.max(reading.score);
-        self.worst_ability = self.worst_ability.max(Some(reading.ability));
+        self.worst_capability = self.worst_capability.max(Some(reading.ability));
         Interpretation {
             weights: Weights::ZERO,
-            ability: self.worst_ability.unwrap_or(reading.ability),
+            ability: self.worst_capability.unwrap_or(reading.ability),
             findings: Vec::new(),
         }
     }
@@ -53,8 +54,9 @@ impl ScoreInterpreter {
             findings.push(Finding::new(FindingCode::CarbonDioxideHigh, "people", detail));
         }
         if carbon_dioxide == CarbonDioxideResult::Explained {
-            // Drop the zero score of an earlier outdoor-air sample, which would count as evidence that nobody is
-            // inside.
+            // The declared goods explain the carbon dioxide, so it cannot show whether people are inside. An earlier
+            // sample at the outdoor level may have scored zero. Drop that score, because it would count as evidence
+            // that nobody is inside.
             self.highest_score.take_if(|earlier| earlier.0 == 0);
         }
         Interpretation {
@@ -100,6 +102,7 @@ mod tests {
             interpreter.push(&ScoreReading { score, ability }).ability
         };
         assert_eq!(push(Some(900), Ability::Clear), Ability::Clear);
+        // `Shielded` marks an inconclusive reading, here a sensor fault.
         assert_eq!(push(None, Ability::Shielded), Ability::Shielded);
         assert_eq!(push(Some(-5), Ability::Clear), Ability::Shielded);
         assert_eq!(interpreter.score(), Some(Score(900)));

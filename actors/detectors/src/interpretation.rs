@@ -4,11 +4,11 @@ use portcullis_domain::evidence::{Ability, Weights};
 use portcullis_domain::finding::Finding;
 
 /// Maximum absolute weight that any interpreter in this crate gives a threat family, in milli-decibans: a likelihood
-/// ratio of 10,000. The models are simple, so larger values would only reflect model error. The ledger's limit is
-/// wider, to allow for better characterised sensors.
+/// ratio of 10,000. The models are simple, so larger values would only reflect model error. The ledger, which records
+/// the evidence, accepts larger weights to allow for better characterised sensors.
 pub const WEIGHT_CAP: i32 = 40_000;
 
-/// One source's assessment of one container.
+/// The assessment of one container by one source of evidence, such as a sensor or the manifest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Interpretation {
     /// Weight of evidence for each threat family, in milli-decibans.

@@ -1,5 +1,5 @@
-//! Dispatches a device's readings to the interpreter for its modality. Used by lanes and by the tools that evaluate
-//! them.
+//! Dispatches a device's readings to the interpreter for its modality. Used by the scanning lanes and by the evaluation
+//! tools.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Modality, Score};
@@ -23,14 +23,14 @@ pub struct DeclaredContainer<'a> {
     pub equipment: &'a EquipmentId,
 }
 
-/// Incrementally interprets one device's readings during one pass.
+/// Incrementally interprets one device's readings during one pass of a container through a lane.
 #[derive(Debug, Clone)]
 pub enum Interpreter {
     /// A radiation portal. Its interpreter is created on the first sample, once the background is known.
     Radiation {
         /// Background samples, taken with no vehicle present.
         backgrounds: Vec<RadiationSample>,
-        /// `None` until the first sample of the pass.
+        /// The interpreter for the current pass, or `None` until the first sample arrives.
         running: Option<PortalInterpreter>,
     },
     /// A weighbridge. A later weighing in the same pass replaces an earlier one.
@@ -83,8 +83,8 @@ impl Interpreter {
         }
     }
 
-    /// Adds a background or blank measured before the pass. Backgrounds are ignored once the first vehicle sample has
-    /// arrived.
+    /// Adds a radiation background, or a trace detector's analysis of a blank swab, measured before the pass.
+    /// Backgrounds are ignored once the first vehicle sample has arrived.
     pub fn push_background(&mut self, content: &ReadingContent) {
         match (self, content) {
             (Self::Radiation { backgrounds, .. }, ReadingContent::RadiationBackground(sample)) => {
@@ -107,11 +107,11 @@ impl Interpreter {
             (Self::Weighbridge, ReadingContent::Weighing(weighing)) => {
                 Some(weighbridge::interpret(weighing, declared.manifest))
             }
-            (Self::Ocr { seen }, ReadingContent::Recognition(recognition)) => {
-                if seen.len() < ocr::READS_MAX {
-                    seen.push(recognition.clone());
+            (Self::Ocr { seen: recognitions }, ReadingContent::Recognition(recognition)) => {
+                if recognitions.len() < ocr::READS_MAX {
+                    recognitions.push(recognition.clone());
                 }
-                Some(ocr::interpret(seen, declared.equipment, declared.manifest))
+                Some(ocr::interpret(recognitions, declared.equipment, declared.manifest))
             }
             (Self::Nqr(interpreter), ReadingContent::Nqr(waveform)) => {
                 // The coil senses only nearby goods, so a negative result must not lower the container's risk.

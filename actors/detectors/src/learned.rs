@@ -43,12 +43,12 @@ impl LearnedModel {
 
     /// Returns the earliest cluster version in which every node can read this model.
     pub fn min_version(&self) -> Version {
-        let records_training = match self {
+        let describes_training_data = match self {
             Self::Manifest(model) => model.has_training_data(),
             Self::Image(model) if model.has_post_v0_3_parts() => return Version::V4,
             Self::Image(model) => model.has_training_ranges(),
         };
-        if records_training { Version::V3 } else { Version::V1 }
+        if describes_training_data { Version::V3 } else { Version::V1 }
     }
 
     /// Serialises the model.

@@ -1,5 +1,5 @@
-//! Converts raw detector readings into evidence: a weight for each threat family. Start with `Interpreter`, which
-//! dispatches readings to the per-detector modules.
+//! Converts raw detector readings into evidence: a weight (a log-likelihood ratio) for each threat family. Start with
+//! `Interpreter`, which dispatches readings to the per-detector modules.
 //!
 //! The code is pure: no I/O, clock or randomness. A reading is interpreted once, on the node that received it. The
 //! result is recorded with the interpreter's name and version, so replicas never recompute it. Floats are used only

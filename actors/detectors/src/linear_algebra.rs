@@ -2,7 +2,8 @@
 
 use multiversion::multiversion;
 
-/// Independent accumulators. The fixed order of a single floating-point sum would prevent vectorisation.
+/// Number of independent accumulators. With a single accumulator, the floating-point additions would have to run in
+/// order, which prevents vectorisation.
 const SIMD_LANES: usize = 8;
 
 /// Returns the sum of the element-wise products of three equal-length slices.
@@ -41,10 +42,10 @@ impl Cholesky {
     /// Returns the index of the first row whose pivot is below `min_pivot` or not finite.
     pub fn with_min_pivot(mut rows: Vec<Vec<f64>>, min_pivot: f64) -> Result<Self, usize> {
         for i in 0..rows.len() {
-            let (above, rest) = rows.split_at_mut(i);
+            let (earlier_rows, rest) = rows.split_at_mut(i);
             let row = rest.first_mut().ok_or(i)?;
-            for (column, above) in above.iter().enumerate() {
-                row[column] = (row[column] - dot(&row[..column], above)) / above[column];
+            for (column, earlier_row) in earlier_rows.iter().enumerate() {
+                row[column] = (row[column] - dot(&row[..column], earlier_row)) / earlier_row[column];
             }
             let pivot = row[i] - dot(&row[..i], &row[..i]);
             if !(pivot.is_finite() && pivot >= min_pivot) {

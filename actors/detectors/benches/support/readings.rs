@@ -27,7 +27,7 @@ pub fn banana_manifest() -> Manifest {
 pub fn radiation(rng: &mut TestRng, real_s: f64, detectors: usize, channels: usize) -> RadiationSample {
     let kev_per_channel = 3_000.0 / channels as f64;
     let real_time_us = (real_s * 1e6) as u64;
-    let mut all: Vec<DetectorCounts> = (0..detectors)
+    let mut detector_counts: Vec<DetectorCounts> = (0..detectors)
         .map(|number| {
             let mut counts: Vec<u32> = (0..channels)
                 .map(|channel| {
@@ -54,7 +54,7 @@ pub fn radiation(rng: &mut TestRng, real_s: f64, detectors: usize, channels: usi
             }
         })
         .collect();
-    all.push(DetectorCounts {
+    detector_counts.push(DetectorCounts {
         name: "N".to_owned(),
         kind: RadiationKind::Neutron,
         live_time_us: real_time_us,
@@ -65,7 +65,7 @@ pub fn radiation(rng: &mut TestRng, real_s: f64, detectors: usize, channels: usi
     });
     RadiationSample {
         real_time_us,
-        detectors: all,
+        detectors: detector_counts,
     }
 }
 
@@ -74,7 +74,7 @@ pub fn radiation(rng: &mut TestRng, real_s: f64, detectors: usize, channels: usi
 pub fn magnetic_profile(rng: &mut TestRng, samples: usize) -> MagneticProfile {
     const EARTH: [f64; 3] = [18e6, 2e6, -44e6];
     const NOISE_PT: f64 = 200.0;
-    let strength = EARTH.iter().map(|part| part * part).sum::<f64>().sqrt();
+    let earth_field_pt = EARTH.iter().map(|part| part * part).sum::<f64>().sqrt();
     let dipoles: [([f64; 3], [f64; 3]); 4] = [
         ([-3.0, 0.0, 1.0], [120.0, 10.0, -270.0]),
         ([0.0, 0.0, 2.5], [16.0, 0.0, -36.0]),
@@ -91,13 +91,13 @@ pub fn magnetic_profile(rng: &mut TestRng, samples: usize) -> MagneticProfile {
             let field = |front: f64| {
                 let dipole_field = |(source, moment): &([f64; 3], [f64; 3])| {
                     let r = [-(front - source[0]), y - source[1], z - source[2]];
-                    let square: f64 = r.iter().map(|part| part * part).sum();
-                    let along: f64 = r.iter().zip(moment).map(|(r, m)| r * m).sum();
+                    let distance_squared: f64 = r.iter().map(|part| part * part).sum();
+                    let r_dot_moment: f64 = r.iter().zip(moment).map(|(r, m)| r * m).sum();
                     let axis =
-                        |axis: usize| 1e5 * (3.0 * r[axis] * along / square - moment[axis]) / (square * square.sqrt());
-                    (0..3).map(|index| axis(index) * EARTH[index] / strength).sum::<f64>()
+                        |axis: usize| 1e5 * (3.0 * r[axis] * r_dot_moment / distance_squared - moment[axis]) / (distance_squared * distance_squared.sqrt());
+                    (0..3).map(|index| axis(index) * EARTH[index] / earth_field_pt).sum::<f64>()
                 };
-                strength + dipoles.iter().map(dipole_field).sum::<f64>()
+                earth_field_pt + dipoles.iter().map(dipole_field).sum::<f64>()
             };
             let values = positions.iter().zip(&drift);
             sensors.push(MagneticSensor {
@@ -119,16 +119,16 @@ pub fn magnetic_profile(rng: &mut TestRng, samples: usize) -> MagneticProfile {
     }
 }
 
-/// Generates an NQR echo train at the RDX frequency: 48 samples per echo at 100 kHz, one echo every 500 us. The
-/// reference is 20 echoes long.
+/// Generates an NQR echo train at the RDX frequency: 48 samples per echo at 100 kHz, one echo every 500 us. The noise
+/// reference recording is as long as 20 echoes.
 pub fn nqr_waveform(rng: &mut TestRng, echoes: u32) -> NqrWaveform {
     const SAMPLES_PER_ECHO: u32 = 48;
     let mut samples = |count: u32| -> Vec<Iq> {
-        let count_of = |value: f64| (4_000.0 * value) as i32;
+        let to_adc_counts = |value: f64| (4_000.0 * value) as i32;
         (0..count)
             .map(|_| Iq {
-                i: count_of(rng.normal()),
-                q: count_of(rng.normal()),
+                i: to_adc_counts(rng.normal()),
+                q: to_adc_counts(rng.normal()),
             })
             .collect()
     };
@@ -153,7 +153,7 @@ pub fn nqr_waveform(rng: &mut TestRng, echoes: u32) -> NqrWaveform {
 pub fn image(pitch_um: u32) -> Vec<ImageStrip> {
     let columns = 6_460_000 / pitch_um;
     let rows = 2_400_000 / pitch_um;
-    let air = 200_000 / pitch_um;
+    let air_rows = 200_000 / pitch_um;
     let pixel = |column: u32, row: u32| {
         let metres = |value: u32| f64::from(value) * f64::from(pitch_um) / 1e6;
         let (x, y) = (metres(column), metres(row));
@@ -178,7 +178,7 @@ pub fn image(pitch_um: u32) -> Vec<ImageStrip> {
                 height: rows,
                 column_um: pitch_um,
                 row_um: pitch_um,
-                container_rows: Some(RowRange { first: air, end: rows }),
+                container_rows: Some(RowRange { first: air_rows, end: rows }),
                 energies: vec![EnergyImage {
                     endpoint_kev: 6_000,
                     references: None,
@@ -192,7 +192,8 @@ pub fn image(pitch_um: u32) -> Vec<ImageStrip> {
         .collect()
 }
 
-/// Generates a blank and a cocaine swab in positive polarity, each with 1,500 points and an instrument alarm.
+/// Generates ion mobility analyses of a blank swab and of a cocaine swab, in positive polarity. Each has 1,500 points
+/// and an instrument alarm.
 pub fn swabs() -> Vec<IonMobility> {
     const EXPECTED_NS: u64 = 12_000_000;
     let swab = |purpose: SwabPurpose, peaks: &[(f64, f64)]| {

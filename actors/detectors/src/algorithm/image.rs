@@ -5,7 +5,8 @@ use portcullis_domain::reading::{EnergyImage, ImageStrip, TRANSMISSION_FULL};
 
 use crate::radiography::{Corners, RadiographyInterpreter, View};
 
-/// Maximum pixels per image, summed over all energies. A lane's limit per sensor is lower.
+/// Maximum pixels per image, summed over all energies. A scanning lane applies its own, lower limit to the data from
+/// each sensor.
 pub const PIXELS_MAX: usize = 32 << 20;
 
 /// A whole transmission image.
@@ -89,19 +90,19 @@ impl Image {
             .containers
             .iter()
             .find(|container| column.midpoint(right) < container[0] + container[2]);
-        let whole = [0, 0, self.columns as u32, 0];
-        let [first, roof, length, _] = *enclosing.or(self.containers.last()).unwrap_or(&whole);
+        let whole_image = [0, 0, self.columns as u32, 0];
+        let [left, roof, length, _] = *enclosing.or(self.containers.last()).unwrap_or(&whole_image);
         let from_front = match self.front_at_left {
-            true => column.saturating_sub(first),
-            false => (first + length).saturating_sub(right),
+            true => column.saturating_sub(left),
+            false => (left + length).saturating_sub(right),
         };
         let metres = |pixels: u32, axis: usize| f64::from(pixels) * f64::from(self.pitch_um[axis]) / 1e6;
-        let rows_from = match self.view {
+        let row_label = match self.view {
             View::Side => "below the roof",
             View::Above => "from the left wall",
         };
         format!(
-            "{:.2} x {:.2} m at {:.2} m from the front, {:.2} m {rows_from} (pixels {column},{row} to {right},{bottom})",
+            "{:.2} x {:.2} m at {:.2} m from the front, {:.2} m {row_label} (pixels {column},{row} to {right},{bottom})",
             metres(width, 0),
             metres(height, 1),
             metres(from_front, 0),

@@ -49,7 +49,7 @@ pub struct Algorithm {
 pub enum Input {
     /// An X-ray image.
     Image(Image),
-    /// The opaque readings of a custom sensor, in order.
+    /// The readings of a custom sensor, in order. They are opaque: only the model can interpret their bytes.
     Readings(Vec<Vec<u8>>),
 }
 
@@ -146,8 +146,9 @@ impl Input {
 }
 
 impl Algorithm {
-    /// Converts a model's result into evidence. The evidence refers to the same readings as `sensor`, and its `Ability`
-    /// is never better than the sensor's.
+    /// Converts a model's result into evidence. `sensor` is the evidence of the sensor that supplied the model's input.
+    /// The new evidence refers to the same readings, and never claims a better detection capability than the sensor
+    /// had.
     pub fn evidence(&self, sensor: &Evidence, result: Result<(&Input, Output), Failure>) -> Evidence {
         let (sample, sensor_ability) = sensor
             .final_step()
@@ -215,8 +216,8 @@ impl Algorithm {
 
 /// Adds the algorithms' evidence to the sensors' evidence. For opaque readings, the algorithm's evidence replaces the
 /// sensor's and inherits its findings.
-pub fn merge(evidence: &mut Vec<Evidence>, scored: Vec<Evidence>) {
-    for mut incoming in scored {
+pub fn merge(evidence: &mut Vec<Evidence>, algorithm_evidence: Vec<Evidence>) {
+    for mut incoming in algorithm_evidence {
         let same_source = |existing: &&mut Evidence| {
             (existing.modality, &existing.readings) == (incoming.modality, &incoming.readings)
         };

@@ -99,23 +99,23 @@ fn evidence_records_raw_score_and_region_positions() {
             score: 0.5,
         }],
     };
-    let imager = sensor_evidence(Modality::Radiography, Ability::Degraded);
-    let evidence = algorithm().evidence(&imager, Ok((&input, output)));
+    let scanner_evidence = sensor_evidence(Modality::Radiography, Ability::Degraded);
+    let evidence = algorithm().evidence(&scanner_evidence, Ok((&input, output)));
     evidence.check().unwrap();
     assert_eq!(
         (evidence.score, &*evidence.interpreter),
         (Some(Score(1_250_000)), "cargo/7")
     );
-    assert_eq!((&evidence.readings, evidence.digest), (&imager.readings, imager.digest));
+    assert_eq!((&evidence.readings, evidence.digest), (&scanner_evidence.readings, scanner_evidence.digest));
     assert_eq!(evidence.final_step().unwrap().ability, Ability::Degraded);
-    let place = ImageRegion::parse(&evidence.findings[1].finding.detail).unwrap();
-    assert_eq!(place.pixels, Some([1_000, 60, 40, 15]));
-    assert_eq!((place.from_front_mm, place.below_roof_mm), (2_600, 1_000));
-    assert_eq!((place.width_mm, place.height_mm), (400, 300));
+    let region = ImageRegion::parse(&evidence.findings[1].finding.detail).unwrap();
+    assert_eq!(region.pixels, Some([1_000, 60, 40, 15]));
+    assert_eq!((region.from_front_mm, region.below_roof_mm), (2_600, 1_000));
+    assert_eq!((region.width_mm, region.height_mm), (400, 300));
 }
 
 #[test]
-fn failure_or_invalid_score_gives_shielded_evidence_with_cause() {
+fn failure_or_invalid_score_gives_inconclusive_evidence_with_cause() {
     let input = Input::Readings(vec![vec![1]]);
     let scored = |score| {
         let regions = Vec::new();

@@ -12,13 +12,14 @@ use multiversion::multiversion;
 /// Evaluates the three Anderson functions at `w`.
 #[inline(always)]
 fn anderson_functions(w: f64) -> [f64; 3] {
-    let square = 1.0 + w * w;
-    let first = 1.0 / (square * square * square.sqrt());
+    let distance_squared = 1.0 + w * w;
+    let first = 1.0 / (distance_squared * distance_squared * distance_squared.sqrt());
     [first, first * w, first * w * w]
 }
 
-/// Evaluates the Anderson functions after orthonormalisation over the whole line. Their inner products are 35 pi/128, 5
-/// pi/128 and 3 pi/128 for powers 0, 2 and 4 of w. Gram-Schmidt removes the third function's component along the first.
+/// Evaluates the Anderson functions after orthonormalisation over the whole line. The product of two of the original
+/// functions has a power of w as its numerator. For the powers 0, 2 and 4, it integrates to 35 pi/128, 5 pi/128 and 3
+/// pi/128 respectively. Gram-Schmidt removes the third function's component along the first.
 pub(super) fn orthonormal(w: f64) -> [f64; 3] {
     use std::f64::consts::PI;
     let [first, second, third] = anderson_functions(w);
@@ -66,16 +67,16 @@ impl PassingDipole {
     }
 
     /// Fills `columns` with the noise-normalised field of a unit moment along each axis, for each container position.
-    /// `nearest` is the position at closest approach. Positions are in metres.
-    pub(super) fn field(&self, nearest: f64, positions: &[f64], inverse_noise: &[f64], columns: [&mut [f64]; 3]) {
-        write_field(self, nearest, positions, inverse_noise, columns);
+    /// `closest_position` is the position at closest approach. Positions are in metres.
+    pub(super) fn field(&self, closest_position: f64, positions: &[f64], inverse_noise: &[f64], columns: [&mut [f64]; 3]) {
+        write_field(self, closest_position, positions, inverse_noise, columns);
     }
 }
 
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
 fn write_field(
-    passing: &PassingDipole,
-    nearest: f64,
+    dipole: &PassingDipole,
+    closest_position: f64,
     positions: &[f64],
     inverse_noise: &[f64],
     columns: [&mut [f64]; 3],
@@ -83,12 +84,12 @@ fn write_field(
     let PassingDipole {
         coefficients,
         closest_distance,
-    } = passing;
+    } = dipole;
     let [x, y, z] = columns;
     let values = x.iter_mut().zip(y).zip(z);
     for ((((x, y), z), position), inverse_noise) in values.zip(positions).zip(inverse_noise) {
         let [first, second, third] =
-            anderson_functions((nearest - position) / closest_distance).map(|function| function * inverse_noise);
+            anderson_functions((closest_position - position) / closest_distance).map(|function| function * inverse_noise);
         let [field_x, field_y, field_z] = coefficients.map(|row| row[0] * first + row[1] * second + row[2] * third);
         (*x, *y, *z) = (field_x, field_y, field_z);
     }

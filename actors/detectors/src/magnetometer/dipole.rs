@@ -1,4 +1,7 @@
 //! Fits dipoles at candidate positions and greedily searches a profile for the strongest ones.
+//!
+//! A `Gradient` is a preprocessed magnetic profile. Its nuisance subspace holds the signals that fits ignore, such as
+//! the vehicle's field. A dipole's explained power is the amount by which it reduces the sum of squared residuals.
 
 use super::gradient::{Gradient, MIN_OBSERVABLE_FRACTION, Position};
 use super::nuisance::{Gram, ProjectedColumns};
@@ -27,17 +30,17 @@ pub(super) struct Fit {
 /// A candidate position and the sensor response to a dipole there.
 pub(super) struct Candidate {
     pub(super) position: Position,
-    pub(super) dipole: ProjectedColumns,
+    pub(super) response: ProjectedColumns,
     pub(super) gram: Gram,
 }
 
 impl Candidate {
     pub(super) fn new(gradient: &Gradient, position: Position) -> Self {
-        let dipole = gradient.project(gradient.dipole_response(position));
+        let response = gradient.project(gradient.dipole_response(position));
         Self {
             position,
-            gram: gradient.gram(&dipole),
-            dipole,
+            gram: gradient.gram(&response),
+            response,
         }
     }
 
@@ -49,7 +52,7 @@ impl Candidate {
     /// Fits the dipole to the residual of `gradient`. The candidate must come from `base`, and `gradient` must be
     /// `base` with further dipoles removed.
     fn refit(&self, base: &Gradient, gradient: &Gradient) -> Fit {
-        Fit::from_gram(&gradient.updated_gram(base, &self.gram, &self.dipole.columns))
+        Fit::from_gram(&gradient.updated_gram(base, &self.gram, &self.response.columns))
     }
 }
 
@@ -172,22 +175,23 @@ pub(super) fn find_dipoles(base: &Gradient, candidates: &[Candidate]) -> (Vec<Di
         positions.push(position);
         residual = next_residual;
         if positions.len() > 1 {
-            for moved in 0..positions.len() {
-                let mut others = positions.clone();
-                let start = others.swap_remove(moved);
-                (positions[moved], _) = refine(
-                    &without_dipoles(base, &positions, moved),
+            for index in 0..positions.len() {
+                let mut other_positions = positions.clone();
+                let start = other_positions.swap_remove(index);
+                (positions[index], _) = refine(
+                    &without_dipoles(base, &positions, index),
                     start,
-                    &others,
+                    &other_positions,
                     MAX_ITERATIONS,
                 );
             }
+            // No dipole has the index `usize::MAX`, so all of them are removed.
             residual = without_dipoles(base, &positions, usize::MAX);
         }
     }
     let misfit = residual.misfit().max(1.0);
-    let dipoles = (0..positions.len()).filter_map(|number| {
-        let (position, isolated) = (positions[number], without_dipoles(base, &positions, number));
+    let dipoles = (0..positions.len()).filter_map(|index| {
+        let (position, isolated) = (positions[index], without_dipoles(base, &positions, index));
         let (moment, power) = Candidate::new(&isolated, position).fit().best_moment()?;
         Some(Dipole {
             position,
@@ -248,7 +252,7 @@ fn best_next_position(
 /// Returns the profile with every dipole removed except the one at index `except`.
 fn without_dipoles(base: &Gradient, positions: &[Position], except: usize) -> Gradient {
     let mut gradient = base.clone();
-    for (_, position) in positions.iter().enumerate().filter(|(number, _)| *number != except) {
+    for (_, position) in positions.iter().enumerate().filter(|(index, _)| *index != except) {
         gradient.remove_dipole(*position);
     }
     gradient

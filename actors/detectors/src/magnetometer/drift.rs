@@ -1,19 +1,22 @@
-//! Filters out per-sensor drift, which common-mode removal does not cancel.
+//! Filters out the drift of individual sensors, which remains after the signal that all sensors share (the common mode)
+//! has been removed.
 //!
 //! Real sensor noise is mostly a random walk. Over a few metres it resembles a dipole, causing false detections if
-//! white noise is assumed. The walk's step size is estimated from the profile itself. The measurement and the templates
-//! are then both whitened by subtracting the prediction of a steady-state Kalman filter for a random walk in white
-//! noise.
+//! white noise is assumed. The walk's step size is estimated from the profile itself. The measurement and the modelled
+//! dipole responses are then both whitened by subtracting the prediction of a steady-state Kalman filter for a random
+//! walk in white noise.
 
 /// The median of a squared standard normal variable.
 const CHI_SQUARED_MEDIAN: f64 = 0.455;
-/// The variance ratio of lag-two to lag-one fourth differences is 2 for a random walk and 1 for white noise. A ratio
-/// below this threshold could be due to chance.
+/// Drift is detected by taking fourth differences twice: over every second sample (lag two) and over consecutive
+/// samples (lag one). The ratio of the two variances is 2 for a random walk and 1 for white noise. A ratio below this
+/// threshold could be due to chance.
 const MIN_VARIANCE_RATIO: f64 = 1.3;
-/// The variance of a fourth difference of a random walk, in squared steps.
+/// The variance of a fourth difference of a random walk, as a multiple of the variance of one step.
 const WALK_VARIANCE_FACTOR: f64 = 20.0;
-/// Minimum step size, in picotesla. A slower walk changes less over two metres than the field of a 1 A m2 dipole.
-/// Vehicle model errors then dominate, and the filter would amplify them.
+/// The filter is used only if the walk's step size is at least this many picotesla. With smaller steps, the drift over
+/// two metres is weaker than the field of a 1 A m2 dipole. Vehicle model errors then dominate, and the filter would
+/// amplify them.
 const MIN_STEP_PT: f64 = 3_000.0;
 
 /// A whitening filter for a random walk.
@@ -39,15 +42,15 @@ impl DriftFilter {
         // Common-mode removal also removed one sensor's share of the variance.
         let sensors = (residual.len() / samples) as f64;
         let retained_fraction = if sensors > 1.0 { 1.0 - 1.0 / sensors } else { 1.0 };
-        // A strong dipole inflates the lag-two variance long before the lag-one variance. Cap the estimate so that it
-        // is not mistaken for drift.
+        // A strong dipole inflates the lag-two variance far more than the lag-one variance. Cap the estimate, so that
+        // the dipole is not mistaken for drift.
         let step_variance = (lag_two - lag_one).min(lag_one) / WALK_VARIANCE_FACTOR / retained_fraction;
-        let white = median(noise.iter().map(|noise| noise * noise).collect())?;
-        let predicted = 0.5 * (step_variance + (step_variance * step_variance + 4.0 * step_variance * white).sqrt());
-        let gain = predicted / (predicted + white);
+        let white_variance = median(noise.iter().map(|noise| noise * noise).collect())?;
+        let prediction_variance = 0.5 * (step_variance + (step_variance * step_variance + 4.0 * step_variance * white_variance).sqrt());
+        let gain = prediction_variance / (prediction_variance + white_variance);
         (step_variance >= MIN_STEP_PT.powi(2)).then(|| Self {
             gain,
-            prediction_sigma: predicted.sqrt(),
+            prediction_sigma: prediction_variance.sqrt(),
         })
     }
 
@@ -61,20 +64,20 @@ impl DriftFilter {
     }
 
     /// Returns the noise of a value after whitening, given its original white noise.
-    pub(super) fn whitened_noise(self, white: f64) -> f64 {
-        white.hypot(self.prediction_sigma)
+    pub(super) fn whitened_noise(self, white_sigma: f64) -> f64 {
+        white_sigma.hypot(self.prediction_sigma)
     }
 }
 
 /// Estimates the variance of fourth differences at `lag`. Uses the median, so that the load's smooth field has little
 /// effect.
 fn fourth_difference_variance(values: &[f64], samples: usize, lag: usize) -> Option<f64> {
-    let squared = |run: &[f64]| {
-        let weighted = run.iter().step_by(lag).zip([1.0, -4.0, 6.0, -4.0, 1.0]);
+    let squared = |window: &[f64]| {
+        let weighted = window.iter().step_by(lag).zip([1.0, -4.0, 6.0, -4.0, 1.0]);
         weighted.map(|(value, weight)| value * weight).sum::<f64>().powi(2)
     };
-    let runs = values.chunks(samples).flat_map(|row| row.windows(4 * lag + 1));
-    Some(median(runs.map(squared).collect())? / CHI_SQUARED_MEDIAN)
+    let windows = values.chunks(samples).flat_map(|row| row.windows(4 * lag + 1));
+    Some(median(windows.map(squared).collect())? / CHI_SQUARED_MEDIAN)
 }
 
 fn median(mut values: Vec<f64>) -> Option<f64> {
@@ -92,10 +95,10 @@ mod tests {
 
     /// Generates a random walk plus white noise. `step` is relative to the white noise.
     fn noisy_random_walk(step: f64) -> Vec<f64> {
-        let (mut noise, mut level) = (TestRng(9), 0.0);
+        let (mut rng, mut level) = (TestRng(9), 0.0);
         let next = |_| {
-            level += step * noise.normal();
-            WHITE_PT * (level + noise.normal())
+            level += step * rng.normal();
+            WHITE_PT * (level + rng.normal())
         };
         (0..SAMPLES).map(next).collect()
     }

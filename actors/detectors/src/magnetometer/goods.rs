@@ -13,8 +13,9 @@ pub(super) enum ExpectedIron {
     Unlimited,
 }
 
-/// Chapters of the Harmonised System that are or contain iron in any amount: 72, 73 iron and steel; 82 tools; 83 articles of
-/// base metal; 84, 85 machines and electrical goods; 86 to 89 vehicles; 93 arms; 26 ores and slag.
+/// Chapters of the Harmonised System (the first two digits of a commodity code) whose goods may contain any amount of
+/// iron: 72, 73 iron and steel; 82 tools; 83 articles of base metal; 84, 85 machines and electrical goods; 86 to 89
+/// vehicles; 93 arms; 26 ores and slag.
 const FERROUS_CHAPTERS: &[&str] = &["26", "72", "73", "82", "83", "84", "85", "86", "87", "88", "89", "93"];
 /// Chapters with negligible iron: 01 to 24 food and tobacco; 25, 27 minerals; 31 fertilisers; 41, 43 hides; 44 wood;
 /// 45, 46 cork and plaiting; 47 to 49 paper; 50 to 60 yarn and fabric; 61 to 63 clothing; 64 footwear; 68 to 70 stone,

@@ -1,5 +1,6 @@
-//! Preprocesses a magnetic profile: validates it, downsamples it, normalises it by the noise, and removes the common
-//! mode and the vehicle's field.
+//! Preprocesses a magnetic profile: validates it, downsamples it, normalises it by the noise, and removes the vehicle's
+//! field and the common mode (the signal that all sensors share). The removed components span the nuisance subspace,
+//! which dipole fits ignore.
 
 use portcullis_domain::reading::{MAGNETIC_SENSORS_MAX, MAGNETIC_VALUES_MAX, MagneticProfile};
 
@@ -32,7 +33,8 @@ pub(super) struct SensorPosition {
     z: f64,
 }
 
-/// A preprocessed profile to which dipoles can be fitted.
+/// A preprocessed profile to which dipoles can be fitted. With the common mode removed, it holds only the differences
+/// between sensors, as a gradiometer would measure them.
 #[derive(Debug, Clone)]
 pub(super) struct Gradient {
     pub(super) sensors: Vec<SensorPosition>,
@@ -66,17 +68,17 @@ impl Gradient {
             let reason = format!("{} mm is not a plausible container length", profile.box_length_mm);
             return Err(("box_length_mm", reason));
         }
-        let strength = profile
+        let earth_field_pt = profile
             .earth_pt
             .iter()
             .map(|part| f64::from(*part).powi(2))
             .sum::<f64>()
             .sqrt();
         // The field at the ground is 22 to 67 microtesla everywhere (International Geomagnetic Reference Field).
-        if !(15e6..=80e6).contains(&strength) {
+        if !(15e6..=80e6).contains(&earth_field_pt) {
             return Err((
                 "earth_pt",
-                format!("{strength:.0} pT is implausible for the Earth's field"),
+                format!("{earth_field_pt:.0} pT is implausible for the Earth's field"),
             ));
         }
         let samples = profile.positions_mm.len();
@@ -94,13 +96,13 @@ impl Gradient {
             return Err(("positions_mm", "the positions are not in ascending order".to_owned()));
         }
         let length = f64::from(profile.box_length_mm) / 1_000.0;
-        let (first, last) = profile
+        let (min_x, max_x) = profile
             .sensors
             .iter()
             .fold((f64::INFINITY, f64::NEG_INFINITY), |(low, high), sensor| {
                 (low.min(metres(sensor.x_mm)), high.max(metres(sensor.x_mm)))
             });
-        let is_in_range = |position: f64| position > first - MARGIN_M && position < last + length + MARGIN_M;
+        let is_in_range = |position: f64| position > min_x - MARGIN_M && position < max_x + length + MARGIN_M;
         let used: Vec<usize> = (0..samples)
             .filter(|index| is_in_range(metres(profile.positions_mm[*index])))
             .collect();
@@ -142,15 +144,15 @@ impl Gradient {
         let mut noise = Column::with_capacity(groups.len() * sensor_count);
         for sensor in &profile.sensors {
             for group in &groups {
-                measured.push(mean(group, &|index| sensor.field_pt[index] as f64 - strength));
+                measured.push(mean(group, &|index| sensor.field_pt[index] as f64 - earth_field_pt));
                 // Use a floor of one picotesla, because vehicle vibration alone exceeds that.
                 noise.push((f64::from(sensor.noise_pt) / (decimation as f64).sqrt()).max(1.0));
             }
         }
         let is_covered = |from_front: f64| {
-            sensor_positions.iter().all(|row| {
-                positions.first().is_some_and(|first| first - row.x <= from_front)
-                    && positions.last().is_some_and(|last| last - row.x >= from_front)
+            sensor_positions.iter().all(|sensor| {
+                positions.first().is_some_and(|first| first - sensor.x <= from_front)
+                    && positions.last().is_some_and(|last| last - sensor.x >= from_front)
             })
         };
         let coverage = (0..40)
@@ -160,7 +162,7 @@ impl Gradient {
         let mut gradient = Self {
             sensors: sensor_positions,
             positions,
-            earth_direction: profile.earth_pt.map(|part| f64::from(part) / strength),
+            earth_direction: profile.earth_pt.map(|part| f64::from(part) / earth_field_pt),
             length,
             coverage,
             nuisance: NuisanceSubspace::new(sensor_count, &noise),
@@ -171,14 +173,14 @@ impl Gradient {
         // Fit the vehicle twice: first with sensor noise only, to estimate its field, then with `MODEL_ERROR` of that
         // field added to the noise.
         let mut columns = vehicle::response_columns(&gradient);
-        let vehicle = gradient.remove_vehicle(&measured, &columns);
+        let vehicle_field = gradient.remove_vehicle(&measured, &columns);
         let residual = gradient.residual.iter().zip(&gradient.noise);
         let residual: Column = residual.map(|(residual, noise)| residual * noise).collect();
-        for (index, (noise, vehicle)) in gradient.noise.iter_mut().zip(vehicle).enumerate() {
-            let before = *noise;
-            *noise = noise.hypot(MODEL_ERROR * vehicle);
+        for (index, (noise, vehicle_field)) in gradient.noise.iter_mut().zip(vehicle_field).enumerate() {
+            let sensor_noise = *noise;
+            *noise = noise.hypot(MODEL_ERROR * vehicle_field);
             for value in columns.iter_mut().flatten().filter_map(|column| column.get_mut(index)) {
-                *value *= before / *noise;
+                *value *= sensor_noise / *noise;
             }
         }
         gradient.drift_filter = DriftFilter::estimate(&residual, &gradient.noise, groups.len());
@@ -224,17 +226,17 @@ impl Gradient {
         let samples = self.positions.len();
         for (sensor, location) in self.sensors.iter().enumerate() {
             let across = [location.y - position[1], location.z - position[2]];
-            let Some(passing) = anderson::PassingDipole::new(across, self.earth_direction) else {
+            let Some(dipole) = anderson::PassingDipole::new(across, self.earth_direction) else {
                 continue;
             };
             let range = sensor * samples..(sensor + 1) * samples;
             let inverse_noise = &self.nuisance.inverse_noise()[range.clone()];
             let columns = columns.each_mut().map(|column| &mut column[range.clone()]);
-            passing.field(location.x + position[0], &self.positions, inverse_noise, columns);
+            dipole.field(location.x + position[0], &self.positions, inverse_noise, columns);
         }
         for column in &mut columns {
-            for (sensor, location) in column.chunks_mut(samples).enumerate() {
-                self.whiten(location, sensor);
+            for (sensor, sensor_values) in column.chunks_mut(samples).enumerate() {
+                self.whiten(sensor_values, sensor);
             }
         }
         columns
@@ -301,7 +303,8 @@ impl Gradient {
     }
 
     /// Returns true if the residual near `position` is concentrated in one sensor, as for an electrical spike. Compares
-    /// each sensor's energy in the orthonormal Anderson basis, minus the noise energy of 3 for three functions.
+    /// each sensor's energy in the orthonormal Anderson basis, the three functions that describe a passing dipole.
+    /// Noise adds an energy of `misfit` per function, which is subtracted first.
     ///
     /// With n sensors, common-mode removal leaves 1 - 1/n of a spike's energy in its own sensor and spreads the rest.
     /// The test therefore needs more than two sensors.

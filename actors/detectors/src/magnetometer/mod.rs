@@ -16,8 +16,8 @@
 //! ratio is averaged rather than maximised over positions, so its expected value without a dipole is 1.
 //!
 //! A fraction of the vehicle's field is treated as extra noise. If the residual after fitting the vehicle and the
-//! dipoles exceeds the noise, log-likelihoods are divided by that misfit. If ferrous goods are declared, the weights
-//! are always zero.
+//! dipoles exceeds the noise, log-likelihoods are divided by the misfit, which is the ratio of the residual power to
+//! the noise power. If ferrous goods are declared, the weights are always zero.
 
 mod anderson;
 mod dipole;
@@ -46,9 +46,10 @@ pub const VERSION: &str = "magnetometer-dipoles/2";
 const MOMENT_SCALES: [f64; 6] = [1.0, 3.0, 10.0, 30.0, 100.0, 300.0];
 /// The result is `Degraded` if the detection limit exceeds this at more than a tenth of the positions. In A m2.
 const DEGRADED_DETECTION_LIMIT: f64 = 3.0;
-/// The result is `Shielded` if the detection limit exceeds this at half of the positions. In A m2.
+/// The result is inconclusive (`Shielded`) if the detection limit exceeds this at half of the positions. In A m2.
 const BLIND_DETECTION_LIMIT: f64 = 30.0;
-/// In A m2. Weaker dipoles are not reported, because unmodelled container steel can be as strong.
+/// The smallest moment that gets a finding, in A m2. Weaker dipoles are not reported, because unmodelled container
+/// steel can be as strong.
 const MIN_REPORTED_MOMENT: f64 = 5.0;
 /// Fraction of the container that must pass the sensors for a `Clear` result.
 const MIN_CLEAR_COVERAGE: f64 = 0.95;
@@ -66,39 +67,40 @@ const MODERATE_IRON_PRIOR: ScalePrior = [0.20, 0.20, 0.20, 0.15, 0.10, 0.05];
 const WEAPONS_PRIOR: ScalePrior = [0.0, 0.20, 0.35, 0.30, 0.13, 0.02];
 /// Undeclared ferrous goods.
 const UNDECLARED_IRON_PRIOR: ScalePrior = [0.0, 0.10, 0.20, 0.30, 0.25, 0.15];
-/// Fractions of weapons and of undeclared goods that look like an ordinary load.
-const WEAPONS_UNDETECTABLE: f64 = 0.3;
-const UNDECLARED_UNDETECTABLE: f64 = 0.6;
+/// Fraction of weapons shipments that look like an ordinary load.
+const WEAPONS_UNDETECTABLE_FRACTION: f64 = 0.3;
+/// Fraction of shipments with undeclared goods that look like an ordinary load.
+const UNDECLARED_UNDETECTABLE_FRACTION: f64 = 0.6;
 
 /// Scores a magnetic profile against the declared goods.
 pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretation {
-    let shielded = |code, field: &str, reason: String| Interpretation {
+    let inconclusive = |code, field: &str, reason: String| Interpretation {
         weights: Weights::ZERO,
         ability: Ability::Shielded,
         findings: vec![Finding::new(code, field, reason)],
     };
-    let gradient = match Gradient::new(profile) {
-        Ok(gradient) => gradient,
-        Err((field, reason)) => return shielded(FindingCode::MagneticUnusable, field, reason),
+    let preprocessed = match Gradient::new(profile) {
+        Ok(preprocessed) => preprocessed,
+        Err((field, reason)) => return inconclusive(FindingCode::MagneticUnusable, field, reason),
     };
-    if gradient.coverage < MIN_USABLE_COVERAGE {
-        let reason = format!("{:.0} % of the container passed the sensors", 100.0 * gradient.coverage);
-        return shielded(FindingCode::MagneticIncomplete, "positions_mm", reason);
+    if preprocessed.coverage < MIN_USABLE_COVERAGE {
+        let reason = format!("{:.0} % of the container passed the sensors", 100.0 * preprocessed.coverage);
+        return inconclusive(FindingCode::MagneticIncomplete, "positions_mm", reason);
     }
     let mut findings = Vec::new();
     let mut ability = Ability::Clear;
-    if gradient.coverage < MIN_CLEAR_COVERAGE || gradient.sensors.len() < 2 {
+    if preprocessed.coverage < MIN_CLEAR_COVERAGE || preprocessed.sensors.len() < 2 {
         let detail = format!(
             "{:.0} % of the container passed {} sensors",
-            100.0 * gradient.coverage,
-            gradient.sensors.len()
+            100.0 * preprocessed.coverage,
+            preprocessed.sensors.len()
         );
         findings.push(Finding::new(FindingCode::MagneticIncomplete, "sensors", detail));
         ability = Ability::Degraded;
     }
-    let candidates = dipole::candidates(&gradient);
+    let candidates = dipole::candidates(&preprocessed);
     let fits: Vec<Fit> = candidates.iter().map(dipole::Candidate::fit).collect();
-    let (dipoles, residual) = dipole::find_dipoles(&gradient, &candidates);
+    let (dipoles, residual) = dipole::find_dipoles(&preprocessed, &candidates);
     let misfit = residual.misfit().max(1.0);
     let mut detection_limits: Vec<f64> = fits.iter().map(|fit| fit.detection_limit(misfit)).collect();
     detection_limits.sort_by(f64::total_cmp);
@@ -125,7 +127,7 @@ pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretati
             )
         };
         if tenths == 5 {
-            return shielded(FindingCode::MagneticBlind, "sensors", detail);
+            return inconclusive(FindingCode::MagneticBlind, "sensors", detail);
         }
         findings.push(Finding::new(FindingCode::MagneticBlind, "sensors", detail));
         ability = Ability::Degraded;
@@ -167,7 +169,7 @@ fn log_ratios_by_scale(fits: &[Fit], misfit: f64) -> [f64; MOMENT_SCALES.len()] 
 }
 
 fn threat_weights(expected_iron: ExpectedIron, ratios: &[f64; MOMENT_SCALES.len()]) -> Weights {
-    let as_declared = match expected_iron {
+    let declared_prior = match expected_iron {
         ExpectedIron::Negligible => NEGLIGIBLE_IRON_PRIOR,
         ExpectedIron::Moderate => MODERATE_IRON_PRIOR,
         ExpectedIron::Unlimited => return Weights::ZERO,
@@ -175,25 +177,25 @@ fn threat_weights(expected_iron: ExpectedIron, ratios: &[f64; MOMENT_SCALES.len(
     let log_mixture = |prior: ScalePrior| {
         let no_dipole = 1.0 - prior.iter().sum::<f64>();
         let mut terms = vec![no_dipole.max(0.0).ln()];
-        terms.extend(prior.iter().zip(ratios).map(|(share, ratio)| share.ln() + ratio));
+        terms.extend(prior.iter().zip(ratios).map(|(probability, ratio)| probability.ln() + ratio));
         log_sum_exp(&terms)
     };
-    let as_declared = log_mixture(as_declared);
+    let declared_log_ratio = log_mixture(declared_prior);
     let threat_weight = |undetectable: f64, prior: ScalePrior| {
         let ratio = log_sum_exp(&[
-            undetectable.ln() + as_declared,
+            undetectable.ln() + declared_log_ratio,
             (1.0 - undetectable).ln() + log_mixture(prior),
-        ]) - as_declared;
+        ]) - declared_log_ratio;
         milli_decibans(ratio, -WEIGHT_CAP, WEIGHT_CAP)
     };
     Weights::ZERO
         .with_weight(
             ThreatFamily::Weapons,
-            threat_weight(WEAPONS_UNDETECTABLE, WEAPONS_PRIOR),
+            threat_weight(WEAPONS_UNDETECTABLE_FRACTION, WEAPONS_PRIOR),
         )
         .with_weight(
             ThreatFamily::Undeclared,
-            threat_weight(UNDECLARED_UNDETECTABLE, UNDECLARED_IRON_PRIOR),
+            threat_weight(UNDECLARED_UNDETECTABLE_FRACTION, UNDECLARED_IRON_PRIOR),
         )
 }
 

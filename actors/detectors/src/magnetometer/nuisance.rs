@@ -1,8 +1,9 @@
 //! The nuisance subspace: the signal components that do not come from the load and are projected out before fitting. It
-//! consists of the sensors' common mode and a set of orthonormal directions.
+//! consists of the common mode (the signal that all sensors share) and a set of orthonormal directions.
 //!
-//! Fitting a position needs only inner products of the remaining parts of its columns. If P projects onto the subspace,
-//! then (a - Pa)(b - Pb) = ab - (Pa)(Pb), so those parts never have to be materialised.
+//! Fitting a dipole uses only the parts of its response columns that lie outside the subspace, and needs only their
+//! inner products. If P projects onto the subspace, then (a - Pa)(b - Pb) = ab - (Pa)(Pb), so those parts never have to
+//! be computed.
 #![allow(clippy::needless_range_loop, reason = "indices are clearer for small matrices")]
 
 use multiversion::multiversion;
@@ -326,21 +327,21 @@ mod tests {
     const SENSORS: usize = 3;
     const VALUES: usize = 60;
 
-    fn random_column(noise: &mut TestRng) -> Column {
-        (0..VALUES).map(|_| noise.normal()).collect()
+    fn random_column(rng: &mut TestRng) -> Column {
+        (0..VALUES).map(|_| rng.normal()).collect()
     }
 
     #[test]
     fn inner_products_match_explicit_projection() {
-        let mut noise = TestRng(5);
-        let sigma: Column = (0..VALUES).map(|_| 1.0 + noise.uniform()).collect();
+        let mut rng = TestRng(5);
+        let sigma: Column = (0..VALUES).map(|_| 1.0 + rng.uniform()).collect();
         let mut nuisance = NuisanceSubspace::new(SENSORS, &sigma);
-        let mut early_gram = None;
-        let columns = [0; 3].map(|_| random_column(&mut noise));
-        let others = [0; 3].map(|_| random_column(&mut noise));
+        let mut gram_at_three_directions = None;
+        let columns = [0; 3].map(|_| random_column(&mut rng));
+        let others = [0; 3].map(|_| random_column(&mut rng));
         for directions in 1..=10 {
-            assert!(nuisance.add(random_column(&mut noise)));
-            let residual = nuisance.project_out(random_column(&mut noise));
+            assert!(nuisance.add(random_column(&mut rng)));
+            let residual = nuisance.project_out(random_column(&mut rng));
             let projected = nuisance.project(columns.clone());
             let gram = nuisance.gram(&projected, &residual);
             let with_others = nuisance.products(&projected, &nuisance.project(others.clone()));
@@ -353,9 +354,9 @@ mod tests {
                 assert!((gram.rhs[a] - inner_product(&orthogonal[a], &residual)).abs() < 1e-9);
             }
             if directions == 3 {
-                early_gram = Some(gram);
-            } else if let Some(early_gram) = &early_gram {
-                let updated = nuisance.updated_gram(3, early_gram, &columns, &residual);
+                gram_at_three_directions = Some(gram);
+            } else if let Some(gram_at_three_directions) = &gram_at_three_directions {
+                let updated = nuisance.updated_gram(3, gram_at_three_directions, &columns, &residual);
                 for a in 0..3 {
                     assert!(
                         (updated.products[a][0] - gram.products[a][0]).abs() < 1e-9,
@@ -370,15 +371,15 @@ mod tests {
 
     #[test]
     fn rejects_duplicate_direction_and_removes_common_mode() {
-        let mut noise = TestRng(6);
-        let sigma: Column = (0..VALUES).map(|_| 1.0 + noise.uniform()).collect();
+        let mut rng = TestRng(6);
+        let sigma: Column = (0..VALUES).map(|_| 1.0 + rng.uniform()).collect();
         let mut nuisance = NuisanceSubspace::new(SENSORS, &sigma);
-        let first = random_column(&mut noise);
+        let first = random_column(&mut rng);
         assert!(nuisance.add(first.clone()));
         assert!(!nuisance.add(first));
         // A noise-normalised field that varies over time but is the same for all sensors.
         let drift: Column = (0..VALUES)
-            .map(|at| ((at % (VALUES / SENSORS)) as f64).sin() / sigma[at])
+            .map(|index| ((index % (VALUES / SENSORS)) as f64).sin() / sigma[index])
             .collect();
         let residual = nuisance.project_out(drift);
         assert!(inner_product(&residual, &residual) < 1e-20);

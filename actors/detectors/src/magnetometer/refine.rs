@@ -9,8 +9,9 @@ use super::dipole::{Candidate, MIN_SEPARATION_M, distance};
 use super::gradient::{Gradient, MIN_OBSERVABLE_FRACTION, Position};
 use super::solve::{cholesky, solve};
 
-/// Bounds on the lateral offset from the centre line, and on the height above the road.
+/// Bounds on the lateral offset from the centre line.
 const LATERAL_BOUNDS_M: (f64, f64) = (-1.2, 1.2);
+/// Bounds on the height above the road.
 const HEIGHT_BOUNDS_M: (f64, f64) = (1.1, 4.2);
 /// Minimum distance from either end of the container.
 const END_MARGIN_M: f64 = 0.2;
@@ -27,8 +28,9 @@ const DAMPING_FACTOR: f64 = 6.0;
 /// Step size for numerical derivatives with respect to position.
 const FINITE_DIFFERENCE_M: f64 = 1e-3;
 
-/// Returns the position near `start` that best fits the residual, and its explained power relative to the noise. The
-/// position stays inside the container and away from the dipoles at `others`.
+/// Returns the position near `start` at which a dipole best fits the residual of `gradient`, the preprocessed magnetic
+/// profile. Also returns the signal power that the dipole explains, relative to the noise. The position stays inside
+/// the container and away from the dipoles at `others`.
 pub(super) fn refine(
     gradient: &Gradient,
     start: Position,
@@ -55,15 +57,15 @@ pub(super) fn refine(
         for ((position, step), (low, high)) in position.iter_mut().zip(step).zip(bounds) {
             *position = (*position + step).clamp(low, high);
         }
-        let moved = distance(position, best.position);
-        if moved < MIN_STEP_M {
+        let step_length = distance(position, best.position);
+        if step_length < MIN_STEP_M {
             break;
         }
         let is_separated = others.iter().all(|other| distance(*other, position) > MIN_SEPARATION_M);
-        let other = is_separated.then(|| Candidate::new(gradient, position));
-        match other.map(|other| (other.fit().power(), other)) {
-            Some((trial_power, other)) if trial_power > power => {
-                (power, best) = (trial_power, other);
+        let trial = is_separated.then(|| Candidate::new(gradient, position));
+        match trial.map(|trial| (trial.fit().power(), trial)) {
+            Some((trial_power, trial)) if trial_power > power => {
+                (power, best) = (trial_power, trial);
                 damping /= DAMPING_FACTOR;
                 system = NormalEquations::new(gradient, &best);
             }
@@ -90,7 +92,7 @@ impl NormalEquations {
             position[axis] += FINITE_DIFFERENCE_M;
             let shifted = gradient.dipole_response(position);
             let mut slope = vec![0.0; shifted[0].len()];
-            for ((moment, current), shifted) in moment.iter().zip(&candidate.dipole.columns).zip(&shifted) {
+            for ((moment, current), shifted) in moment.iter().zip(&candidate.response.columns).zip(&shifted) {
                 for ((slope, current), shifted) in slope.iter_mut().zip(current).zip(shifted) {
                     *slope += moment * (shifted - current) / FINITE_DIFFERENCE_M;
                 }
@@ -99,7 +101,7 @@ impl NormalEquations {
         });
         let slopes = gradient.project(slopes);
         let (moment_gram, position_gram) = (&candidate.gram, gradient.gram(&slopes));
-        let cross_products = gradient.products(&candidate.dipole, &slopes);
+        let cross_products = gradient.products(&candidate.response, &slopes);
         let product = |a: usize, b: usize| match (a.checked_sub(3), b.checked_sub(3)) {
             (None, None) => moment_gram.products[a][b],
             (None, Some(b)) => cross_products[a][b],

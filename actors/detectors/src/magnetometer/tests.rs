@@ -22,23 +22,23 @@ fn field(sensor: [f64; 3], front: f64, sources: &[Source]) -> f64 {
             sensor[1] - position[1],
             sensor[2] - position[2],
         ];
-        let square: f64 = r.iter().map(|part| part * part).sum();
-        let distance = square.sqrt();
-        let along: f64 = r.iter().zip(moment).map(|(r, m)| r * m).sum();
+        let distance_squared: f64 = r.iter().map(|part| part * part).sum();
+        let distance = distance_squared.sqrt();
+        let r_dot_moment: f64 = r.iter().zip(moment).map(|(r, m)| r * m).sum();
         for axis in 0..3 {
-            total[axis] += 1e5 * (3.0 * r[axis] * along / square - moment[axis]) / (square * distance);
+            total[axis] += 1e5 * (3.0 * r[axis] * r_dot_moment / distance_squared - moment[axis]) / (distance_squared * distance);
         }
     }
     total.iter().map(|part| part * part).sum::<f64>().sqrt()
 }
 
 /// Generates the vehicle's dipoles with random moments.
-fn vehicle(noise: &mut TestRng) -> Vec<Source> {
+fn vehicle(rng: &mut TestRng) -> Vec<Source> {
     let mut moment = |size: f64| {
         [
-            size * (0.4 + 0.2 * noise.normal()),
-            size * 0.1 * noise.normal(),
-            size * (-0.9 + 0.2 * noise.normal()),
+            size * (0.4 + 0.2 * rng.normal()),
+            size * 0.1 * rng.normal(),
+            size * (-0.9 + 0.2 * rng.normal()),
         ]
     };
     let mut sources = vec![
@@ -57,23 +57,23 @@ fn vehicle(noise: &mut TestRng) -> Vec<Source> {
 
 /// Generates a 150-sample profile from eight sensors, four on each side of the lane.
 fn profile(load: &[Source], seed: u64) -> MagneticProfile {
-    let mut noise = TestRng(seed);
-    let mut sources = vehicle(&mut noise);
+    let mut rng = TestRng(seed);
+    let mut sources = vehicle(&mut rng);
     sources.extend_from_slice(load);
     let positions: Vec<f64> = (0..150).map(|number| -2.0 + 0.11 * f64::from(number)).collect();
     let drift: Vec<f64> = positions
         .iter()
-        .map(|position| 3_000.0 * (0.7 * position).sin() + 20_000.0 * noise.normal())
+        .map(|position| 3_000.0 * (0.7 * position).sin() + 20_000.0 * rng.normal())
         .collect();
     let mut sensors = Vec::new();
     for y in [-2.2, 2.2] {
         for z in [1.0, 2.0, 3.0, 4.0] {
-            let offset = 50_000.0 * noise.normal();
+            let offset = 50_000.0 * rng.normal();
             let field_pt = positions
                 .iter()
                 .zip(&drift)
                 .map(|(front, drift)| {
-                    (field([0.0, y, z], *front, &sources) + offset + drift + NOISE_PT * noise.normal()) as i64
+                    (field([0.0, y, z], *front, &sources) + offset + drift + NOISE_PT * rng.normal()) as i64
                 })
                 .collect();
             sensors.push(MagneticSensor {
@@ -235,22 +235,22 @@ fn single_sensor_spike_is_not_reported_as_dipole() {
 }
 
 #[test]
-fn noisy_or_partial_pass_is_degraded_or_shielded() {
+fn noisy_or_partial_pass_is_degraded_or_inconclusive() {
     let mut noisy = profile(&[], 1);
-    let mut noise = TestRng(9);
+    let mut rng = TestRng(9);
     for sensor in &mut noisy.sensors {
         sensor.noise_pt = 3_000_000;
         for value in &mut sensor.field_pt {
-            *value += (3e6 * noise.normal()) as i64;
+            *value += (3e6 * rng.normal()) as i64;
         }
     }
-    let blind = interpret(&noisy, &manifest_with_code("080390"));
+    let noisy_result = interpret(&noisy, &manifest_with_code("080390"));
     assert_eq!(
-        (blind.ability, blind.weights),
+        (noisy_result.ability, noisy_result.weights),
         (Ability::Shielded, Weights::ZERO),
-        "{blind:?}"
+        "{noisy_result:?}"
     );
-    assert_eq!(count_findings(&blind, FindingCode::MagneticBlind), 1);
+    assert_eq!(count_findings(&noisy_result, FindingCode::MagneticBlind), 1);
 
     let truncated = |samples: usize| {
         let mut reading = profile(&[], 1);
@@ -308,12 +308,12 @@ proptest! {
             positions_mm.sort_unstable();
         }
         let samples = positions_mm.len();
-        let sensors = sensors.into_iter().map(|(place, noise_pt, mut field_pt, sane)| {
-            if sane {
+        let sensors = sensors.into_iter().map(|(position_mm, noise_pt, mut field_pt, is_plausible)| {
+            if is_plausible {
                 field_pt.iter_mut().for_each(|value| *value = value.rem_euclid(100_000_000));
             }
             field_pt.truncate(samples);
-            MagneticSensor { x_mm: place[0], y_mm: place[1], z_mm: place[2], noise_pt, field_pt }
+            MagneticSensor { x_mm: position_mm[0], y_mm: position_mm[1], z_mm: position_mm[2], noise_pt, field_pt }
         }).collect();
         let reading = MagneticProfile { earth_pt, box_length_mm, positions_mm, sensors };
         let result = interpret(&reading, &manifest_with_code("080390"));

@@ -37,7 +37,7 @@ pub fn declared_item(manifest: &Manifest, item: &GoodsItem) -> DeclaredItem {
 pub(super) struct InputFilter<'a> {
     manifest: &'a Manifest,
     exchange: CurrencyExchange<'a>,
-    /// The numbers of the goods items that each remark applies to.
+    /// Maps each remark (finding code, input and detail text) to the sequence numbers of the goods items it applies to.
     remarks: BTreeMap<(FindingCode, Input, String), BTreeSet<u32>>,
 }
 

@@ -21,7 +21,7 @@ pub(super) struct ModelAssessment {
     pub(super) weight: i32,
     pub(super) finding: Finding,
     /// Whether the model abstained on some of the goods items.
-    pub(super) partial: bool,
+    pub(super) has_skipped_items: bool,
 }
 
 /// Returns the weight of the riskiest goods item: its predicted odds relative to the base odds of the training data.
@@ -37,15 +37,15 @@ pub(super) fn assess(
         .iter()
         .filter_map(|item| Some((item, model.score_manifest_item(&filter.prepare(model, item)?))))
         .collect();
-    let partial = scored.len() < manifest.goods.len();
+    let has_skipped_items = scored.len() < manifest.goods.len();
     let (item, score) = scored
         .into_iter()
         .max_by_key(|(item, score)| (score.total, std::cmp::Reverse(item.sequence)))?;
-    let ratio = i64::from(score.total) - i64::from(model.parts().prior);
-    let weight = ratio.clamp(-i64::from(MODEL_WEIGHT_CAP), i64::from(MODEL_WEIGHT_CAP)) as i32;
+    let log_ratio = i64::from(score.total) - i64::from(model.parts().prior);
+    let weight = log_ratio.clamp(-i64::from(MODEL_WEIGHT_CAP), i64::from(MODEL_WEIGHT_CAP)) as i32;
     let listed = model.explain(&score, LISTED_CONTRIBUTIONS);
     // The bias term plus the unlisted features.
-    let rest = ratio
+    let rest = log_ratio
         - listed
             .iter()
             .map(|(_, contribution)| i64::from(*contribution))
@@ -55,27 +55,27 @@ pub(super) fn assess(
         .map(|(feature, contribution)| format!("{feature} {}", decibans(i64::from(*contribution))))
         .collect();
     terms.push(format!("other factors {}", decibans(rest)));
-    let capped = if i64::from(weight) == ratio {
+    let cap_note = if i64::from(weight) == log_ratio {
         String::new()
     } else {
         format!(", capped at {} dB", decibans(i64::from(weight)))
     };
-    let basis = if model.is_simulated() {
+    let simulated_marker = if model.is_simulated() {
         SIMULATED_MODEL_MARKER
     } else {
         ""
     };
     let detail = format!(
-        "{family}, goods item {}: {} dB{basis}{capped} = {}",
+        "{family}, goods item {}: {} dB{simulated_marker}{cap_note} = {}",
         item.sequence,
-        decibans(ratio),
+        decibans(log_ratio),
         terms.join(", ")
     );
     let finding = Finding::new(FindingCode::DeclarationWeighed, family.as_str(), detail);
     Some(ModelAssessment {
         weight,
         finding,
-        partial,
+        has_skipped_items,
     })
 }
 

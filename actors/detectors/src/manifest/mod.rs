@@ -2,10 +2,11 @@
 //!
 //! A declaration is treated like any other evidence. A model outputs a log-likelihood ratio: how much more often such
 //! goods were declared for containers with the threat than without. Names of people and companies are not used, because
-//! they are sealed in the decision log and a weight must be reproducible from the log.
+//! the decision log holds them only in encrypted form, and a weight must be reproducible from the log.
 //!
-//! Unknown inputs are never treated as values. An input is skipped, with a finding, if it is missing, outside the
-//! training data, or in a currency without an exchange rate. If a model has no inputs left, the rules apply.
+//! An unknown input is never scored as if it had a value, such as zero. An input is skipped, with a finding, if it is
+//! missing, outside the training data, or in a currency without an exchange rate. If a model has no inputs left, the
+//! rules apply.
 
 mod currency;
 mod inputs;
@@ -140,14 +141,15 @@ fn score_manifest(
             continue;
         };
         // If the model skipped some items, its score for the others must not lower the rules' weight.
-        if !assessment.partial || assessment.weight >= result.weights.for_family(*family) {
+        if !assessment.has_skipped_items || assessment.weight >= result.weights.for_family(*family) {
             result.weights = result.weights.with_weight(*family, assessment.weight);
             breakdowns.push(assessment.finding);
         }
     }
     result.findings.extend(filter.findings().chain(breakdowns));
     for family in &models.unreadable {
-        // The rules' weight is valid, but the policy relies on the model.
+        // The weight from the rules is still valid. The result is degraded because the policy expects this family to be
+        // scored by the model.
         result.ability = result.ability.max(Ability::Degraded);
         result.findings.push(Finding::new(
             FindingCode::ModelUnreadable,

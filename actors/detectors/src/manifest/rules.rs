@@ -7,8 +7,8 @@
 //! Legal goods that resemble a threat (arms, explosives, radioactive material) add weight to that family because a
 //! sensor must distinguish them from the threat. Declaring them is not suspicious in itself.
 //!
-//! A missing mass, code or seal adds no weight, since many sources have no field for it. At most it forfeits the credit
-//! for a complete declaration.
+//! A missing mass, code or seal adds no weight, since many sources have no field for it. At worst, the manifest loses
+//! the negative weight that a complete declaration earns.
 
 use portcullis_documents::dangerous_goods::{is_explosive, is_radioactive};
 use portcullis_domain::equipment::EquipmentId;
@@ -81,12 +81,12 @@ pub(super) fn score(manifest: &Manifest, equipment: &EquipmentId) -> Interpretat
     }
     let findings = findings(manifest);
     // A laden container with no descriptions or codes cannot be properly assessed.
-    let blank = !manifest.empty
+    let lacks_goods_details = !manifest.empty
         && manifest
             .goods
             .iter()
             .all(|item| item.description.is_empty() && item.commodity_code.is_empty());
-    let ability = if blank { Ability::Degraded } else { Ability::Clear };
+    let ability = if lacks_goods_details { Ability::Degraded } else { Ability::Clear };
     Interpretation {
         weights,
         ability,
@@ -110,11 +110,11 @@ pub fn matching_rules(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Match
     let goods = &manifest.goods;
     let any_item = |test: fn(&GoodsItem) -> bool| goods.iter().any(test);
     let laden = !manifest.empty;
-    let blank = laden && goods.is_empty();
-    add_if(blank, "a laden container without goods items", undeclared, 2_000);
+    let lacks_goods_items = laden && goods.is_empty();
+    add_if(lacks_goods_items, "a laden container without goods items", undeclared, 2_000);
     let mass = manifest.declared_mass_g();
     add_if(
-        laden && !blank && mass == Some(0),
+        laden && !lacks_goods_items && mass == Some(0),
         "a mass of zero is declared",
         undeclared,
         1_000,
@@ -147,7 +147,7 @@ pub fn matching_rules(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Match
     );
     let complete = mass.is_some_and(|mass| mass > 0) && !any_item(has_invalid_code);
     let is_consistent =
-        laden && !blank && complete && !malformed_id && !any_item(net_above_gross) && !any_item(is_vague);
+        laden && !lacks_goods_items && complete && !malformed_id && !any_item(net_above_gross) && !any_item(is_vague);
     add_if(
         is_consistent,
         "a complete and consistent declaration",
@@ -158,16 +158,16 @@ pub fn matching_rules(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Match
         let declared = goods.iter().any(|item| item.commodity_code.starts_with(code));
         add_if(declared, statement, family, weight);
     }
-    let class_one = |item: &GoodsItem| item.dangerous_goods.is_some_and(is_explosive);
+    let is_explosive_item = |item: &GoodsItem| item.dangerous_goods.is_some_and(is_explosive);
     add_if(
-        goods.iter().any(class_one),
+        goods.iter().any(is_explosive_item),
         "dangerous goods of class 1",
         ThreatFamily::Explosives,
         1_000,
     );
-    let class_seven = |item: &GoodsItem| item.dangerous_goods.is_some_and(is_radioactive);
+    let is_radioactive_item = |item: &GoodsItem| item.dangerous_goods.is_some_and(is_radioactive);
     add_if(
-        goods.iter().any(class_seven),
+        goods.iter().any(is_radioactive_item),
         "dangerous goods of class 7",
         ThreatFamily::Nuclear,
         1_000,

@@ -111,12 +111,14 @@ impl VagueGoods {
         {
             return false;
         }
-        let mut covered = 0;
+        // The description is vague if every word is part of a listed term. Terms may span several words and may
+        // overlap.
+        let mut covered_until = 0;
         (0..words.len()).all(|start| {
             let mut ends = (start + 1..=words.len().min(start + self.max_term_words)).rev();
             let end = ends.find(|end| self.terms.contains(&words[start..*end]));
-            covered = covered.max(end.unwrap_or(0));
-            start < covered
+            covered_until = covered_until.max(end.unwrap_or(0));
+            start < covered_until
         })
     }
 }
@@ -147,7 +149,7 @@ mod tests {
 
     #[test]
     fn a_description_is_vague_unless_something_specific_remains() {
-        let list = VagueGoods::new(&[]);
+        let checker = VagueGoods::new(&[]);
         for vague in [
             "General Cargo",
             "S.T.C. 12 PALLETS OF SPARE PARTS, 1,200 KGS",
@@ -159,7 +161,7 @@ mod tests {
             "as per attached invoice 4711",
             "---",
         ] {
-            assert!(list.is_vague(vague), "{vague}");
+            assert!(checker.is_vague(vague), "{vague}");
         }
         for precise in [
             "said to contain 300 bags of green coffee",
@@ -171,16 +173,16 @@ mod tests {
             "茶",
             "Шины",
         ] {
-            assert!(!list.is_vague(precise), "{precise}");
+            assert!(!checker.is_vague(precise), "{precise}");
         }
     }
 
     #[test]
     fn supports_custom_terms() {
-        let list = VagueGoods::new(&["Stückgut".to_owned(), "project load".to_owned()]);
-        assert!(list.is_vague("3 pallets STÜCKGUT") && list.is_vague("Project-Loads, various"));
+        let checker = VagueGoods::new(&["Stückgut".to_owned(), "project load".to_owned()]);
+        assert!(checker.is_vague("3 pallets STÜCKGUT") && checker.is_vague("Project-Loads, various"));
         assert!(
-            !list.is_vague("load cells") && !list.is_vague("project") && !VagueGoods::new(&[]).is_vague("Stückgut")
+            !checker.is_vague("load cells") && !checker.is_vague("project") && !VagueGoods::new(&[]).is_vague("Stückgut")
         );
     }
 
@@ -197,13 +199,13 @@ mod tests {
                 .into(),
             ..Manifest::default()
         };
-        let list = VagueGoods::new(&[]);
-        let [finding] = list.findings(&manifest).try_into().unwrap();
+        let checker = VagueGoods::new(&[]);
+        let [finding] = checker.findings(&manifest).try_into().unwrap();
         assert!(finding.code == FindingCode::GoodsVague && finding.detail.contains("items 2, 4 does"));
         manifest.goods = vec![item(("parts", "")); 999];
-        assert!(list.findings(&manifest)[0].detail.contains("10 and 989 more"));
+        assert!(checker.findings(&manifest)[0].detail.contains("10 and 989 more"));
         manifest.empty = true;
-        assert_eq!(list.findings(&manifest), []);
+        assert_eq!(checker.findings(&manifest), []);
     }
 
     /// The term list was built from descriptions with an even CRC-32, so those with an odd one form the test set.
@@ -216,7 +218,7 @@ mod tests {
 
     #[test]
     fn flag_rates_on_held_out_hmrc_descriptions() {
-        let list = VagueGoods::new(&[]);
+        let checker = VagueGoods::new(&[]);
         let flag_rate = |file: &str, has_codes: bool| {
             let text = String::from_utf8(test_data::load(&format!("goods-hmrc/{file}"))?).unwrap();
             let lines = text.trim_start_matches('\u{feff}').lines().skip(has_codes.into());
@@ -232,7 +234,7 @@ mod tests {
                 },
             );
             let held_out = Vec::from_iter(unquoted.filter(|description| is_held_out(description)));
-            let count = held_out.iter().filter(|description| list.is_vague(description)).count();
+            let count = held_out.iter().filter(|description| checker.is_vague(description)).count();
             println!("{file}: {count} of {} flagged", held_out.len());
             Some(count as f64 / held_out.len() as f64)
         };

@@ -19,7 +19,7 @@ const COEFFICIENTS_MAX: usize = 16;
 const MAX_SPECTRUM_END_KEV: f64 = 50_000.0;
 /// Lowest plausible end of a spectrum. Weaker photons cannot penetrate a detector's housing.
 const MIN_SPECTRUM_END_KEV: f64 = 10.0;
-/// Spectra with fewer channels are coarse counts, so their energy range is not checked.
+/// Spectra with fewer channels hold only counts in broad energy bands, so their energy range is not checked.
 const MIN_CHANNELS_FOR_RANGE_CHECK: usize = 32;
 
 /// An energy calibration as written in the document. All energies are in keV.
@@ -57,7 +57,7 @@ impl ResolvedScale {
     /// Rebins counts from the original edges to the channels of `polynomial`, if they differ. Preserves the total.
     pub(super) fn rebin(&self, counts: Vec<u32>) -> Vec<u32> {
         let Some(edges) = &self.edges else { return counts };
-        let mut below = 0_f64;
+        let mut counts_below = 0_f64;
         let mut source_bins = edges.iter().zip(edges.iter().skip(1)).zip(&counts).peekable();
         let mut assigned = 0_u64;
         (1..=counts.len())
@@ -67,13 +67,13 @@ impl ResolvedScale {
                     false => evaluate_polynomial(&self.polynomial, channel as f64),
                 };
                 while let Some(((_, _), count)) = source_bins.next_if(|((_, high), _)| **high <= energy) {
-                    below += f64::from(*count);
+                    counts_below += f64::from(*count);
                 }
-                let part = source_bins.peek().map_or(0.0, |((low, high), count)| {
-                    let share = (energy.min(**high) - **low) / (**high - **low);
-                    f64::from(**count) * share.clamp(0.0, 1.0)
+                let partial_bin_counts = source_bins.peek().map_or(0.0, |((low, high), count)| {
+                    let fraction_below = (energy.min(**high) - **low) / (**high - **low);
+                    f64::from(**count) * fraction_below.clamp(0.0, 1.0)
                 });
-                let cumulative = (below + part).round() as u64;
+                let cumulative = (counts_below + partial_bin_counts).round() as u64;
                 let bin_count = cumulative.saturating_sub(assigned);
                 assigned = assigned.max(cumulative);
                 u32::try_from(bin_count).unwrap_or(u32::MAX)
@@ -89,7 +89,7 @@ impl EnergyScale {
         if !calibration.attribute("Type").is_none_or(is_energy) {
             return None;
         }
-        let unit = match calibration.attribute("EnergyUnits") {
+        let kev_per_unit = match calibration.attribute("EnergyUnits") {
             None | Some("") => 1.0,
             Some(unit) if unit.eq_ignore_ascii_case("keV") => 1.0,
             Some(unit) if unit.eq_ignore_ascii_case("eV") => 0.001,
@@ -118,7 +118,7 @@ impl EnergyScale {
                 true => parse_edges(text, coefficients.name, notes),
                 false => parse_polynomial(text, coefficients.name, notes),
             }?;
-            values.iter_mut().for_each(|value| *value *= unit);
+            values.iter_mut().for_each(|value| *value *= kev_per_unit);
             return Some(match lists_edges {
                 true => Self::Edges(values),
                 false if model_is("FullRangeFraction") => Self::FullRangeFraction(values),
@@ -133,7 +133,7 @@ impl EnergyScale {
             });
         }
         let points = parse_points(calibration.child("ArrayXY")?);
-        let mut points: Vec<(f64, f64)> = points.map(|(channel, energy)| (channel, energy * unit)).collect();
+        let mut points: Vec<(f64, f64)> = points.map(|(channel, energy)| (channel, energy * kev_per_unit)).collect();
         points.sort_by(|a, b| a.0.total_cmp(&b.0));
         points.dedup_by(|next, before| next.0 <= before.0);
         if let [(channel, energy)] = points.as_slice()
@@ -168,7 +168,7 @@ impl EnergyScale {
     /// and invalid edges give an empty scale.
     pub(super) fn resolve(&self, channels: usize, notes: &mut FindingCollector) -> ResolvedScale {
         let size = channels.max(1) as f64;
-        let as_fraction = |values: &[f64]| -> Vec<f64> {
+        let from_full_range_fraction = |values: &[f64]| -> Vec<f64> {
             let mut scale = 1.0;
             let term = |value: &f64| {
                 let term = value / scale;
@@ -197,7 +197,7 @@ impl EnergyScale {
                     return from_polynomial(values.clone());
                 }
                 // The model or unit may be mislabelled, so try the likely alternatives.
-                let fraction = as_fraction(values);
+                let fraction = from_full_range_fraction(values);
                 let from_mev: Vec<f64> = values.iter().map(|value| value * 1_000.0).collect();
                 for (candidate, label) in [(fraction, "fractions of the full range"), (from_mev, "MeV")] {
                     if (300.0..=MAX_SPECTRUM_END_KEV).contains(&evaluate_polynomial(&candidate, size)) {
@@ -215,12 +215,12 @@ impl EnergyScale {
                 from_polynomial(values.clone())
             }
             Self::FullRangeFraction(values) => match values.get(4) {
-                None | Some(0.0) => from_polynomial(as_fraction(values)),
-                Some(last) => {
+                None | Some(0.0) => from_polynomial(from_full_range_fraction(values)),
+                Some(fifth_coefficient) => {
                     let edge = |channel: usize| {
-                        let part = channel as f64 / size;
+                        let range_fraction = channel as f64 / size;
                         let polynomial: Vec<f64> = values.iter().take(4).copied().collect();
-                        evaluate_polynomial(&polynomial, part) + last / (1.0 + 60.0 * part)
+                        evaluate_polynomial(&polynomial, range_fraction) + fifth_coefficient / (1.0 + 60.0 * range_fraction)
                     };
                     fit_edges((0..=channels).map(edge).collect(), notes)
                 }
@@ -265,12 +265,12 @@ impl EnergyScale {
 
 /// Returns the valid points of an `ArrayXY`. A second number in a coordinate is its uncertainty, and is ignored.
 pub(super) fn parse_points<'e>(array: &'e Element<'_>) -> impl Iterator<Item = (f64, f64)> + 'e {
-    let first = |point: &Element<'_>, name: &str| {
+    let parse_coordinate = |point: &Element<'_>, name: &str| {
         let text = point.text_at(&[name])?.split_ascii_whitespace().next()?;
         text.parse().ok().filter(|value: &f64| value.is_finite())
     };
     let points = array.children("PointXY").take(CHANNELS_MAX + 1);
-    points.filter_map(move |point| Some((first(point, "X")?, first(point, "Y")?)))
+    points.filter_map(move |point| Some((parse_coordinate(point, "X")?, parse_coordinate(point, "Y")?)))
 }
 
 /// Extrapolates the next edge, continuing the trend in channel widths.

@@ -48,6 +48,7 @@ pub(super) fn parse_channels(
 /// Running totals of the values parsed so far.
 #[derive(Debug, Clone, Copy)]
 struct Tally {
+    /// Whether zeros are run-length encoded, which N42 calls `CountedZeroes`.
     counted_zeros: bool,
     /// The last value was a zero, so the next is its run length.
     expects_run_length: bool,
@@ -69,7 +70,7 @@ impl Tally {
         }
     }
 
-    /// Adds integer values. Returns false if a run length is zero.
+    /// Adds integer values to the totals. Returns false if a run length is zero.
     ///
     /// Since no valid run length is zero, every zero either starts a run or is an error. The loop is branchless because
     /// zeros are unpredictable.
@@ -88,8 +89,8 @@ impl Tally {
             after_zero = zero;
         }
         if self.counted_zeros {
-            let singles = numbers.len().saturating_sub(zeros + run_count);
-            self.len = self.len.saturating_add(run_length_sum as usize).saturating_add(singles);
+            let nonzero_channels = numbers.len().saturating_sub(zeros + run_count);
+            self.len = self.len.saturating_add(run_length_sum as usize).saturating_add(nonzero_channels);
             self.integer_sum += sum - run_length_sum;
             self.expects_run_length = after_zero;
             return !invalid;
@@ -109,8 +110,8 @@ impl Tally {
 /// Block size of the fast path: one byte per bit of a `u64` mask.
 const BLOCK_BYTES: usize = 64;
 
-/// Parses the numbers that end within the leading full blocks. Stops before the first block with unsupported or invalid
-/// content. Returns the number of bytes consumed.
+/// Parses `bytes` one full block at a time. A number is parsed in the block that contains the whitespace after it.
+/// Stops before the first block with unsupported or invalid content. Returns the number of bytes consumed.
 fn parse_fast(bytes: &[u8], tally: &mut Tally, mut output: Option<&mut Vec<u32>>, limit: usize) -> usize {
     let mut consumed = 0;
     for (index, block) in bytes.as_chunks::<BLOCK_BYTES>().0.iter().enumerate() {
@@ -162,16 +163,16 @@ fn whitespace_mask(block: &[u8; BLOCK_BYTES]) -> Option<u64> {
     /// Multiplying by this gathers the low bits of eight bytes into the top byte.
     const GATHER: u64 = 0x0102_0408_1020_4080;
     let mut is_space = [0_u8; BLOCK_BYTES];
-    let mut has_other = false;
+    let mut has_unsupported_byte = false;
     for (flag, byte) in is_space.iter_mut().zip(block) {
         let space = (*byte == b' ') | (*byte == b'\n') | (*byte == b'\r') | (*byte == b'\t');
         *flag = u8::from(space);
-        has_other |= !space & !byte.is_ascii_digit();
+        has_unsupported_byte |= !space & !byte.is_ascii_digit();
     }
-    let bits = is_space.as_chunks::<8>().0.iter().rev().fold(0, |bits, eight| {
-        bits << 8 | u64::from_le_bytes(*eight).wrapping_mul(GATHER) >> 56
+    let bits = is_space.as_chunks::<8>().0.iter().rev().fold(0, |bits, flags| {
+        bits << 8 | u64::from_le_bytes(*flags).wrapping_mul(GATHER) >> 56
     });
-    (!has_other).then_some(bits)
+    (!has_unsupported_byte).then_some(bits)
 }
 
 /// Parses the `digits` digits before `end` using SWAR (D. Lemire, "Number parsing at a gigabyte per second", Softw.
@@ -179,15 +180,15 @@ fn whitespace_mask(block: &[u8; BLOCK_BYTES]) -> Option<u64> {
 /// pairs.
 #[inline(always)]
 fn parse_up_to_4_digits(bytes: &[u8], end: usize, digits: usize) -> u32 {
-    let four = match bytes.get(..end).and_then(<[u8]>::last_chunk) {
-        Some(four) => u32::from_le_bytes(*four),
+    let word = match bytes.get(..end).and_then(<[u8]>::last_chunk) {
+        Some(word) => u32::from_le_bytes(*word),
         // Fewer than four bytes precede `end`, so pad with zeros.
         None => bytes
             .iter()
             .take(end)
-            .fold(0, |four, byte| four >> 8 | u32::from(*byte) << 24),
+            .fold(0, |word, byte| word >> 8 | u32::from(*byte) << 24),
     };
-    let values = (four ^ 0x3030_3030) & (u32::MAX << (32 - 8 * digits));
+    let values = (word ^ 0x3030_3030) & (u32::MAX << (32 - 8 * digits));
     let pairs = values.wrapping_mul(10 * 0x100 + 1) >> 8;
     (pairs & 0x00ff_00ff).wrapping_mul(100 * 0x1_0000 + 1) >> 16
 }
@@ -391,15 +392,15 @@ mod tests {
         #[test]
         fn fast_path_matches_slow_path(text in channel_data(), counted_zeros: bool, limit in prop_oneof![Just(50_usize), Just(1 << 40)]) {
             let (mut words, mut expected_words) = (Vec::new(), Vec::new());
-            let read = parse_channels(&text, counted_zeros, Some(&mut words), limit);
+            let parsed = parse_channels(&text, counted_zeros, Some(&mut words), limit);
             let mut tally = Tally::new(counted_zeros);
             let expected = parse_slow(&text, &mut tally, Some(&mut expected_words), limit).map(|()| ChannelSummary {
                 len: tally.len,
                 total: tally.integer_sum + tally.fractional_sum.round() as u64,
                 fractional: tally.fractional,
             });
-            prop_assert_eq!(&read, &expected);
-            if read.is_ok() {
+            prop_assert_eq!(&parsed, &expected);
+            if parsed.is_ok() {
                 prop_assert_eq!(words, expected_words);
             }
         }

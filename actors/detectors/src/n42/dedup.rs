@@ -11,8 +11,9 @@ use super::notes::FindingCollector;
 use super::samples::{DetectorEntry, PendingSample};
 use super::{DetectorKind, SampleClass};
 
-/// Surprisal, in nats, above which matching counts alone indicate a duplicate. Corresponds to a chance match in about
-/// one document in a thousand.
+/// Matching counts alone indicate a duplicate if their surprisal exceeds this threshold. The surprisal, in nats, is -ln
+/// of the probability that the counts match by chance. The threshold corresponds to a chance match in about one
+/// document in a thousand.
 const STRICT_THRESHOLD: f64 = 7.0;
 /// Surprisal threshold when other evidence also suggests a duplicate.
 const CORROBORATED_THRESHOLD: f64 = 4.0;
@@ -86,9 +87,9 @@ fn drop_exact_sums(samples: &mut Vec<PendingSample<'_>>, notes: &mut FindingColl
     let mut totals: BTreeMap<(SampleClass, DetectorKind, &str), u64> = BTreeMap::new();
     let mut times: BTreeMap<SampleClass, (u64, usize)> = BTreeMap::new();
     for sample in samples.iter() {
-        let (time, count) = times.entry(sample.interval.class).or_default();
-        *time = time.saturating_add(sample.real_us().unwrap_or(0));
-        *count += 1;
+        let (class_time_us, sample_count) = times.entry(sample.interval.class).or_default();
+        *class_time_us = class_time_us.saturating_add(sample.real_us().unwrap_or(0));
+        *sample_count += 1;
         for entry in &sample.entries {
             let key = (sample.interval.class, entry.sample.kind, entry.sample.detector.as_str());
             let total = totals.entry(key).or_default();
@@ -97,6 +98,7 @@ fn drop_exact_sums(samples: &mut Vec<PendingSample<'_>>, notes: &mut FindingColl
     }
     let is_sum = |sample: &PendingSample<'_>| {
         let class = sample.interval.class;
+        // The total includes this sample. If the sample is the sum of the others, it is therefore half of the total.
         let is_half_of_total = |entry: &DetectorEntry<'_>| {
             let total = totals.get(&(class, entry.sample.kind, entry.sample.detector.as_str()));
             total == Some(&entry.sample.counts.saturating_mul(2))
@@ -106,16 +108,16 @@ fn drop_exact_sums(samples: &mut Vec<PendingSample<'_>>, notes: &mut FindingColl
             .iter()
             .map(|entry| match_surprisal(entry.sample.counts))
             .sum();
-        let (time, count) = times.get(&class).copied().unwrap_or_default();
+        let (class_time_us, sample_count) = times.get(&class).copied().unwrap_or_default();
         // Without durations, the counts are the only evidence, so use the stricter threshold.
         let (duration_matches, threshold) = match sample.real_us() {
             Some(real) => (
-                real.saturating_mul(2).abs_diff(time) <= time / 20,
+                real.saturating_mul(2).abs_diff(class_time_us) <= class_time_us / 20,
                 CORROBORATED_THRESHOLD,
             ),
-            None => (time == 0, STRICT_THRESHOLD),
+            None => (class_time_us == 0, STRICT_THRESHOLD),
         };
-        count > 2 && surprisal > threshold && duration_matches && sample.entries.iter().all(is_half_of_total)
+        sample_count > 2 && surprisal > threshold && duration_matches && sample.entries.iter().all(is_half_of_total)
     };
     if let Some(index) = samples.iter().position(is_sum) {
         report_duplicate(notes, "sample", || {
@@ -132,8 +134,9 @@ fn span(sample: &PendingSample<'_>) -> Option<(i64, i64)> {
     Some((start, start.saturating_add(i64::try_from(real_us / 1_000).ok()?)))
 }
 
-/// Resolves samples whose time span contains other samples from the same detectors, and which therefore include their
-/// counts. Drops the enclosing sample if the parts cover at least half of it, and the parts otherwise.
+/// Finds samples whose time span contains shorter samples from the same detectors. The enclosing sample then includes
+/// the counts of those parts. If the parts cover at least half of its duration, the enclosing sample is dropped.
+/// Otherwise the parts are dropped.
 fn drop_overlapping_samples(samples: &mut [PendingSample<'_>], notes: &mut FindingCollector) {
     /// Work budget, in neighbour comparisons per sample. Realistic documents stay below it.
     const STEPS_PER_SAMPLE: usize = 256;
@@ -146,7 +149,7 @@ fn drop_overlapping_samples(samples: &mut [PendingSample<'_>], notes: &mut Findi
     let mut steps_left = STEPS_PER_SAMPLE.saturating_mul(spans.len());
     let mut dropped = BTreeSet::new();
     for (start, end, index) in &spans {
-        let length = end - start;
+        let duration_ms = end - start;
         let from = spans.partition_point(|(other, ..)| other < start);
         let Some(whole) = samples.get(*index) else { continue };
         let mut contained = Vec::new();
@@ -156,7 +159,7 @@ fn drop_overlapping_samples(samples: &mut [PendingSample<'_>], notes: &mut Findi
                 return;
             }
             // Start times may be rounded to whole seconds.
-            let inside = *other_end <= end + 1_000 && (other_end - other_start) * 5 <= length * 4;
+            let inside = *other_end <= end + 1_000 && (other_end - other_start) * 5 <= duration_ms * 4;
             let same_class = samples
                 .get(*other)
                 .is_some_and(|part| part.interval.class == whole.interval.class);
@@ -181,13 +184,13 @@ fn drop_overlapping_samples(samples: &mut [PendingSample<'_>], notes: &mut Findi
                 let whole = entry.sample.counts as f64;
                 let slack = 5.0 * libm::sqrt(whole) + 0.1 * whole + 1.0;
                 (parts_total as f64) <= whole + slack
-                    && (parts_ms * 2 < length || parts_total as f64 >= 0.4 * whole - slack)
+                    && (parts_ms * 2 < duration_ms || parts_total as f64 >= 0.4 * whole - slack)
             })
         };
-        if parts_ms > length + length / 4 || !whole.entries.iter().all(is_consistent) {
+        if parts_ms > duration_ms + duration_ms / 4 || !whole.entries.iter().all(is_consistent) {
             continue;
         }
-        if parts_ms * 2 >= length {
+        if parts_ms * 2 >= duration_ms {
             report_duplicate(notes, "sample", || {
                 format!(
                     "sample {} is the sum of {} others and was ignored",
@@ -273,8 +276,8 @@ fn drop_sums_of_detectors(samples: &mut [PendingSample<'_>], notes: &mut Finding
         if resolved_kinds.contains(kind) {
             continue;
         }
-        let lower = name.to_ascii_lowercase();
-        let named_as_sum = ["sum", "total", "combined"].iter().any(|word| lower.contains(word));
+        let lowercase_name = name.to_ascii_lowercase();
+        let named_as_sum = ["sum", "total", "combined"].iter().any(|word| lowercase_name.contains(word));
         // Two real detectors have similar counts, so treating one as a copy of the other needs stronger evidence.
         let threshold = match (candidate.max_peers, named_as_sum, candidate.has_sole_spectrum) {
             (1, false, false) => STRICT_THRESHOLD + CORROBORATED_THRESHOLD,
@@ -308,10 +311,10 @@ fn drop_sums_of_detectors(samples: &mut [PendingSample<'_>], notes: &mut Finding
     }
     // Some devices report minimum, maximum and average rates as extra detectors alongside the total.
     for (kind, name) in candidates.keys() {
-        let lower = name.to_ascii_lowercase();
+        let lowercase_name = name.to_ascii_lowercase();
         let suffix = ["minimum", "maximum", "average"]
             .iter()
-            .find_map(|word| lower.strip_prefix(word));
+            .find_map(|word| lowercase_name.strip_prefix(word));
         let has_total = |suffix: &str| {
             let total = format!("total{suffix}");
             candidates

@@ -1,4 +1,5 @@
-//! Extracts a gamma detector's material and its resolution at 662 keV from a document.
+//! Extracts a gamma detector's material and its energy resolution from a document. The resolution is the full width at
+//! half maximum (FWHM) of a peak at 662 keV.
 
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::{DetectorDescription, DetectorMaterial};
@@ -19,7 +20,7 @@ pub(super) fn from_texts<'t>(texts: impl IntoIterator<Item = &'t str>) -> Detect
         let text = text.to_ascii_lowercase();
         let parsed = DetectorDescription {
             material: text.split(|c: char| !c.is_ascii_alphabetic()).find_map(parse_material),
-            fwhm_662_kev: quoted_fwhm(&text),
+            fwhm_662_kev: parse_stated_fwhm(&text),
         };
         merge(known, parsed)
     })
@@ -48,7 +49,7 @@ fn parse_material(word: &str) -> Option<DetectorMaterial> {
 
 /// Parses a resolution such as `7.5 % FWHM at 662 keV`. Ignores a bare percentage as in `HPGe 50%`, which is an
 /// efficiency.
-fn quoted_fwhm(text: &str) -> Option<f64> {
+fn parse_stated_fwhm(text: &str) -> Option<f64> {
     let mut clauses = text.split([',', ';']);
     let clause = clauses.find(|clause| clause.contains("fwhm") || clause.contains("resolution"))?;
     let at_reference = !clause.contains("ev") || clause.contains("662") || clause.contains("661");
@@ -82,8 +83,8 @@ const TERMS_MAX: usize = 6;
 impl Resolution {
     /// Parses a 2012 `FWHMCalibration`.
     pub(super) fn parse_2012(calibration: &Element<'_>, notes: &mut FindingCollector) -> Option<Self> {
-        let mut list = |name| parse_numbers(calibration.text_at(&[name])?, CHANNELS_MAX, name, notes);
-        let pairs = list("EnergyValues").zip(list("FWHMValues"));
+        let mut parse_list = |name| parse_numbers(calibration.text_at(&[name])?, CHANNELS_MAX, name, notes);
+        let pairs = parse_list("EnergyValues").zip(parse_list("FWHMValues"));
         let fwhm = pairs
             .filter(|(energies, widths)| energies.len() == widths.len())
             .and_then(|(energies, widths)| interpolate_fwhm(energies.into_iter().zip(widths)));

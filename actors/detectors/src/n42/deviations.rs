@@ -1,7 +1,8 @@
 //! Deviation pairs: the non-linearity that remains after an energy calibration.
 //!
-//! Each pair is a true energy and the offset that has to be added to the calibration's energy to reach it. The 2006 edition has them
-//! in `NonlinearityCorrection` (a DNDO extension), the 2012 edition in `EnergyValues` and `EnergyDeviationValues`.
+//! Each pair consists of a true energy and an offset: true energy = calibrated energy + offset. The 2006 edition of N42
+//! stores the pairs in `NonlinearityCorrection` (an extension by the US Domestic Nuclear Detection Office), the 2012
+//! edition in `EnergyValues` and `EnergyDeviationValues`.
 
 use portcullis_domain::finding::FindingCode;
 
@@ -74,10 +75,10 @@ impl DeviationPairs {
 
     /// Returns the true energy. Offsets are interpolated linearly, and are constant beyond the outermost pairs.
     pub(super) fn corrected(&self, energy: f64) -> f64 {
-        let (below, above) = self.0.split_at(self.0.partition_point(|(at, _)| *at <= energy));
+        let (below, above) = self.0.split_at(self.0.partition_point(|(pair_energy, _)| *pair_energy <= energy));
         energy
             + match (below.last(), above.first()) {
-                (Some((low, from)), Some((high, to))) => from + (to - from) * (energy - low) / (high - low),
+                (Some((low, low_offset)), Some((high, high_offset))) => low_offset + (high_offset - low_offset) * (energy - low) / (high - low),
                 (Some((_, offset)), None) | (None, Some((_, offset))) => *offset,
                 (None, None) => 0.0,
             }

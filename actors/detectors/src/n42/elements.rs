@@ -32,10 +32,11 @@ pub(super) fn parse_duration(
     Ok(Some(parsed.us))
 }
 
-/// Real and live time inherited from the elements that enclose the counts.
+/// Real time (the elapsed time) and live time (real time minus the detector's dead time), inherited from the elements
+/// that enclose the counts.
 ///
-/// A parse error is deferred, and is fatal only for counts without a time of their own. Markers, which have no counts,
-/// are unaffected.
+/// An invalid inherited time is not an error at once. It becomes one only if counts inside the element have no time of
+/// their own. A measurement that merely marks an event has no counts, so it never fails.
 #[derive(Debug, Clone, Default)]
 pub(super) struct InheritedTimes {
     pub(super) real_us: Option<u64>,

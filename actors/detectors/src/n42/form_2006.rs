@@ -1,4 +1,4 @@
-//! Parses the 2006 edition:
+//! Parses the 2006 edition of N42.42:
 //! `N42InstrumentData/Measurement/DetectorData/DetectorMeasurement/SpectrumMeasurement/Spectrum`.
 //!
 //! Devices omit levels, and put times, detector names and sample numbers at varying depths. The parser therefore passes
@@ -38,19 +38,23 @@ const COUNT_VALUES: [&str; 6] = [
     "NeutronCounts",
     "GammaCounts",
 ];
-/// Element names for real and live time. The second in each list is the 2012 name.
+/// Element names for real (elapsed) time. The second name comes from the 2012 edition.
 pub(super) const REAL_TIME_NAMES: [&str; 3] = ["RealTime", "RealTimeDuration", "SampleRealTime"];
+/// Element names for live time, which excludes the detector's dead time. The second name comes from the 2012 edition.
 pub(super) const LIVE_TIME_NAMES: [&str; 3] = ["LiveTime", "LiveTimeDuration", "SampleLiveTime"];
 
 /// Values inherited from enclosing elements.
 #[derive(Debug, Clone)]
 struct Context {
+    /// The ordinal of the enclosing `Measurement` or `DetectorData` element in the document.
     position: usize,
     sample_number: Option<u32>,
     start_ms: Option<i64>,
     local_start_ms: Option<i64>,
+    /// Whether the start time belongs to this interval, rather than to the whole measurement.
     has_own_start: bool,
     inherited_times: InheritedTimes,
+    /// Whether a vehicle was in the portal.
     occupied: Option<bool>,
     detector: String,
     kind: Option<DetectorKind>,
@@ -89,7 +93,7 @@ impl<'e> Calibrations<'e> {
     ) -> Rc<EnergyScale> {
         let mut parents = spectrum.children("Calibration").chain([spectrum]);
         let deviations = match parents.find_map(|parent| parent.child("NonlinearityCorrection")) {
-            Some(own) => DeviationPairs::parse_2006(own, notes).map(Rc::new),
+            Some(inline) => DeviationPairs::parse_2006(inline, notes).map(Rc::new),
             None => self
                 .deviations
                 .get(detector)
@@ -105,14 +109,14 @@ impl<'e> Calibrations<'e> {
 
     /// Returns the spectrum's inline resolution calibration, or else a referenced one.
     fn resolution(&self, spectrum: &Element<'_>, notes: &mut FindingCollector) -> Option<Resolution> {
-        let own = spectrum
+        let inline = spectrum
             .children("Calibration")
-            .find_map(|own| Resolution::parse_2006(own, notes));
+            .find_map(|inline| Resolution::parse_2006(inline, notes));
         let mut references = spectrum
             .attribute("CalibrationIDs")
             .unwrap_or_default()
             .split_ascii_whitespace();
-        own.or_else(|| references.find_map(|id| self.resolutions.get(id).copied()))
+        inline.or_else(|| references.find_map(|id| self.resolutions.get(id).copied()))
     }
 }
 
@@ -187,8 +191,8 @@ pub(super) fn read<'e>(
             walk(measurement, &ctx, &mut position, &mut calibrations, samples, notes)?;
         }
     }
-    let mut corrected = calibrations.deviations.keys();
-    if let Some(name) = corrected.find(|name| !name.is_empty() && samples.kind_of(name).is_none()) {
+    let mut corrected_detectors = calibrations.deviations.keys();
+    if let Some(name) = corrected_detectors.find(|name| !name.is_empty() && samples.kind_of(name).is_none()) {
         notes.add(FindingCode::ElementUnused, "NonlinearityCorrection", || {
             format!(
                 "it refers to detector {:?}, which has no spectrum",
@@ -197,7 +201,7 @@ pub(super) fn read<'e>(
         });
     }
     if instrument.is_none() {
-        // In event documents, the instrument information is outside the record.
+        // A document that wraps the record in an event report has the instrument information outside the record.
         let outside = all_elements().find(|element| element.name == "InstrumentInformation");
         instrument = outside.map(read_instrument);
     }
@@ -394,16 +398,19 @@ fn read_spectrum<'e>(
     samples.add(element, interval, entry, description, notes)
 }
 
-/// Returns a spectrum's energy scale. Tries its inline calibration, a referenced one, the detector's previous one, and
-/// finally the document's only one. Also returns the number of scales whose channel data is concatenated in the
-/// spectrum.
+/// Returns a spectrum's energy scale. Uses the first of these that exists: the spectrum's inline calibration, a
+/// calibration that it refers to by id, the detector's previous scale, or the document's shared calibration if there is
+/// exactly one.
+///
+/// Some devices record one exposure on several energy scales and concatenate the channel data. The second value
+/// returned is the number of those scales, normally 1.
 fn find_energy_scale<'e>(
     spectrum: &'e Element<'_>,
     detector: &str,
     calibrations: &mut Calibrations<'e>,
     notes: &mut FindingCollector,
 ) -> (Option<Rc<EnergyScale>>, usize) {
-    let own = spectrum.children("Calibration").find_map(|calibration| {
+    let inline = spectrum.children("Calibration").find_map(|calibration| {
         let scale = EnergyScale::parse_2006(calibration, notes)?;
         let sets = calibration
             .child("Equation")
@@ -421,13 +428,13 @@ fn find_energy_scale<'e>(
             .find_map(|id| calibrations.scales_by_id.get(id))
             .map(|scale| (Rc::clone(scale), 1))
     };
-    let found = own.or_else(referenced).or_else(|| {
-        let only = calibrations
+    let found = inline.or_else(referenced).or_else(|| {
+        let sole_scale = calibrations
             .scales_by_id
             .values()
             .next()
             .filter(|_| calibrations.scales_by_id.len() == 1);
-        let found = calibrations.last_scale_by_detector.get(detector).or(only)?;
+        let found = calibrations.last_scale_by_detector.get(detector).or(sole_scale)?;
         notes.add(FindingCode::CalibrationOdd, "Calibration", || {
             "a spectrum has no energy calibration; that of other spectra was used".to_owned()
         });
@@ -465,8 +472,8 @@ fn read_gross_counts(
         .or(ctx.description.material.map(|_| DetectorKind::Gamma))
         .unwrap_or(DetectorKind::Other);
     let value = count_element(element);
-    // Use a bare rate only for neutrons. Dose rates are common but irrelevant here, and a gamma rate duplicates its
-    // spectrum.
+    // A rate that comes without counts is used only for neutrons. Dose rates are common but irrelevant here, and a
+    // gamma rate duplicates its spectrum.
     let rate = element
         .text_at(&["CountRate"])
         .filter(|_| kind == DetectorKind::Neutron);

@@ -17,8 +17,9 @@ use super::{
 };
 use crate::xml::Element;
 
-/// Element names for real time and live time. The second name of each pair is the 2006 spelling.
+/// Element names for real (elapsed) time. The second name comes from the 2006 edition.
 pub(super) const REAL_TIME_NAMES: [&str; 2] = ["RealTimeDuration", "RealTime"];
+/// Element names for live time, which excludes the detector's dead time. The second name comes from the 2006 edition.
 pub(super) const LIVE_TIME_NAMES: [&str; 2] = ["LiveTimeDuration", "LiveTime"];
 
 /// Definitions that measurements refer to, keyed by id.
@@ -30,7 +31,7 @@ struct References<'e> {
     dual_mode_detectors: BTreeSet<&'e str>,
 }
 
-/// Parses `records` as a single record, because a device may write one per interval.
+/// Parses `records` as a single record, because a device may write a separate record for each interval.
 pub(super) fn read<'e>(
     records: &[&'e Element<'_>],
     samples: &mut SampleCollector<'e>,
@@ -93,7 +94,8 @@ pub(super) fn read<'e>(
         read_measurement(measurement, position, &references, samples, notes)?;
         position += 1;
     }
-    // Derived data is only a fallback for missing measurements. Foreground and background are considered separately.
+    // `DerivedData` is computed from measurements, so it is used only if those measurements are missing. Foreground and
+    // background are considered separately.
     let measured = [
         SampleClass::Foreground,
         SampleClass::Background,
@@ -247,8 +249,8 @@ fn read_spectrum<'e>(
     }))
 }
 
-/// Returns the resolution calibration that `spectrum` refers to. Falls back to the record's only one if there is also
-/// exactly one gamma detector.
+/// Returns the resolution calibration that `spectrum` refers to. If there is none, but the record has exactly one
+/// resolution calibration and one gamma detector, returns that calibration.
 fn resolution(
     spectrum: &Element<'_>,
     references: &References<'_>,
@@ -275,10 +277,10 @@ fn read_gross_counts<'e>(
         return Ok(None);
     };
     let detector = detector_name(element, DetectorKind::Neutron, samples);
-    let by_name = mentions(&detector, "neutron").then_some(DetectorKind::Neutron);
+    let kind_from_name = mentions(&detector, "neutron").then_some(DetectorKind::Neutron);
     let kind = match references.dual_mode_detectors.contains(detector.as_str()) {
         true => DetectorKind::Neutron,
-        false => samples.kind_of(&detector).or(by_name).unwrap_or(DetectorKind::Other),
+        false => samples.kind_of(&detector).or(kind_from_name).unwrap_or(DetectorKind::Other),
     };
     if kind == DetectorKind::Other {
         notes.add(FindingCode::ElementMissing, "RadDetectorCategoryCode", || {

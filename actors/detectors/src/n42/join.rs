@@ -2,7 +2,7 @@
 //!
 //! Some devices label spectra with a sample number or source type but leave the accompanying neutron counts unlabelled.
 //! Others write one measurement per detector. Treating these parts as separate samples would multiply the duration of a
-//! pass.
+//! vehicle's pass.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +24,8 @@ pub(super) fn join_parts(samples: &mut [PendingSample<'_>]) {
     });
 }
 
-/// Labels an unclassified, unoccupied sample as background if it is much longer than every occupied sample.
+/// Labels an unclassified sample as background if the portal was unoccupied (had no vehicle in it) and the sample is
+/// much longer than every occupied sample.
 pub(super) fn label_backgrounds(samples: &mut [PendingSample<'_>]) {
     const MIN_DURATION_RATIO: u64 = 5;
     let occupied = samples.iter().filter(|sample| sample.interval.occupied == Some(true));
@@ -55,12 +56,12 @@ fn is_better_labelled(target: &PendingSample<'_>, part: &PendingSample<'_>) -> b
         && (part_interval.key == target_interval.key || !has_sample_number(part))
 }
 
-/// Within each group, merges each part into the first target that satisfies `belongs` and `can_merge`. Foreground
+/// Within each group, merges each part into the first target that satisfies `is_same_interval` and `can_merge`. Foreground
 /// targets are tried first.
 fn join_by<G: Ord>(
     samples: &mut [PendingSample<'_>],
     group: impl Fn(&PendingSample<'_>) -> Option<G>,
-    belongs: impl Fn(&PendingSample<'_>, &PendingSample<'_>) -> bool,
+    is_same_interval: impl Fn(&PendingSample<'_>, &PendingSample<'_>) -> bool,
 ) {
     let mut groups: BTreeMap<G, Vec<usize>> = BTreeMap::new();
     for (index, sample) in samples
@@ -77,7 +78,7 @@ fn join_by<G: Ord>(
         for part in &members {
             for target in members.iter().take(CANDIDATES_MAX) {
                 if let Ok([target, part]) = samples.get_disjoint_mut([*target, *part])
-                    && belongs(target, part)
+                    && is_same_interval(target, part)
                     && can_merge(target, part)
                 {
                     target.entries.append(&mut part.entries);

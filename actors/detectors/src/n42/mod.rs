@@ -143,7 +143,7 @@ pub struct Sample {
     pub local_start_ms: Option<i64>,
     /// Duration in microseconds, if the document gives one for the whole sample.
     pub real_time_us: Option<u64>,
-    /// The occupancy flag. See [`FindingCode::OccupancyUnusable`] before using it.
+    /// Whether the portal reported that a vehicle was present. See [`FindingCode::OccupancyUnusable`] before using it.
     pub occupied: Option<bool>,
     /// Per-detector measurements.
     pub detectors: Vec<DetectorSample>,
@@ -180,7 +180,7 @@ pub enum N42Error {
     /// The file is of a recognised type other than N42.
     #[error("the file is {name}, not an N42.42 radiation record; {}", advice(name))]
     FileType {
-        /// The type with its article, such as "a TIFF image".
+        /// The name of the file type, including "a" or "an", such as "a TIFF image".
         name: &'static str,
     },
     /// The XML document contains no N42 record.
@@ -247,12 +247,12 @@ pub fn read(bytes: &[u8]) -> Result<RadiationRecord, N42Error> {
     read_with(bytes, SpectrumRetention::Keep)
 }
 
-/// Parses a record. `spectra` selects whether spectra are retained.
+/// Parses a record. `retention` selects whether spectra are retained.
 ///
 /// # Errors
 /// The same as [`read`].
-pub fn read_with(bytes: &[u8], spectra: SpectrumRetention) -> Result<RadiationRecord, N42Error> {
-    read_record(bytes, spectra).map_err(|error| {
+pub fn read_with(bytes: &[u8], retention: SpectrumRetention) -> Result<RadiationRecord, N42Error> {
+    read_record(bytes, retention).map_err(|error| {
         let other_type =
             || file_type::detect(bytes).filter(|name| ![file_type::N42_RECORD, file_type::XML_DOCUMENT].contains(name));
         match error {
@@ -262,7 +262,7 @@ pub fn read_with(bytes: &[u8], spectra: SpectrumRetention) -> Result<RadiationRe
     })
 }
 
-fn read_record(bytes: &[u8], spectra: SpectrumRetention) -> Result<RadiationRecord, N42Error> {
+fn read_record(bytes: &[u8], retention: SpectrumRetention) -> Result<RadiationRecord, N42Error> {
     let content = without_padding(bytes);
     let source = Source::decode(content, &Limits::DETECTOR_FILE)?;
     let document = source.parse_concatenated(&Limits::DETECTOR_FILE)?;
@@ -272,8 +272,9 @@ fn read_record(bytes: &[u8], spectra: SpectrumRetention) -> Result<RadiationReco
             format!("{} bytes of padding follow the record", bytes.len() - content.len())
         });
     }
-    let mut samples = SampleCollector::new(spectra);
-    let (edition, records) = find_records(&document.root, &document.further, &mut notes)?;
+    let mut samples = SampleCollector::new(retention);
+    let extra_roots = &document.further;
+    let (edition, records) = find_records(&document.root, extra_roots, &mut notes)?;
     let namespace = match edition {
         Edition::Form2006 => "ANSIN4242",
         Edition::Form2012 => "N42/2011/N42",
@@ -288,12 +289,12 @@ fn read_record(bytes: &[u8], spectra: SpectrumRetention) -> Result<RadiationReco
     }
     let instrument = match edition {
         Edition::Form2006 => {
-            let roots: Vec<&Element<'_>> = std::iter::once(&document.root).chain(&document.further).collect();
+            let roots: Vec<&Element<'_>> = std::iter::once(&document.root).chain(extra_roots).collect();
             form_2006::read(&roots, &records, &mut samples, &mut notes)?
         }
         Edition::Form2012 => form_2012::read(&records, &mut samples, &mut notes)?,
     };
-    for root in std::iter::once(&document.root).chain(&document.further) {
+    for root in std::iter::once(&document.root).chain(extra_roots) {
         report_local_times(root, &mut notes);
     }
     let (detectors, samples) = samples.finish(&mut notes);
@@ -345,13 +346,13 @@ fn find_records<'e, 'a>(
             .into_iter()
             .find(|edition| edition.root_element_name() == element.name)
     };
-    let all = || {
+    let all_elements = || {
         std::iter::once(root)
             .chain(extra_roots)
             .flat_map(Element::self_and_descendants)
     };
     // A document with both editions contains the same data twice. Prefer 2012.
-    let edition = all()
+    let edition = all_elements()
         .filter_map(edition_of)
         .min_by_key(|edition| *edition == Edition::Form2006);
     let Some(edition) = edition else {
@@ -359,8 +360,8 @@ fn find_records<'e, 'a>(
             root: root.name.chars().take(80).collect(),
         });
     };
-    let records: Vec<&Element<'_>> = all().filter(|element| edition_of(element) == Some(edition)).collect();
-    if all().any(|element| edition_of(element).is_some_and(|other| other != edition)) {
+    let records: Vec<&Element<'_>> = all_elements().filter(|element| edition_of(element) == Some(edition)).collect();
+    if all_elements().any(|element| edition_of(element).is_some_and(|other| other != edition)) {
         dedup::report_duplicate(notes, Edition::Form2006.root_element_name(), || {
             "the file has both 2006 and 2012 records; the 2012 record was read".to_owned()
         });
@@ -387,17 +388,17 @@ fn empty_record_error(edition: Edition, records: &[&Element<'_>]) -> N42Error {
         Edition::Form2006 => "Measurement",
         Edition::Form2012 => "RadMeasurement",
     };
-    let others = [
+    let other_data_elements = [
         "AnalysisResults",
         "DoseRate",
         "TotalDose",
         "ExposureRate",
         "MultimediaData",
     ];
-    let all = || records.iter().flat_map(|record| record.self_and_descendants());
-    let found = others
+    let all_elements = || records.iter().flat_map(|record| record.self_and_descendants());
+    let found = other_data_elements
         .into_iter()
-        .find(|name| all().any(|element| element.name == *name));
+        .find(|name| all_elements().any(|element| element.name == *name));
     N42Error::Empty {
         element,
         instead: found.map_or_else(String::new, |name| format!(" (found {name} instead)")),

@@ -1,38 +1,40 @@
-//! Collects a document's findings, merging repeats of the same deviation into one finding.
+//! Collects a document's findings, merging repeats of the same deviation from the standard into one finding.
 
 use std::collections::BTreeMap;
 
 use portcullis_domain::finding::{Finding, FindingCode};
 
-/// Maximum distinct findings per document. Leaves room for the XML parser's findings in the same piece of evidence.
+/// Maximum distinct findings per document. A piece of evidence holds a limited number of findings, and this limit
+/// leaves room for those of the XML parser.
 const FINDINGS_MAX: usize = 48;
 
 /// Collects one finding per code and field, with an occurrence count.
 pub(super) struct FindingCollector {
     xml_findings: Vec<Finding>,
-    notes: BTreeMap<(FindingCode, String), (String, usize)>,
+    /// Maps a code and field to the detail text of the first occurrence and the number of occurrences.
+    occurrences: BTreeMap<(FindingCode, String), (String, usize)>,
 }
 
 impl FindingCollector {
     pub(super) fn new(xml_findings: Vec<Finding>) -> Self {
         Self {
             xml_findings,
-            notes: BTreeMap::new(),
+            occurrences: BTreeMap::new(),
         }
     }
 
     /// Records a deviation. `detail` is called only for the first occurrence of each code and field.
     pub(super) fn add(&mut self, code: FindingCode, field: &str, detail: impl FnOnce() -> String) {
-        if let Some((_, count)) = self.notes.get_mut(&(code, field.to_owned())) {
+        if let Some((_, count)) = self.occurrences.get_mut(&(code, field.to_owned())) {
             *count += 1;
-        } else if self.notes.len() < FINDINGS_MAX {
-            self.notes.insert((code, field.to_owned()), (detail(), 1));
+        } else if self.occurrences.len() < FINDINGS_MAX {
+            self.occurrences.insert((code, field.to_owned()), (detail(), 1));
         }
     }
 
     pub(super) fn finish(self) -> Vec<Finding> {
         let mut findings = self.xml_findings;
-        findings.extend(self.notes.into_iter().map(|((code, field), (detail, count))| {
+        findings.extend(self.occurrences.into_iter().map(|((code, field), (detail, count))| {
             let detail = if count == 1 {
                 detail
             } else {

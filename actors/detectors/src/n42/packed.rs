@@ -1,7 +1,7 @@
 //! Spectra whose runs of zeros stay run-length encoded, as in the document, until they are unpacked.
 //!
-//! A pass through a germanium portal is 3 MB of text but 17 million channels, nearly all empty. Interpreters process
-//! samples sequentially, so only one sample needs to be unpacked at a time.
+//! The record of one vehicle passing a portal with germanium detectors has 3 MB of text but 17 million channels, nearly
+//! all empty. Interpreters process samples sequentially, so only one sample needs to be unpacked at a time.
 
 use portcullis_domain::reading::Spectrum;
 

@@ -1,5 +1,7 @@
-//! Detects records that contain more than one vehicle, from pauses between samples, multiple occupancies or multiple
-//! items.
+//! Detects records that contain more than one vehicle. The signs are a pause between samples, several occupancies, or
+//! several described items.
+//!
+//! A pass is one vehicle's drive through the portal. An occupancy is a period in which the portal senses a vehicle.
 
 use std::collections::BTreeSet;
 
@@ -13,8 +15,8 @@ use crate::xml::Element;
 const PAUSE_REPORT_THRESHOLD_MS: i64 = 2_000;
 /// A longer pause ends the pass.
 const PAUSE_MAX_MS: i64 = 60_000;
-/// If the lane is vacant for longer, the next occupancy is a new vehicle. The gap between tractor and trailer is
-/// shorter.
+/// If the lane is vacant for longer than this, the next occupancy is a new vehicle. The gap between tractor and trailer
+/// is shorter.
 const VACANT_MAX_MS: i64 = 5_000;
 
 /// An interruption in the sequence of samples.
@@ -70,8 +72,9 @@ fn find_breaks(samples: &[Sample]) -> Vec<Break> {
         ordered.sort_by_key(|sample| start(sample));
     }
     let mut breaks = Vec::new();
-    // The start and end of the latest sample of a pass, and the end of the latest occupied one.
-    let (mut latest, mut occupied_until) = (None::<(i64, i64)>, None);
+    // `latest_span` is the start and end time of the latest sample that belongs to a pass. `occupied_until` is the end
+    // time of the latest occupied sample.
+    let (mut latest_span, mut occupied_until) = (None::<(i64, i64)>, None);
     let (mut pass_started, mut was_occupied, mut vacated, mut background_between) = (false, false, false, false);
     for sample in ordered {
         vacated |= was_occupied && sample.occupied == Some(false);
@@ -79,21 +82,22 @@ fn find_breaks(samples: &[Sample]) -> Vec<Break> {
             background_between |= pass_started && !has_start_times && sample.class == SampleClass::Background;
             continue;
         }
-        let since = |end: Option<i64>| {
+        let ms_since = |end: Option<i64>| {
             start(sample)
                 .zip(end)
                 .map_or(0, |(start, end)| start.saturating_sub(end))
         };
-        let pause = since(latest.map(|(_, end)| end));
+        let pause = ms_since(latest_span.map(|(_, end)| end));
         let occupied = sample.occupied == Some(true);
         let reoccupied = occupied && vacated;
         if pause > PAUSE_REPORT_THRESHOLD_MS || reoccupied || background_between {
-            // Unoccupied samples do not form a separate pass.
-            let paused = pause > PAUSE_MAX_MS && sample.occupied != Some(false) && (was_occupied || !occupied);
-            let vacant = reoccupied && since(occupied_until) > VACANT_MAX_MS;
+            // A long pause does not start a new pass if this sample is unoccupied, or if it is the first occupied
+            // sample. Otherwise the unoccupied samples before or after a vehicle would count as a pass of their own.
+            let is_long_pause = pause > PAUSE_MAX_MS && sample.occupied != Some(false) && (was_occupied || !occupied);
+            let is_long_vacancy = reoccupied && ms_since(occupied_until) > VACANT_MAX_MS;
             breaks.push(Break {
                 next_sample: sample.number,
-                starts_new_pass: has_start_times && (paused || vacant),
+                starts_new_pass: has_start_times && (is_long_pause || is_long_vacancy),
             });
         }
         if let Some(start) = start(sample) {
@@ -103,16 +107,16 @@ fn find_breaks(samples: &[Sample]) -> Vec<Break> {
                 .filter_map(|item| item.real_time_us.or(item.live_time_us))
                 .max();
             let length = (sample.real_time_us.or(longest).unwrap_or(0) / 1_000).cast_signed();
-            let end = match latest {
+            let end = match latest_span {
                 // Samples that inherit the same start time are consecutive.
                 Some((previous_start, end)) if previous_start == start => end.saturating_add(length),
                 Some((_, end)) if has_start_times => end.max(start.saturating_add(length)),
                 _ => start.saturating_add(length),
             };
-            latest = Some((start, end));
+            latest_span = Some((start, end));
         }
         if occupied {
-            (was_occupied, vacated, occupied_until) = (true, false, latest.map(|(_, end)| end));
+            (was_occupied, vacated, occupied_until) = (true, false, latest_span.map(|(_, end)| end));
         }
         (pass_started, background_between) = (true, false);
     }
@@ -134,8 +138,9 @@ mod tests {
 
     use super::super::read;
 
-    /// Builds a document of one-second samples from `(start second, occupied)` pairs.
-    fn record(samples: &[(u32, bool)], form_2006: bool, zone: Option<&str>, flags: bool) -> String {
+    /// Builds a document of one-second samples from `(start second, occupied)` pairs. The occupancy flags are written
+    /// only if `has_flags` is set.
+    fn record(samples: &[(u32, bool)], form_2006: bool, zone: Option<&str>, has_flags: bool) -> String {
         let sample = |&(second, occupied): &(u32, bool)| {
             let (start, flag) = match form_2006 {
                 true => ("StartTime", "Occupied"),
@@ -143,7 +148,7 @@ mod tests {
             };
             let clock = format!("{:02}:{:02}:{:02}", second / 3600, second / 60 % 60, second % 60);
             let time = zone.map(|zone| format!("<{start}>2026-05-04T{clock}{zone}</{start}>"));
-            let flag = flags.then(|| format!("<{flag}>{occupied}</{flag}>"));
+            let flag = has_flags.then(|| format!("<{flag}>{occupied}</{flag}>"));
             let head = time.unwrap_or_default() + &flag.unwrap_or_default();
             match form_2006 {
                 true => format!(
@@ -183,16 +188,16 @@ mod tests {
             lengths in (1..8_u32, 1..8_u32),
             pause in prop_oneof![3..60_u32, 61..50_000_u32],
             zone in prop::sample::select(vec![Some("Z"), Some("+02:00"), Some(""), None]),
-            (form_2006, flags, reversed) in any::<(bool, bool, bool)>(),
+            (form_2006, has_flags, reversed) in any::<(bool, bool, bool)>(),
         ) {
-            let flags = flags || zone.is_none();
+            let has_flags = has_flags || zone.is_none();
             let pass = |from: u32, length: u32| Vec::from_iter((0..length + 2).map(|at| (from + at, (1..=length).contains(&at))));
             let mut passes = [pass(0, lengths.0), pass(lengths.0 + 2 + pause, lengths.1)];
-            prop_assert_eq!(passes_and_warning(record(&passes[0], form_2006, zone, flags)), (1, false));
+            prop_assert_eq!(passes_and_warning(record(&passes[0], form_2006, zone, has_flags)), (1, false));
             passes.rotate_left(reversed.into());
-            let certain = zone.is_some() && pause > if flags { 3 } else { 60 };
-            let expected = (1 + usize::from(certain), true);
-            prop_assert_eq!(passes_and_warning(record(&passes.concat(), form_2006, zone, flags)), expected);
+            let is_second_pass_certain = zone.is_some() && pause > if has_flags { 3 } else { 60 };
+            let expected = (1 + usize::from(is_second_pass_certain), true);
+            prop_assert_eq!(passes_and_warning(record(&passes.concat(), form_2006, zone, has_flags)), expected);
         }
     }
 

@@ -127,8 +127,8 @@ impl<'e> DetectorEntry<'e> {
         }
     }
 
-    /// Ranks duplicates of one exposure; the highest is kept. Prefers a spectrum to gross counts, then wider energy
-    /// coverage, then finer channels.
+    /// Ranks entries that describe the same exposure. The entry with the highest rank is kept. Prefers a spectrum to
+    /// gross counts, then wider energy coverage, then finer channels.
     fn quality_rank(&self) -> (bool, u32, usize) {
         /// The energy range that interpreters use.
         const RANGE_KEV: (f64, f64) = (45.0, 2_900.0);
@@ -137,9 +137,9 @@ impl<'e> DetectorEntry<'e> {
         };
         let overlap_kev = high.min(RANGE_KEV.1) - low.max(RANGE_KEV.0);
         // Round to tenths, so that a few keV at either end do not change the ranking.
-        let covered = (10.0 * overlap_kev / (RANGE_KEV.1 - RANGE_KEV.0)).round().max(0.0) as u32;
+        let coverage_tenths = (10.0 * overlap_kev / (RANGE_KEV.1 - RANGE_KEV.0)).round().max(0.0) as u32;
         let channels_in_range = self.channels as f64 * (overlap_kev / (high - low)).clamp(0.0, 1.0);
-        (self.channels > 0, covered, channels_in_range as usize)
+        (self.channels > 0, coverage_tenths, channels_in_range as usize)
     }
 }
 
@@ -258,8 +258,8 @@ impl<'e> SampleCollector<'e> {
         self.samples.iter().any(|sample| sample.interval.class == class)
     }
 
-    /// Parses the counts of a spectrum. Some devices concatenate the same exposure on `scale_count` energy scales into
-    /// one list. Only the first is used.
+    /// Parses the counts of a spectrum. Some devices record one exposure on several energy scales and concatenate the
+    /// results into one list. `scale_count` is the number of those scales. Only the counts on the first scale are used.
     pub(super) fn parse_spectrum(
         &mut self,
         data: &Element<'_>,
@@ -483,23 +483,23 @@ impl<'e> SampleCollector<'e> {
                     continue;
                 }
                 let detector = entry.sample.detector.as_str();
-                let initial_count = *channels_by_detector.entry(detector).or_insert(entry.channels);
-                if initial_count != entry.channels {
+                let first_channel_count = *channels_by_detector.entry(detector).or_insert(entry.channels);
+                if first_channel_count != entry.channels {
                     notes.add(FindingCode::ChannelsDiffer, "ChannelData", || {
                         format!(
-                            "detector {detector:?} has {initial_count} channels and then {}",
+                            "detector {detector:?} has {first_channel_count} channels and then {}",
                             entry.channels
                         )
                     });
                 }
             }
         }
-        let flags: BTreeSet<bool> = self
+        let occupancy_values: BTreeSet<bool> = self
             .samples
             .iter()
             .filter_map(|sample| sample.interval.occupied)
             .collect();
-        if flags.len() == 1 {
+        if occupancy_values.len() == 1 {
             notes.add(FindingCode::OccupancyUnusable, "Occupied", || {
                 "the flag is the same in every sample, so it cannot separate background from vehicle".to_owned()
             });

@@ -20,7 +20,7 @@ const REPORTED_NAMES_MAX: usize = 8;
 /// How the parser handles an element.
 #[derive(Debug, Clone, Copy)]
 enum Role {
-    /// Only one element that matches the row is read.
+    /// Only one element is read, even if several have one of the names listed for this role.
     One(&'static Scope),
     /// Every occurrence is read.
     Each(&'static Scope),
@@ -37,6 +37,7 @@ use Role::{Calibration, Each, Irrelevant, One, Unused};
 /// The children allowed in an element.
 #[derive(Debug)]
 struct Scope {
+    /// Each row lists element names and the role of a child with any of those names.
     rows: &'static [(&'static [&'static str], Role)],
     unknown: OnUnknown,
 }
@@ -51,6 +52,7 @@ enum OnUnknown {
     Descend,
 }
 
+/// Builds a scope that reports any child not listed in `rows`.
 const fn strict(rows: &'static [(&'static [&'static str], Role)]) -> Scope {
     Scope {
         rows,
@@ -286,7 +288,7 @@ pub(super) fn report_unused(edition: Edition, records: &[&Element<'_>], notes: &
 struct SchemaChecker<'e, 'a, 'n> {
     edition: Edition,
     notes: &'n mut FindingCollector,
-    /// The first shared calibration of each name, type and id.
+    /// Calibrations defined outside a spectrum, keyed by element name, type and id. Holds the first one for each key.
     calibrations: BTreeMap<(&'a str, String, &'e str), &'e Element<'a>>,
     reported_names: BTreeSet<&'a str>,
 }
@@ -320,11 +322,11 @@ impl<'e, 'a> SchemaChecker<'e, 'a, '_> {
                 Err(reason) => self.report(child, parent, reason),
             }
         }
-        let shifted = parent
+        let has_channel_offset = parent
             .attribute("Start")
             .is_some_and(|start| !["", "0", "1"].contains(&start));
         if parent.name == "ChannelData"
-            && (shifted
+            && (has_channel_offset
                 || parent
                     .attribute("ListMode")
                     .is_some_and(|mode| !["", "0", "false"].contains(&mode)))
@@ -345,8 +347,8 @@ impl<'e, 'a> SchemaChecker<'e, 'a, '_> {
         }
     }
 
-    /// Returns `Err` with the reason if the parser ignores `calibration`. `is_first` returns whether it is the first of
-    /// its type in its spectrum.
+    /// Returns `Err` with the reason if the parser ignores `calibration`. `is_first` takes the calibration's type, and
+    /// returns whether the enclosing spectrum has no earlier calibration of that type.
     fn check_calibration(
         &mut self,
         calibration: &'e Element<'a>,

@@ -94,7 +94,7 @@ fn portal_pass_parses_faster_than_real_time() {
 
 #[test]
 fn background_and_barium_files_match_published_values() {
-    for (file, total, live_min) in [
+    for (file, total, min_live_time_us) in [
         ("n42/background_20100317.n42", 467_199, 596_520_000),
         ("n42/ba133_source_640s_20100317.n42", 2_621_142, 624_460_000),
     ] {
@@ -107,7 +107,7 @@ fn background_and_barium_files_match_published_values() {
         assert_eq!(gamma_counts(sample), total, "{file}");
         assert_eq!(
             sample.detectors.iter().filter_map(|d| d.live_time_us).min(),
-            Some(live_min)
+            Some(min_live_time_us)
         );
         assert_eq!(sample.class, SampleClass::Foreground, "both files are labelled Item");
         let codes = codes(&record);
@@ -135,7 +135,7 @@ fn parses_helicopter_file_with_one_measurement_per_sample() {
 }
 
 #[test]
-fn parses_uranium_file_despite_undeclared_prefix() {
+fn parses_uranium_file_despite_undeclared_xml_prefix() {
     let Some(bytes) = test_data::load("n42/U235_Unshielded_6000.n42") else {
         return;
     };
@@ -262,7 +262,8 @@ fn parses_2006_neutron_counts_alongside_spectra() {
     assert_eq!(record.samples[0].detectors[1].live_time_us, Some(1_000_000));
 }
 
-/// Detectors `g` (gamma) and `n` (neutrons), and calibrations `c`, `wide` and `part`.
+/// Detectors `g` (gamma) and `n` (neutrons), and three calibrations. With 50 channels, `c` spans 3,000 keV, `wide`
+/// 9,000 keV and `part` 500 keV.
 const DEFINITIONS: &str = "<RadDetectorInformation id='g'><RadDetectorCategoryCode>Gamma</RadDetectorCategoryCode></RadDetectorInformation>\
     <RadDetectorInformation id='n'><RadDetectorCategoryCode>Neutron</RadDetectorCategoryCode></RadDetectorInformation>\
     <EnergyCalibration id='c'><CoefficientValues>0 60 0</CoefficientValues></EnergyCalibration>\
@@ -346,15 +347,15 @@ fn drops_sample_that_sums_the_others() {
         .collect();
     let whole = spectrum_2012("g", "c", slices.iter().sum());
     let expected: Vec<u64> = slices.iter().map(|counts| u64::from(50 * counts)).collect();
-    let gammas = |content: &str| {
+    let gamma_counts_per_sample = |content: &str| {
         let record = read_text(&document_2012(&format!("{DEFINITIONS}{content}"))).unwrap();
         let numbers: Vec<u32> = record.samples.iter().map(|sample| sample.number).collect();
         assert_eq!(numbers, (1..).take(numbers.len()).collect::<Vec<_>>());
         record.samples.iter().map(gamma_counts).collect::<Vec<_>>()
     };
-    assert_eq!(gammas(&parts), expected);
+    assert_eq!(gamma_counts_per_sample(&parts), expected);
     assert_eq!(
-        gammas(&(measurement("Foreground", 0, 10, &whole) + &parts)),
+        gamma_counts_per_sample(&(measurement("Foreground", 0, 10, &whole) + &parts)),
         expected,
         "sum precedes its parts"
     );
@@ -364,23 +365,23 @@ fn drops_sample_that_sums_the_others() {
             .replace("</StartDateTime>", "</Remark>")
     };
     assert_eq!(
-        gammas(&untimed(&format!(
+        gamma_counts_per_sample(&untimed(&format!(
             "{parts}{}",
             measurement("Foreground", 0, 10, &whole)
         ))),
         expected
     );
     // A sum with a rounding error is recognised because it covers the same time span.
-    let near = spectrum_2012("g", "c", slices.iter().sum::<u32>() + 1);
+    let approximate_sum = spectrum_2012("g", "c", slices.iter().sum::<u32>() + 1);
     assert_eq!(
-        gammas(&(parts.clone() + &measurement("Foreground", 0, 10, &near))),
+        gamma_counts_per_sample(&(parts.clone() + &measurement("Foreground", 0, 10, &approximate_sum))),
         expected
     );
     // A sample with a different class, detector or time is new data, not a duplicate.
     let background = measurement("Background", 0, 10, &whole);
-    assert_eq!(gammas(&(parts.clone() + &background)).len(), 11);
+    assert_eq!(gamma_counts_per_sample(&(parts.clone() + &background)).len(), 11);
     let later = measurement("Foreground", 100, 10, &whole).replace("PT10S", "PT12S");
-    assert_eq!(gammas(&(parts + &later)).len(), 11);
+    assert_eq!(gamma_counts_per_sample(&(parts + &later)).len(), 11);
 }
 
 #[test]
@@ -409,8 +410,8 @@ fn drops_detector_that_sums_the_others() {
     assert_eq!(gamma_counts(&record.samples[0]), 50 * 46);
     assert!(codes(&record).contains(&FindingCode::CountedOnce));
     // A fifth detector whose counts only approximate the sum is treated as real.
-    let fifth = read(|start| 4 * start + 45);
-    assert!(fifth.samples.iter().all(|sample| sample.detectors.len() == 5));
+    let with_fifth_detector = read(|start| 4 * start + 45);
+    assert!(with_fifth_detector.samples.iter().all(|sample| sample.detectors.len() == 5));
 }
 
 #[test]

@@ -14,21 +14,21 @@ pub(super) struct Duration {
 /// Parses an `xs:duration` of days and smaller units (years and months have no fixed length). Also accepts non-standard
 /// forms: plain seconds (`1`, `0.25 s`), clock time (`00:01:30`) and decimal commas.
 pub(super) fn parse_duration(text: &str) -> Result<Duration, String> {
-    let standard = duration_us(text);
+    let standard = parse_xs_duration_us(text);
     let from_standard = |us| Duration { us, is_standard: true };
     standard.map(from_standard).or_else(|error| {
         let text = text.replace(',', ".").to_ascii_uppercase();
         let us = if text.starts_with('P') {
-            duration_us(&text).ok()
+            parse_xs_duration_us(&text).ok()
         } else {
-            seconds_us(&text)
+            parse_plain_duration_us(&text)
         };
         us.map(|us| Duration { us, is_standard: false }).ok_or(error)
     })
 }
 
 /// Parses plain seconds with an optional unit, or `HH:MM:SS`, into microseconds.
-fn seconds_us(text: &str) -> Option<u64> {
+fn parse_plain_duration_us(text: &str) -> Option<u64> {
     const SECOND: u64 = 1_000_000;
     let number = ["SECONDS", "SEC", "S"].iter().find_map(|unit| text.strip_suffix(unit));
     let parts: Vec<&str> = number.unwrap_or(text).trim_end().splitn(4, ':').collect();
@@ -43,7 +43,7 @@ fn seconds_us(text: &str) -> Option<u64> {
 }
 
 /// Parses an `xs:duration` into microseconds.
-fn duration_us(text: &str) -> Result<u64, String> {
+fn parse_xs_duration_us(text: &str) -> Result<u64, String> {
     const SECOND: u64 = 1_000_000;
     let invalid = |reason: &str| {
         Err(format!(
@@ -59,14 +59,14 @@ fn duration_us(text: &str) -> Result<u64, String> {
         });
     };
     let mut total: u64 = 0;
-    let mut in_time = false;
+    let mut in_time_part = false;
     let mut has_component = false;
     while !rest.is_empty() {
         if let Some(time) = rest.strip_prefix('T') {
-            if in_time {
+            if in_time_part {
                 return invalid("it contains T twice");
             }
-            in_time = true;
+            in_time_part = true;
             rest = time;
             continue;
         }
@@ -75,7 +75,7 @@ fn duration_us(text: &str) -> Result<u64, String> {
             .unwrap_or(rest.len());
         let (number, tail) = rest.split_at(end);
         let mut unit = tail.chars();
-        let scale = match (unit.next(), in_time) {
+        let scale = match (unit.next(), in_time_part) {
             (Some('D'), false) => 86_400 * SECOND,
             (Some('H'), true) => 3_600 * SECOND,
             (Some('M'), true) => 60 * SECOND,
@@ -112,9 +112,9 @@ fn parse_scaled(number: &str, scale: u64) -> Option<u64> {
     }
     // Twelve fractional digits give sub-microsecond precision even for days. More could overflow.
     let fraction = fraction.get(..fraction.len().min(12))?;
-    let places = 10_u128.pow(u32::try_from(fraction.len()).ok()?);
+    let denominator = 10_u128.pow(u32::try_from(fraction.len()).ok()?);
     let digits: u128 = if fraction.is_empty() { 0 } else { fraction.parse().ok()? };
-    let part = (digits * u128::from(scale) * 2 + places) / (places * 2);
+    let part = (digits * u128::from(scale) * 2 + denominator) / (denominator * 2);
     whole.checked_mul(scale)?.checked_add(u64::try_from(part).ok()?)
 }
 
@@ -142,8 +142,8 @@ pub(super) fn parse_time_ms(text: &str) -> Result<Option<i64>, String> {
         zone => offset_minutes(zone).ok_or_else(invalid)?,
     };
     // A day beyond the end of its month rolls over into the next.
-    let first = NaiveDate::from_ymd_opt(year as i32, month as u32, 1).ok_or_else(invalid)?;
-    let days = i64::from(first.to_epoch_days()) + day - 1;
+    let first_of_month = NaiveDate::from_ymd_opt(year as i32, month as u32, 1).ok_or_else(invalid)?;
+    let days = i64::from(first_of_month.to_epoch_days()) + day - 1;
     Ok(Some((days * 86_400_000) + clock - offset_minutes * 60_000))
 }
 
@@ -202,7 +202,7 @@ mod tests {
             ("PT0.0000005S", 1),
             ("PT0S", 0),
         ] {
-            assert_eq!(duration_us(text), Ok(us), "{text}");
+            assert_eq!(parse_xs_duration_us(text), Ok(us), "{text}");
         }
         for text in [
             "",
@@ -218,7 +218,7 @@ mod tests {
             "PT1D",
             "PT99999999999999999999S",
         ] {
-            assert!(duration_us(text).is_err(), "{text}");
+            assert!(parse_xs_duration_us(text).is_err(), "{text}");
         }
     }
 

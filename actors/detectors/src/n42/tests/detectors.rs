@@ -5,7 +5,7 @@ use portcullis_domain::reading::DetectorMaterial;
 
 use super::*;
 
-/// Parses a single-sample document and returns its first detector's counts, converted as for a replay.
+/// Parses a single-sample document and returns its first detector's counts, in the form that a streaming portal sends.
 fn first_detector(text: &str) -> DetectorCounts {
     let record = read_text(text).unwrap_or_else(|error| panic!("{text}: {error}"));
     assert_eq!(record.samples.len(), 1, "{text}");
@@ -64,22 +64,22 @@ fn parses_energy_windows_from_one_list_or_several_elements() {
             "<GrossCounts radDetectorInformationReference='g' energyWindowsReference='{id}'><CountData>{values}</CountData></GrossCounts>"
         )
     };
-    let in_2012 = |ranges: String, counts: String| {
+    let xml_2012 = |ranges: String, counts: String| {
         document_2012(&(definitions_with_kind("PVT") + &ranges + &measurement("Foreground", 0, 1, &counts)))
     };
-    let in_2006 = |start: u32, end: u32, counts: u32| {
+    let xml_2006 = |start: u32, end: u32, counts: u32| {
         format!(
             "<GrossCountMeasurement><DetectorType>PVT</DetectorType><WindowStart Units='keV'>{start}</WindowStart>\
              <WindowEnd Units='keV'>{end}</WindowEnd><GrossCounts>{counts}</GrossCounts></GrossCountMeasurement>"
         )
     };
     for text in [
-        in_2012(ranges("w", "20 200", "200 3000"), counts("w", "70 30")),
-        in_2012(
+        xml_2012(ranges("w", "20 200", "200 3000"), counts("w", "70 30")),
+        xml_2012(
             ranges("low", "20", "200") + &ranges("high", "200", "3000"),
             gross_2012("g", 100) + &counts("high", "30") + &counts("low", "70"),
         ),
-        document_2006(&(in_2006(20, 200, 70) + &in_2006(200, 3_000, 30))),
+        document_2006(&(xml_2006(20, 200, 70) + &xml_2006(200, 3_000, 30))),
     ] {
         let panel = first_detector(&text);
         let windows: Vec<_> = panel
@@ -106,14 +106,14 @@ fn deviation_pairs_correct_line_energy_in_both_editions() {
     let pairs =
         "<NonlinearityCorrection><Deviation>60 -20</Deviation><Deviation>1460 0</Deviation></NonlinearityCorrection>";
     let pairs_for_a = pairs.replacen('>', " Detector='A'>", 1);
-    let in_2006 = |inline: &str, shared: &str, detector: &str| {
+    let xml_2006 = |inline: &str, shared: &str, detector: &str| {
         let information = format!("<InstrumentInformation>{shared}</InstrumentInformation>");
         document_2006(&format!(
             "<Spectrum Detector='{detector}'>{CALIBRATION}{inline}{line}</Spectrum>"
         ))
         .replace("<InstrumentInformation/>", &information)
     };
-    let in_2012 = document_2012(&format!(
+    let xml_2012 = document_2012(&format!(
         "<EnergyCalibration id='c'><CoefficientValues>0 3 0</CoefficientValues><EnergyValues>60 1460</EnergyValues>\
          <EnergyDeviationValues>-20 0</EnergyDeviationValues></EnergyCalibration>{}",
         measurement(
@@ -124,11 +124,11 @@ fn deviation_pairs_correct_line_energy_in_both_editions() {
         )
     ));
     for (text, expected_kev) in [
-        (in_2006(pairs, "", "A"), 59.6),
-        (in_2006("", pairs, "A"), 59.6),
-        (in_2006("", &pairs_for_a, "A"), 59.6),
-        (in_2006("", &pairs_for_a, "B"), 79.5),
-        (in_2012, 59.6),
+        (xml_2006(pairs, "", "A"), 59.6),
+        (xml_2006("", pairs, "A"), 59.6),
+        (xml_2006("", &pairs_for_a, "A"), 59.6),
+        (xml_2006("", &pairs_for_a, "B"), 79.5),
+        (xml_2012, 59.6),
     ] {
         let spectrum = first_detector(&text).spectrum.unwrap();
         let energy = |channel: usize| calibration::evaluate_polynomial(&spectrum.calibration_kev, channel as f64 + 0.5);
@@ -136,7 +136,7 @@ fn deviation_pairs_correct_line_energy_in_both_editions() {
             .counts
             .iter()
             .enumerate()
-            .map(|(at, counts)| energy(at) * f64::from(*counts));
+            .map(|(channel, counts)| energy(channel) * f64::from(*counts));
         let centroid = weighted.sum::<f64>() / 1_000.0;
         assert!(
             (centroid - expected_kev).abs() < 1.0,
@@ -149,7 +149,7 @@ fn deviation_pairs_correct_line_energy_in_both_editions() {
 fn merges_partial_samples_of_one_interval() {
     let neutrons = "</DetectorMeasurement><DetectorMeasurement Detector='N' DetectorType='Neutron'>\
                     <GrossCountMeasurement><GrossCounts>4</GrossCounts></GrossCountMeasurement></DetectorMeasurement>";
-    let in_2006 = |number: &str, source: &str| {
+    let xml_2006 = |number: &str, source: &str| {
         document_2006(&format!(
             "<Spectrum {number}>{source}<ChannelData>1 2</ChannelData></Spectrum>"
         ))
@@ -159,14 +159,14 @@ fn merges_partial_samples_of_one_interval() {
         measurement("Foreground", 0, 1, &gross_2012("g", 3)) + &measurement("Foreground", 0, 1, &gross_2012("n", 4));
     for (text, class) in [
         (
-            in_2006("", "<SourceType>Background</SourceType>"),
+            xml_2006("", "<SourceType>Background</SourceType>"),
             SampleClass::Background,
         ),
         (
-            in_2006("SampleNumber='7'", "<SourceType>Item</SourceType>"),
+            xml_2006("SampleNumber='7'", "<SourceType>Item</SourceType>"),
             SampleClass::Foreground,
         ),
-        (in_2006("SampleNumber='7'", ""), SampleClass::Unspecified),
+        (xml_2006("SampleNumber='7'", ""), SampleClass::Unspecified),
         (
             document_2012(&format!("{DEFINITIONS}{per_detector}")),
             SampleClass::Foreground,
