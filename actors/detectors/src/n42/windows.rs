@@ -17,23 +17,24 @@ const VALUES_MAX: usize = 1024;
 pub(super) struct WindowRanges(Vec<(f64, f64)>);
 
 impl WindowRanges {
-    /// Parses a 2012 `EnergyWindows` element. Returns `None` unless every start has a higher end.
+    /// Parses a 2012 `EnergyWindows` element. Returns `None` unless every window has an end energy that is above its
+    /// start.
     pub(super) fn parse_2012(element: &Element<'_>) -> Option<Self> {
-        let list = |name| parse_energies_kev(element.text_at(&[name])?, None);
-        Self::new(list("WindowStartEnergyValues")?, list("WindowEndEnergyValues")?)
+        let parse_list = |name| parse_energies_kev(element.text_at(&[name])?, None);
+        Self::new(parse_list("WindowStartEnergyValues")?, parse_list("WindowEndEnergyValues")?)
     }
 
     /// Parses the windows of a 2006 gross counts element, from its children or attributes. Returns `None` if they are
     /// absent, and `Some(None)` if they are invalid.
     pub(super) fn parse_2006(counts: &Element<'_>) -> Option<Option<Self>> {
-        let list = |name| match counts.child(name) {
+        let parse_list = |name| match counts.child(name) {
             Some(edge) => Some(parse_energies_kev(&edge.text, edge.attribute("Units"))),
             None => Some(parse_energies_kev(
                 counts.attribute(name)?,
                 counts.attribute("WindowUnits"),
             )),
         };
-        let edges = list("WindowStart")?.zip(list("WindowEnd").flatten());
+        let edges = parse_list("WindowStart")?.zip(parse_list("WindowEnd").flatten());
         Some(edges.and_then(|(starts, ends)| Self::new(starts, ends)))
     }
 
@@ -46,13 +47,13 @@ impl WindowRanges {
 
 /// Parses a list of energies and converts them to keV. Returns `None` for an unknown unit or an invalid number.
 fn parse_energies_kev(text: &str, unit: Option<&str>) -> Option<Vec<f64>> {
-    let kev = match unit.map(str::to_ascii_lowercase).as_deref() {
+    let kev_per_unit = match unit.map(str::to_ascii_lowercase).as_deref() {
         None | Some("" | "kev") => 1.0,
         Some("ev") => 0.001,
         Some("mev") => 1_000.0,
         Some(_) => return None,
     };
-    let energy = |value: &str| Some(kev * value.parse::<f64>().ok()?).filter(|energy| energy.is_finite());
+    let energy = |value: &str| Some(kev_per_unit * value.parse::<f64>().ok()?).filter(|energy| energy.is_finite());
     text.split_ascii_whitespace().take(VALUES_MAX + 1).map(energy).collect()
 }
 
@@ -110,11 +111,11 @@ impl GrossCounts {
     /// Returns the total without double counting, and the windows to include in the reading.
     pub(super) fn total_and_windows(&self) -> (u64, Vec<EnergyWindow>) {
         let sum = |windows: &[WindowCounts]| windows.iter().map(|window| window.counts).sum::<u64>();
-        let widest = best_disjoint_subset(&self.ranged, |window| window.end - window.start);
-        let greatest = self.unranged.iter().copied().max().unwrap_or(0);
-        let counts = self.total.unwrap_or(0).max(sum(&widest)).max(greatest);
-        let finest = best_disjoint_subset(&self.ranged, |_| 1.0);
-        let ranged = if sum(&finest) <= counts { finest } else { widest };
+        let widest_coverage = best_disjoint_subset(&self.ranged, |window| window.end - window.start);
+        let largest_unranged = self.unranged.iter().copied().max().unwrap_or(0);
+        let counts = self.total.unwrap_or(0).max(sum(&widest_coverage)).max(largest_unranged);
+        let finest_split = best_disjoint_subset(&self.ranged, |_| 1.0);
+        let ranged = if sum(&finest_split) <= counts { finest_split } else { widest_coverage };
         let window = |range_kev, counts| EnergyWindow { range_kev, counts };
         let windows: Vec<EnergyWindow> = match ranged.is_empty() {
             true => self.unranged.iter().map(|counts| window(None, *counts)).collect(),
@@ -137,11 +138,11 @@ impl GrossCounts {
 fn best_disjoint_subset(windows: &[WindowCounts], weight: impl Fn(&WindowCounts) -> f64) -> Vec<WindowCounts> {
     let mut windows = windows.to_vec();
     windows.sort_by(|a, b| a.end.total_cmp(&b.end).then(b.start.total_cmp(&a.start)));
-    let below = |window: &WindowCounts| windows.partition_point(|other| other.end <= window.start);
+    let windows_ending_before = |window: &WindowCounts| windows.partition_point(|other| other.end <= window.start);
     // `best[n]` is the highest total weight achievable with the first `n` windows.
     let mut best = vec![0.0_f64];
     for window in &windows {
-        let if_included = best.get(below(window)).copied().unwrap_or(0.0) + weight(window);
+        let if_included = best.get(windows_ending_before(window)).copied().unwrap_or(0.0) + weight(window);
         best.push(if_included.max(best.last().copied().unwrap_or(0.0)));
     }
     let mut chosen = Vec::new();
@@ -149,7 +150,7 @@ fn best_disjoint_subset(windows: &[WindowCounts], weight: impl Fn(&WindowCounts)
     while let Some(window) = remaining.checked_sub(1).and_then(|last| windows.get(last)) {
         if best.get(remaining) > best.get(remaining - 1) {
             chosen.push(*window);
-            remaining = below(window);
+            remaining = windows_ending_before(window);
         } else {
             remaining -= 1;
         }
@@ -196,7 +197,7 @@ pub(super) fn parse_counts(
     if parsed.len == 1 {
         return Ok(GrossCounts::from_total(parsed.total));
     }
-    // Multiple neutron values are per tube, not per energy window.
+    // A neutron detector that reports several values has one for each of its counter tubes, not for each energy window.
     if kind == DetectorKind::Neutron && windows.is_none() {
         dedup::report_duplicate(notes, "CountData", || {
             format!("{} per-tube values were summed", parsed.len)
@@ -207,8 +208,9 @@ pub(super) fn parse_counts(
         let values = parsed.len;
         format!("{values} values belong to undefined energy windows; the largest was used as their total")
     });
+    // A value that is half the sum of all values equals the sum of the others, so it is their total.
     let total = values.iter().position(|counts| 2 * counts == parsed.total);
-    let total = total.filter(|_| parsed.len > 2).map(|at| values.remove(at));
+    let total = total.filter(|_| parsed.len > 2).map(|index| values.remove(index));
     Ok(GrossCounts {
         total,
         ranged: Vec::new(),
@@ -255,7 +257,7 @@ mod tests {
 
     #[test]
     fn merges_windows_above_the_limit() {
-        let many = WindowRanges((0..64).map(|at| (f64::from(at), f64::from(at + 1))).collect());
+        let many = WindowRanges((0..64).map(|index| (f64::from(index), f64::from(index + 1))).collect());
         let windows = parse_windows(&"3 ".repeat(64), Some(&many));
         assert_eq!((windows.len(), windows[1]), (WINDOWS_MAX, (Some((2.0, 4.0)), 6)));
     }

@@ -1,4 +1,5 @@
-//! NQR check of one unloaded package. Reports the substances found, and detection limits for the others.
+//! Checks one package, unloaded from a container, by nuclear quadrupole resonance (NQR). Reports the substances found,
+//! and detection limits for the others.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -10,7 +11,7 @@ use super::line_table::LineTable;
 use super::quality::assess_reading;
 use super::search::{SearchResults, Signal};
 
-/// A higher detection limit is meaningless for a package, so the substance is reported as not checked.
+/// A detection limit above this mass is meaningless for a package, so the substance is reported as not checked.
 const LIMIT_MAX_KG: f64 = 100.0;
 
 /// The result for one package. It does not apply to the rest of the load.
@@ -118,7 +119,8 @@ impl PackageCheck {
         Self { substances, findings }
     }
 
-    /// Returns the overall status, which is never [`NqrStatus::Ordered`].
+    /// Returns the overall status. It is never [`NqrStatus::Ordered`], which means that a check was requested but has
+    /// no result yet.
     pub fn verdict(&self) -> NqrStatus {
         let mut threats = self.substances.iter().filter(|result| result.family.is_some());
         if self.alarms().next().is_some() {

@@ -1,4 +1,5 @@
-//! Detects narrowband interference from radio transmitters and machinery, using the signal-free noise reference.
+//! Detects narrowband interference from radio transmitters and machinery, using the noise reference: a recording made
+//! before the first pulse, which contains no resonance signal.
 
 use super::complex::{Complex, dot};
 use super::train::EchoTrain;
@@ -23,50 +24,50 @@ impl Interference {
     /// Finds narrow peaks in the noise reference of `train`. Averages the power spectra of its segments and compares
     /// each bin with the median of its neighbours. A Hann window limits leakage from strong peaks.
     pub(super) fn find(train: &EchoTrain) -> Self {
-        let segment = train.reference.len().min(SEGMENT_SAMPLES_MAX);
-        if segment < 32 {
+        let segment_len = train.reference.len().min(SEGMENT_SAMPLES_MAX);
+        if segment_len < 32 {
             return Self::default();
         }
-        let taper: Vec<f64> = (0..segment)
+        let taper: Vec<f64> = (0..segment_len)
             .map(|sample| {
-                let phase = std::f64::consts::TAU * (sample as f64 + 0.5) / segment as f64;
+                let phase = std::f64::consts::TAU * (sample as f64 + 0.5) / segment_len as f64;
                 0.5 - 0.5 * phase.cos()
             })
             .collect();
-        let segments: Vec<&[Complex]> = train.reference.chunks_exact(segment).collect();
-        let spectrum: Vec<f64> = (0..segment)
+        let segments: Vec<&[Complex]> = train.reference.chunks_exact(segment_len).collect();
+        let spectrum: Vec<f64> = (0..segment_len)
             .map(|bin| {
-                let phase_step = -std::f64::consts::TAU * bin as f64 / segment as f64;
+                let phase_step = -std::f64::consts::TAU * bin as f64 / segment_len as f64;
                 let wave: Vec<Complex> = taper
                     .iter()
                     .enumerate()
                     .map(|(sample, taper)| Complex::from_phase(phase_step * sample as f64).scale(*taper))
                     .collect();
-                segments.iter().map(|segment| dot(segment, &wave).power()).sum::<f64>()
+                segments.iter().map(|samples| dot(samples, &wave).power()).sum::<f64>()
             })
             .collect();
-        let factor = 1.0 + PEAK_THRESHOLD_SIGMAS / (segments.len() as f64).sqrt();
-        let bin_hz = train.rate_hz / segment as f64;
+        let threshold_factor = 1.0 + PEAK_THRESHOLD_SIGMAS / (segments.len() as f64).sqrt();
+        let bin_hz = train.rate_hz / segment_len as f64;
         let mut found = Self {
             hertz: Vec::new(),
             half_width_hz: 2.0 * bin_hz,
         };
         for (bin, power) in spectrum.iter().enumerate() {
             let mut neighbours: Vec<f64> = (1..=NEIGHBOUR_BINS)
-                .flat_map(|offset| [(bin + offset) % segment, (bin + segment - offset) % segment])
+                .flat_map(|offset| [(bin + offset) % segment_len, (bin + segment_len - offset) % segment_len])
                 .map(|bin| spectrum[bin])
                 .collect();
             neighbours.sort_by(f64::total_cmp);
             let noise_floor = neighbours[NEIGHBOUR_BINS];
             // With few segments the powers are nearly exponential, so their median can be as low as ln 2 times the
             // mean.
-            if *power > factor * noise_floor / std::f64::consts::LN_2 && noise_floor > 0.0 {
-                let signed = if bin > segment / 2 {
-                    bin as f64 - segment as f64
+            if *power > threshold_factor * noise_floor / std::f64::consts::LN_2 && noise_floor > 0.0 {
+                let signed_bin = if bin > segment_len / 2 {
+                    bin as f64 - segment_len as f64
                 } else {
                     bin as f64
                 };
-                found.hertz.push(train.carrier_hz + signed * bin_hz);
+                found.hertz.push(train.carrier_hz + signed_bin * bin_hz);
             }
         }
         found

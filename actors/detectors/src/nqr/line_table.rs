@@ -1,4 +1,4 @@
-//! The table of resonance lines: the built-in rows of `lines.csv`, and those that a port adds.
+//! The table of resonance lines: the built-in rows of `lines.csv`, and those that a port's operator adds.
 //!
 //! `docs/reference/detectors.md` describes the columns and the sources.
 
@@ -66,17 +66,16 @@ impl LineTable {
     /// Returns the built-in table extended with the rows of a CSV or xlsx file. Rows can add substances and lines, but
     /// cannot change existing ones.
     ///
-    /// # Errors
-    /// Fails if the file is not a valid line table. For an invalid cell, the error gives the line and column of the
-    /// first one.
+    /// # Errors Fails if the file is not a valid line table. If cells are invalid, the error gives the position of the
+    /// first such cell in the file.
     pub fn built_in_extended_with(file: &[u8]) -> Result<Self, LineTableError> {
         Self::built_in().clone().with_rows(file)
     }
 
     fn with_rows(mut self, file: &[u8]) -> Result<Self, LineTableError> {
-        let numbers = NUMERIC_COLUMNS.map(|(name, _)| name);
-        let mut table = Table::read(file, &[&TEXT_COLUMNS[..], &numbers[..]].concat())?;
-        let column_names = numbers.into_iter().chain(["share"]);
+        let numeric_names = NUMERIC_COLUMNS.map(|(name, _)| name);
+        let mut table = Table::read(file, &[&TEXT_COLUMNS[..], &numeric_names[..]].concat())?;
+        let column_names = numeric_names.into_iter().chain(["share"]);
         let columns: Vec<usize> = column_names.filter_map(|name| table.column(name)).collect();
         table.infer_decimal_mark(columns.into_iter())?;
         let rows = table.rows().count();
@@ -90,20 +89,20 @@ impl LineTable {
     }
 
     fn add_row(&mut self, cells: Cells<'_>) -> Result<(), LineTableError> {
-        let new = cells.parse_substance()?;
+        let parsed = cells.parse_substance()?;
         let mut existing = self.substances.iter_mut();
-        let Some(existing) = existing.find(|substance| substance.name.eq_ignore_ascii_case(&new.name)) else {
-            self.substances.push(new);
+        let Some(existing) = existing.find(|substance| substance.name.eq_ignore_ascii_case(&parsed.name)) else {
+            self.substances.push(parsed);
             return Ok(());
         };
         let differs =
             |column| Err(cells.invalid_cell(column, format!("differs from the earlier rows of {}", existing.name)));
-        if new.family != existing.family {
+        if parsed.family != existing.family {
             return differs("family");
-        } else if !new.lawful_headings.is_empty() && new.lawful_headings != existing.lawful_headings {
+        } else if !parsed.lawful_headings.is_empty() && parsed.lawful_headings != existing.lawful_headings {
             return differs("headings");
         }
-        existing.lines.extend(new.lines);
+        existing.lines.extend(parsed.lines);
         Ok(())
     }
 }
@@ -136,10 +135,12 @@ impl<'t> Cells<'t> {
         if self.text("source").is_empty() {
             return Err(self.invalid_cell("source", "is empty; name the publication or the measurement"));
         }
+        // The `assumed` column names the numeric columns whose values were assumed rather than taken from `source`.
         let is_number = |column: &str| NUMERIC_COLUMNS.iter().any(|(name, _)| *name == column);
         if !self.text("assumed").split_whitespace().all(is_number) {
             return Err(self.invalid_cell("assumed", "is not a list of columns, such as width_hz decay_ms"));
         }
+        // The `share` column holds the probability that a hidden threat of this family is this substance.
         let prior = match self.text("share") {
             "" => 0.0,
             _ => self.number("share", &(0.0..=1.0))?,
@@ -172,11 +173,11 @@ impl<'t> Cells<'t> {
     }
 
     fn text(self, column: &str) -> &'t str {
-        self.table.column(column).map_or("", |at| self.row.text(at))
+        self.table.column(column).map_or("", |index| self.row.text(index))
     }
 
     fn number(self, column: &str, range: &RangeInclusive<f64>) -> Result<f64, LineTableError> {
-        let number = self.table.column(column).and_then(|at| self.row.number(at).ok());
+        let number = self.table.column(column).and_then(|index| self.row.number(index).ok());
         number.filter(|number| range.contains(number)).ok_or_else(|| {
             let reason = format!("is not a number from {} to {}", range.start(), range.end());
             self.invalid_cell(column, reason)

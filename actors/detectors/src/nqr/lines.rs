@@ -18,7 +18,7 @@ pub(super) struct Substance {
     pub(super) family: Option<ThreatFamily>,
     /// The assumed probability that a hidden threat of this family is this substance.
     pub(super) prior: f64,
-    /// Harmonised System headings whose goods lawfully contain this substance.
+    /// Harmonised System headings (commodity code prefixes) whose goods lawfully contain this substance.
     pub(super) lawful_headings: Vec<String>,
     pub(super) lines: Vec<ResonanceLine>,
 }
@@ -38,7 +38,7 @@ pub(super) struct ResonanceLine {
     pub(super) width_hz: f64,
     /// Decay time of the echo train (T2e), in seconds.
     pub(super) decay_s: f64,
-    /// Moles of nuclei at this molecular site per kilogram, derived from the molar mass.
+    /// Moles of the nuclei that produce this line, per kilogram of the substance, derived from the molar mass.
     pub(super) moles_per_kg: f64,
 }
 

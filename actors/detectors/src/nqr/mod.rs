@@ -9,11 +9,11 @@
 //! and echo decay. The model assumes that 30 % of hidden threats are undetectable: packed in metal, liquid, an unlisted
 //! substance, or buried too deep.
 //!
-//! # Method
-//! Each line is searched for across its temperature-dependent frequency window. The likelihood ratio is averaged over
-//! the frequencies rather than maximised, so a wide search does not inflate the evidence. Frequencies with interference
-//! get a neutral ratio of 1. So do substances with no line near the carrier, since one carrier covers only a few
-//! substances. Evidence from several carriers in one pass is summed per substance.
+//! # Method Each line is searched for across its temperature-dependent frequency window. The likelihood ratio is
+//! averaged over the frequencies rather than maximised, so a wide search does not inflate the evidence. Frequencies
+//! with interference get a neutral ratio of 1. Substances with no line near the carrier (the excitation frequency) also
+//! get a ratio of 1. One carrier covers only a few substances. Evidence from several carriers in one pass is summed per
+//! substance.
 //!
 //! # Limitations
 //! Metal blocks the signal, and is detected as a drop in the coil's quality factor. Below [`QUALITY_SHIELDED`] a
@@ -55,11 +55,12 @@ pub const FALSE_ALARM_PROBABILITY: f64 = 1e-3;
 const REFERENCE_MASS_KG: f64 = 2.0;
 /// Fraction of hidden threats that this sensor cannot detect.
 const UNDETECTABLE_FRACTION: f64 = 0.3;
-/// Minimum expected score of the reference mass in a clear reading. Pure noise reaches it once in 3,000 trials.
+/// Minimum expected score of the reference mass in a clear reading. Pure noise reaches this score once in 3,000 trials.
 const MIN_CLEAR_SCORE: f64 = 8.0;
 /// If the reference mass has a lower expected score, the reading is too insensitive to use.
 const MIN_USABLE_SCORE: f64 = 2.0;
-/// Prior probability that a threat's mass fits a detected line when none of the candidate masses does.
+/// Prior probability that a threat has none of the candidate masses (0.5 to 8 kg), but has the mass that best fits a
+/// detected line.
 const OTHER_MASS_PRIOR: f64 = 0.01;
 
 /// Interprets the readings of one pass incrementally. The weights apply only to goods within range of the coil.
@@ -67,8 +68,8 @@ const OTHER_MASS_PRIOR: f64 = 0.01;
 pub struct NqrInterpreter {
     /// One entry per substance in the built-in table.
     log_ratios: Vec<LogRatios>,
-    best_ability: Option<Ability>,
-    worst_ability: Ability,
+    best_capability: Option<Ability>,
+    worst_capability: Ability,
 }
 
 /// Natural log-likelihood ratios for one substance.
@@ -85,8 +86,8 @@ impl Default for NqrInterpreter {
     fn default() -> Self {
         Self {
             log_ratios: vec![LogRatios::default(); LineTable::built_in().substances.len()],
-            best_ability: None,
-            worst_ability: Ability::Clear,
+            best_capability: None,
+            worst_capability: Ability::Clear,
         }
     }
 }
@@ -101,14 +102,15 @@ impl NqrInterpreter {
     pub fn push(&mut self, waveform: &NqrWaveform, manifest: &Manifest) -> Interpretation {
         let mut findings = Vec::new();
         let ability = self.process(waveform, manifest, &mut findings);
-        self.best_ability = Some(self.best_ability.map_or(ability, |best| best.min(ability)));
-        self.worst_ability = self.worst_ability.max(ability);
+        self.best_capability = Some(self.best_capability.map_or(ability, |best| best.min(ability)));
+        self.worst_capability = self.worst_capability.max(ability);
         Interpretation {
             weights: self.weights(),
-            // Clear if all readings were clear, shielded if all were shielded, and otherwise degraded.
-            ability: match self.best_ability {
+            // Clear if all readings were clear, inconclusive (`Shielded`) if all were inconclusive, and otherwise
+            // degraded.
+            ability: match self.best_capability {
                 Some(Ability::Shielded) => Ability::Shielded,
-                _ => self.worst_ability.min(Ability::Degraded),
+                _ => self.worst_capability.min(Ability::Degraded),
             },
             findings,
         }
@@ -120,7 +122,7 @@ impl NqrInterpreter {
             let terms: Vec<f64> = substances
                 .filter(|(substance, _)| substance.family == Some(family))
                 .map(|(substance, ratios)| {
-                    substance.prior.ln() + ratios.best_line.map_or(ratios.summed, |n| n.max(ratios.summed))
+                    substance.prior.ln() + ratios.best_line.map_or(ratios.summed, |line_ratio| line_ratio.max(ratios.summed))
                 })
                 .collect();
             let ratio = log_sum_exp(&[

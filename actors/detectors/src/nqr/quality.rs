@@ -7,8 +7,8 @@ use portcullis_domain::reading::NqrWaveform;
 use super::train::EchoTrain;
 use super::{QUALITY_DEGRADED, QUALITY_SHIELDED};
 
-/// A reading is degraded if ringing covers more than this fraction of the window, and unusable above twice this
-/// fraction.
+/// The coil keeps ringing after each pulse. A reading is degraded if the ringing covers more than this fraction of each
+/// echo's acquisition window, and unusable above twice this fraction.
 const RINGING_DEGRADED: f64 = 0.3;
 
 /// Returns the reading's echo train and whether it is clear or degraded, or `None` if it is unusable. Appends the

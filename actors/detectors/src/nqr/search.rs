@@ -16,8 +16,8 @@ const SEARCH_STEP: f64 = 0.4;
 const TONE_CHECK_SCORE: f64 = 4.0;
 /// No detection limit is reported if a larger fraction of the window was not searched.
 const UNSEARCHED_FRACTION_MAX: f64 = 0.1;
-/// A signal is attributed to another substance only if that one explains more power by this multiple of the noise.
-/// Otherwise both are reported.
+/// A signal is attributed to leakage from another substance only if that leakage could exceed the signal's power by
+/// this multiple of the noise power. Otherwise both substances are reported.
 const MASKING_MARGIN: f64 = 3.0;
 
 /// Search results for all lines that can fall within the band of one reading.
@@ -32,7 +32,7 @@ pub(super) struct SearchResults {
 
 /// The search result for one line in one reading.
 pub(super) struct LineSearch {
-    /// Index in the table.
+    /// Index of the line's substance in the line table.
     pub(super) substance: usize,
     pub(super) signal: Signal,
     /// Natural log of the likelihood ratio averaged over the line's window.
@@ -96,8 +96,8 @@ impl SearchResults {
     /// Returns the mass detectable with 90 % probability, in kilograms, or `None` if too little of the window was
     /// searched.
     pub(super) fn detection_limit_kg(&self, search: &LineSearch) -> Option<f64> {
-        /// z(0.9) / sqrt(2), because the square root of the signal-to-noise ratio is approximately normal with variance
-        /// 1/2.
+        /// The 90th percentile of the standard normal distribution, divided by sqrt(2). The divisor is needed because
+        /// the square root of the signal-to-noise ratio is approximately normal with variance 1/2.
         const MARGIN_90_PERCENT: f64 = 0.91;
         let degrees_of_freedom = self.echoes.saturating_sub(2) as f64;
         let ratio = degrees_of_freedom * (self.threshold / degrees_of_freedom).exp_m1();
@@ -109,11 +109,11 @@ impl SearchResults {
 impl LineSearch {
     /// Decides whether a signal belongs to this line or is leakage from another substance.
     ///
-    /// The spectral skirts of a strong line decay like the line itself, so they can be mistaken for neighbouring lines.
-    /// Their power falls at least with the square of the frequency distance. Only a signal above that bound is
-    /// attributed to this line.
-    fn attribute_signal(&self, all: &[Self], threshold: f64, rate_hz: f64) -> Signal {
-        let others = all.iter().filter(|other| other.substance != self.substance);
+    /// A strong line has skirts: tails that extend to nearby frequencies. They decay from echo to echo like the line
+    /// itself, so they can be mistaken for neighbouring lines. Their power falls at least with the square of the
+    /// frequency distance. Only a signal above that bound is attributed to this line.
+    fn attribute_signal(&self, all_searches: &[Self], threshold: f64, rate_hz: f64) -> Signal {
+        let others = all_searches.iter().filter(|other| other.substance != self.substance);
         let peaks: Vec<(&Self, Fit)> = others
             .filter_map(|other| Some((other, strongest(other.fits_above(threshold))?)))
             .collect();
@@ -155,7 +155,8 @@ fn search_line(
     line: &ResonanceLine,
     interference: &Interference,
 ) -> Option<LineSearch> {
-    /// As a fraction of the sample rate. The receiver's filters roll off beyond this.
+    /// The largest usable offset from the carrier, as a fraction of the sample rate. The receiver's filters roll off
+    /// beyond this.
     const USABLE_HALF_BAND: f64 = 0.45;
     let (low, high) = line.frequency_window(train.kelvin);
     let from = low.max(train.carrier_hz - USABLE_HALF_BAND * train.rate_hz);
@@ -164,15 +165,15 @@ fn search_line(
         return None;
     }
     let filter = MatchedFilter::new(train, line);
-    // A tone leaks into the whole band except at the filter's narrow nulls. Use finer steps to find those.
+    // A tone leaks into the whole band except at the filter's narrow nulls. Use finer steps to find those nulls.
     let step_factor = if interference.hertz.is_empty() { 1.0 } else { 0.5 };
     let step = step_factor * SEARCH_STEP * filter.resolution_hz();
     // Frequencies outside the band are not searched. They enter the mean with a neutral ratio of 1.
-    let outside = ((high - low - (to - from)) / step).floor().max(0.0) as usize;
-    let inside = ((to - from) / step).floor() as usize + 1;
+    let out_of_band_steps = ((high - low - (to - from)) / step).floor().max(0.0) as usize;
+    let in_band_steps = ((to - from) / step).floor() as usize + 1;
     let mut excluded_hz = Vec::new();
-    let mut fits = Vec::with_capacity(inside);
-    for index in 0..inside {
+    let mut fits = Vec::with_capacity(in_band_steps);
+    for index in 0..in_band_steps {
         let hertz = from + index as f64 * step;
         match filter.fit(hertz) {
             Some(fit) if !interference.affects(hertz) => fits.push(fit),
@@ -192,13 +193,13 @@ fn search_line(
         });
     }
     // The first echo arrives one echo spacing after the excitation, so correct for the decay until then.
-    let per_kg = line.moles_per_kg * train.picovolts_per_mole * (-train.spacing_s / line.decay_s).exp();
-    let amplitude = |kg: f64| kg * per_kg;
+    let picovolts_per_kg = line.moles_per_kg * train.picovolts_per_mole * (-train.spacing_s / line.decay_s).exp();
+    let amplitude = |kg: f64| kg * picovolts_per_kg;
     let mut ratios: Vec<f64> = fits
         .iter()
         .flat_map(|fit| MASSES_KG.map(|kg| fit.log_ratio(amplitude(kg)) - (MASSES_KG.len() as f64).ln()))
         .collect();
-    let unsearched = excluded_hz.len() + outside;
+    let unsearched = excluded_hz.len() + out_of_band_steps;
     if unsearched > 0 {
         ratios.push((unsearched as f64).ln());
     }
@@ -206,12 +207,12 @@ fn search_line(
     gains.sort_by(f64::total_cmp);
     let gain = gains.get(gains.len() / 2).copied().unwrap_or(0.0);
     Some(LineSearch {
-        log_ratio: log_sum_exp(&ratios) - ((inside + outside) as f64).ln(),
+        log_ratio: log_sum_exp(&ratios) - ((in_band_steps + out_of_band_steps) as f64).ln(),
         substance,
         signal: Signal::Nothing,
-        frequency_count: inside,
-        is_window_covered: unsearched as f64 <= UNSEARCHED_FRACTION_MAX * (inside + outside) as f64,
-        score_per_kg2: gain * per_kg * per_kg,
+        frequency_count: in_band_steps,
+        is_window_covered: unsearched as f64 <= UNSEARCHED_FRACTION_MAX * (in_band_steps + out_of_band_steps) as f64,
+        score_per_kg2: gain * picovolts_per_kg * picovolts_per_kg,
         resolution_hz: filter.resolution_hz(),
         fits,
         excluded_hz,

@@ -103,17 +103,17 @@ impl<'a> MatchedFilter<'a> {
     pub(super) fn fit(&self, hertz: f64) -> Option<Fit> {
         let filtered = self.apply(hertz);
         let degrees_of_freedom = self.decay.len().checked_sub(2).filter(|left| *left > 0)? as f64;
-        let (line, power, centred_power) = self.decompose_power(&filtered);
-        let noise = (centred_power - line) / degrees_of_freedom;
+        let (line_power, power, centred_power) = self.decompose_power(&filtered);
+        let noise = (centred_power - line_power) / degrees_of_freedom;
         // A residual this small is rounding error, not noise.
         if noise.is_nan() || noise <= power * 1e-12 {
             return None;
         }
         Some(Fit {
             hertz,
-            score: degrees_of_freedom * (line / noise / degrees_of_freedom).ln_1p(),
+            score: degrees_of_freedom * (line_power / noise / degrees_of_freedom).ln_1p(),
             gain: self.decay_power * filtered.shape_power / noise,
-            power: line,
+            power: line_power,
             noise,
         })
     }
@@ -128,8 +128,8 @@ impl<'a> MatchedFilter<'a> {
         }
         let shape = filtered.shape_power;
         let constant = sum.power() / (self.decay.len() as f64 * shape);
-        let line = projection.power() / (self.decay_power * shape);
-        (line, power / shape, power / shape - constant)
+        let line_power = projection.power() / (self.decay_power * shape);
+        (line_power, power / shape, power / shape - constant)
     }
 
     /// Returns whether a steady tone fits the echoes at `hertz` better than a decaying line, which rules out a
@@ -205,7 +205,7 @@ fn log_bessel_i0(x: f64) -> f64 {
         .ln()
     } else {
         let t = 3.75 / x;
-        let rest = horner(
+        let polynomial = horner(
             t,
             &[
                 0.398_942_28,
@@ -219,7 +219,7 @@ fn log_bessel_i0(x: f64) -> f64 {
                 0.003_923_77,
             ],
         );
-        x - 0.5 * x.ln() + rest.ln()
+        x - 0.5 * x.ln() + polynomial.ln()
     }
 }
 
@@ -243,21 +243,21 @@ mod tests {
     fn in_noise_alone_the_mean_likelihood_ratio_is_one() {
         // In pure noise the score is exponential. Integrate numerically over that distribution.
         let step = 1e-3;
-        for rise in [0.5, 2.0, 5.0] {
+        for expected_increase in [0.5, 2.0, 5.0] {
             let mean: f64 = (0..60_000)
                 .map(|number| {
                     let score = (f64::from(number) + 0.5) * step;
                     let fit = Fit {
                         hertz: 0.0,
                         score,
-                        gain: rise,
+                        gain: expected_increase,
                         power: score,
                         noise: 1.0,
                     };
                     (fit.log_ratio(1.0) - score).exp() * step
                 })
                 .sum();
-            assert!((mean - 1.0).abs() < 1e-3, "{rise}: {mean}");
+            assert!((mean - 1.0).abs() < 1e-3, "{expected_increase}: {mean}");
         }
     }
 }

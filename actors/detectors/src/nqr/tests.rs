@@ -28,7 +28,8 @@ struct Scene {
     kelvin: Option<f64>,
 }
 
-/// 64 echoes of 48 samples at 100 kHz every 500 us, at the carrier of RDX.
+/// A scene with only noise, at the carrier frequency for the explosive RDX. It has 64 echoes, 500 us apart, and each
+/// has 48 samples at 100 kHz.
 const QUIET: Scene = Scene {
     carrier_hz: 3_410_000,
     spacing_us: 500,
@@ -45,16 +46,16 @@ const QUIET: Scene = Scene {
 const SAMPLES_PER_ECHO: usize = 48;
 
 fn simulate(scene: &Scene, seed: u64) -> NqrWaveform {
-    let mut noise = TestRng(seed.wrapping_mul(0x2545_f491_4f6c_dd1d).wrapping_add(1));
+    let mut rng = TestRng(seed.wrapping_mul(0x2545_f491_4f6c_dd1d).wrapping_add(1));
     let rate = 100_000.0;
     let spacing_s = f64::from(scene.spacing_us) * 1e-6;
     let start_s = spacing_s / 2.0 - 0.5 * SAMPLES_PER_ECHO as f64 / rate;
     let mut previous = (0.0, 0.0);
     let mut sample = |time: f64, extra: (f64, f64)| {
-        let fresh = (noise.normal() * scene.noise_pv, noise.normal() * scene.noise_pv);
+        let white_noise = (rng.normal() * scene.noise_pv, rng.normal() * scene.noise_pv);
         let value = (
-            fresh.0 + scene.noise_correlation * previous.0,
-            fresh.1 + scene.noise_correlation * previous.1,
+            white_noise.0 + scene.noise_correlation * previous.0,
+            white_noise.1 + scene.noise_correlation * previous.1,
         );
         previous = value;
         let tone = scene.tone.map_or((0.0, 0.0), |(hertz, picovolts, _)| {
@@ -125,7 +126,7 @@ fn has_finding(result: &Interpretation, code: FindingCode) -> bool {
     result.findings.iter().any(|finding| finding.code == code)
 }
 
-/// The amplitude of 2 kg of RDX with the calibration in [`simulate`]: 2 x 4.502 x 50.
+/// The amplitude of 2 kg of RDX with the calibration in [`simulate`]: 2 kg x 4.502 mol/kg x 50 pV/mol.
 const TWO_KG_PV: f64 = 450.0;
 const RDX: Scene = Scene {
     line: Some((3_410_200.0, TWO_KG_PV, 0.010)),
@@ -159,7 +160,7 @@ fn false_alarm_rate_is_within_the_stated_bound() {
     for seed in 0..TRIALS {
         let result = interpret_scene(&QUIET, seed);
         alarms += u32::from(detected_substance(&result).is_some());
-        // Expected likelihood ratios without a threat are 1.
+        // Without a threat, the likelihood ratio should average 1.
         sum += 10_f64.powf(f64::from(explosives_weight(&result)) / 10_000.0);
     }
     // At a rate of 1 in 1,000, eight or more alarms in 2,000 trials have a probability below 1 in 800.
@@ -260,12 +261,12 @@ fn strong_tone_is_reported_and_does_not_mask_distant_line() {
 #[test]
 fn detects_temperature_shifted_line_with_or_without_thermometer() {
     for delta_k in [-20.0, 20.0] {
-        let moved = Scene {
+        let shifted_line = Scene {
             line: Some((3_410_200.0 - 60.0 * delta_k, 1.5 * TWO_KG_PV, 0.010)),
             ..QUIET
         };
         for kelvin in [None, Some(297.0 + delta_k)] {
-            let scene = Scene { kelvin, ..moved };
+            let scene = Scene { kelvin, ..shifted_line };
             let found = (0..20)
                 .filter(|seed| detected_substance(&interpret_scene(&scene, *seed)) == Some("RDX"))
                 .count();
@@ -339,13 +340,14 @@ fn metal_shielding_gives_no_evidence() {
         },
         1,
     );
+    // `Shielded` marks any inconclusive reading, even if metal is not the cause.
     assert_eq!(implausible.ability, Ability::Shielded);
     assert!(has_finding(&implausible, FindingCode::NqrUnusable));
 }
 
 #[test]
 fn detects_line_after_trimming_ringing() {
-    // 100 / (pi x 3.41 MHz) is 9.3 us.
+    // Ringing decays with the time constant Q / (pi f), here 100 / (pi x 3.41 MHz) = 9.3 us.
     let scene = Scene {
         ringing: Some((3e6, 9.3e-6)),
         ..RDX
@@ -357,7 +359,7 @@ fn detects_line_after_trimming_ringing() {
     let quiet = Scene { line: None, ..scene };
     assert!((0..40).all(|seed| detected_substance(&interpret_scene(&quiet, seed)).is_none()));
     // At 423 kHz the same coil rings eight times as long, which covers the whole 0.5 ms window.
-    let low = interpret_scene(
+    let low_frequency = interpret_scene(
         &Scene {
             carrier_hz: 423_500,
             ringing: Some((3e6, 75e-6)),
@@ -365,8 +367,8 @@ fn detects_line_after_trimming_ringing() {
         },
         1,
     );
-    assert_eq!((low.ability, low.weights), (Ability::Shielded, Weights::ZERO));
-    assert!(has_finding(&low, FindingCode::NqrRinging));
+    assert_eq!((low_frequency.ability, low_frequency.weights), (Ability::Shielded, Weights::ZERO));
+    assert!(has_finding(&low_frequency, FindingCode::NqrRinging));
 }
 
 #[test]
@@ -399,9 +401,9 @@ fn fertiliser_explains_ammonium_nitrate_and_nothing_else() {
 
 #[test]
 fn evidence_accumulates_over_carriers_and_ignores_blind_ones() {
-    let mut pass = NqrInterpreter::new();
-    let first = pass.push(&simulate(&QUIET, 1), &Manifest::default());
-    let blind = pass.push(
+    let mut interpreter = NqrInterpreter::new();
+    let first = interpreter.push(&simulate(&QUIET, 1), &Manifest::default());
+    let blind = interpreter.push(
         &simulate(
             &Scene {
                 carrier_hz: 2_000_000,
@@ -419,7 +421,7 @@ fn evidence_accumulates_over_carriers_and_ignores_blind_ones() {
         echoes: 128,
         ..QUIET
     };
-    let combined = pass.push(&simulate(&tnt, 2), &Manifest::default());
+    let combined = interpreter.push(&simulate(&tnt, 2), &Manifest::default());
     assert!(
         explosives_weight(&combined) < explosives_weight(&first),
         "{combined:?} {first:?}"
@@ -578,14 +580,14 @@ fn lane_interpreter_clamps_negative_weights_to_zero() {
 
 #[test]
 fn masking_by_strong_benign_line_is_inconclusive() {
-    let tablets = Scene {
+    let benign_medicine = Scene {
         line: Some((3_827_000.0, 100_000.0, 0.010)),
         ..COCAINE
     };
-    let result = interpret_scene(&tablets, 1);
+    let result = interpret_scene(&benign_medicine, 1);
     assert_eq!((detected_substance(&result), result.weights), (None, Weights::ZERO));
     assert!(has_finding(&result, FindingCode::NqrInterference));
-    let checked = check(LineTable::built_in(), &[tablets]);
+    let checked = check(LineTable::built_in(), &[benign_medicine]);
     assert!(matches!(detection(&checked, "carbamazepine"), Detection::Found { .. }));
     let by = "carbamazepine".to_owned();
     assert_eq!(*detection(&checked, "cocaine base"), Detection::Masked { by });
@@ -596,7 +598,7 @@ fn masking_by_strong_benign_line_is_inconclusive() {
         line: Some((3_718_000.0, 330.0, 0.075)),
         ..COCAINE
     };
-    for scenes in [[tablets, other_line], [other_line, tablets]] {
+    for scenes in [[benign_medicine, other_line], [other_line, benign_medicine]] {
         let both = check(LineTable::built_in(), &scenes);
         let alarms: Vec<_> = both.alarms().map(|alarm| (alarm.name.as_str(), alarm.family)).collect();
         assert_eq!(alarms, [("cocaine base", Some(ThreatFamily::Narcotics))]);
@@ -669,7 +671,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
     #[test]
-    fn arbitrary_readings_never_panic_and_shielded_ones_have_zero_weight(
+    fn arbitrary_readings_never_panic_and_inconclusive_ones_have_zero_weight(
         numbers in prop::array::uniform9(prop_oneof![any::<u32>(), 0_u32..2_000, Just(0), Just(u32::MAX)]),
         valid_header in any::<bool>(),
         kelvin in prop::option::of(any::<u32>()),

@@ -7,11 +7,12 @@
 
 use super::confusion::{SYMBOL_COUNT, Symbol, SymbolDistribution};
 
-/// Assumed probability that the reader skips a painted character.
+/// Assumed probability that the OCR reader skips a painted character.
 const P_DELETION: f64 = 0.000_5;
 /// Assumed probability that the reader adds a spurious character.
 const P_INSERTION: f64 = 0.000_5;
-/// Assumed probability that adjacent characters are swapped. This is rare because OCR is positional.
+/// Assumed probability that adjacent characters are swapped. This is rare because OCR reads each character at its
+/// position in the image.
 const P_TRANSPOSITION: f64 = 0.000_01;
 /// Assumed probability that the image crops the number, for each end.
 const P_CROPPED: f64 = 0.005;
@@ -32,13 +33,13 @@ pub(super) fn likelihood(painted: &[SymbolDistribution], text: &[Symbol]) -> f64
     for row in 0..=rows {
         let mut current_row = vec![0.0; width];
         for column in 0..width {
-            let at = |line: &[f64], column: Option<usize>| column.and_then(|at| line.get(at)).copied().unwrap_or(0.0);
-            let emission = |columns_back: usize, place: usize| {
-                let symbol = column.checked_sub(columns_back).and_then(|at| text.get(at));
-                let place = row.checked_sub(place).and_then(|at| painted.get(at));
+            let cell_at = |cells: &[f64], column: Option<usize>| column.and_then(|index| cells.get(index)).copied().unwrap_or(0.0);
+            let emission = |columns_back: usize, rows_back: usize| {
+                let symbol = column.checked_sub(columns_back).and_then(|index| text.get(index));
+                let distribution = row.checked_sub(rows_back).and_then(|index| painted.get(index));
                 symbol
-                    .zip(place)
-                    .map_or(0.0, |(symbol, place)| place.probability_of(*symbol))
+                    .zip(distribution)
+                    .map_or(0.0, |(symbol, distribution)| distribution.probability_of(*symbol))
             };
             let p_start = match (row, column) {
                 (0, 0) => 1.0 - P_CROPPED,
@@ -47,10 +48,10 @@ pub(super) fn likelihood(painted: &[SymbolDistribution], text: &[Symbol]) -> f64
             };
             let (one_back, two_back) = (column.checked_sub(1), column.checked_sub(2));
             let value = p_start
-                + at(&previous_row, one_back) * emission(1, 1) * p_match
-                + at(&previous_row, Some(column)) * P_DELETION
-                + at(&current_row, one_back) * p_insert_symbol
-                + at(&two_rows_back, two_back) * emission(2, 1) * emission(1, 2) * P_TRANSPOSITION;
+                + cell_at(&previous_row, one_back) * emission(1, 1) * p_match
+                + cell_at(&previous_row, Some(column)) * P_DELETION
+                + cell_at(&current_row, one_back) * p_insert_symbol
+                + cell_at(&two_rows_back, two_back) * emission(2, 1) * emission(1, 2) * P_TRANSPOSITION;
             if let Some(cell) = current_row.get_mut(column) {
                 *cell = value;
             }
@@ -104,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn lookalike_is_likelier_than_cropping_then_transposition() {
+    fn lookalike_is_likelier_than_cropping_which_is_likelier_than_transposition() {
         let texts = ["CBHU6192O31", "U6192031", "CBHU6129031", "CBHU6194031", "CBHU7129031"];
         let likelihoods = texts.map(|text| likelihood_of("CBHU6192031", text));
         assert!(likelihoods.is_sorted_by(|a, b| a > b), "{likelihoods:?}");

@@ -1,9 +1,9 @@
 //! The OCR confusion matrix: the probability of reading each symbol, given the painted character.
 //!
-//! A reader usually returns the right character, sometimes a lookalike, and occasionally none. The probabilities are
-//! assumptions, chosen so that about 97 of 100 eleven-character numbers are read without error. Gate readers guarantee
-//! at least 95 % and typically reach 98 to 99 %. The lookalike pairs are published, but their error rates are not,
-//! because they depend on the font, the reader and dirt.
+//! An OCR reader usually returns the right character, sometimes a lookalike, and occasionally none. The probabilities
+//! are assumptions, chosen so that about 97 of 100 eleven-character numbers are read without error. Gate readers
+//! guarantee at least 95 % and typically reach 98 to 99 %. The lookalike pairs are published, but their error rates are
+//! not, because they depend on the font, the reader and dirt.
 
 use std::fmt::{self, Write as _};
 use std::sync::LazyLock;
@@ -148,16 +148,16 @@ impl SymbolDistribution {
 
 static CONFUSION_MATRIX: LazyLock<[[f64; SYMBOL_COUNT]; ILLEGIBLE]> = LazyLock::new(|| {
     let mut matrix = [[P_DISSIMILAR / (ILLEGIBLE - 1) as f64; SYMBOL_COUNT]; ILLEGIBLE];
-    for (a, b, share) in LOOKALIKES {
+    for (a, b, probability) in LOOKALIKES {
         if let (Some(Symbol(a)), Some(Symbol(b))) = (Symbol::from_char(a), Symbol::from_char(b)) {
-            matrix[a][b] = share;
-            matrix[b][a] = share;
+            matrix[a][b] = probability;
+            matrix[b][a] = probability;
         }
     }
-    for (at, row) in matrix.iter_mut().enumerate() {
+    for (index, row) in matrix.iter_mut().enumerate() {
         row[ILLEGIBLE] = P_ILLEGIBLE;
-        row[at] = 0.0;
-        row[at] = 1.0 - row.iter().sum::<f64>();
+        row[index] = 0.0;
+        row[index] = 1.0 - row.iter().sum::<f64>();
     }
     matrix
 });
@@ -176,9 +176,9 @@ fn blurred_row(Symbol(index): Symbol) -> [f64; SYMBOL_COUNT] {
 mod tests {
     use super::*;
 
-    fn read(painted: char, read: char, quality: ReadQuality) -> f64 {
+    fn p_read_as(painted: char, recognised: char, quality: ReadQuality) -> f64 {
         SymbolDistribution::painted(Symbol::from_char(painted).unwrap(), quality)
-            .probability_of(Symbol::from_char(read).unwrap())
+            .probability_of(Symbol::from_char(recognised).unwrap())
     }
 
     #[test]
@@ -197,18 +197,18 @@ mod tests {
     fn lookalikes_are_confused_far_more_often_than_other_pairs() {
         for (a, b, _) in LOOKALIKES {
             assert!(
-                read(a, b, ReadQuality::Sharp) > 40.0 * read('7', 'M', ReadQuality::Sharp),
+                p_read_as(a, b, ReadQuality::Sharp) > 40.0 * p_read_as('7', 'M', ReadQuality::Sharp),
                 "{a}{b}"
             );
-            assert_eq!(read(a, b, ReadQuality::Sharp), read(b, a, ReadQuality::Sharp));
+            assert_eq!(p_read_as(a, b, ReadQuality::Sharp), p_read_as(b, a, ReadQuality::Sharp));
         }
-        assert!(read('0', 'O', ReadQuality::Sharp) > 400.0 * read('7', 'M', ReadQuality::Sharp));
+        assert!(p_read_as('0', 'O', ReadQuality::Sharp) > 400.0 * p_read_as('7', 'M', ReadQuality::Sharp));
     }
 
     #[test]
     fn whole_number_accuracy_matches_gate_readers() {
-        let whole: f64 = "CBHU6192031".chars().map(|c| read(c, c, ReadQuality::Sharp)).product();
-        assert!((0.95..0.99).contains(&whole), "{whole}");
+        let p_all_correct: f64 = "CBHU6192031".chars().map(|c| p_read_as(c, c, ReadQuality::Sharp)).product();
+        assert!((0.95..0.99).contains(&p_all_correct), "{p_all_correct}");
     }
 
     #[test]

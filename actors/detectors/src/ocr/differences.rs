@@ -14,32 +14,32 @@ pub(super) fn describe_differences(read: &[Symbol], announced: &[Symbol]) -> Str
     if illegible > 0 {
         return format!(": {illegible} characters could not be read");
     }
-    let at: Vec<usize> = (0..read.len())
-        .filter(|at| read.get(*at) != announced.get(*at))
+    let differing_positions: Vec<usize> = (0..read.len())
+        .filter(|index| read.get(*index) != announced.get(*index))
         .collect();
-    if let [first, second] = at[..]
+    if let [first, second] = differing_positions[..]
         && second == first + 1
         && read.get(first) == announced.get(second)
         && read.get(second) == announced.get(first)
     {
         return format!(": characters {} and {} are transposed", first + 1, second + 1);
     }
-    let pairs = || at.iter().filter_map(|at| read.get(*at).zip(announced.get(*at)));
-    let mut text = format!(": {} characters differ", at.len());
-    if !at.is_empty() && pairs().all(|(a, b)| are_equivalent_letters(*a, *b)) {
+    let pairs = || differing_positions.iter().filter_map(|index| read.get(*index).zip(announced.get(*index)));
+    let mut text = format!(": {} characters differ", differing_positions.len());
+    if !differing_positions.is_empty() && pairs().all(|(a, b)| are_equivalent_letters(*a, *b)) {
         text.push_str("; the check digit cannot distinguish these letters");
     }
     text
 }
 
 fn are_equivalent_letters(a: Symbol, b: Symbol) -> bool {
-    let has = |group: &str, symbol| {
+    let group_contains = |group: &str, symbol| {
         group
             .chars()
             .filter_map(Symbol::from_char)
             .any(|letter| letter == symbol)
     };
-    EQUIVALENT_LETTERS.iter().any(|group| has(group, a) && has(group, b))
+    EQUIVALENT_LETTERS.iter().any(|group| group_contains(group, a) && group_contains(group, b))
 }
 
 #[cfg(test)]

@@ -11,8 +11,9 @@
 //! The check digit alone proves little. It cannot distinguish letters that are equal modulo 11 (`S` and `I`, `M` and
 //! `C`, ...), it misses about 2 % of other single errors, and some real containers carry a wrong digit.
 //!
-//! The candidates of one read are mutually exclusive, so their likelihoods are averaged, weighted by confidence. Half
-//! of the residual probability is assigned to numbers similar to the candidates, and half is treated as uninformative.
+//! One camera read yields several candidate texts. They are mutually exclusive, so their likelihoods are averaged,
+//! weighted by confidence. The residual probability is 1 minus the sum of their confidences. Half of it is assigned to
+//! numbers similar to the candidates, and half is treated as uninformative.
 //!
 //! Reads of the same container share paint, dirt and lighting. The sum of their n log-likelihoods is therefore scaled
 //! by 1 / (1 + 0.5 (n - 1)), which is exact for Gaussian errors with an assumed correlation of 0.5.
@@ -81,7 +82,8 @@ struct CameraRead {
     texts: Vec<(OcrText, f64)>,
     /// One minus the total probability of the candidates.
     residual: f64,
-    /// Likelihood ratio for each variant of the announced number, including the residual probability.
+    /// One likelihood ratio per variant of the announced number: the number itself, and each possible typo. Includes
+    /// the contribution of the residual probability.
     variant_ratios: Vec<f64>,
     /// Likelihood ratio of the announced number against another number, excluding the residual probability.
     candidate_ratio: f64,
@@ -184,15 +186,16 @@ fn interpret_number(recognitions: &[Recognition], announced: &EquipmentId) -> In
         let detail = format!("{count} candidates, none readable with enough confidence");
         return Interpretation {
             weights: Weights::ZERO,
+            // `Shielded` marks the result as inconclusive.
             ability: Ability::Shielded,
             findings: vec![Finding::new(FindingCode::OcrUnreadable, "ocr", detail)],
         };
     }
     let announced_ratio = announced_log_ratio(&reads, &model);
-    let comparable = Iso6346::parse(announced.as_str()) != Iso6346::Other;
-    let (ability, findings) = assess_reads(&reads, announced_ratio.exp(), announced, &model, comparable);
+    let is_iso_number = Iso6346::parse(announced.as_str()) != Iso6346::Other;
+    let (ability, findings) = assess_reads(&reads, announced_ratio.exp(), announced, &model, is_iso_number);
     // If the announced id is not a container number (a trailer's plate, for example), a mismatch is not evidence.
-    let max_weight = if comparable { WEIGHT_CAP } else { 0 };
+    let max_weight = if is_iso_number { WEIGHT_CAP } else { 0 };
     let weight = milli_decibans(undeclared_log_ratio(announced_ratio), -WEIGHT_CAP, max_weight);
     Interpretation {
         weights: Weights::ZERO.with_weight(ThreatFamily::Undeclared, weight),
@@ -225,8 +228,8 @@ fn correlation_discount(read_count: usize) -> f64 {
 }
 
 /// Converts the natural log-likelihood ratio of the announced number into that of undeclared goods.
-fn undeclared_log_ratio(announced: f64) -> f64 {
-    let compliant = log_sum_exp(&[(1.0 - P_MIXED_UP).ln() + announced, P_MIXED_UP.ln()]);
+fn undeclared_log_ratio(announced_log_ratio: f64) -> f64 {
+    let compliant = log_sum_exp(&[(1.0 - P_MIXED_UP).ln() + announced_log_ratio, P_MIXED_UP.ln()]);
     log_sum_exp(&[(1.0 - P_SWAPPED).ln(), P_SWAPPED.ln() - compliant])
 }
 
@@ -236,7 +239,7 @@ fn assess_reads(
     ratio: f64,
     announced: &EquipmentId,
     model: &NumberModel,
-    comparable: bool,
+    is_iso_number: bool,
 ) -> (Ability, Vec<Finding>) {
     let mismatch = reads
         .iter()
@@ -262,7 +265,7 @@ fn assess_reads(
             detail.push_str("; reads of this container disagree, so check the images");
             (Ability::Degraded, FindingCode::OcrUncertain)
         }
-        Some(_) if !comparable => {
+        Some(_) if !is_iso_number => {
             detail.push_str(", which is not an ISO 6346 number and cannot be compared");
             (Ability::Degraded, FindingCode::OcrMismatch)
         }

@@ -13,7 +13,8 @@ use super::confusion::{ReadQuality, Symbol, SymbolDistribution, parse_symbols};
 const P_TYPO: f64 = 0.003;
 /// Assumed fraction of typos that are transpositions.
 const TRANSPOSITION_FRACTION: f64 = 0.4;
-/// Assumed probability that a swapped container has the same owner. Yards group containers by owner.
+/// Assumed probability that a container that arrives in place of the announced one has the same owner. Yards group
+/// containers by owner.
 const P_SAME_OWNER: f64 = 0.1;
 /// Probability that a real container has a valid ISO 6346 check digit. Some were assigned a wrong one.
 const P_PAINTED_DIGIT_VALID: f64 = 0.98;
@@ -25,9 +26,11 @@ const P_READ_DIGIT_VALID: f64 =
     P_PAINTED_DIGIT_VALID * P_CORRECT_READ + (1.0 - P_PAINTED_DIGIT_VALID * P_CORRECT_READ) / 10.0;
 /// Assumed probability that a read captures stray text, such as another number in view or garbage.
 const P_STRAY: f64 = 0.005;
-/// Assumed mix of stray texts: real numbers, texts in the format of a number, and arbitrary texts.
+/// Assumed fraction of stray texts that are real container numbers.
 const STRAY_REAL: f64 = 0.45;
+/// Assumed fraction of stray texts that have the format of a container number, with a random check digit.
 const STRAY_WELL_FORMED: f64 = 0.45;
+/// Assumed fraction of stray texts that are arbitrary characters.
 const STRAY_ARBITRARY: f64 = 0.1;
 /// The number of equally likely lengths of an arbitrary text.
 const TEXT_LENGTH_COUNT: f64 = 17.0;
@@ -35,7 +38,9 @@ const TEXT_LENGTH_COUNT: f64 = 17.0;
 /// A hypothesis about the painted number, with its prior probability.
 struct Hypothesis {
     prior: f64,
+    /// For each character, the distribution of the symbol that is read when the OCR reader is confident.
     sharp: Vec<SymbolDistribution>,
+    /// Like `sharp`, for a reader that is not confident.
     blurred: Vec<SymbolDistribution>,
 }
 
@@ -75,7 +80,7 @@ pub(super) struct CheckDigit {
 
 /// A longer text cannot be a container number, even allowing for OCR errors.
 const SYMBOLS_MAX: usize = 24;
-/// A number has eleven characters; one may be missing.
+/// A text with this many legible characters counts as complete. A number has eleven, so one may be missing.
 const LEGIBLE_MIN: usize = 10;
 
 impl fmt::Display for OcrText {
@@ -158,17 +163,17 @@ impl NumberModel {
     pub(super) fn variant_ratios(&self, text: &OcrText, quality: ReadQuality) -> Vec<f64> {
         let well_formed = self.well_formed_likelihood(text, quality);
         // In a blurred read, the check digit is valid only by chance.
-        let real = match (quality, text.check_digit) {
+        let real_number_likelihood = match (quality, text.check_digit) {
             (ReadQuality::Sharp, Some(digit)) => well_formed * check_digit_factor(digit),
             _ => well_formed,
         };
         let stray =
-            STRAY_REAL * real + STRAY_WELL_FORMED * well_formed + STRAY_ARBITRARY * arbitrary_text_likelihood(text);
+            STRAY_REAL * real_number_likelihood + STRAY_WELL_FORMED * well_formed + STRAY_ARBITRARY * arbitrary_text_likelihood(text);
         let with_stray = |likelihood: f64| (1.0 - P_STRAY) * likelihood + P_STRAY * stray;
-        let other = with_stray(real);
+        let other_container_likelihood = with_stray(real_number_likelihood);
         self.announced_variants
             .iter()
-            .map(|variant| with_stray(likelihood(variant.characters(quality), &text.symbols)) / other)
+            .map(|variant| with_stray(likelihood(variant.characters(quality), &text.symbols)) / other_container_likelihood)
             .collect()
     }
 

@@ -103,7 +103,7 @@ fn evaluate_read(seal: &SealReading, declared: &[OcrText]) -> SealEvidence {
         SealState::Absent => return open_seal_evidence(FindingCode::SealAbsent, "there is no seal on the doors"),
         SealState::Intact => {}
     }
-    let Some((read, residual)) = rank_candidates(&seal.candidates) else {
+    let Some((candidates, residual)) = rank_candidates(&seal.candidates) else {
         let detail = format!(
             "{} candidates, none readable; declared {}",
             seal.candidates.len(),
@@ -114,15 +114,16 @@ fn evaluate_read(seal: &SealReading, declared: &[OcrText]) -> SealEvidence {
             findings: vec![Finding::new(FindingCode::SealUnreadable, "seal", detail)],
         };
     };
-    // Likelihood ratio of a declared seal against any other. The residual probability has a neutral ratio of 1.
-    let candidate_ratio: f64 = read
+    // Likelihood ratio of a declared seal against any other seal. `residual` is the probability that none of the
+    // candidate texts is right, and enters with a neutral ratio of 1.
+    let candidate_ratio: f64 = candidates
         .iter()
         .map(|(text, probability)| probability * match_ratio(text, declared))
         .sum();
     let ratio = candidate_ratio + residual;
     let mut findings = Vec::new();
     if candidate_ratio <= (1.0 - residual) / DECISIVE_RATIO
-        && let Some((text, _)) = read.first()
+        && let Some((text, _)) = candidates.first()
     {
         let detail = format!("read {text}, declared {}", seal_numbers());
         findings.push(Finding::new(FindingCode::SealDiffers, "seal", detail));
@@ -151,13 +152,13 @@ fn match_ratio(text: &OcrText, declared: &[OcrText]) -> f64 {
             .map(|symbol| SymbolDistribution::painted(*symbol, ReadQuality::Sharp))
             .collect()
     };
-    let any = SymbolDistribution::any_of(Symbol::digits().chain(Symbol::letters()), ReadQuality::Sharp);
-    let other = likelihood(&vec![any; text.symbols.len()], &text.symbols);
-    let announced: f64 = declared
+    let any_character = SymbolDistribution::any_of(Symbol::digits().chain(Symbol::letters()), ReadQuality::Sharp);
+    let random_seal_likelihood = likelihood(&vec![any_character; text.symbols.len()], &text.symbols);
+    let declared_likelihood_sum: f64 = declared
         .iter()
         .map(|seal| likelihood(&painted(seal), &text.symbols))
         .sum();
-    announced / declared.len().max(1) as f64 / other
+    declared_likelihood_sum / declared.len().max(1) as f64 / random_seal_likelihood
 }
 
 #[cfg(test)]

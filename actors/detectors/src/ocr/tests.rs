@@ -20,6 +20,8 @@ fn recognition(candidates: &[(&str, u32)]) -> Recognition {
     }
 }
 
+/// Returns the weight of evidence for undeclared goods, the detection capability (`Shielded` if inconclusive) and the
+/// finding codes.
 fn interpret_reads(reads: &[Recognition], announced: &str) -> (i32, Ability, Vec<FindingCode>) {
     let result = interpret(reads, &EquipmentId::new(announced).unwrap(), &Manifest::default());
     (
@@ -101,7 +103,7 @@ fn transposition_is_treated_as_a_typo() {
 }
 
 #[test]
-fn unreadable_number_is_shielded_not_clear() {
+fn unreadable_number_is_inconclusive_not_clear() {
     for (text, confidence) in [("CBHU6192031", 299), ("", 1_000), ("????", 1_000), ("Ω", 1_000)] {
         assert_eq!(
             interpret_text(text, confidence, "CBHU6192031"),
@@ -153,9 +155,9 @@ fn mismatch_weight_grows_with_confidence() {
 #[test]
 fn candidates_of_one_read_are_mutually_exclusive() {
     // The announced number matches even if another candidate has higher confidence.
-    let both = recognition(&[("TTNU4873285", 600), ("CBHU6192031", 380)]);
+    let two_candidates = recognition(&[("TTNU4873285", 600), ("CBHU6192031", 380)]);
     assert_eq!(
-        interpret_reads(&[both], "CBHU6192031"),
+        interpret_reads(&[two_candidates], "CBHU6192031"),
         (-3_010, Ability::Clear, vec![])
     );
     // If it matches only with low confidence, the result is degraded.

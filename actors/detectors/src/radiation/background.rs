@@ -27,7 +27,7 @@ pub struct Rate {
 pub enum BackgroundOrigin {
     /// A dedicated background measurement.
     Measured,
-    /// The end of the pass with the lower count rate.
+    /// The first or the last samples of the vehicle's pass, whichever have the lower count rate.
     Pass,
 }
 
@@ -76,7 +76,7 @@ impl Background {
 
     fn estimate(
         samples: impl IntoIterator<Item = SampleCounts>,
-        systematic: f64,
+        systematic_error: f64,
         origin: BackgroundOrigin,
     ) -> Option<Self> {
         let (mut gamma, mut neutron) = (Vec::new(), Vec::new());
@@ -85,24 +85,24 @@ impl Background {
             neutron.extend(sample.neutron);
         }
         // Zero gamma counts indicate a dead detector. Zero neutron counts over several seconds are normal.
-        let gamma = estimate_rate(&gamma, systematic, 0.0).filter(|rate| rate.cps > 0.0);
-        let neutron = estimate_rate(&neutron, systematic, 0.5);
+        let gamma = estimate_rate(&gamma, systematic_error, 0.0).filter(|rate| rate.cps > 0.0);
+        let neutron = estimate_rate(&neutron, systematic_error, 0.5);
         (gamma.is_some() || neutron.is_some()).then_some(Self { gamma, neutron, origin })
     }
 }
 
 /// Returns total counts divided by live time. Adds `prior` pseudo-counts (1/2 for the Jeffreys prior), so that zero
 /// counts need not give a zero rate.
-fn estimate_rate(samples: &[SummedCounts], systematic: f64, prior: f64) -> Option<Rate> {
-    let live: f64 = samples.iter().map(|sample| sample.live_us as f64 / 1e6).sum();
-    if live <= 0.0 {
+fn estimate_rate(samples: &[SummedCounts], systematic_error: f64, prior: f64) -> Option<Rate> {
+    let live_s: f64 = samples.iter().map(|sample| sample.live_us as f64 / 1e6).sum();
+    if live_s <= 0.0 {
         return None;
     }
     let counts: f64 = samples.iter().map(|sample| sample.counts as f64).sum::<f64>() + prior;
     let counting_variance = if counts > 0.0 { 1.0 / counts } else { 1.0 };
     Some(Rate {
-        cps: counts / live,
-        relative_sigma: (systematic * systematic + counting_variance).sqrt(),
+        cps: counts / live_s,
+        relative_sigma: (systematic_error * systematic_error + counting_variance).sqrt(),
         detectors: samples.iter().map(|sample| sample.detectors).max().unwrap_or(0),
     })
 }

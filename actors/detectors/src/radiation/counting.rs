@@ -11,7 +11,8 @@ pub(super) const BACKGROUND_SAMPLES_MAX: usize = 240;
 pub(super) enum ScoredCounts {
     /// Gamma and neutron counts.
     Both,
-    /// Neutrons only. Gamma counts are still used to pick the quieter end of the pass.
+    /// Neutrons only. Gamma counts are still used to decide whether the start or the end of the pass gives the
+    /// background.
     Neutrons,
 }
 
@@ -36,20 +37,21 @@ pub(super) struct CountStats {
     pub(super) gamma_seen: bool,
     pub(super) neutron_seen: bool,
     pub(super) min_live_fraction: f64,
+    /// The number of detectors in a sample and the number in the background, if they differ.
     pub(super) detector_count_mismatch: Option<(u16, u16)>,
 }
 
 impl CountAnalysis {
     /// Creates an empty analysis. Rates missing from `measured` are estimated from the pass.
     pub(super) fn new(measured: Option<Background>, planned_samples: usize, scored: ScoredCounts) -> Self {
-        let complete = measured.is_some_and(|measured| {
+        let has_all_needed_rates = measured.is_some_and(|measured| {
             measured.neutron.is_some() && (scored == ScoredCounts::Neutrons || measured.gamma.is_some())
         });
         Self {
             scored,
             planned_samples,
             measured,
-            buffered: (!complete).then(Vec::new),
+            buffered: (!has_all_needed_rates).then(Vec::new),
             background: measured,
             stats: CountStats::new(measured.as_ref(), planned_samples, scored),
         }
@@ -72,8 +74,8 @@ impl CountAnalysis {
                 }),
                 (measured, estimated) => measured.or(estimated),
             };
-            // Replay the earlier samples only if the estimate changed. It is stable while the start of the pass is the
-            // quieter end.
+            // Replay the earlier samples only if the estimate changed. The estimate comes from the first or the last
+            // samples, whichever have the lower rate, so it stops changing if those are the first samples.
             if background != self.background {
                 self.stats = CountStats::new(background.as_ref(), self.planned_samples, self.scored);
                 let (_, earlier) = samples.split_last().unwrap_or((&counts, &[]));

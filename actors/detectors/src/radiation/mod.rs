@@ -13,10 +13,9 @@
 //!
 //! Nuclear material may be shielded beyond detection. Otherwise its strength has a log-uniform prior.
 //!
-//! # Method
-//! The time at which a source passes is unknown, so the likelihood ratio is *averaged*, rather than maximised, over all
-//! windows of 1, 4 and 16 samples. Without a source its expectation is then 1, regardless of the length of the pass.
-//! Future windows have a neutral ratio of 1.
+//! # Method The time at which a source passes is unknown, so the likelihood ratio is *averaged*, rather than maximised,
+//! over all windows of 1, 4 and 16 samples. Without a source its expectation is then 1, regardless of the length of the
+//! pass. Windows whose samples have not arrived yet have a neutral ratio of 1.
 //!
 //! # Alarms
 //! A gamma alarm is raised by the standard five-sigma rule, an excess in one panel, a peak within the vehicle's shadow,
@@ -24,11 +23,11 @@
 //! the declared goods explain its intensity, extent and energy. Without an unexplained alarm, the gamma weight is too
 //! low to hold a container.
 //!
-//! # Weight limits
-//! Gross gamma counts cannot distinguish nuclear material from natural radioactivity (shielded uranium lies between
-//! shielded and bare potassium), so their weight is capped at [`GAMMA_CAP`]. Neutrons can have a higher weight, because
-//! benign neutron sources are rare. The absence of a signal is weak evidence, because shielding is easy. Low counts are
-//! never taken as a sign of shielding, since heavy compliant cargo also causes them.
+//! # Weight limits Gross gamma counts cannot distinguish nuclear material from natural radioactivity (the counts from
+//! shielded uranium lie between those from shielded and unshielded potassium), so their weight is capped at
+//! [`GAMMA_CAP`]. Neutrons can have a higher weight, because benign neutron sources are rare. The absence of a signal
+//! is weak evidence, because shielding is easy. Low counts are never taken as a sign of shielding, since heavy
+//! compliant cargo also causes them.
 
 mod background;
 mod counting;
@@ -92,8 +91,8 @@ struct SampleCounts {
 pub struct Progress {
     /// Weights of all samples so far, in milli-decibans.
     pub weights: Weights,
-    /// The quality of the measurement. Remains `Shielded` until the pass ends, because part of the vehicle has not been
-    /// measured yet.
+    /// The quality of the measurement. Remains inconclusive (`Shielded`) until the pass ends, because part of the
+    /// vehicle has not been measured yet.
     pub ability: Ability,
 }
 
@@ -200,7 +199,8 @@ impl RadiationInterpreter {
     fn gamma_weight(&self) -> i32 {
         let background_known = self.verdict.as_ref().is_none_or(|verdict| verdict.background_known);
         let (low, high) = match self.verdict.as_ref().map(|verdict| &verdict.explanation) {
-            // Neutral: radioactive goods do not indicate nuclear material, but could mask it.
+            // The declared goods explain the alarm. The weight is zero: radioactive goods do not indicate nuclear
+            // material, but they could mask it.
             Some(Some(Ok(_))) => (0, 0),
             Some(Some(Err(_))) => (UNEXPLAINED_WEIGHT, GAMMA_CAP),
             None if self.monitor.alarm().is_some() && !self.monitor.has_radioactive_goods() => (0, GAMMA_CAP),
@@ -211,8 +211,8 @@ impl RadiationInterpreter {
         milli_decibans(scan.map_or(0.0, |scan| scan.log_ratio()), low, high)
     }
 
-    /// Returns the minimum total weight. A gamma or neutron alarm cannot be cancelled by low counts of the other kind,
-    /// and the weight can only be negative if the background is known.
+    /// Returns the minimum total weight. Low neutron counts cannot cancel a gamma alarm, nor can low gamma counts
+    /// cancel a neutron alarm. The weight can be negative only if the background is known.
     fn weight_floor(&self) -> i32 {
         match &self.verdict {
             Some(verdict) if matches!(verdict.explanation, Some(Err(_))) || self.neutron_alarm().is_some() => {

@@ -103,8 +103,8 @@ fn interpretation(progress: Progress, findings: Vec<Finding>) -> Interpretation 
     }
 }
 
-/// Returns the spectral result, unless the panels have a higher weight from an unexplained alarm and the spectra
-/// identify no nuclide.
+/// Chooses between the results of the plastic panels and the spectrometers. The panels' result is used only if it has
+/// an unexplained alarm and the higher weight, and the spectrometers identified no nuclide.
 fn select_hybrid_result(panels: Interpretation, spectra: Interpretation) -> Interpretation {
     let has_finding = |result: &Interpretation, code| result.findings.iter().any(|finding| finding.code == code);
     let weight = |result: &Interpretation| result.weights.for_family(ThreatFamily::Nuclear);

@@ -24,45 +24,45 @@ struct Portal {
     neutron_cps: f64,
     /// Duration of the background measurement in seconds. With 0, the background is estimated from the pass.
     background_s: f64,
-    spectra: bool,
+    has_spectra: bool,
 }
 
 impl Portal {
-    fn sample(&self, noise: &mut TestRng, seconds: f64, source_cps: f64) -> RadiationSample {
-        let neutrons = Some(noise.poisson(self.neutron_cps * seconds));
-        if self.spectra {
+    fn sample(&self, rng: &mut TestRng, seconds: f64, source_cps: f64) -> RadiationSample {
+        let neutrons = Some(rng.poisson(self.neutron_cps * seconds));
+        if self.has_spectra {
             let parts = [ambient_spectrum(self.cps), source_spectrum(CAESIUM, source_cps)];
-            return sample(noise, seconds, &[&parts[0], &parts[1]], neutrons);
+            return sample(rng, seconds, &[&parts[0], &parts[1]], neutrons);
         }
-        let mut sample = sample(noise, seconds, &[], neutrons);
+        let mut sample = sample(rng, seconds, &[], neutrons);
         sample.detectors[0].spectrum = None;
-        sample.detectors[0].counts = noise.poisson((self.cps + source_cps) * seconds);
+        sample.detectors[0].counts = rng.poisson((self.cps + source_cps) * seconds);
         sample
     }
 
     /// Simulates a 30-second pass with a source in its middle third. Returns the final weight and every finding code
     /// reported along the way.
     fn simulate_pass(&self, seed: u64, source_cps: f64) -> (i32, BTreeSet<FindingCode>) {
-        let mut noise = TestRng(seed);
-        let background = (self.background_s > 0.0).then(|| self.sample(&mut noise, self.background_s, 0.0));
+        let mut rng = TestRng(seed);
+        let background = (self.background_s > 0.0).then(|| self.sample(&mut rng, self.background_s, 0.0));
         let mut codes = BTreeSet::new();
         let mut interpreter: Option<PortalInterpreter> = None;
         for second in 0..30 {
             let current_source_cps = if (10..20).contains(&second) { source_cps } else { 0.0 };
-            let sample = self.sample(&mut noise, 1.0, current_source_cps);
+            let sample = self.sample(&mut rng, 1.0, current_source_cps);
             let interpreter = interpreter
                 .get_or_insert_with(|| PortalInterpreter::new(&sample, background.as_slice(), &Manifest::default()));
             codes.extend(interpreter.push(&sample).findings.iter().map(|finding| finding.code));
         }
-        let last = interpreter.unwrap().finish();
-        codes.extend(last.findings.iter().map(|finding| finding.code));
-        (last.weights.for_family(ThreatFamily::Nuclear), codes)
+        let final_result = interpreter.unwrap().finish();
+        codes.extend(final_result.findings.iter().map(|finding| finding.code));
+        (final_result.weights.for_family(ThreatFamily::Nuclear), codes)
     }
 }
 
 #[test]
 fn no_false_alarms_for_any_background_duration() {
-    for spectra in [true, false] {
+    for has_spectra in [true, false] {
         for background_s in [0.0, 2.0, 10.0, 300.0] {
             let (mut ratio_sum, mut passes) = (0.0, 0.0);
             for cps in [100.0, 250.0, 690.0, 2_000.0] {
@@ -70,7 +70,7 @@ fn no_false_alarms_for_any_background_duration() {
                     cps,
                     neutron_cps: 1.0,
                     background_s,
-                    spectra,
+                    has_spectra,
                 };
                 for seed in 0..8 {
                     let (weight, codes) = portal.simulate_pass(1_000 * seed + cps as u64, 0.0);
@@ -86,7 +86,7 @@ fn no_false_alarms_for_any_background_duration() {
             // background is unknown.
             assert!(
                 ratio_sum / passes <= 1.0,
-                "spectra {spectra}, background of {background_s} s"
+                "spectra {has_spectra}, background of {background_s} s"
             );
         }
     }
@@ -94,14 +94,14 @@ fn no_false_alarms_for_any_background_duration() {
 
 #[test]
 fn detects_sources_for_any_background_duration() {
-    for spectra in [true, false] {
+    for has_spectra in [true, false] {
         for background_s in [0.0, 2.0, 300.0] {
             for cps in [100.0, 690.0, 2_000.0] {
                 let portal = Portal {
                     cps,
                     neutron_cps: 1.0,
                     background_s,
-                    spectra,
+                    has_spectra,
                 };
                 for seed in 0..3 {
                     let (_, codes) = portal.simulate_pass(seed, cps);
@@ -115,12 +115,12 @@ fn detects_sources_for_any_background_duration() {
 #[test]
 fn missing_neutron_background_is_estimated_from_the_pass() {
     let run_pass = |neutrons: f64| {
-        let mut noise = TestRng(5);
+        let mut rng = TestRng(5);
         let mut interpreter: Option<PortalInterpreter> = None;
         for second in 0..30 {
             let rate = if (10..20).contains(&second) { neutrons } else { 1.0 };
             let sample = sample(
-                &mut noise,
+                &mut rng,
                 1.0,
                 &[&ambient_spectrum(690.0)],
                 Some(neutron_counts(second, rate)),

@@ -1,4 +1,7 @@
 //! The likelihood ratio of a source that passes at an unknown time with an unknown strength.
+//!
+//! The count rate is modelled as the expected background times (background multiplier + source strength). The
+//! multiplier accounts for changes in the background itself, such as the vehicle blocking (shadowing) part of it.
 
 use std::collections::VecDeque;
 
@@ -74,7 +77,7 @@ impl Hypotheses {
         let harmless = strengths
             .iter()
             .map(|strength| (P_NATURAL * natural(*strength) / natural_sum + P_OTHER_BENIGN * uniform).ln());
-        // A shadow of up to 50 % in steps of 5 %, and 5 % above for rain and drift.
+        // The multipliers cover a shadow of up to 50 % in steps of 5 %, and a rise of 5 % caused by rain or drift.
         let background = to_log_priors([
             (1.05, 0.04),
             (1.0, 0.20),
@@ -106,10 +109,10 @@ impl Hypotheses {
     pub(super) fn neutron(cps: f64) -> Self {
         const P_BENIGN: f64 = 0.001;
         const P_UNDETECTABLE: f64 = 0.6;
-        let floor = cps.max(0.01);
+        let background_cps = cps.max(0.01);
         let strengths: Vec<f64> = log_spaced(0.3, 3_000.0, 20)
             .into_iter()
-            .map(|excess| excess / floor)
+            .map(|excess| excess / background_cps)
             .collect();
         let uniform = 1.0 / strengths.len() as f64;
         let background = to_log_priors([
@@ -238,8 +241,8 @@ impl WindowScan {
         }
     }
 
-    /// Returns, for each strength, the log of the likelihood ratio averaged over widths and windows. Future windows
-    /// have a ratio of 1.
+    /// Returns, for each strength, the log of the likelihood ratio averaged over widths and windows. Windows whose
+    /// samples have not arrived yet have a ratio of 1.
     fn average_log_ratios(&self) -> impl Iterator<Item = f64> + '_ {
         let samples = self.planned_samples.max(self.samples);
         (0..self.hypotheses.with_source.len()).map(move |strength| {
@@ -247,12 +250,12 @@ impl WindowScan {
             let mut widths = 0_u32;
             for (index, width) in WIDTHS.into_iter().enumerate() {
                 // A pass too short for a window of this width will never have one.
-                let Some(rest) = samples.checked_sub(width) else {
+                let Some(last_start) = samples.checked_sub(width) else {
                     continue;
                 };
-                let seen = self.windows[index];
-                let total = (rest + 1).max(seen);
-                let log_remaining = ((total - seen) as f64).ln();
+                let completed_windows = self.windows[index];
+                let total = (last_start + 1).max(completed_windows);
+                let log_remaining = ((total - completed_windows) as f64).ln();
                 terms[index] = log_sum_exp(&[self.sums[index][strength], log_remaining]) - (total as f64).ln();
                 widths += 1;
             }

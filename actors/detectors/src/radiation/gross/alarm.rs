@@ -1,5 +1,7 @@
-//! Gamma alarm criteria. Any one of them raises the alarm. None can be triggered by the vehicle's shadow (background
-//! suppression), which only reduces counts.
+//! Gamma alarm criteria. Any one of them raises the alarm. A vehicle blocks part of the background, which is called its
+//! shadow. The shadow only reduces counts, so it cannot trigger any criterion.
+//!
+//! A run is a range of consecutive samples. A level is a count rate as a multiple of the background.
 
 use std::ops::Range;
 
@@ -9,7 +11,8 @@ use crate::radiation::background::MEASURED_SYSTEMATIC_ERROR;
 
 /// The conventional portal monitor threshold, in standard deviations of the background.
 const GROSS_SIGMAS: f64 = 5.0;
-/// The significance still required after allowing for background uncertainty and Poisson skew at low counts.
+/// A run that reaches `GROSS_SIGMAS` must also reach this significance after allowing for background uncertainty and
+/// Poisson skew at low counts.
 const GROSS_SIGMAS_STRICT: f64 = 4.2;
 /// Single-panel threshold. It must be reached in two consecutive runs of samples, to reject electronic spikes.
 const PANEL_SIGMAS: f64 = 4.0;
@@ -19,7 +22,8 @@ const PANEL_SYSTEMATIC_ERROR: f64 = 0.03;
 const PEAK_SIGMAS: f64 = 4.5;
 /// A gap in the vehicle, such as behind the cab, restores at most this fraction of the suppressed background.
 const GAP_RECOVERY: f64 = 0.7;
-/// The threshold for a change in energy ratio, relative to the samples on each side (the flanks).
+/// The threshold for a change in the ratio of low- to high-energy counts, relative to the samples before and after a
+/// run (its flanks).
 pub(super) const RATIO_SIGMAS: f64 = 4.0;
 /// Typical relative change in the background's energy ratios caused by cargo.
 const RATIO_SYSTEMATIC_ERROR: f64 = 0.02;
@@ -44,10 +48,10 @@ pub(super) fn check_last_second(total: &TotalSeries, baseline: &Baseline) -> Opt
 /// deviations. Longer runs must reach the same rate, so that drift does not accumulate into an alarm.
 fn exceeds_five_sigma(total: &TotalSeries, run: &Range<usize>, baseline: &Baseline) -> bool {
     let tally = total.series.sum_over(run);
-    let ceiling = baseline.ceiling * tally.expected;
-    let threshold = GROSS_SIGMAS * (ceiling * total.duration_s(run).max(1.0)).sqrt();
-    let strict = sigmas_above(tally, baseline.ceiling, 1.0, baseline.variance);
-    tally.counts - ceiling >= threshold && strict >= GROSS_SIGMAS_STRICT
+    let max_background_counts = baseline.ceiling * tally.expected;
+    let threshold = GROSS_SIGMAS * (max_background_counts * total.duration_s(run).max(1.0)).sqrt();
+    let strict_sigmas = sigmas_above(tally, baseline.ceiling, 1.0, baseline.variance);
+    tally.counts - max_background_counts >= threshold && strict_sigmas >= GROSS_SIGMAS_STRICT
 }
 
 /// Returns the excess of the counts over `ceiling` times the background, in standard deviations. `variance` is the
@@ -62,11 +66,12 @@ fn sigmas_above(tally: Tally, ceiling: f64, dispersion: f64, variance: f64) -> f
     excess / (dispersion * (expected + excess / 3.0) + variance * expected.powi(2)).sqrt()
 }
 
-/// Tests the total of all panels with the five-sigma rule, and over longer runs for the benefit of small detectors.
+/// Tests the total of all panels with the five-sigma rule. Also tests runs of several seconds, because small detectors
+/// collect few counts in one second.
 fn total_excess(profile: &Profile, baseline: &Baseline) -> Option<String> {
     let total = &profile.total;
-    let seconds = (1..=total.len()).map(|end| total.one_second_run_ending_at(end));
-    let longer = [2.0, 4.0, 8.0]
+    let one_second_runs = (1..=total.len()).map(|end| total.one_second_run_ending_at(end));
+    let longer_runs = [2.0, 4.0, 8.0]
         .into_iter()
         .flat_map(|seconds| profile.sliding_runs(&profile.all_samples(), seconds));
     let variance = baseline.variance + MEASURED_SYSTEMATIC_ERROR.powi(2);
@@ -78,9 +83,9 @@ fn total_excess(profile: &Profile, baseline: &Baseline) -> Option<String> {
             variance,
         )
     };
-    let alarms = seconds
+    let alarms = one_second_runs
         .filter(|run| exceeds_five_sigma(total, run, baseline))
-        .chain(longer.filter(|run| sigmas(run) >= GROSS_SIGMAS));
+        .chain(longer_runs.filter(|run| sigmas(run) >= GROSS_SIGMAS));
     let level = |run: &Range<usize>| total.series.sum_over(run).level().unwrap_or(0.0);
     let highest = alarms.max_by(|a, b| level(a).total_cmp(&level(b)))?;
     Some(gross_detail(total, &highest))
@@ -130,7 +135,7 @@ fn peak_in_shadow(profile: &Profile, baseline: &Baseline) -> Option<String> {
     let (all, series) = (profile.all_samples(), &profile.total.series);
     let rise = |run: &Range<usize>| {
         let peak = series.sum_over(run);
-        let above = |flank: Range<usize>| {
+        let rise_above_flank = |flank: Range<usize>| {
             let flank = series.sum_over(&flank);
             let rise = peak.level()? - flank.level()?;
             let gap_rise = GAP_RECOVERY * (baseline.ceiling - flank.level()?).max(0.0);
@@ -141,7 +146,7 @@ fn peak_in_shadow(profile: &Profile, baseline: &Baseline) -> Option<String> {
             (significant && rise - gap_rise >= PEAK_SIGMAS * variance.sqrt()).then_some(rise)
         };
         let [before, after] = flanks(run, run.len(), &all)?;
-        Some(above(before)?.min(above(after)?))
+        Some(rise_above_flank(before)?.min(rise_above_flank(after)?))
     };
     let mut runs = POINT_SOURCE_SECONDS
         .into_iter()
@@ -190,12 +195,12 @@ pub(super) fn sigmas_above_flanks(
     subset: CountSubset<'_>,
     run: &Range<usize>,
     span: &Range<usize>,
-    systematic: f64,
+    systematic_error: f64,
 ) -> Option<[f64; 2]> {
     let (ratio, variance) = subset.log_ratio(run)?;
     let [before, after] = flanks(run, 3 * run.len(), span)?.map(|flank| {
         let (flank_ratio, flank_variance) = subset.log_ratio(&flank)?;
-        Some((ratio - flank_ratio) / (profile.dispersion * (variance + flank_variance) + systematic.powi(2)).sqrt())
+        Some((ratio - flank_ratio) / (profile.dispersion * (variance + flank_variance) + systematic_error.powi(2)).sqrt())
     });
     Some([before?, after?])
 }
@@ -203,8 +208,8 @@ pub(super) fn sigmas_above_flanks(
 /// Returns up to `length` samples on each side of `run`, clipped to `span` and separated from `run` by half its length.
 /// Returns `None` if either side is empty.
 fn flanks(run: &Range<usize>, length: usize, span: &Range<usize>) -> Option<[Range<usize>; 2]> {
-    let guard = run.len().div_ceil(2);
-    let (end, start) = (run.start.checked_sub(guard)?, run.end + guard);
+    let gap = run.len().div_ceil(2);
+    let (end, start) = (run.start.checked_sub(gap)?, run.end + gap);
     let flanks = [
         end.saturating_sub(length).max(span.start)..end,
         start..(start + length).min(span.end),

@@ -6,11 +6,12 @@ use super::slice::{TimeSlice, add_bands};
 use crate::radiation::Rate;
 use crate::radiation::background::MEASURED_SYSTEMATIC_ERROR;
 
-/// Maximum fraction of the background that a vehicle can block.
+/// Maximum fraction of the background that a vehicle can block. This blocking is called shadowing.
 pub(super) const SHADOW_MAX: f64 = 0.5;
 /// Maximum ratio of the true background to the rate at the ends of a pass, where the vehicle is already close.
 const ENDS_CEILING: f64 = 1.25;
-/// Fraction of a pass that forms each end. An end lasts at least one second.
+/// The ends of a pass are its leading and its trailing samples. Each end covers this fraction of the pass, and lasts at
+/// least one second.
 const END_FRACTION: f64 = 0.1;
 
 /// Count rates without a vehicle.
@@ -72,7 +73,8 @@ impl Baseline {
         let max_shadow_ceiling = 1.0 / (1.0 - SHADOW_MAX);
         let (first, last) = match (first, last) {
             (Some(first), Some(last)) => (first, last),
-            // An end without counts is a dropout, and must not switch the alarms off.
+            // An end without counts means that the detectors dropped out. Use the other end, because without a baseline
+            // no alarm could be raised.
             (first, last) => {
                 return Some(Self {
                     ceiling: max_shadow_ceiling,

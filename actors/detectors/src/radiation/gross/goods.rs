@@ -13,22 +13,25 @@ use crate::radiation::spectral::goods::find_radioactive_goods;
 
 /// Above this mass in grams, self-absorption means that more cargo adds little radiation.
 const THICK_LOAD_G: f64 = 10e6;
-/// Minimum fraction of a pass that a load spans: the length of a 20-foot container, or two thirds of a 40-foot one.
+/// Minimum fraction of a pass that a load spans by default: the length of a 20-foot container.
 const PASS_FRACTION_20_FOOT: f64 = 0.24;
+/// Minimum fraction of a pass for a load that fills a 40-foot container: two thirds of that container's length.
 const PASS_FRACTION_40_FOOT: f64 = 0.36;
 /// Maximum ratio between two panels' counts from a load on the container floor.
 const PANEL_RATIO_MAX: f64 = 2.5;
 /// Maximum increase in the natural log of the low-to-high energy ratio caused by scattering in the load.
 const SCATTER_LOG_RATIO_MAX: f64 = 0.1;
-/// Typical relative variation of the energy and panel ratios along a uniform load.
+/// Typical relative variation of the low-to-high energy ratio along a uniform load.
 const ENERGY_SYSTEMATIC_ERROR: f64 = 0.025;
+/// Typical relative variation, along a uniform load, of the ratio between one panel's counts and the other panels'.
 const PANEL_SYSTEMATIC_ERROR: f64 = 0.05;
 
 /// Declared goods that are known for natural radioactivity.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct NaturallyRadioactiveGoods {
-    /// HS heading of the item with the highest expected emission. `radioactivity` describes why it radiates.
+    /// Harmonised System heading (four-digit commodity code) of the item with the highest expected emission.
     heading: &'static str,
+    /// Describes why goods of that heading are radioactive.
     radioactivity: &'static str,
     /// Maximum count rate that the goods add, as a multiple of the empty-lane background.
     excess_max: f64,
@@ -46,9 +49,9 @@ impl NaturallyRadioactiveGoods {
             };
             let (heading, radioactivity) = find_radioactive_goods(&single_item)?;
             let mass_g = item.net_mass_g.or(item.gross_mass_g).or(manifest.gross_mass_g);
-            // Without a mass, the limit is that of a full load.
-            let thickness = mass_g.map_or(1.0, |mass_g| mass_g as f64 / THICK_LOAD_G);
-            Some((heading, radioactivity, thickness))
+            // If no mass is declared, assume a full load.
+            let load_fraction = mass_g.map_or(1.0, |mass_g| mass_g as f64 / THICK_LOAD_G);
+            Some((heading, radioactivity, load_fraction))
         };
         let items: Vec<_> = manifest
             .goods
@@ -56,14 +59,14 @@ impl NaturallyRadioactiveGoods {
             .filter(|_| !manifest.empty)
             .filter_map(classify_item)
             .collect();
-        let excess = |(heading, _, thickness): &(&str, &str, f64)| full_load_excess(heading) * thickness;
+        let excess = |(heading, _, load_fraction): &(&str, &str, f64)| full_load_excess(heading) * load_fraction;
         let (heading, radioactivity, _) = *items.iter().max_by(|a, b| excess(a).total_cmp(&excess(b)))?;
-        let thickness: f64 = items.iter().map(|(_, _, thickness)| thickness).sum();
+        let load_fraction: f64 = items.iter().map(|(_, _, load_fraction)| load_fraction).sum();
         let fills_40_feet = manifest.size_type.starts_with(['4', 'L']) && items.len() == manifest.goods.len();
         Some(Self {
             heading,
             radioactivity,
-            excess_max: items.iter().map(excess).sum::<f64>() / thickness.max(1.0),
+            excess_max: items.iter().map(excess).sum::<f64>() / load_fraction.max(1.0),
             pass_fraction_min: if fills_40_feet {
                 PASS_FRACTION_40_FOOT
             } else {
@@ -90,8 +93,8 @@ impl NaturallyRadioactiveGoods {
             Shape::PeakOnLoad => return reject("too strong a peak within the load"),
             Shape::Irregular => return reject("too uneven along the vehicle"),
         };
-        let panel_peaks = |subset| has_local_anomaly(profile, subset, &load, PANEL_SYSTEMATIC_ERROR);
-        if !even_across_panels(profile, &load) || profile.panel_subsets().any(panel_peaks) {
+        let has_panel_anomaly = |subset| has_local_anomaly(profile, subset, &load, PANEL_SYSTEMATIC_ERROR);
+        if !even_across_panels(profile, &load) || profile.panel_subsets().any(has_panel_anomaly) {
             return reject("too uneven across the panels");
         }
         let has_energy_anomaly = |subset| {
@@ -137,12 +140,12 @@ fn even_across_panels(profile: &Profile, load: &Range<usize>) -> bool {
 }
 
 /// Returns whether there are too many low-energy counts for natural radioactivity. The background also comes from
-/// potassium, radium and thorium, so such goods cannot have a softer spectrum.
-fn softer_than_natural(profile: &Profile, low: CountSubset<'_>, load: &Range<usize>) -> bool {
+/// potassium, radium and thorium, so such goods cannot have a softer (lower-energy) spectrum than the background.
+fn softer_than_natural(profile: &Profile, low_energy: CountSubset<'_>, load: &Range<usize>) -> bool {
     let runs = POINT_SOURCE_SECONDS
         .into_iter()
         .flat_map(|seconds| profile.sliding_runs(&profile.all_samples(), seconds));
-    let mut ratios = runs.chain([load.clone()]).filter_map(|run| low.log_ratio(&run));
+    let mut ratios = runs.chain([load.clone()]).filter_map(|run| low_energy.log_ratio(&run));
     ratios
         .any(|(ratio, variance)| ratio - SCATTER_LOG_RATIO_MAX > RATIO_SIGMAS * (profile.dispersion * variance).sqrt())
 }

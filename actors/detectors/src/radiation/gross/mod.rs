@@ -22,9 +22,11 @@ use profile::{Profile, TotalSeries};
 use slice::TimeSlice;
 pub(super) use slice::WINDOW_CHANNELS_MAX;
 
-/// Minimum ratio of the lower to the higher end's rate for the ends of a pass to count as an empty lane.
+/// The start and the end of a pass count as an empty lane only if the lower of their two count rates is at least this
+/// fraction of the higher.
 const END_RATE_RATIO_MIN: f64 = 0.75;
-/// Minimum relative difference from both ends that indicates a vehicle. It must also be statistically significant.
+/// Part of a pass shows a vehicle if its count rate differs from both the start and the end by more than this fraction.
+/// The difference must also be statistically significant.
 const VEHICLE_CONTRAST_MIN: f64 = 0.05;
 
 /// Accumulates the gamma counts of a pass and evaluates the alarm criteria.
@@ -88,8 +90,8 @@ impl GammaMonitor {
         self.slices.push(slice);
     }
 
-    /// Returns the alarm raised so far. Only the five-sigma rule applies here, because most criteria need the whole
-    /// pass.
+    /// Returns the alarm raised so far. Only the five-sigma rule (one second of counts, five standard deviations above
+    /// the background) applies here, because most criteria need the whole pass.
     pub(super) fn alarm(&self) -> Option<&str> {
         self.alarm.as_deref()
     }
@@ -150,6 +152,7 @@ fn shows_empty_lane(slices: &[TimeSlice]) -> bool {
     };
     let middle = slices.get(first.len()..slices.len() - last.len()).unwrap_or_default();
     let ends = [rate(first), rate(last)];
+    // Whether a rate is above (`true`) or below (`false`) that of an end, or `None` if the two are similar.
     let direction = |(cps, sigma): (f64, f64), (end, end_sigma): (f64, f64)| {
         let differs = (cps - end).abs() > (VEHICLE_CONTRAST_MIN * end).max(4.0 * libm::hypot(sigma, end_sigma));
         differs.then_some(cps > end)

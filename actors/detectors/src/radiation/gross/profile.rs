@@ -1,4 +1,5 @@
-//! Observed and expected background counts over any run of samples in a pass: in total, per panel and per energy band.
+//! Observed counts and expected background counts for any run (range of consecutive samples) of a vehicle's pass: in
+//! total, per panel and per energy band.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -6,7 +7,8 @@ use std::ops::Range;
 use super::baseline::{Baseline, pass_ends};
 use super::slice::{TimeSlice, add_bands};
 
-/// Bounds memory use. Further panels contribute only to the total.
+/// Maximum number of panels with a series of their own, which bounds memory use. Further panels contribute only to the
+/// total.
 const PANELS_MAX: usize = 64;
 /// A panel with zero counts is considered dead if at least this many were expected.
 const DEAD_PANEL_EXPECTED_COUNTS: f64 = 30.0;
@@ -71,8 +73,9 @@ pub(super) struct CountSubset<'p> {
 }
 
 impl CountSubset<'_> {
-    /// Returns the log of the ratio between the subset's level and the remainder's, and its Poisson variance. Shadowing
-    /// scales both equally, so it does not affect the ratio.
+    /// Returns the log of the ratio between the subset's level and the level of all other counts, and the Poisson
+    /// variance of that log. A vehicle that blocks the background lowers both levels equally, so it does not affect the
+    /// ratio.
     pub(super) fn log_ratio(&self, samples: &Range<usize>) -> Option<(f64, f64)> {
         let part = self.part.sum_over(samples);
         let rest = self.whole.sum_over(samples).minus(part);
@@ -235,45 +238,45 @@ fn series_by_panel(slices: &[TimeSlice], baseline: &Baseline) -> BTreeMap<String
 /// Builds the cumulative series for each energy band. If the baseline's bands are missing or have a different layout,
 /// the background spectrum is estimated from the ends of the pass.
 fn series_by_energy(slices: &[TimeSlice], total: &TotalSeries, baseline: &Baseline) -> Vec<Series> {
-    let layout = slices.iter().map(|slice| slice.bands.len()).find(|bands| *bands > 0);
-    let mut shape = baseline.bands.clone();
-    if layout != Some(shape.len()) {
-        shape = vec![0.0; layout.unwrap_or(0)];
+    let band_count = slices.iter().map(|slice| slice.bands.len()).find(|bands| *bands > 0);
+    let mut background_bands = baseline.bands.clone();
+    if band_count != Some(background_bands.len()) {
+        background_bands = vec![0.0; band_count.unwrap_or(0)];
         for slice in pass_ends(slices).into_iter().flatten().flatten() {
-            add_bands(&mut shape, &slice.bands);
+            add_bands(&mut background_bands, &slice.bands);
         }
     }
-    let shape_total: f64 = shape.iter().sum();
-    let mut cumulative_bands = vec![Series::default(); if shape_total > 0.0 { shape.len() } else { 0 }];
+    let background_total: f64 = background_bands.iter().sum();
+    let mut cumulative_bands = vec![Series::default(); if background_total > 0.0 { background_bands.len() } else { 0 }];
     for (index, slice) in slices.iter().enumerate() {
         let expected = total.series.sum_over(&(index..index + 1)).expected;
-        let mut below = Tally::default();
-        for (band, (series, background_counts)) in cumulative_bands.iter_mut().zip(&shape).enumerate() {
-            if let Some(counts) = slice.bands.get(band).filter(|_| slice.bands.len() == shape.len()) {
-                below.counts += counts;
-                below.expected += expected * background_counts / shape_total;
+        let mut cumulative = Tally::default();
+        for (band, (series, background_counts)) in cumulative_bands.iter_mut().zip(&background_bands).enumerate() {
+            if let Some(counts) = slice.bands.get(band).filter(|_| slice.bands.len() == background_bands.len()) {
+                cumulative.counts += counts;
+                cumulative.expected += expected * background_counts / background_total;
             }
-            series.push(below);
+            series.push(cumulative);
         }
     }
     cumulative_bands
 }
 
-/// Estimates overdispersion from the median squared second difference between samples, which is insensitive to a smooth
-/// shadow or source.
+/// Estimates overdispersion from the median squared second difference between samples, which is insensitive to the
+/// gradual changes that a vehicle or a source causes.
 fn estimate_dispersion<'s>(series: impl Iterator<Item = &'s Series>) -> f64 {
     /// The median of a squared standard normal variable.
     const MEDIAN: f64 = 0.455;
     const VALUES_MIN: usize = 24;
     /// Variation beyond this is attributed to the vehicle's structure rather than noise.
     const DISPERSION_MAX: f64 = 4.0;
-    let squared = |series: &Series, at: usize| {
-        let [before, here, after] = [at - 2, at - 1, at].map(|at| series.sum_over(&(at..at + 1)));
-        let difference = before.level()? - 2.0 * here.level()? + after.level()?;
-        Some(difference.powi(2) / (before.variance() + 4.0 * here.variance() + after.variance()))
+    let squared_second_difference = |series: &Series, index: usize| {
+        let [before, middle, after] = [index - 2, index - 1, index].map(|index| series.sum_over(&(index..index + 1)));
+        let difference = before.level()? - 2.0 * middle.level()? + after.level()?;
+        Some(difference.powi(2) / (before.variance() + 4.0 * middle.variance() + after.variance()))
     };
     let mut values: Vec<f64> = series
-        .flat_map(|series| (2..series.0.len()).filter_map(move |at| squared(series, at)))
+        .flat_map(|series| (2..series.0.len()).filter_map(move |index| squared_second_difference(series, index)))
         .collect();
     if values.len() < VALUES_MIN {
         return 1.0;

@@ -1,8 +1,9 @@
 //! Classifies the count rate profile along a vehicle as a distributed load or a point source.
 //!
-//! Three models are fitted by least squares: a load (a plateau with soft edges), a point source, and their sum.
-//! Shadowing can produce any level below the empty-lane background, so both data and models are clamped to at least
-//! that level. Positions are fractions of the pass.
+//! Three models are fitted by least squares: a load (a plateau with soft edges), a point source, and their sum. A level
+//! is a count rate as a multiple of the empty-lane background. The vehicle blocks (shadows) part of the background,
+//! which can produce any level below 1, so the data and the models are clamped to at least 1. Positions are fractions
+//! of the pass.
 
 use std::f64::consts::{LN_2, PI};
 use std::ops::Range;
@@ -16,15 +17,16 @@ const BINS_MAX: usize = 24;
 const SHADOW_SIGMA: f64 = 0.025;
 /// Per-bin uncertainty caused by uneven stowage, as a fraction of the excess over the background.
 const STOWAGE_SIGMA: f64 = 0.05;
-/// Maximum apparent width of a point source, as a fraction of the pass (about 4.8 m of 22 m) and in seconds (at 7
-/// km/h).
+/// Maximum apparent width of a point source, as a fraction of the pass (about 4.8 m of 22 m).
 const POINT_WIDTH: f64 = 0.22;
+/// Maximum apparent width of a point source in seconds, at 7 km/h. The wider of the two limits applies.
 const POINT_WIDTH_S: f64 = 2.4;
 /// The load model must beat the point model by this much chi-squared.
 const LOAD_MARGIN: f64 = 2.0;
 /// Adding a point source to the load model must reduce chi-squared by this much to be significant.
 const POINT_MARGIN: f64 = 11.0;
-/// Peaks up to this fraction of the background plus the load's height are attributed to uneven stowage.
+/// A peak is attributed to uneven stowage if its height is at most this fraction of the level on the load's plateau
+/// (the background plus the load's height).
 const STOWAGE_PEAK_MAX: f64 = 0.12;
 /// Maximum chi-squared per bin for an acceptable load fit.
 const MISFIT_MAX: f64 = 3.0;
@@ -97,16 +99,16 @@ pub(super) fn classify(profile: &Profile, length_min: f64) -> Shape {
     if point.chi_squared < load.chi_squared + LOAD_MARGIN {
         return Shape::Point;
     }
-    let both = pass.fit_load_with_peak(&load, &point);
-    let [_, load_height, _, _, _, peak_height, _, _] = both.parameters;
-    if load.chi_squared - both.chi_squared > POINT_MARGIN && peak_height > STOWAGE_PEAK_MAX * (1.0 + load_height) {
+    let combined = pass.fit_load_with_peak(&load, &point);
+    let [_, load_height, _, _, _, peak_height, _, _] = combined.parameters;
+    if load.chi_squared - combined.chi_squared > POINT_MARGIN && peak_height > STOWAGE_PEAK_MAX * (1.0 + load_height) {
         return Shape::PeakOnLoad;
     }
     if load.chi_squared > MISFIT_MAX * pass.bins.len() as f64 {
         return Shape::Irregular;
     }
     let [_, _, centre, length, _] = load.parameters;
-    let sample = |at: f64| (at.clamp(0.0, 1.0) * profile.total.len() as f64).round() as usize;
+    let sample = |position: f64| (position.clamp(0.0, 1.0) * profile.total.len() as f64).round() as usize;
     Shape::Load(sample(centre - length / 2.0)..sample(centre + length / 2.0))
 }
 
@@ -119,7 +121,7 @@ const POSITION_BOUNDS: Bounds = (0.0, 1.0);
 /// Bounds on the width of a load's edge, as a fraction of the pass.
 const BLUR_BOUNDS: Bounds = (0.02, 0.2);
 const INITIAL_BLUR: f64 = 0.15;
-/// Fits start from a deep and from a light shadow.
+/// Initial values of the floor, the background level beneath a source: one for a deep shadow and one for a light one.
 const START_FLOORS: [f64; 2] = [0.6, 0.95];
 
 /// A binned pass, with the bounds of the fit parameters.
@@ -127,7 +129,7 @@ struct BinnedPass {
     bins: Vec<Bin>,
     /// The highest bin.
     highest_bin: Bin,
-    height: Bounds,
+    height_bounds: Bounds,
     load_length: Bounds,
     point_width: Bounds,
 }
@@ -141,7 +143,7 @@ impl BinnedPass {
         (highest_bin.level > 1.0).then_some(Self {
             bins,
             highest_bin,
-            height: (0.0, 3.0 * highest_bin.level),
+            height_bounds: (0.0, 3.0 * highest_bin.level),
             load_length: (length_min.max(width_max), 1.0),
             point_width: (0.04, width_max),
         })
@@ -152,7 +154,7 @@ impl BinnedPass {
         let positions = self.bins.iter().filter(|bin| predicate(bin)).map(|bin| bin.position);
         let (from, to) = positions.fold(
             (self.highest_bin.position, self.highest_bin.position),
-            |(from, to), at| (from.min(at), to.max(at)),
+            |(from, to), position| (from.min(position), to.max(position)),
         );
         (from.midpoint(to), to - from)
     }
@@ -161,13 +163,13 @@ impl BinnedPass {
     fn fit_load(&self) -> Fit<5> {
         let (centre, length) = self.extent(|bin| bin.level - 1.0 >= (self.highest_bin.level - 1.0) / 3.0);
         let starts = START_FLOORS.map(|floor| [floor, self.highest_bin.level - floor, centre, length, INITIAL_BLUR]);
-        let model = |response: DetectorResponse, at, [floor, load @ ..]: [f64; 5]| floor + response.load(at, load);
+        let model = |response: DetectorResponse, position, [floor, load @ ..]: [f64; 5]| floor + response.load(position, load);
         self.fit(
             model,
             starts,
             [
                 FLOOR_BOUNDS,
-                self.height,
+                self.height_bounds,
                 POSITION_BOUNDS,
                 self.load_length,
                 BLUR_BOUNDS,
@@ -185,11 +187,11 @@ impl BinnedPass {
                 self.point_width.1,
             ]
         });
-        let model = |response: DetectorResponse, at, [floor, peak @ ..]: [f64; 4]| floor + response.peak(at, peak);
+        let model = |response: DetectorResponse, position, [floor, peak @ ..]: [f64; 4]| floor + response.peak(position, peak);
         self.fit(
             model,
             starts,
-            [FLOOR_BOUNDS, self.height, POSITION_BOUNDS, self.point_width],
+            [FLOOR_BOUNDS, self.height_bounds, POSITION_BOUNDS, self.point_width],
         )
     }
 
@@ -197,7 +199,7 @@ impl BinnedPass {
     /// fitted peak on a low, long load.
     fn fit_load_with_peak(&self, load: &Fit<5>, point: &Fit<4>) -> Fit<8> {
         let [floor, height, centre, length, blur] = load.parameters;
-        let on_load = [
+        let start_from_load = [
             floor,
             0.8 * height,
             centre,
@@ -219,7 +221,7 @@ impl BinnedPass {
         let plateau = levels.get(levels.len() / 3).copied().unwrap_or(1.0);
         let (centre, length) = self.extent(raised);
         let ([_, _, peak_centre, width], floor) = (point.parameters, 0.8);
-        let under_peak = [
+        let start_from_peak = [
             floor,
             plateau - floor,
             centre,
@@ -230,20 +232,20 @@ impl BinnedPass {
             0.7 * width,
         ];
 
-        let model = |response: DetectorResponse, at, [floor, load @ .., height, peak_centre, width]: [f64; 8]| {
-            floor + response.load(at, load) + response.peak(at, [height, peak_centre, width])
+        let model = |response: DetectorResponse, position, [floor, load @ .., height, peak_centre, width]: [f64; 8]| {
+            floor + response.load(position, load) + response.peak(position, [height, peak_centre, width])
         };
         let bounds = [
             FLOOR_BOUNDS,
-            self.height,
+            self.height_bounds,
             POSITION_BOUNDS,
             self.load_length,
             BLUR_BOUNDS,
-            self.height,
+            self.height_bounds,
             POSITION_BOUNDS,
             self.point_width,
         ];
-        self.fit(model, [on_load, under_peak], bounds)
+        self.fit(model, [start_from_load, start_from_peak], bounds)
     }
 
     /// Returns the best fit over both starting points and both response shapes.
@@ -264,7 +266,7 @@ impl BinnedPass {
             better(starts.map(|start| {
                 least_squares(
                     &self.bins,
-                    |at, parameters| model(response, at, parameters),
+                    |position, parameters| model(response, position, parameters),
                     start,
                     bounds,
                 )
@@ -320,8 +322,8 @@ fn least_squares<const N: usize>(
     for _ in 0..ROUNDS {
         for (index, step) in steps.iter_mut().enumerate() {
             let try_step = |delta: f64| {
-                evaluate(std::array::from_fn(|at| {
-                    best.parameters[at] + if at == index { delta } else { 0.0 }
+                evaluate(std::array::from_fn(|parameter| {
+                    best.parameters[parameter] + if parameter == index { delta } else { 0.0 }
                 }))
             };
             match [*step, -*step]

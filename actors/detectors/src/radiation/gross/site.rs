@@ -1,6 +1,6 @@
-//! A simulated plastic portal, based on one day of real data: four panels, 1,650 gamma and 2.6 neutron counts per
-//! second, 0.2 s samples, and vehicles that block 37 % of the background (22 to 49 % from the 5th to the 95th
-//! percentile).
+//! A simulated radiation portal with plastic scintillator panels, based on one day of real data: four panels, 1,650
+//! gamma and 2.6 neutron counts per second, 0.2 s samples, and vehicles that block 37 % of the background (22 to 49 %
+//! from the 5th to the 95th percentile).
 //!
 //! The rest is assumed: the vehicles' structure, a background error of 1.5 %, a variance of 1.2 times Poisson, and the
 //! energy windows and their drift.
@@ -13,8 +13,8 @@ use crate::test_noise::TestRng;
 
 const GAMMA_CPS: f64 = 1_650.0;
 const NEUTRON_CPS: f64 = 2.6;
-/// Each panel's fraction of the background, and its relative shadow depth. Wheels and chassis shadow the lower panels
-/// more.
+/// Each panel's fraction of the background, and the relative depth of the vehicle's shadow (the background that it
+/// blocks) on that panel. Wheels and chassis shadow the lower panels more.
 const PANELS: [(f64, f64); 4] = [(0.27, 1.1), (0.22, 0.9), (0.28, 1.1), (0.23, 0.9)];
 const OVERDISPERSION: f64 = 0.2;
 const WINDOWS_KEV: [(f64, f64); 4] = [(20.0, 180.0), (180.0, 560.0), (560.0, 1_120.0), (1_120.0, 3_000.0)];
@@ -99,19 +99,19 @@ const LENGTH_M: f64 = 17.0;
 const MARGIN_M: f64 = 1.5;
 
 impl Vehicle {
-    fn random(noise: &mut TestRng, full_length: bool) -> Self {
-        let depth = (0.37 + 0.082 * noise.normal()).clamp(0.15, 0.52);
-        let mut between = |low: f64, high: f64| low + (high - low) * noise.uniform();
+    fn random(rng: &mut TestRng, full_length: bool) -> Self {
+        let shadow_depth = (0.37 + 0.082 * rng.normal()).clamp(0.15, 0.52);
+        let mut between = |low: f64, high: f64| low + (high - low) * rng.uniform();
         let mut parts = vec![
-            (0.0, 3.2, depth * between(0.5, 0.95)),
-            (3.2, 4.8, depth * between(0.1, 0.4)),
+            (0.0, 3.2, shadow_depth * between(0.5, 0.95)),
+            (3.2, 4.8, shadow_depth * between(0.1, 0.4)),
         ];
         let cargo = if full_length || between(0.0, 1.0) < 0.7 {
             let thirds = [(4.8, 8.9), (8.9, 12.9), (12.9, LENGTH_M)];
-            parts.extend(thirds.map(|(from, to)| (from, to, depth * between(0.8, 1.1))));
+            parts.extend(thirds.map(|(from, to)| (from, to, shadow_depth * between(0.8, 1.1))));
             (4.8, LENGTH_M)
         } else {
-            parts.extend([(4.8, 10.9, depth * between(0.1, 0.3)), (10.9, LENGTH_M, depth * 1.05)]);
+            parts.extend([(4.8, 10.9, shadow_depth * between(0.1, 0.3)), (10.9, LENGTH_M, shadow_depth * 1.05)]);
             (10.9, LENGTH_M)
         };
         Self {
@@ -125,7 +125,7 @@ impl Vehicle {
     fn shadow(&self, position: f64) -> f64 {
         self.parts
             .iter()
-            .map(|(from, to, depth)| depth * fraction_in_view(position, *from, *to))
+            .map(|(from, to, shadow_depth)| shadow_depth * fraction_in_view(position, *from, *to))
             .sum()
     }
 
@@ -151,18 +151,19 @@ pub(super) struct Pass {
 impl Site {
     /// Simulates one pass. Vehicles with an extended source always carry a 40-foot container.
     pub(super) fn simulate_pass(&self, seed: u64, sources: &[Source]) -> Pass {
-        let noise = &mut TestRng(seed);
-        let vehicle = Vehicle::random(noise, sources.iter().any(|source| source.extended));
-        let (drift, tilt) = (1.0 + 0.015 * noise.normal(), 0.02 * noise.normal());
-        let empty_lane = |panel: usize| BACKGROUND.map(|share| GAMMA_CPS * PANELS[panel].0 * share);
-        let background = self.sample(noise, self.background_s, empty_lane, NEUTRON_CPS);
+        let rng = &mut TestRng(seed);
+        let vehicle = Vehicle::random(rng, sources.iter().any(|source| source.extended));
+        let (drift, tilt) = (1.0 + 0.015 * rng.normal(), 0.02 * rng.normal());
+        let empty_lane = |panel: usize| BACKGROUND.map(|fraction| GAMMA_CPS * PANELS[panel].0 * fraction);
+        let background = self.sample(rng, self.background_s, empty_lane, NEUTRON_CPS);
         let count = (LENGTH_M + 2.0 * MARGIN_M) / vehicle.speed_m_s / self.sample_s;
         let samples = (0..count.round() as usize).map(|index| {
             let position = (index as f64 + 0.5) * self.sample_s * vehicle.speed_m_s - MARGIN_M;
             let rates = |panel: usize| {
                 let shadow = vehicle.shadow(position) * PANELS[panel].1;
                 std::array::from_fn(|window| {
-                    // The gain drifts, and cargo scatters high energies down.
+                    // Counts move between energy windows, because the gain drifts and because cargo scatters photons to
+                    // lower energies.
                     let softening = (tilt + 0.05 * shadow) * (0.7 - window as f64);
                     let source_rate = |source: &Source| {
                         source.strength
@@ -177,7 +178,7 @@ impl Site {
             let neutrons = sources
                 .iter()
                 .map(|source| source.neutron_cps * vehicle.relative_intensity(source, position));
-            self.sample(noise, self.sample_s, rates, NEUTRON_CPS + neutrons.sum::<f64>())
+            self.sample(rng, self.sample_s, rates, NEUTRON_CPS + neutrons.sum::<f64>())
         });
         Pass {
             samples: samples.collect(),
@@ -190,7 +191,7 @@ impl Site {
 
     fn sample(
         &self,
-        noise: &mut TestRng,
+        rng: &mut TestRng,
         seconds: f64,
         rates: impl Fn(usize) -> [f64; 4],
         neutron_cps: f64,
@@ -208,13 +209,13 @@ impl Site {
         let mut detectors = vec![detector(
             "N".to_owned(),
             RadiationKind::Neutron,
-            noise.poisson(neutron_cps * seconds),
+            rng.poisson(neutron_cps * seconds),
         )];
         for panel in 0..PANELS.len() {
             let counts = rates(panel).map(|cps| {
                 let mean = cps * seconds;
-                let scattered = mean + (OVERDISPERSION * mean).sqrt() * noise.normal();
-                noise.poisson(scattered.max(0.0))
+                let scattered = mean + (OVERDISPERSION * mean).sqrt() * rng.normal();
+                rng.poisson(scattered.max(0.0))
             });
             let mut gamma = detector(format!("G{panel}"), RadiationKind::Gamma, counts.iter().sum());
             gamma.description.material = Some(DetectorMaterial::Pvt);

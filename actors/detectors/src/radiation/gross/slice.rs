@@ -4,7 +4,8 @@ use portcullis_domain::reading::{DetectorCounts, RadiationKind, RadiationSample}
 
 /// A spectrum with at most this many channels is treated as a set of energy windows.
 pub(in crate::radiation) const WINDOW_CHANNELS_MAX: usize = 16;
-/// Longer spectra are summed into this many octave bands. That is enough because plastic resolves no peaks.
+/// Longer spectra are summed into this many bands by repeatedly halving the channel range. Such coarse bands are
+/// enough, because plastic scintillators cannot resolve peaks.
 const SPECTRUM_BANDS: u32 = 6;
 /// If the lowest window starts above this energy, counts outside the windows are assumed to be low-energy.
 const LOW_ENERGY_KEV: f64 = 100.0;
@@ -75,9 +76,9 @@ pub(super) fn add_bands(sum: &mut Vec<f64>, bands: &[f64]) {
 fn bands_of(detector: &DetectorCounts) -> Vec<f64> {
     if let Some(lowest) = detector.windows.first() {
         let mut bands: Vec<f64> = detector.windows.iter().map(|window| window.counts as f64).collect();
-        let outside = (detector.counts as f64 - bands.iter().sum::<f64>()).max(0.0);
-        let below = lowest.range_kev.is_some_and(|(start, _)| start > LOW_ENERGY_KEV);
-        bands.insert(if below { 0 } else { bands.len() }, outside);
+        let counts_outside_windows = (detector.counts as f64 - bands.iter().sum::<f64>()).max(0.0);
+        let are_low_energy = lowest.range_kev.is_some_and(|(start, _)| start > LOW_ENERGY_KEV);
+        bands.insert(if are_low_energy { 0 } else { bands.len() }, counts_outside_windows);
         return bands;
     }
     let mut channels = detector.spectrum.as_ref().map_or(&[][..], |spectrum| &spectrum.counts);

@@ -1,4 +1,4 @@
-//! Tests the gross-count alarms against a simulated plastic portal.
+//! Tests the gross-count alarms against a simulated radiation portal with plastic scintillator panels.
 
 use portcullis_domain::evidence::{Ability, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
@@ -10,7 +10,8 @@ use crate::radiation::{PortalInterpreter, UNEXPLAINED_WEIGHT, VERSION};
 use crate::test_noise::TestRng;
 use crate::{Interpretation, WEIGHT_CAP};
 
-/// The approximate weight at which the shipped policy holds a container.
+/// The approximate weight of evidence, in milli-decibans, at which the policy that ships with Portcullis holds a
+/// container for inspection.
 const HOLD_WEIGHT: i32 = 5_700;
 const WITH_WINDOWS: Site = Site {
     output: PanelOutput::Windows,
@@ -224,8 +225,8 @@ fn a_point_source_inside_fertiliser_is_held() {
 
 #[test]
 fn pass_without_empty_lane_gives_no_negative_weight() {
-    let whole = interpret(&NO_BACKGROUND.simulate_pass(3, &[]), &Manifest::default());
-    assert!(weight(&whole) < 0 && whole.ability == Ability::Clear, "{whole:?}");
+    let complete_pass = interpret(&NO_BACKGROUND.simulate_pass(3, &[]), &Manifest::default());
+    assert!(weight(&complete_pass) < 0 && complete_pass.ability == Ability::Clear, "{complete_pass:?}");
     // Keep only samples taken while the radioactive load was in view.
     let mut pass = NO_BACKGROUND.simulate_pass(3, &[Source::load(3.0, CAESIUM)]);
     let count = pass.samples.len();
@@ -281,26 +282,26 @@ fn plastic_spectra_are_never_fitted_with_nuclide_templates() {
 #[test]
 fn extreme_counts_times_and_windows_give_bounded_weights() {
     let valid = ONE_HZ.simulate_pass(6, &[Source::load(1.5, POTASSIUM)]);
-    let mut noise = TestRng(1);
+    let mut rng = TestRng(1);
     for _ in 0..200 {
         let mut pass = Pass {
             background: valid.background.clone(),
-            samples: valid.samples[..=noise.below(valid.samples.len())].to_vec(),
+            samples: valid.samples[..=rng.below(valid.samples.len())].to_vec(),
         };
-        let (extreme, field) = ([0, 1, u64::MAX][noise.below(3)], noise.below(6));
-        let corruption_rate = noise.uniform() * 1.5;
+        let (extreme, field) = ([0, 1, u64::MAX][rng.below(3)], rng.below(6));
+        let corruption_rate = rng.uniform() * 1.5;
         for sample in pass.background.iter_mut().chain(&mut pass.samples) {
-            if noise.uniform() > corruption_rate {
+            if rng.uniform() > corruption_rate {
                 continue;
             }
-            let panel = &mut sample.detectors[1 + noise.below(4)];
+            let panel = &mut sample.detectors[1 + rng.below(4)];
             match field {
                 0 => sample.real_time_us = extreme,
                 1 => panel.live_time_us = extreme,
                 2 => panel.counts = extreme,
                 3 => panel.windows[0].counts = extreme,
-                4 => panel.windows.truncate(noise.below(4)),
-                _ => sample.detectors.truncate(noise.below(4)),
+                4 => panel.windows.truncate(rng.below(4)),
+                _ => sample.detectors.truncate(rng.below(4)),
             }
         }
         let result = interpret(&pass, &fertiliser());
@@ -332,14 +333,14 @@ fn percent_held(site: Site, sources: &[Source], manifest: &Manifest, passes: u64
 #[ignore = "manual: prints measurements; takes a minute or two"]
 fn measure_alarms() {
     const STRENGTHS: [f64; 6] = [0.15, 0.25, 0.35, 0.5, 0.7, 1.0];
-    let rule = STRENGTHS.map(|strength| {
+    let five_sigma_percent = STRENGTHS.map(|strength| {
         percent(100, |seed| {
             BASE_SITE
                 .simulate_pass(seed, &[Source::point(strength, COBALT)])
                 .has_five_sigma_alarm()
         })
     });
-    println!("sources of {STRENGTHS:?} times the background\nfive-sigma rule: {rule:?}");
+    println!("sources of {STRENGTHS:?} times the background\nfive-sigma rule: {five_sigma_percent:?}");
     let no_goods = Manifest::default();
     for site in [BASE_SITE, WITH_WINDOWS, NO_BACKGROUND, ONE_HZ] {
         println!("{site:?}\n  quiet: {:.2}", percent_held(site, &[], &no_goods, 2_000));
@@ -356,13 +357,13 @@ fn measure_alarms() {
 #[test]
 #[ignore = "manual: prints measurements"]
 fn measure_fertiliser() {
-    const POINTS: [f64; 4] = [0.0, 0.5, 1.0, 2.0];
-    println!("declared fertiliser with Cs-137 of {POINTS:?} times the background in it");
+    const POINT_STRENGTHS: [f64; 4] = [0.0, 0.5, 1.0, 2.0];
+    println!("declared fertiliser with Cs-137 of {POINT_STRENGTHS:?} times the background in it");
     for site in [BASE_SITE, WITH_WINDOWS, ONE_HZ] {
         println!("{site:?}");
         for strength in [0.0, 0.6, 1.0, 2.5] {
             let sources = |point| [Source::load(strength, POTASSIUM), Source::point(point, CAESIUM)];
-            let held_percent = POINTS.map(|point| percent_held(site, &sources(point), &fertiliser(), 50));
+            let held_percent = POINT_STRENGTHS.map(|point| percent_held(site, &sources(point), &fertiliser(), 50));
             println!("  load of {strength}: {held_percent:?}");
         }
     }

@@ -13,7 +13,7 @@ pub(super) struct Material {
     z_over_a: f64,
 }
 
-/// Water, for organic cargo and bodies.
+/// Water, which approximates organic cargo and human bodies.
 pub(super) const WATER: Material = Material {
     table: &[
         (30.0, 0.376),
@@ -37,7 +37,7 @@ pub(super) const WATER: Material = Material {
     z_over_a: 0.555,
 };
 
-/// Iron, for steel.
+/// Iron, which approximates steel.
 pub(super) const IRON: Material = Material {
     table: &[
         (30.0, 8.18),
@@ -166,9 +166,9 @@ impl Material {
         let above = self.table.partition_point(|(energy, _)| *energy < kev);
         let below = above.checked_sub(1).and_then(|index| self.table.get(index));
         match (below, self.table.get(above)) {
-            (Some((low, at_low)), Some((high, at_high))) => {
+            (Some((low, low_coefficient)), Some((high, high_coefficient))) => {
                 let fraction = libm::log(kev / low) / libm::log(high / low);
-                at_low * libm::pow(at_high / at_low, fraction)
+                low_coefficient * libm::pow(high_coefficient / low_coefficient, fraction)
             }
             (Some((_, nearest)), None) | (None, Some((_, nearest))) => *nearest,
             (None, None) => 0.0,

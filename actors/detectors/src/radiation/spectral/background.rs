@@ -90,8 +90,8 @@ impl SpectralBackground {
     }
 
     /// Returns the expected counts per bin for `slice`, and their variance from the background's counting statistics.
-    /// Smoothing is ignored in the variance, since over a wide template the errors of smoothed bins add up like those
-    /// of independent ones.
+    /// The variance ignores smoothing. A nuclide's template spectrum spans many bins, and summed over that many,
+    /// smoothed bins have about the same error as independent bins.
     pub fn expected(&self, slice: &Slice) -> (Vec<f64>, Vec<f64>) {
         let expected: Vec<f64> = self.rates.iter().map(|rate| rate * slice.live_s).collect();
         let variance_factor = slice.live_s / self.slice.live_s * self.variance_inflation();
@@ -132,7 +132,7 @@ impl SpectralBackground {
 
     /// Returns the factor by which the variance exceeds pure counting statistics. In a background of a few seconds most
     /// bins are smoothed, so their errors are correlated. A background taken from the pass is also biased low, because
-    /// it is the quieter of two ends.
+    /// it comes from the start or the end of the pass, whichever has the lower count rate.
     fn variance_inflation(&self) -> f64 {
         /// The inflation decreases for live times above this.
         const SHORT_LIVE_TIME_S: f64 = 10.0;
@@ -199,17 +199,17 @@ fn smoothed_counts(slice: &Slice) -> Vec<f64> {
 /// Ryan et al., Nucl. Instrum. Methods B 34 (1988) 396). `peak_bins` is the peaks' full width at half maximum.
 pub(super) fn estimate_continuum(slice: &Slice, peak_bins: usize) -> Vec<f64> {
     let covered = slice.first..slice.end.min(slice.counts.len());
-    let mut roots: Vec<f64> = smoothed_counts(slice).into_iter().map(libm::sqrt).collect();
+    let mut sqrt_counts: Vec<f64> = smoothed_counts(slice).into_iter().map(libm::sqrt).collect();
     for radius in (1..=peak_bins + 1).rev() {
-        let previous = roots.clone();
+        let previous = sqrt_counts.clone();
         for bin in covered.clone() {
             let radius = radius.min(bin - covered.start).min(covered.end - 1 - bin);
-            roots[bin] = previous[bin].min(0.5 * (previous[bin - radius] + previous[bin + radius]));
+            sqrt_counts[bin] = previous[bin].min(0.5 * (previous[bin - radius] + previous[bin + radius]));
         }
     }
     // Correct for bias: clipping follows the troughs of the noise, whose standard deviation is 1/2 after taking the
     // square root.
-    roots.into_iter().map(|root| root * root + 0.5 * root).collect()
+    sqrt_counts.into_iter().map(|root| root * root + 0.5 * root).collect()
 }
 
 // Former names, kept for compatibility with earlier releases.

@@ -61,9 +61,9 @@ fn forms(nuclide: &Nuclide) -> &'static [SourceForm] {
             SourceForm { co_emitters: &[(URANIUM_X_RAYS, 0.35)], uranium_238: 0.62, ..BULK },
             SourceForm { co_emitters: &[(URANIUM_X_RAYS, 0.6)], uranium_238: 3.7, ..BULK },
         ],
-        // Depleted to 0.3 %.
+        // Uranium depleted to 0.3 % U-235.
         "U238" => &[SourceForm { co_emitters: &[(URANIUM_X_RAYS, 0.1), (U235, 0.02)], ..BULK }],
-        // Weapons grade, fresh and aged, and reactor grade.
+        // Fresh weapons-grade, aged weapons-grade and reactor-grade plutonium.
         "Pu239" => &[
             SourceForm { co_emitters: &[(AM241, 0.02), (PU241, 4.0), (PLUTONIUM_X_RAYS, 0.0004)], fission: 0.00005, ..BULK },
             SourceForm { co_emitters: &[(AM241, 0.2), (PU241, 1.5), (PLUTONIUM_X_RAYS, 0.0004)], fission: 0.0001, ..BULK },
@@ -91,7 +91,7 @@ fn forms(nuclide: &Nuclide) -> &'static [SourceForm] {
 pub(super) struct Emission {
     /// Pairs of energy in keV and intensity.
     pub(super) lines: Vec<(f64, f64)>,
-    /// Bremsstrahlung and fission photons per energy group.
+    /// Bremsstrahlung and fission photons in each bin of the energy grid passed to `for_nuclide`.
     pub(super) continuum: Vec<f64>,
 }
 
@@ -107,7 +107,7 @@ impl Emission {
     fn for_form(nuclide: &Nuclide, form: &SourceForm, groups: &Grid) -> Self {
         let uranium = nuclides::find_by_name("U238").filter(|_| form.uranium_238 > 0.0);
         let nuclides = || std::iter::once((nuclide, 1.0)).chain(uranium.map(|uranium| (uranium, form.uranium_238)));
-        let escaping = |kev: f64| {
+        let escape_factor = |kev: f64| {
             if form.bulk {
                 1.0 / URANIUM.total_attenuation(kev)
             } else {
@@ -120,7 +120,7 @@ impl Emission {
             .flat_map(|(lines, activity)| {
                 lines
                     .iter()
-                    .map(move |(kev, photons)| (*kev, photons * activity * escaping(*kev)))
+                    .map(move |(kev, photons)| (*kev, photons * activity * escape_factor(*kev)))
             });
         // Include U-238 betas only for bulk metal. In ore they stop in rock, which produces far less bremsstrahlung.
         let betas = || nuclides().take(if form.bulk { 2 } else { 1 });
@@ -128,7 +128,7 @@ impl Emission {
             let from_betas =
                 betas().filter_map(|(nuclide, activity)| Some(activity * bremsstrahlung(nuclide.beta?, kev)));
             let fission = form.fission / FISSION_KEV * libm::exp(-kev / FISSION_KEV);
-            (from_betas.sum::<f64>() + fission) * groups.width_kev(kev) * escaping(kev)
+            (from_betas.sum::<f64>() + fission) * groups.width_kev(kev) * escape_factor(kev)
         });
         Self {
             lines: lines.collect(),
@@ -143,8 +143,9 @@ impl Emission {
 /// Introduction to Health Physics, ch. 5). The number of photons of energy k is proportional to (1 - k/E)⁴ / k, which
 /// is thick-target bremsstrahlung averaged over a beta spectrum.
 fn bremsstrahlung(beta: Beta, kev: f64) -> f64 {
-    let end = beta.endpoint_kev;
-    let radiated = 3.5e-4 * beta.stopper * end / 1_000.0 * end / 3.0;
+    let endpoint_kev = beta.endpoint_kev;
+    let absorber_atomic_number = beta.stopper;
+    let radiated = 3.5e-4 * absorber_atomic_number * endpoint_kev / 1_000.0 * endpoint_kev / 3.0;
     // The integral of (1 - k/E)⁴ over k is E/5.
-    100.0 * BREMSSTRAHLUNG_CORRECTION * radiated * 5.0 / end * libm::pow((1.0 - kev / end).max(0.0), 4.0) / kev
+    100.0 * BREMSSTRAHLUNG_CORRECTION * radiated * 5.0 / endpoint_kev * libm::pow((1.0 - kev / endpoint_kev).max(0.0), 4.0) / kev
 }

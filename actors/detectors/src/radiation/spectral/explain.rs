@@ -1,9 +1,9 @@
 //! Turns spectral fits into a source class, identified nuclides and a weight for nuclear material.
 //!
 //! The weight depends only on the identified nuclides. Half of all illicit nuclear material is assumed to be
-//! undetectable, so a clean spectrum is only weak evidence against it. If the best fit is overdispersed, all
-//! log-likelihood differences are divided by its misfit (quasi-likelihood: Burnham and Anderson, Model Selection and
-//! Multimodel Inference, 2002, ch. 2.5).
+//! undetectable, so a clean spectrum is only weak evidence against it. If the best fit leaves more scatter than
+//! counting noise explains, all log-likelihood differences are divided by its misfit, the deviance per degree of
+//! freedom (quasi-likelihood: Burnham and Anderson, Model Selection and Multimodel Inference, 2002, ch. 2.5).
 
 use std::f64::consts::LN_10;
 
@@ -20,12 +20,12 @@ pub(super) const UNEXPLAINED_LOG_RATIO: f64 = 1.3 * LN_10;
 /// The log Bayes factor above which a gamma alarm is raised.
 const ALARM_THRESHOLD: f64 = 4.0;
 /// The sum of the prior odds of all nuclides, with odds of 1 for a common nuclide.
-const PRIOR_MASS: f64 = 40.0;
+const TOTAL_PRIOR_ODDS: f64 = 40.0;
 /// Maximum number of top candidates that are refitted with every shielding.
 const REFINED_CANDIDATES_MAX: usize = 5;
-/// A candidate is refined only if it trails the best score by less than this margin plus a fraction of the best score's
-/// lead over the background.
+/// A candidate is refined only if its score is within a margin of the best score. This is the margin's fixed part.
 const REFINE_MARGIN: f64 = 10.0;
+/// The margin also includes this fraction of the best score's lead over the background-only fit.
 const REFINE_MARGIN_FRACTION: f64 = 0.15;
 /// A benign explanation with a higher misfit is rejected, and the source is classified as unknown.
 const BENIGN_MISFIT_MAX: f64 = 3.0;
@@ -43,11 +43,12 @@ const NORM_UNDECLARED_BONUS: f64 = 1.0;
 const URANIUM_BONUS: f64 = 1.5;
 /// Log prior penalty for other special nuclear material, which is rarer than the industrial sources that it resembles.
 const TRANSURANIC_PENALTY: f64 = 1.0;
-/// Likelihood ratio of undeclared natural radioactivity as a mask for nuclear material, against benign cargo.
+/// How many times likelier undeclared natural radioactivity is in a container with nuclear material, which it could
+/// mask, than in benign cargo.
 const NORM_UNDECLARED_RATIO: f64 = 3.0;
 /// Fraction of illicit nuclear material that a portal cannot detect.
 const P_UNDETECTABLE: f64 = 0.5;
-/// Approximate fraction of weakly indicated sources that are illicit nuclear material.
+/// Among sources too weak to raise an alarm, the approximate fraction that are illicit nuclear material.
 const WEAK_SOURCE_ILLICIT_FRACTION: f64 = 0.35;
 /// Maximum natural log-likelihood ratio without an alarm: 3 decibans.
 const NO_ALARM_LOG_RATIO_MAX: f64 = 0.3 * LN_10;
@@ -111,8 +112,8 @@ impl Explanation {
     }
 }
 
-/// Identifies the sources in `observation`. Set `norm_declared` if the declared goods are naturally radioactive.
-/// `trials` is the number of observations of the pass from which this one was selected, and corrects for multiple
+/// Identifies the sources in `observation`. Set `norm_declared` if the declared goods are naturally radioactive. If
+/// `observation` was picked from several time windows of the pass, `trials` is their number. It corrects for multiple
 /// comparisons.
 pub fn explain(observation: &Observation<'_>, norm_declared: bool, trials: usize) -> Explanation {
     let search = Search::run(observation, norm_declared);
@@ -122,15 +123,15 @@ pub fn explain(observation: &Observation<'_>, norm_declared: bool, trials: usize
 /// Identifies sources when the only background estimate is the continuum under the spectrum's own peaks. Natural
 /// nuclides are omitted, since they may come from the surroundings. Returns `None` if nothing else is identified.
 pub(super) fn explain_peaks(observation: &Observation<'_>) -> Option<Explanation> {
-    let natural = observation.fit_mineral(&observation.fit_background());
+    let natural_fit = observation.fit_mineral(&observation.fit_background());
     let penalty = PEAKS_ONLY_PENALTY;
     let mut search = Search::run(observation, false);
     search.best = observation.pruned(observation.explain(&search.best, penalty, |_| true), penalty);
     let dispersion = search.dispersion();
     let improvement = (observation.penalised_score(&search.best, penalty)
-        - observation.penalised_score(&natural, penalty))
+        - observation.penalised_score(&natural_fit, penalty))
         / dispersion;
-    let mut explanation = search.explanation(natural.log_likelihood, 1);
+    let mut explanation = search.explanation(natural_fit.log_likelihood, 1);
     explanation
         .nuclides
         .retain(|identified| identified.class != NuclideClass::Norm);
@@ -251,9 +252,9 @@ impl<'o> Search<'o> {
         let misfit = self.observation.misfit(&self.best);
         let dispersion = self.dispersion();
         let over_background = |fit: &Fit| (self.score_of(fit) - background) / dispersion;
-        let mut odds: Vec<f64> = self.candidates.iter().skip(1).map(over_background).collect();
-        odds.push(over_background(&self.best));
-        let evidence = log_sum_exp(&odds) - libm::log(PRIOR_MASS * trials.max(1) as f64);
+        let mut log_odds: Vec<f64> = self.candidates.iter().skip(1).map(over_background).collect();
+        log_odds.push(over_background(&self.best));
+        let evidence = log_sum_exp(&log_odds) - libm::log(TOTAL_PRIOR_ODDS * trials.max(1) as f64);
         let raises_alarm = evidence > ALARM_THRESHOLD;
         let reported = if raises_alarm { &self.best } else { &self.background };
         let nuclides = identified_nuclides(self.observation, reported);
@@ -292,8 +293,8 @@ impl<'o> Search<'o> {
     /// other sources.
     fn is_convincingly_benign(&self, nuclides: &[IdentifiedNuclide]) -> bool {
         let dispersion = self.dispersion();
-        let fits = dispersion <= BENIGN_MISFIT_MAX && self.residual_peak() <= SIGNIFICANT_PEAK * dispersion;
-        let odds = |harmless: bool| {
+        let fits_well = dispersion <= BENIGN_MISFIT_MAX && self.residual_peak() <= SIGNIFICANT_PEAK * dispersion;
+        let log_odds = |harmless: bool| {
             let all = std::iter::once(&self.best).chain(self.candidates.iter().skip(1));
             let matching =
                 all.filter(|fit| class_of(&identified_nuclides(self.observation, fit)).is_harmless() == harmless);
@@ -303,40 +304,41 @@ impl<'o> Search<'o> {
                     .collect::<Vec<f64>>(),
             )
         };
-        // Th-228 without its parent Th-232 is also the only visible signature of shielded U-233, from its U-232
-        // impurity.
+        // Th-228 is a natural nuclide. Without its parent Th-232, however, it may come from the U-232 impurity in
+        // U-233, and it is the only visible sign of shielded U-233.
         let may_be_uranium_232 =
             !self.norm_declared && nuclides.first().is_some_and(|identified| identified.nuclide == "Th228");
-        // Natural goods are never this intense, but pile-up can make other sources resemble them.
+        // Natural goods are never this intense, but pile-up (several photons counted as one) can make other sources
+        // resemble them.
         let too_intense = self.observation.is_very_intense
             && nuclides.iter().any(|identified| identified.class == NuclideClass::Norm);
-        fits && !may_be_uranium_232 && !too_intense && odds(true) - odds(false) > BENIGN_LOG_ODDS_MIN
+        fits_well && !may_be_uranium_232 && !too_intense && log_odds(true) - log_odds(false) > BENIGN_LOG_ODDS_MIN
     }
 
     /// Returns the log-likelihood ratio for benign nuclides. It grows with their fraction of the total counts, since a
     /// stronger source can mask more.
     fn benign_log_ratio(&self, nuclides: &[IdentifiedNuclide]) -> f64 {
         let counts: f64 = nuclides.iter().map(|identified| identified.counts).sum();
-        let masked = (counts / self.observation.gross_counts().max(1.0)).min(1.0);
+        let benign_fraction = (counts / self.observation.gross_counts().max(1.0)).min(1.0);
         let natural = nuclides.iter().any(|identified| identified.class == NuclideClass::Norm);
         let undeclared_factor = if natural && !self.norm_declared {
             NORM_UNDECLARED_RATIO
         } else {
             1.0
         };
-        libm::log(undeclared_factor * (P_UNDETECTABLE + (1.0 - P_UNDETECTABLE) * masked * masked))
+        libm::log(undeclared_factor * (P_UNDETECTABLE + (1.0 - P_UNDETECTABLE) * benign_fraction * benign_fraction))
     }
 
     /// Returns the score margin of the best fit over all fits without special nuclear material.
     fn special_nuclear_margin(&self, background: f64) -> f64 {
         let templates = self.observation.templates();
-        let mut rest = self.best.sources.clone();
-        rest.retain(|(template, _)| templates.class(*template) != NuclideClass::SpecialNuclear);
-        let rest = self.observation.refit(&self.best, rest);
+        let mut without_special_nuclear = self.best.sources.clone();
+        without_special_nuclear.retain(|(template, _)| templates.class(*template) != NuclideClass::SpecialNuclear);
+        let without_special_nuclear = self.observation.refit(&self.best, without_special_nuclear);
         let others = self
             .candidates
             .iter()
-            .chain([&rest])
+            .chain([&without_special_nuclear])
             .filter(|fit| !self.has_class(fit, NuclideClass::SpecialNuclear));
         self.score() - others.map(|fit| self.score_of(fit)).fold(background, f64::max)
     }

@@ -71,12 +71,12 @@ impl SpectralInterpreter {
         }
         if let Some(Spectrometer {
             detector,
-            declared,
+            declared: is_type_declared,
             reader,
             ..
         }) = &self.spectrometer
         {
-            if !declared {
+            if !is_type_declared {
                 report(
                     FindingCode::DetectorAssumed,
                     "detector",
@@ -105,7 +105,8 @@ impl SpectralInterpreter {
         let detail = format!("natural log of the likelihood ratio {:.0}", best.evidence);
         report(FindingCode::GammaAlarm, "gamma", detail);
         if best.bare_continuum {
-            // Listing the fitted nuclides would wrongly suggest to the officer that the source is harmless.
+            // The excess counts are largely a continuum, without the gamma lines of the fitted nuclides. Listing those
+            // nuclides would wrongly suggest to the officer that the source is harmless.
             let detail = "the lines of harmless nuclides are too weak for the excess: a beta emitter such as Sr-90, or a shielded source";
             report(FindingCode::SourceUnknown, "gamma", detail.to_owned());
             return report(
@@ -147,7 +148,7 @@ impl SpectralInterpreter {
         }
     }
 
-    /// Reports gain drift and background suppression.
+    /// Reports a shift of the energy scale (gain drift), and a drop in the background caused by the vehicle.
     fn report_conditions(&self, best: &GainCorrectedExplanation, report: &mut impl FnMut(FindingCode, &str, String)) {
         if (best.gain - 1.0).abs() > REPORTED_GAIN_SHIFT_MIN {
             let detail = format!(

@@ -8,7 +8,7 @@
 use std::ops::Range;
 
 use super::model::{
-    self, AMOUNTS, BACKGROUND_PARAMETERS, Calibration, KNOTS, Model, Prediction, SCALE, SCALE_DEVIATION, SCALE_MIN,
+    self, FIRST_AMOUNT_INDEX, BACKGROUND_PARAMETERS, Calibration, KNOTS, Model, Prediction, SCALE, SCALE_DEVIATION, SCALE_MIN,
     SMOOTH_FACTOR_STARTS, Source,
 };
 use super::pile_up;
@@ -26,13 +26,14 @@ const SYSTEMATIC_STEP: f64 = 0.1;
 const STRONG_SOURCE_LOG_LIKELIHOOD: f64 = 1_000.0;
 /// Prior standard deviation of a relative rise in the background, which only weather can cause.
 const RISE_DEVIATION: f64 = 0.025;
-/// The correct nuclide converges in about six iterations.
+/// Iteration limit of a fit. A fit with the correct nuclide converges in about six iterations.
 const ITERATIONS_MAX: usize = 16;
 /// Maximum number of times that the line search shortens a step.
 const BACKTRACKS_MAX: usize = 3;
 /// The fit stops when a step's predicted or actual log-likelihood improvement is below this.
 const CONVERGENCE_TOLERANCE: f64 = 0.05;
-/// Maximum change of a parameter per step, in prior standard deviations. Source amounts are limited to a fifth of this.
+/// Maximum change of a parameter per step, in prior standard deviations. The change in a source's amount is limited to
+/// a fifth of this.
 const STEP_MAX: f64 = 3.0;
 
 /// A measured spectrum with its expected background, ready for fitting.
@@ -98,7 +99,7 @@ impl<'t> Observation<'t> {
         let expected: Vec<f64> = expected
             .iter()
             .zip(&pile_up)
-            .map(|(expected, piled)| expected + piled)
+            .map(|(expected, pile_up_counts)| expected + pile_up_counts)
             .collect();
         let mut bin_weights = vec![0.0; counts.len()];
         for bin in bins.clone() {
@@ -117,8 +118,8 @@ impl<'t> Observation<'t> {
             bin_weights[bin] = 1.0 / (1.0 / background_discount(observed, expected, variance[bin]) + systematic);
         }
         let gross = counts[bins.clone()].iter().sum();
-        let above = bins.clone().filter(|bin| counts[*bin] > expected[*bin]);
-        let strength: f64 = above
+        let bins_above_background = bins.clone().filter(|bin| counts[*bin] > expected[*bin]);
+        let source_log_likelihood: f64 = bins_above_background
             .map(|bin| bin_weights[bin] * half_deviance(counts[bin], expected[bin]))
             .sum();
         Self {
@@ -126,7 +127,7 @@ impl<'t> Observation<'t> {
             bins,
             counts,
             bin_weights,
-            penalty_factor: libm::sqrt(1.0 + strength / STRONG_SOURCE_LOG_LIKELIHOOD),
+            penalty_factor: libm::sqrt(1.0 + source_log_likelihood / STRONG_SOURCE_LOG_LIKELIHOOD),
             is_very_intense,
             pile_up,
         }
@@ -138,7 +139,7 @@ impl<'t> Observation<'t> {
         let background = background
             .iter()
             .zip(&self.pile_up)
-            .map(|(counts, piled)| counts.max(1e-3) + piled)
+            .map(|(counts, pile_up_counts)| counts.max(1e-3) + pile_up_counts)
             .collect();
         Self {
             model: Model::new(self.templates(), calibration, background, self.gross_counts()),
@@ -179,7 +180,7 @@ impl<'t> Observation<'t> {
 
     /// Like `fit`, but starts from the nuisance parameters of `from`.
     pub(super) fn refit(&self, from: &Fit, sources: Vec<(usize, f64)>) -> Fit {
-        self.optimise(from.parameters.iter().copied().take(AMOUNTS).collect(), sources)
+        self.optimise(from.parameters.iter().copied().take(FIRST_AMOUNT_INDEX).collect(), sources)
     }
 
     fn optimise(&self, mut parameters: Vec<f64>, mut sources: Vec<(usize, f64)>) -> Fit {
@@ -188,7 +189,7 @@ impl<'t> Observation<'t> {
             if sources.is_empty() {
                 BACKGROUND_PARAMETERS
             } else {
-                AMOUNTS
+                FIRST_AMOUNT_INDEX
             },
             0.0,
         );
@@ -212,13 +213,13 @@ impl<'t> Observation<'t> {
             let Some(next) = self.line_search(&shapes, &point, &step) else {
                 break;
             };
-            let gained = next.log_posterior - point.log_posterior;
+            let improvement = next.log_posterior - point.log_posterior;
             point = next;
-            if gained < CONVERGENCE_TOLERANCE {
+            if improvement < CONVERGENCE_TOLERANCE {
                 break;
             }
         }
-        for ((_, counts), amount) in sources.iter_mut().zip(point.parameters.iter().skip(AMOUNTS)) {
+        for ((_, counts), amount) in sources.iter_mut().zip(point.parameters.iter().skip(FIRST_AMOUNT_INDEX)) {
             *counts = self.model.amount_to_counts(*amount);
         }
         Fit {
@@ -233,7 +234,7 @@ impl<'t> Observation<'t> {
 
     /// Backtracks along `step` and returns the first point that improves the posterior, if any.
     fn line_search(&self, shapes: &[Source], from: &PosteriorPoint, step: &[f64]) -> Option<PosteriorPoint> {
-        let size = |(parameter, step): (usize, &f64)| step.abs() * if parameter < AMOUNTS { 1.0 } else { 5.0 };
+        let size = |(parameter, step): (usize, &f64)| step.abs() * if parameter < FIRST_AMOUNT_INDEX { 1.0 } else { 5.0 };
         let longest = step.iter().enumerate().map(size).fold(STEP_MAX, f64::max);
         let lengths = std::iter::successors(Some(STEP_MAX / longest), |length| Some(0.35 * length));
         let point_at = |length: f64| {
@@ -244,7 +245,8 @@ impl<'t> Observation<'t> {
                 .map(|(from, step)| from + length * step);
             let mut parameters: Vec<f64> = moved.collect();
             parameters[SCALE] = parameters[SCALE].max((SCALE_MIN - 1.0) / SCALE_DEVIATION);
-            // The scale's prior narrows above 1, so a step from below must stop at that boundary.
+            // The prior of the background multiplier is narrower above 1, where this parameter is 0. A step from below
+            // must therefore stop at that boundary.
             if from.parameters[SCALE] < 0.0 {
                 parameters[SCALE] = parameters[SCALE].min(0.0);
             }
@@ -285,8 +287,8 @@ impl<'t> Observation<'t> {
         let expected = &point.prediction.counts;
         let bins = || self.counts.iter().zip(expected);
         let residuals: Vec<f64> = bins().map(|(counts, expected)| counts / expected - 1.0).collect();
-        // Blend the expected and observed information. The former alone overshoots when the prediction is far below the
-        // counts.
+        // Blend the expected and observed information. The expected information alone overshoots when the prediction is
+        // far below the counts.
         let weights = bins().zip(&self.bin_weights);
         let weights = weights.map(|((counts, expected), weight)| weight * (0.75 + 0.25 * counts / expected) / expected);
         let weights: Vec<f64> = weights.collect();
@@ -346,7 +348,9 @@ impl<'t> Observation<'t> {
     }
 }
 
-/// The inverse covariance of the priors, which is tridiagonal: the knots of a smooth factor are an autoregressive process.
+/// The inverse covariance of the priors. The model corrects the templates with smooth factors, each defined by its
+/// values at a few energies (knots). Their prior is autoregressive and couples only adjacent knots, so the matrix is
+/// tridiagonal.
 struct PriorPrecision {
     diagonal: Vec<f64>,
     /// Entry `i` couples parameters `i` and `i - 1`.
@@ -415,8 +419,9 @@ pub(super) fn half_deviance(counts: f64, expected: f64) -> f64 {
 
 /// Returns a bin's weight, given that the background estimate has counting variance `variance`.
 ///
-/// Such counts are negative binomial, but the fit assumes Poisson, so the weight is the ratio of the two deviances. A
-/// very short background measurement therefore limits the significance of any excess, however long the pass is.
+/// With an uncertain background, the counts follow a negative binomial distribution, but the fit assumes a Poisson
+/// distribution. To compensate, the weight is the ratio of the two deviances. A very short background measurement
+/// therefore limits the significance of any excess, however long the pass is.
 fn background_discount(counts: f64, expected: f64, variance: f64) -> f64 {
     /// Below this relative difference, rounding error dominates both deviances, so the limit of the ratio is used.
     const MIN_RELATIVE_DIFFERENCE: f64 = 1e-3;
@@ -432,8 +437,8 @@ fn background_discount(counts: f64, expected: f64, variance: f64) -> f64 {
     } else {
         0.0
     };
-    let binomial = log - (counts + shape) * libm::log1p(difference / (expected + shape));
-    (binomial / (log - difference)).clamp(MIN_WEIGHT, 1.0)
+    let negative_binomial = log - (counts + shape) * libm::log1p(difference / (expected + shape));
+    (negative_binomial / (log - difference)).clamp(MIN_WEIGHT, 1.0)
 }
 
 // Former names, kept for compatibility with earlier releases.

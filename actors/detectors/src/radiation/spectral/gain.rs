@@ -1,8 +1,9 @@
-//! Gain tracking. Photomultiplier gain drifts with temperature by a few percent over a day.
+//! Tracks the detector's gain: the ratio of a gamma line's apparent energy to its true energy. Photomultiplier gain
+//! drifts with temperature by a few percent over a day.
 //!
 //! The K-40 line in the background gives the calibration error at the time of the background measurement. To correct
-//! for further drift, the background and templates are shifted to match the pass. The counts of the pass are never
-//! resampled for this.
+//! for further drift, the background and templates are shifted to match the pass. The counts measured during the pass
+//! are never shifted.
 
 use super::background::SpectralBackground;
 use super::explain::{Explanation, Search};
@@ -48,13 +49,13 @@ impl PotassiumLine {
             Some(prefix_sums.get(bin)? + slice.counts.get(bin)? * position.fract())
         };
         let significance = |line: Self| {
-            let within = |widths: f64| {
+            let counts_within = |widths: f64| {
                 Some(
                     counts_below(line.kev + widths * line.fwhm_kev)? - counts_below(line.kev - widths * line.fwhm_kev)?,
                 )
             };
-            let (centre, all) = (within(0.7)?, within(1.4)?);
-            Some(((2.0 * centre - all) / libm::sqrt(all.max(1.0)), line))
+            let (centre, with_flanks) = (counts_within(0.7)?, counts_within(1.4)?);
+            Some(((2.0 * centre - with_flanks) / libm::sqrt(with_flanks.max(1.0)), line))
         };
         let best_for_width = |fwhm_kev: f64| {
             let step = fwhm_kev / 8.0;
@@ -82,11 +83,11 @@ impl PotassiumLine {
     /// Returns the implied gain, or 1 if the line's width and neighbouring lines can explain its offset.
     pub(super) fn gain(&self, declared: Option<&Detector>) -> f64 {
         // Lanthanum bromide has an intrinsic line just below the potassium line, and cannot resolve the two.
-        let lanthanum = declared.map_or(self.fwhm_kev > LANTHANUM_FWHM_KEV, |detector| {
+        let may_be_lanthanum = declared.map_or(self.fwhm_kev > LANTHANUM_FWHM_KEV, |detector| {
             detector.name == Detector::LABR3.name
         });
         let (lowest, slack) = (
-            if lanthanum { LANTHANUM_KEV } else { POTASSIUM_KEV },
+            if may_be_lanthanum { LANTHANUM_KEV } else { POTASSIUM_KEV },
             0.35 * self.fwhm_kev,
         );
         if (lowest - slack..=POTASSIUM_KEV + slack).contains(&self.kev) {
@@ -112,8 +113,9 @@ struct GainHypothesis<'t> {
     log_prior: f64,
 }
 
-/// Identifies the sources in `slice` at the best-fitting gain. `calibration` belongs to the background, and
-/// `observation` is built from `slice`.
+/// Identifies the sources in `slice` at the best-fitting gain. `calibration` is the one that applied when the
+/// background was measured, and `observation` is built from `slice`. `norm_declared` is set if the declared goods are
+/// naturally occurring radioactive material (NORM).
 pub(super) fn explain(
     observation: &Observation<'_>,
     (background, slice): (&SpectralBackground, &Slice),
@@ -156,20 +158,20 @@ pub(super) fn explain(
     let residuals = Residuals::new(&no_drift.observation, &no_drift.observation.fit_background());
     let source_dominates =
         observation.gross_counts() > SOURCE_DOMINANCE_RATIO * observation.model.background.iter().sum::<f64>();
-    let by_background = if source_dominates {
+    let drift_from_background = if source_dominates {
         0.0
     } else {
         best_drift(&|drift| observation.likelihood_of_shape(&expected(drift)))
     };
-    let by_source = if residuals.has_peaks() {
+    let drift_from_source = if residuals.has_peaks() {
         best_drift(&|drift| residuals.best_peak_score(calibration.gain * (1.0 + drift)))
     } else {
         0.0
     };
     // The fit itself can correct a drift of one step.
     let mut drifts = vec![
-        by_background,
-        if by_source.abs() > 1.5 * step { by_source } else { 0.0 },
+        drift_from_background,
+        if drift_from_source.abs() > 1.5 * step { drift_from_source } else { 0.0 },
     ];
     drifts.dedup();
     drifts.retain(|drift| *drift != 0.0);
@@ -189,11 +191,11 @@ pub(super) fn explain(
     };
     let (background_hypothesis, without_source) = best_by(&|search| search.background.log_likelihood);
     let (source_hypothesis, with_source) = best_by(&|search| search.score());
-    // Drift is the more common cause of a shifted spectrum, so the background-only hypothesis gets only half the drift
-    // penalty.
-    let background =
+    // A shifted spectrum is caused by drift more often than by a source, so the background-only hypothesis gets only
+    // half the drift penalty.
+    let background_score =
         without_source.background.log_likelihood + 0.5 * background_hypothesis.log_prior - source_hypothesis.log_prior;
-    let explanation = with_source.explanation(background, trials);
+    let explanation = with_source.explanation(background_score, trials);
     let chosen = if explanation.raises_alarm() {
         source_hypothesis
     } else {

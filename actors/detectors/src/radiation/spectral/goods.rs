@@ -2,8 +2,9 @@
 
 use portcullis_domain::manifest::Manifest;
 
-/// Headings of the Harmonised System whose goods often alarm portals, with the usual nuclide (IAEA-TECDOC-1312,
-/// Detection of radioactive materials at borders, 2002, annex on innocent alarms).
+/// Harmonised System (HS) headings, which are four-digit commodity codes, whose goods often trigger radiation alarms,
+/// with the usual nuclide (IAEA-TECDOC-1312, Detection of radioactive materials at borders, 2002, annex on innocent
+/// alarms).
 const RADIOACTIVE_HEADINGS: &[(&str, &str)] = &[
     ("0803", "potassium in bananas, weak"),
     ("2508", "uranium and thorium in bentonite and other clays"),

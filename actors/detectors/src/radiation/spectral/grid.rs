@@ -4,8 +4,8 @@ use portcullis_domain::finding::{Finding, FindingCode};
 
 use super::rebinning::Rebinning;
 
-/// Lower limit of the grid, in keV. Portal thresholds are below this, and lower-energy photons rarely escape a
-/// container.
+/// Lower limit of the grid, in keV. Portal detectors start counting below this energy, and lower-energy photons rarely
+/// escape a container.
 pub const ENERGY_MIN_KEV: f64 = 45.0;
 /// Upper limit of the grid, in keV. Covers the full width of the 2614 keV line.
 pub const ENERGY_MAX_KEV: f64 = 2_900.0;
@@ -14,8 +14,8 @@ pub const ENERGY_MAX_KEV: f64 = 2_900.0;
 #[derive(Debug, Clone, PartialEq)]
 pub struct Grid {
     edges_kev: Vec<f64>,
-    root_min: f64,
-    step: f64,
+    sqrt_min_kev: f64,
+    sqrt_step: f64,
 }
 
 /// Counts on a grid.
@@ -33,16 +33,16 @@ impl Grid {
     /// Creates a grid with `bins` bins (at least one).
     pub fn new(bins: usize) -> Self {
         let bins = bins.max(1);
-        let root_min = libm::sqrt(ENERGY_MIN_KEV);
-        let step = (libm::sqrt(ENERGY_MAX_KEV) - root_min) / bins as f64;
+        let sqrt_min_kev = libm::sqrt(ENERGY_MIN_KEV);
+        let sqrt_step = (libm::sqrt(ENERGY_MAX_KEV) - sqrt_min_kev) / bins as f64;
         let edge = |index: usize| {
-            let root = root_min + step * index as f64;
+            let root = sqrt_min_kev + sqrt_step * index as f64;
             root * root
         };
         Self {
             edges_kev: (0..=bins).map(edge).collect(),
-            root_min,
-            step,
+            sqrt_min_kev,
+            sqrt_step,
         }
     }
 
@@ -61,18 +61,18 @@ impl Grid {
         if !(ENERGY_MIN_KEV..ENERGY_MAX_KEV).contains(&kev) {
             return None;
         }
-        let bin = ((libm::sqrt(kev) - self.root_min) / self.step) as usize;
+        let bin = ((libm::sqrt(kev) - self.sqrt_min_kev) / self.sqrt_step) as usize;
         Some(bin.min(self.bins() - 1))
     }
 
     /// Returns the fractional bin index of `kev`, which may lie outside the grid.
     pub(super) fn position(&self, kev: f64) -> f64 {
-        (libm::sqrt(kev.max(0.0)) - self.root_min) / self.step
+        (libm::sqrt(kev.max(0.0)) - self.sqrt_min_kev) / self.sqrt_step
     }
 
     /// Returns the bin width at energy `kev`.
     pub(super) fn width_kev(&self, kev: f64) -> f64 {
-        2.0 * libm::sqrt(kev.max(0.0)) * self.step
+        2.0 * libm::sqrt(kev.max(0.0)) * self.sqrt_step
     }
 
     /// Returns the centre energy of each bin.
@@ -147,8 +147,8 @@ mod tests {
         for (width, channels) in [(3.0, 1_024), (0.19, 16_384), (50.0, 60)] {
             let edges = channel_edges(&[0.0, width], channels).unwrap();
             let mut counts = vec![0_u32; channels];
-            let at = (600.0 / width) as usize;
-            counts[at] = 1_000;
+            let channel = (600.0 / width) as usize;
+            counts[channel] = 1_000;
             let binned = grid.rebin(&edges, &counts).unwrap();
             assert!((binned.counts.iter().sum::<f64>() - 1_000.0).abs() < 1e-6);
             let bin = grid.bin_of(600.0).unwrap();

@@ -21,6 +21,7 @@ const fn nuclide(name: &'static str, class: NuclideClass, lines: Lines) -> Nucli
 }
 
 impl Nuclide {
+    /// Adds beta emission. `absorber_z` is the atomic number of the material that stops the electrons.
     const fn with_beta(mut self, endpoint_kev: f64, absorber_z: f64) -> Self {
         self.beta = Some(Beta {
             endpoint_kev,
@@ -70,7 +71,8 @@ pub(super) const U238: Lines = &[
     (1001.03, 0.84), (1737.7, 0.021), (1831.3, 0.017),
 ];
 
-/// Every nuclide with templates.
+/// Every nuclide for which template spectra are computed. The class `Norm` stands for naturally occurring radioactive
+/// material.
 ///
 /// Ac-225, Bi-213, Ca-47, Ge-68, Mo-99, Np-237, Ra-223, Sr-90 and Zr-95 include their daughters. U-233 includes ten
 /// years of daughter ingrowth, and Cf-252 includes the Cf-249 and Cf-251 of an aged source.

@@ -9,8 +9,9 @@
 //! - [`goods`]: naturally radioactive goods
 //!
 //! During a pass, the weight is provisional and no nuclides are reported. Afterwards, the summed spectrum is fitted at
-//! the best-matching gain. So are up to two anomalous four-second windows, because summing dilutes a passing source.
-//! The likelihood is penalised for the number of candidate windows, so a longer pass does not inflate the evidence.
+//! the best-matching gain. Up to two anomalous four-second windows are also fitted, because a source that passes
+//! quickly is diluted in the sum. The likelihood is penalised for the number of candidate windows, so a longer pass
+//! does not inflate the evidence.
 
 mod attenuation;
 mod background;
@@ -99,6 +100,7 @@ pub struct Occupancy {
 /// Interprets the spectra of a pass incrementally, as samples arrive.
 #[derive(Debug, Clone)]
 pub struct SpectralInterpreter {
+    /// The commodity heading of the declared goods and the reason for their natural radioactivity, if they have any.
     radioactive_goods: Option<(&'static str, &'static str)>,
     planned_seconds: usize,
     background: Option<SpectralBackground>,
@@ -189,16 +191,16 @@ impl SpectralInterpreter {
     }
 
     fn finish_slice(&mut self) {
-        let Some(second) = self.current_slice.take().filter(|second| second.live_s > 0.0) else {
+        let Some(slice) = self.current_slice.take().filter(|slice| slice.live_s > 0.0) else {
             return;
         };
         self.total
-            .get_or_insert_with(|| Slice::empty(second.counts.len()))
-            .add(&second);
+            .get_or_insert_with(|| Slice::empty(slice.counts.len()))
+            .add(&slice);
         if self.slices.len() >= MAX_STORED_SECONDS {
             self.slices.remove(0);
         }
-        self.slices.push(second);
+        self.slices.push(slice);
         if self.background.is_none() && self.slices.len() == FALLBACK_BACKGROUND_SECONDS {
             self.background = background_from_pass(&self.slices);
         }
@@ -251,22 +253,23 @@ impl SpectralInterpreter {
 
     /// Returns the most alarming explanation among those of the whole pass and its anomalous windows.
     fn final_explanation(&self) -> Option<GainCorrectedExplanation> {
-        let whole = self.total.as_ref()?;
-        let mut candidates = Vec::from_iter(self.explain(whole, 1));
+        let whole_pass = self.total.as_ref()?;
+        let mut candidates = Vec::from_iter(self.explain(whole_pass, 1));
         if let Some(background) = &self.background {
-            let windows = profile::anomalous_windows(&self.slices, whole, background);
+            let windows = profile::anomalous_windows(&self.slices, whole_pass, background);
             candidates.extend(
                 windows
                     .iter()
                     .filter_map(|window| self.explain(window, self.slices.len() / 2)),
             );
         }
-        // A background estimated from the pass includes any constant source, so search for peaks as well.
+        // A background estimated from the pass includes any source that was in view throughout, and so hides it. Search
+        // for the peaks of such a source as well.
         let harmless = candidates
             .iter()
             .all(|candidate| candidate.explanation.class.is_harmless());
         if harmless && !self.background_measured() {
-            candidates.extend(self.spectrometer.as_ref()?.explain_peaks(whole));
+            candidates.extend(self.spectrometer.as_ref()?.explain_peaks(whole_pass));
         }
         let rank = |candidate: &GainCorrectedExplanation| {
             let class = candidate.explanation.class;
@@ -292,7 +295,8 @@ impl SpectralInterpreter {
         self.is_point_source || self.explanation().is_some_and(|best| !best.class.is_harmless())
     }
 
-    /// Returns the weights and ability for the samples so far.
+    /// Returns the weights and the detection capability for the samples so far. The result is inconclusive (`Shielded`)
+    /// until the pass ends, or if there are no usable spectra.
     pub fn progress(&self) -> Progress {
         let neutrons = &self.neutrons.stats;
         let neutron = neutrons
@@ -331,7 +335,7 @@ impl SpectralInterpreter {
         }
     }
 
-    /// Returns the weights, ability and findings of the pass.
+    /// Returns the weights, detection capability and findings of the pass.
     pub fn interpretation(&self) -> Interpretation {
         let progress = self.progress();
         Interpretation {

@@ -6,7 +6,7 @@
 //! otherwise be fitted with a spurious nuclide.
 //!
 //! Every parameter is in units of its prior's standard deviation, so all priors have unit variance. The constants from
-//! `SCALE` to `AMOUNTS` are indices into the parameter vector.
+//! `SCALE` to `FIRST_AMOUNT_INDEX` are indices into the parameter vector.
 
 use std::ops::Range;
 
@@ -19,20 +19,25 @@ use super::templates::Templates;
 pub(super) const SCALE: usize = 0;
 /// The vehicle's extra suppression of low-energy background relative to high-energy background.
 const TILT: usize = 1;
-/// Residual gain drift of the background (`DRIFT`) and residual differences between panels (`BLUR`).
+/// The gain drift of the background that remains after gain tracking.
 const DRIFT: usize = 2;
+/// Broadening of the background's peaks, caused by remaining gain differences between panels.
 const BLUR: usize = 3;
-/// This and the next three parameters set the position and width of the sources' peaks.
+/// Shifts the sources' peaks in proportion to their energy.
 const GAIN: usize = 4;
+/// Shifts the sources' peaks by a constant energy.
 const OFFSET: usize = 5;
+/// Log of a factor on the width of the sources' peaks.
 const WIDTH: usize = 6;
+/// How the log of that width factor changes with log energy.
 const WIDTH_SLOPE: usize = 7;
-/// Log of a smooth correction factor on all source counts, one parameter per knot.
+/// Log of a smooth correction factor on all source counts. The factor is interpolated between a few fixed energies
+/// (knots), and has one parameter per knot.
 const EFFICIENCY: usize = 8;
 /// Like `EFFICIENCY`, but applied only to the continuum.
 const SCATTER: usize = EFFICIENCY + KNOTS;
-/// Log of the counts of each source.
-pub(super) const AMOUNTS: usize = SCATTER + KNOTS;
+/// The start of the amount parameters, one per source. An amount is the log of the source's counts.
+pub(super) const FIRST_AMOUNT_INDEX: usize = SCATTER + KNOTS;
 /// The number of parameters in a background-only fit.
 pub(super) const BACKGROUND_PARAMETERS: usize = GAIN;
 /// The index of the first knot of each smooth factor.
@@ -40,8 +45,8 @@ pub(super) const SMOOTH_FACTOR_STARTS: [usize; 2] = [EFFICIENCY, SCATTER];
 /// The number of knots per smooth factor.
 pub(super) const KNOTS: usize = KNOT_INTERVALS + 1;
 
-/// A vehicle suppresses the background by 20 to 50 % (PNNL-14363, and one day's portal log), but the portal may also be
-/// empty.
+/// Prior standard deviation of the background multiplier. A vehicle suppresses the background by 20 to 50 %
+/// (PNNL-14363, and one day's portal log), but the portal may also be empty.
 pub(super) const SCALE_DEVIATION: f64 = 0.3;
 /// The smallest background multiplier. A lower value means a dead detector rather than a truck.
 pub(super) const SCALE_MIN: f64 = 0.2;
@@ -54,15 +59,17 @@ const GAIN_DEVIATION: (f64, f64) = (0.001, 0.12);
 /// Prior standard deviation of the offset in keV: a constant plus a fraction of the peak width at 662 keV.
 /// Scintillators are non-linear at low energies.
 const OFFSET_DEVIATION: (f64, f64) = (0.2, 0.04);
-/// Prior standard deviations of the log peak width, for a declared and an assumed detector type, and of its slope
-/// against log energy.
+/// Prior standard deviation of the log peak width, if the detector type was declared.
 const WIDTH_DEVIATION: f64 = 0.2;
+/// Prior standard deviation of the log peak width, if the detector type had to be inferred.
 const WIDTH_DEVIATION_ASSUMED: f64 = 0.45;
+/// Prior standard deviation of the slope of the log peak width against log energy.
 const WIDTH_SLOPE_DEVIATION: f64 = 0.1;
 /// The minimum standard deviation of a peak, in bins.
 const MIN_SIGMA_BINS: f64 = 0.15;
-/// Standard deviation of the log of each smooth factor, and the correlation of neighbouring knots.
+/// For the `EFFICIENCY` factor: the standard deviation of its log, and the correlation of neighbouring knots.
 const EFFICIENCY_PRIOR: (f64, f64) = (0.25, 0.95);
+/// For the `SCATTER` factor: the standard deviation of its log, and the correlation of neighbouring knots.
 const SCATTER_PRIOR: (f64, f64) = (0.45, 0.92);
 /// Prior standard deviation of a source's log counts. Covers everything from a trace to nearly all counts.
 pub(super) const AMOUNT_DEVIATION: f64 = 2.5;
@@ -126,7 +133,7 @@ pub(super) struct Source {
 
 struct Line {
     kev: f64,
-    share: f64,
+    count_fraction: f64,
     sigma_kev: f64,
     /// Log of the line's energy relative to 400 keV, where the resolution is best known.
     log_relative_energy: f64,
@@ -141,7 +148,7 @@ pub(super) struct Prediction {
 impl Prediction {
     /// Returns the total counts of each source.
     pub(super) fn source_counts(&self) -> Vec<f64> {
-        let columns = self.derivatives.chunks_exact(self.counts.len()).skip(AMOUNTS);
+        let columns = self.derivatives.chunks_exact(self.counts.len()).skip(FIRST_AMOUNT_INDEX);
         columns
             .map(|column| column.iter().sum::<f64>() / AMOUNT_DEVIATION)
             .collect()
@@ -149,7 +156,7 @@ impl Prediction {
 }
 
 impl<'t> Model<'t> {
-    pub(super) fn new(templates: &'t Templates, calibration: Calibration, background: Vec<f64>, gross: f64) -> Self {
+    pub(super) fn new(templates: &'t Templates, calibration: Calibration, background: Vec<f64>, gross_counts: f64) -> Self {
         let grid = &templates.grid;
         let tilt = grid.centres_kev().zip(&background);
         let tilt = tilt.map(|(kev, counts)| TILT_DEVIATION * 0.5 * libm::log(kev / 250.0) * counts);
@@ -163,16 +170,16 @@ impl<'t> Model<'t> {
             calibration,
             background_derivatives: [tilt.collect(), drift.collect(), blur.collect()],
             background,
-            reference_counts: 0.3 * gross.max(1.0),
+            reference_counts: 0.3 * gross_counts.max(1.0),
         }
     }
 
     /// Adjusts a template to this model's gain and resolution.
     pub(super) fn source(&self, template: usize) -> Source {
         let (grid, calibration) = (&self.templates.grid, &self.calibration);
-        let line = |(kev, share): &(f64, f64)| Line {
+        let line = |(kev, count_fraction): &(f64, f64)| Line {
             kev: kev * calibration.gain,
-            share: *share,
+            count_fraction: *count_fraction,
             sigma_kev: calibration.detector.sigma_kev(*kev),
             log_relative_energy: libm::log(kev / 400.0),
         };
@@ -185,7 +192,7 @@ impl<'t> Model<'t> {
 
     /// Returns the bins in which the derivative with respect to `parameter` can be non-zero.
     pub(super) fn support(&self, parameter: usize) -> Range<usize> {
-        if (EFFICIENCY..AMOUNTS).contains(&parameter) {
+        if (EFFICIENCY..FIRST_AMOUNT_INDEX).contains(&parameter) {
             self.templates
                 .support(self.templates.templates.len() + (parameter - EFFICIENCY) % KNOTS)
         } else {
@@ -222,7 +229,7 @@ impl<'t> Model<'t> {
     /// Returns a template scaled to `counts`, with the fitted peak positions and widths but without the smooth factors.
     pub(super) fn uncorrected_spectrum(&self, template: usize, counts: f64, parameters: &[f64]) -> Vec<f64> {
         let source = self.source(template);
-        let mut spectrum = Vec::from_iter(source.continuum.iter().map(|share| share * counts));
+        let mut spectrum = Vec::from_iter(source.continuum.iter().map(|count_fraction| count_fraction * counts));
         let mut derivatives = vec![0.0; spectrum.len() * (EFFICIENCY - GAIN)];
         self.add_peaks(&source, counts, parameters, &mut spectrum, &mut derivatives);
         spectrum
@@ -259,7 +266,7 @@ impl<'t> Model<'t> {
         let (mut total, mut continuum) = (vec![0.0; bins], vec![0.0; bins]);
         for ((source, amount), column) in sources
             .iter()
-            .zip(&parameters[AMOUNTS..])
+            .zip(&parameters[FIRST_AMOUNT_INDEX..])
             .zip(amount_columns.chunks_exact_mut(bins))
         {
             let amount = self.amount_to_counts(*amount);
@@ -297,11 +304,11 @@ impl<'t> Model<'t> {
     /// Adds a source's peaks and their derivatives with respect to position and width.
     fn add_peaks(&self, source: &Source, amount: f64, parameters: &[f64], peaks: &mut [f64], derivatives: &mut [f64]) {
         let (grid, calibration, bins) = (&self.templates.grid, &self.calibration, peaks.len());
-        let (gain, offset) = (
+        let (gain_deviation, offset_deviation) = (
             calibration.gain_deviation(),
             OFFSET_DEVIATION.0 + OFFSET_DEVIATION.1 * calibration.detector.fwhm_662_kev,
         );
-        let (width, width_slope) = (
+        let (width_deviation, slope_deviation) = (
             if calibration.declared {
                 WIDTH_DEVIATION
             } else {
@@ -310,27 +317,27 @@ impl<'t> Model<'t> {
             WIDTH_SLOPE_DEVIATION,
         );
         for line in &source.lines {
-            let kev = line.kev * (1.0 + gain * parameters[GAIN]) + offset * parameters[OFFSET];
+            let kev = line.kev * (1.0 + gain_deviation * parameters[GAIN]) + offset_deviation * parameters[OFFSET];
             let log_width =
-                width * parameters[WIDTH] + width_slope * line.log_relative_energy * parameters[WIDTH_SLOPE];
-            let intrinsic = line.sigma_kev * libm::exp(log_width.clamp(-2.0, 2.0));
+                width_deviation * parameters[WIDTH] + slope_deviation * line.log_relative_energy * parameters[WIDTH_SLOPE];
+            let intrinsic_sigma = line.sigma_kev * libm::exp(log_width.clamp(-2.0, 2.0));
             // Channel width broadens a peak. A peak much narrower than a bin would also give the fit no gradient.
             let sigma = libm::hypot(
-                intrinsic,
+                intrinsic_sigma,
                 (0.4 * calibration.channel_kev).max(MIN_SIGMA_BINS * grid.width_kev(line.kev)),
             );
-            let (counts, resolved) = (amount * line.share, intrinsic * intrinsic / (sigma * sigma));
-            for share in peak::bin_shares(grid, kev, sigma) {
+            let (counts, intrinsic_fraction) = (amount * line.count_fraction, intrinsic_sigma * intrinsic_sigma / (sigma * sigma));
+            for peak_bin in peak::bin_shares(grid, kev, sigma) {
                 let (d_centre, d_width) = (
-                    counts * share.centre_derivative,
-                    counts * share.width_derivative * resolved,
+                    counts * peak_bin.centre_derivative,
+                    counts * peak_bin.width_derivative * intrinsic_fraction,
                 );
-                peaks[share.bin] += counts * share.counts;
-                derivatives[share.bin] += d_centre * gain * line.kev;
-                derivatives[(OFFSET - GAIN) * bins + share.bin] += d_centre * offset;
-                derivatives[(WIDTH - GAIN) * bins + share.bin] += d_width * width;
-                derivatives[(WIDTH_SLOPE - GAIN) * bins + share.bin] +=
-                    d_width * width_slope * line.log_relative_energy;
+                peaks[peak_bin.bin] += counts * peak_bin.counts;
+                derivatives[peak_bin.bin] += d_centre * gain_deviation * line.kev;
+                derivatives[(OFFSET - GAIN) * bins + peak_bin.bin] += d_centre * offset_deviation;
+                derivatives[(WIDTH - GAIN) * bins + peak_bin.bin] += d_width * width_deviation;
+                derivatives[(WIDTH_SLOPE - GAIN) * bins + peak_bin.bin] +=
+                    d_width * slope_deviation * line.log_relative_energy;
             }
         }
     }
