@@ -56,8 +56,8 @@ fn is_better_labelled(target: &PendingSample<'_>, part: &PendingSample<'_>) -> b
         && (part_interval.key == target_interval.key || !has_sample_number(part))
 }
 
-/// Within each group, merges each part into the first target that satisfies `is_same_interval` and `can_merge`. Foreground
-/// targets are tried first.
+/// Within each group, merges each part into the first target that satisfies `is_same_interval` and `can_merge`.
+/// Foreground targets are tried first.
 fn join_by<G: Ord>(
     samples: &mut [PendingSample<'_>],
     group: impl Fn(&PendingSample<'_>) -> Option<G>,
