@@ -1,5 +1,5 @@
-//! The release gate: the conditions (blockers) that prevent a container from leaving, and who can resolve each
-//! (invariant P19).
+//! The release gate: the conditions (blockers) that prevent a container from leaving, and who can resolve each. A
+//! container is released only if no blocker is open, apart from those that an emergency release may override.
 //!
 //! A new kind of control adds a [`Blocker`] and its condition in `Inspection::is_blocked_by`.
 
@@ -206,8 +206,8 @@ impl Blocker {
         matches!(self.on_release(), OnRelease::TakesTwo | OnRelease::EmergencyOnly)
     }
 
-    /// Returns whether this is a routine step, such as a scan, ordered by a selection or conclusion. All other
-    /// blockers persist after those steps, and after a waiver.
+    /// Returns whether this blocker is a routine step, such as a scan, that a selection or conclusion ordered. All
+    /// other blockers are called persistent: they stay open after the routine steps are completed or waived.
     pub(crate) fn is_workflow_step(self) -> bool {
         use Blocker::{Decision, DocumentCheck, Examination, Hold, Scan, Screening, Unscreened};
         matches!(
@@ -243,8 +243,8 @@ pub(crate) fn needs_review(finding: &Finding) -> bool {
     is_contradiction(finding) || finding.code == FindingCode::TextUnread
 }
 
-/// Returns whether the active mutant hides this blocker. The mutation points for holds, scans and missing manifests are
-/// in the code that evaluates those conditions.
+/// For mutation testing: returns whether the active mutant (a deliberate bug) makes the gate ignore this blocker. The
+/// mutants for holds, scans and missing manifests are instead in the code that evaluates those conditions.
 #[cfg(feature = "mutants")]
 fn is_overlooked(blocker: Blocker) -> bool {
     use crate::mutant::{Mutant, is_active};
@@ -281,8 +281,11 @@ impl Verdict {
 }
 
 impl Inspection {
-    /// Returns the blockers whose condition is true, regardless of stage, each with its number of causes. The count
-    /// never decreases while the blocker is open, so a cause that arises after a release blocks the container again.
+    /// Returns the blockers whose condition is true, regardless of stage, each with its number of causes (for example,
+    /// watch-list hits).
+    ///
+    /// A count never decreases while its blocker is open. The ledger stores the counts at a release, so a higher count
+    /// later reveals a new cause, which blocks the container again.
     pub(crate) fn blocker_counts(&self) -> impl Iterator<Item = (Blocker, u64)> {
         let count_findings = |test: fn(&Finding) -> bool| self.findings.iter().filter(|item| test(item)).count();
         let open = Blocker::ALL
@@ -313,10 +316,11 @@ impl Inspection {
     /// Returns the open blockers of an unreleased container. The ledger tracks which blockers a release has resolved.
     pub(crate) fn blockers(&self, pending: PendingSelection) -> Vec<Blocker> {
         match self.stage {
-            // An observed container is never released here. It leaves through the port's existing process, unless there
-            // is a find.
+            // This system never releases a container that was scanned on an observe-only lane. It leaves through the
+            // port's existing process, unless there is a find.
             Stage::Observed if self.is_blocked_by(Blocker::Find, pending) => vec![Blocker::Find],
             Stage::Released | Stage::Observed | Stage::Departed | Stage::Withdrawn | Stage::Closed => Vec::new(),
+            // Production builds use the last argument of `mutant!`.
             Stage::Seized => mutant!(GateOverlooksSeizure, Vec::new(), vec![Blocker::Seizure]),
             _ => {
                 let all = Blocker::ALL.iter().copied();
@@ -351,8 +355,8 @@ impl Inspection {
         persistent.filter(|blocker| self.is_blocked_by(*blocker, PendingSelection::Nothing))
     }
 
-    /// Changes a release verdict to review if a blocker is open. For an existing conclusion, reproduces the gate's
-    /// original result.
+    /// Changes a release verdict to review if a blocker is open. If the inspection is already concluded, uses the
+    /// gate's result at that time instead of the current blockers, so that the verdict is reproducible.
     pub(crate) fn apply_release_gate(&self, rule: FusionRule, mut verdict: Verdict) -> Verdict {
         let (code, tier) = (FindingCode::ReleaseBlocked, Tier::Review);
         let reason = Reason::Found { code, tier };
@@ -368,8 +372,8 @@ impl Inspection {
 
     fn is_blocked_by(&self, blocker: Blocker, pending: PendingSelection) -> bool {
         let targeting = &self.targeting;
-        let drawn = targeting.selection.as_ref().is_some_and(|item| item.draw.is_some());
-        let unscreened = self.stage == Stage::Announced || pending != PendingSelection::Nothing;
+        let has_random_draw = targeting.selection.as_ref().is_some_and(|item| item.draw.is_some());
+        let awaits_screening = self.stage == Stage::Announced || pending != PendingSelection::Nothing;
         #[cfg(feature = "mutants")]
         if is_overlooked(blocker) {
             return false;
@@ -402,15 +406,15 @@ impl Inspection {
             Blocker::UnreleasedExit => self.left_unreleased(),
             Blocker::Contradiction => self.findings.iter().any(is_contradiction),
             Blocker::Manifest => {
-                (drawn || pending == PendingSelection::Manifest || self.is_unannounced())
+                (has_random_draw || pending == PendingSelection::Manifest || self.is_unannounced())
                     && self.lacks_goods_declaration()
             }
             Blocker::HouseBills => self.lacks_house_bills(),
             Blocker::Arrival => pending == PendingSelection::Arrival,
             Blocker::Screening => {
-                unscreened && !matches!(pending, PendingSelection::Manifest | PendingSelection::Arrival)
+                awaits_screening && !matches!(pending, PendingSelection::Manifest | PendingSelection::Arrival)
             }
-            Blocker::Scan => !unscreened && (self.is_waiting() || self.stage.lane().is_some()),
+            Blocker::Scan => !awaits_screening && (self.is_waiting() || self.stage.lane().is_some()),
             Blocker::Rescan => self.awaits_rescan(),
             Blocker::Examination => targeting.examination_due,
             Blocker::DocumentCheck => targeting.review_due,
@@ -455,9 +459,9 @@ impl Inspection {
 
     /// Returns whether a conclusion since the last ruling found evidence against a release.
     pub(crate) fn has_adverse_conclusion_since_ruling(&self) -> bool {
-        let both = self.adjudications.last().zip(self.conclusion.as_ref());
-        both.is_some_and(|(ruled, concluded)| {
-            concluded.at >= ruled.at && concluded.verdict.without_outstanding_controls().tier > Tier::Release
+        let ruling_and_conclusion = self.adjudications.last().zip(self.conclusion.as_ref());
+        ruling_and_conclusion.is_some_and(|(ruling, conclusion)| {
+            conclusion.at >= ruling.at && conclusion.verdict.without_outstanding_controls().tier > Tier::Release
         })
     }
 
@@ -468,8 +472,9 @@ impl Inspection {
     }
 
     /// Returns whether the container may be laden but no manifest or declaration lists its goods. Always false for
-    /// exercises, which have no carrier.
+    /// exercises (simulated containers), which have no carrier.
     pub fn lacks_goods_declaration(&self) -> bool {
+        // This early return exists only in mutation tests.
         mutant!(GateOverlooksManifest, return false);
         !self.manifest.empty
             && !self.is_exercise()

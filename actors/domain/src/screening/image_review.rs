@@ -12,7 +12,7 @@ use crate::sensing::evidence::Modality;
 
 pub use crate::screening::policy::image_review::ImageReviewPolicy;
 
-/// The maximum number of reviews assigned to an analyst: the current review and the next.
+/// The maximum number of reviews assigned to an analyst: the one being read and the one queued after it.
 pub const ASSIGNED_REVIEWS_MAX: usize = 2;
 
 /// The maximum number of marks per reading.
@@ -71,7 +71,7 @@ impl Round {
 pub enum ImageSource {
     /// A lane's pass.
     Pass(PassNo),
-    /// The scan with this id: an installed scanner's, or a lane's repeat pass.
+    /// The scan with this id, made by an installed scanner or during a repeat pass through a lane.
     Scan(Digest),
 }
 
@@ -92,7 +92,8 @@ pub enum ReviewGround {
     Declared,
     /// The image was moved from the given inspection, where it was under review or not cleared.
     Reassigned(InspectionNo),
-    /// The image is suspicious in the given inspection, and the scan record does not identify which container is which.
+    /// The image shows several containers and was found suspicious in the given inspection. The scan record does not
+    /// state which part of the image shows which container.
     Shared(InspectionNo),
     /// The policy requires a review, but the container is already released and need not wait. From cluster version 6.
     DriveOn,
@@ -129,7 +130,7 @@ pub struct ImageReport {
     pub verdict: ImageVerdict,
     /// The marked regions. Required for a suspicious verdict, and empty for a clear verdict.
     pub marks: Vec<ImageMark>,
-    /// The commitment to the remark and the comments of the marks.
+    /// The salted hash that refers to the reader's remark and to the comments on the marks.
     pub note: Option<Digest>,
     /// The viewing time reported by the reader's client, in milliseconds; 0 if unknown.
     pub viewing_ms: u64,
@@ -148,8 +149,8 @@ pub struct ImageReading {
     pub round: Round,
     /// The reader's assessment.
     pub report: ImageReport,
-    /// How long this was the analyst's current image, in milliseconds of log time. 0 for an arbitration or if the
-    /// review had been unassigned.
+    /// How long this was the analyst's current image, in milliseconds, measured by the log's timestamps. It is 0 for an
+    /// arbitration, or if the review was no longer assigned to the analyst.
     pub held_ms: u64,
     /// Whether the container's goods were still undeclared.
     pub undeclared: bool,

@@ -38,14 +38,15 @@ pub(crate) fn is_from_defective_file(evidence: &Evidence) -> bool {
         .any(|item| item.finding.code == FindingCode::ImageUnusable && item.finding.field == "file")
 }
 
-/// Returns whether an image is unusable because of a faulty file or faulty strips, rather than because of the load.
+/// Returns whether an image is unusable because of a faulty file or faulty strips (batches of image columns), rather
+/// than because of the load.
 pub(crate) fn is_defective(evidence: &Evidence) -> bool {
     let has_finding = |code: FindingCode| evidence.findings.iter().any(|item| item.finding.code == code);
-    let is_shielded = evidence
+    let is_inconclusive = evidence
         .final_step()
         .is_some_and(|step| step.ability == Ability::Shielded);
     is_from_defective_file(evidence)
-        || (is_shielded && has_finding(FindingCode::ImageUnusable) && !has_finding(FindingCode::NotPenetrated))
+        || (is_inconclusive && has_finding(FindingCode::ImageUnusable) && !has_finding(FindingCode::NotPenetrated))
 }
 
 pub(crate) fn xray_views<'a>(evidence: impl IntoIterator<Item = &'a Evidence>) -> Vec<(Modality, Digest)> {
@@ -53,14 +54,15 @@ pub(crate) fn xray_views<'a>(evidence: impl IntoIterator<Item = &'a Evidence>) -
     views.map(|item| (item.modality, item.digest)).collect()
 }
 
-/// Returns an image id that, unlike the digests of the stored files, is the same in every inspection that records the
-/// scan.
+/// Returns an image id that is the same in every inspection that records the scan. The digests of the stored files
+/// cannot serve as the id, because they differ between inspections.
 pub(crate) fn image_key(scan: &Scan) -> Digest {
     let files = scan.files.iter().filter(|file| file.kind == FileKind::Image);
-    let picture = (Vec::from_iter(files.map(|file| file.size)), scan.fingerprint);
-    let place = ((scan.position, scan.containers), scan.setup.order);
-    let mut identity = to_bytes(&(scan.id, (picture, place)));
-    // A low-contrast file can have the same size and fingerprint as its good replacement.
+    let sizes_and_fingerprint = (Vec::from_iter(files.map(|file| file.size)), scan.fingerprint);
+    let container_position = ((scan.position, scan.containers), scan.setup.order);
+    let mut identity = to_bytes(&(scan.id, (sizes_and_fingerprint, container_position)));
+    // A low-contrast file can have the same size and fingerprint as its good replacement, so an extra byte gives the
+    // defective file a different id.
     let is_file_defect =
         |finding: &Finding| finding.code == FindingCode::ScanUnreadable && finding.field.starts_with("file ");
     identity.extend((scan.origin.lane().is_some() && scan.findings.iter().any(is_file_defect)).then_some(1));
@@ -87,11 +89,11 @@ impl Inspection {
         };
         let current = self.images().find(|image| image.key == review.task.image);
         let views = current.as_ref().map_or(&review.task.views, |image| &image.views);
-        let latest = |view: &(Modality, Digest)| {
-            let mut of_pass = self.evidence.iter().filter(|record| Some(record.pass) == pass);
-            of_pass.rfind(|record| (record.evidence.modality, record.evidence.digest) == *view)
+        let latest_analysis = |view: &(Modality, Digest)| {
+            let mut pass_evidence = self.evidence.iter().filter(|record| Some(record.pass) == pass);
+            pass_evidence.rfind(|record| (record.evidence.modality, record.evidence.digest) == *view)
         };
-        views.iter().filter_map(latest).collect()
+        views.iter().filter_map(latest_analysis).collect()
     }
 
     /// Returns whether `readings` belong to a defective image that can be replaced (from cluster version 6).
@@ -107,7 +109,8 @@ impl Inspection {
     }
 
     pub(crate) fn shows_defective_image(&self, review: &ImageReview) -> bool {
-        // Only a lane record can replace an image, so reviews from earlier cluster versions are unaffected.
+        // Only a scan that a lane recorded under cluster version 6 or later can replace an image, so reviews from
+        // earlier versions are unaffected.
         self.scans.iter().any(|record| record.scan.is_lane_record())
             && review
                 .task
@@ -141,8 +144,9 @@ impl Inspection {
             .filter(|review| review.settled.is_none() && self.release_depends_on(review))
     }
 
-    /// Returns whether the release depends on this review. A drive-on review matters only if the container is selected
-    /// afterwards, because its image then serves as the required scan.
+    /// Returns whether the release depends on this review. A `DriveOn` review, which was opened for an already released
+    /// container, matters only if the container is selected afterwards, because its image then serves as the required
+    /// scan.
     pub(crate) fn release_depends_on(&self, review: &ImageReview) -> bool {
         let is_selected = || {
             self.targeting
@@ -174,31 +178,31 @@ impl Inspection {
     /// examination counts as follow-up, as does a clear rescan of an unreadable image.
     pub(crate) fn needs_follow_up(&self, verdict: ImageVerdict) -> bool {
         let is_followed_up = |review: &ImageReview| {
-            let settled = review.settled.map(|(entry, _)| entry);
-            let is_after_opening = |at: Timestamp| review.opened_at.millis_since(at) <= MAX_DEVICE_CLOCK_SKEW_MS;
+            let settled_entry = review.settled.map(|(entry, _)| entry);
+            let is_after_review_opened = |at: Timestamp| review.opened_at.millis_since(at) <= MAX_DEVICE_CLOCK_SKEW_MS;
             let mut examinations = self
                 .targeting
                 .examinations
                 .iter()
-                .filter(|one| one.examination.examined_at.is_none_or(is_after_opening));
+                .filter(|record| record.examination.examined_at.is_none_or(is_after_review_opened));
             let mut later = self.image_reviews.iter().filter(|other| other.id > review.id);
             let is_rescan = |other: &ImageReview| match other.task.source {
                 source if source == review.task.source => false,
                 ImageSource::Pass(_) => true,
                 ImageSource::Scan(id) => self.scan(id).is_some_and(|scan| self.flaw_of(scan).is_none()),
             };
-            examinations.any(|one| one.correction.is_none() && Some(one.entry) > settled)
+            examinations.any(|record| record.correction.is_none() && Some(record.entry) > settled_entry)
                 || (verdict == ImageVerdict::Unreadable
                     && later.any(|other| other.outcome == Some(ImageVerdict::Clear) && is_rescan(other)))
         };
-        let mut adverse = self.image_reviews.iter().filter(|one| one.is_adverse());
-        adverse.any(|one| one.outcome == Some(verdict) && !is_followed_up(one))
+        let mut adverse = self.image_reviews.iter().filter(|review| review.is_adverse());
+        adverse.any(|review| review.outcome == Some(verdict) && !is_followed_up(review))
     }
 
     /// Returns the images from completed passes and attached scans.
     pub(crate) fn images(&self) -> impl Iterator<Item = Image> {
-        let first_pass = self.second_look.as_ref().map(|rescan| rescan.after);
-        let passes = first_pass.into_iter().chain(self.pass_complete.then_some(self.passes));
+        let pass_before_rescan = self.second_look.as_ref().map(|rescan| rescan.after);
+        let passes = pass_before_rescan.into_iter().chain(self.pass_complete.then_some(self.passes));
         let scans = self.scans.iter().filter(|record| !record.detached);
         let pass_images = passes.filter_map(|pass| self.image_of_pass(pass));
         pass_images.chain(scans.filter_map(|scan| self.image_of_scan(scan)))
@@ -225,7 +229,7 @@ impl Inspection {
     }
 
     pub(crate) fn image_of_scan(&self, scan: &RecordedScan) -> Option<Image> {
-        let mut recorded = scan.evidence.iter().filter_map(|at| self.evidence.get(*at as usize));
+        let mut recorded = scan.evidence.iter().filter_map(|index| self.evidence.get(*index as usize));
         Some(Image {
             entry: recorded.find(|record| is_xray_view(&record.evidence))?.entry,
             source: ImageSource::Scan(scan.scan.id),

@@ -25,7 +25,7 @@ use crate::sensing::evidence::{Evidence, Modality};
 
 pub use crate::screening::adjudication::{Adjudication, Ruling};
 
-/// The time that an officer has to decide after the conclusion or any later evidence.
+/// The time allowed for an officer's decision, counted from the conclusion or from any later evidence.
 const DECISION_WINDOW_MS: u64 = 3600 * 1000;
 /// A decision is due at least this long before the container's departure.
 const DEPARTURE_LEAD_TIME_MS: u64 = 2 * 3600 * 1000;
@@ -35,7 +35,8 @@ const DEPARTURE_LEAD_TIME_MS: u64 = 2 * 3600 * 1000;
 pub enum Stage {
     /// Announced by a source system.
     Announced,
-    /// The manifest has been scored. The container is not due yet, or missed its call-up.
+    /// The manifest has been scored. The container is not ready to be called up to a lane yet, or did not come when it
+    /// was called.
     Profiled,
     /// Waiting for a lane.
     Queued,
@@ -53,7 +54,7 @@ pub enum Stage {
     Released,
     /// An officer must review the evidence.
     UnderReview,
-    /// Held for examination by the conclusion, or held by an officer.
+    /// Held, either because the conclusion calls for an examination or because an officer ordered it.
     Held,
     /// Seized by customs.
     Seized,
@@ -63,7 +64,8 @@ pub enum Stage {
     Withdrawn,
     /// Scanned on an observe-only lane. Its conclusion is a proposal, which neither releases nor holds it.
     Observed,
-    /// The visit was closed without a release. The container's next visit inherits the controls.
+    /// The visit was closed without a release. The container's next visit inherits its controls, such as a required
+    /// scan or examination.
     Closed,
 }
 
@@ -166,7 +168,8 @@ pub struct Inspection {
     pub due_at: Option<Timestamp>,
     /// The scheduling priority. 0 is normal; higher values go first.
     pub priority: u8,
-    /// The declared cargo, with personal fields sealed. Immutable, and shared between versions of the inspection.
+    /// The declared cargo, with personal fields replaced by salted hashes. Immutable, and shared between versions of
+    /// the inspection.
     pub manifest: PackedManifest,
     /// Findings about the container number, the documents and the visit's history.
     pub findings: Vec<Finding>,
@@ -189,7 +192,7 @@ pub struct Inspection {
     pub departed_at: Option<Timestamp>,
     /// The individual declarations if there are several, otherwise empty. `manifest` holds their combination.
     pub declarations: Vec<PackedManifest>,
-    /// The officers' reservation and any pending four-eyes ruling.
+    /// An officer's temporary lock on the case, and any ruling that awaits another officer.
     pub attention: RulingState,
     /// The rescan granted before the conclusion, if any.
     pub second_look: Option<GrantedRescan>,
@@ -207,6 +210,7 @@ pub struct Inspection {
     pub image_reviews: Vec<ImageReview>,
 }
 
+// The fields after `besides` are not part of this encoding.
 canonical!(struct Inspection {
     no, version, equipment, terminal, source, other_sources, announced_at, ready_at, due_at, priority, manifest,
     findings, stage, passes, pass_epoch, pass_complete, evidence, conclusion, adjudications, departed_at
@@ -216,18 +220,18 @@ impl Inspection {
     /// Returns the indices of the evidence used for a conclusion: the latest manifest evidence, the completed pass, and
     /// the pass before a rescan. Usable scans fill in missing modalities and replace evidence of lower quality.
     pub fn evidence_set(&self) -> Vec<u32> {
-        let manifest = self.manifest_evidence_index();
-        if let Some(set) = self.evidence_set_of_scans(manifest) {
+        let manifest_index = self.manifest_evidence_index();
+        if let Some(set) = self.evidence_set_of_scans(manifest_index) {
             return set;
         }
-        let first_pass = self.second_look.as_ref().map(|rescan| rescan.after);
+        let pass_before_rescan = self.second_look.as_ref().map(|rescan| rescan.after);
         let mut set: Vec<u32> = self
             .evidence
             .iter()
             .enumerate()
             .filter(|(index, recorded)| match recorded.pass {
-                PassNo(0) => manifest == Some(*index),
-                pass => (self.pass_complete && pass == self.passes) || first_pass == Some(pass),
+                PassNo(0) => manifest_index == Some(*index),
+                pass => (self.pass_complete && pass == self.passes) || pass_before_rescan == Some(pass),
             })
             .filter_map(|(index, _)| u32::try_from(index).ok())
             .collect();
@@ -243,17 +247,17 @@ impl Inspection {
                     .into_iter()
                     .filter(|item| item.modality == candidate.modality);
                 if existing.all(|item| supersedes(candidate, item)) {
-                    set.retain(|at| self.evidence[*at as usize].evidence.modality != candidate.modality);
+                    set.retain(|position| self.evidence[*position as usize].evidence.modality != candidate.modality);
                 }
             }
             return self.supplement_evidence_set(set, scans());
         };
-        set.retain(|at| !self.is_superseded(*at, &conclusion.evidence));
+        set.retain(|position| !self.is_superseded(*position, &conclusion.evidence));
         set.extend(
             conclusion
                 .evidence
                 .iter()
-                .filter(|at| self.evidence[**at as usize].pass >= FIRST_SCAN_PASS),
+                .filter(|position| self.evidence[**position as usize].pass >= FIRST_SCAN_PASS),
         );
         set.sort_unstable();
         set
@@ -262,14 +266,15 @@ impl Inspection {
     /// Returns whether `set` replaces the completed-pass evidence at `position` with evidence from a scan.
     fn is_superseded(&self, position: u32, set: &[u32]) -> bool {
         let original = &self.evidence[position as usize];
-        let first_pass = self.second_look.as_ref().map(|rescan| rescan.after);
-        let mut included = set.iter().filter_map(|at| self.evidence.get(*at as usize));
-        ((self.pass_complete && original.pass == self.passes) || first_pass == Some(original.pass))
+        let pass_before_rescan = self.second_look.as_ref().map(|rescan| rescan.after);
+        let mut included = set.iter().filter_map(|index| self.evidence.get(*index as usize));
+        ((self.pass_complete && original.pass == self.passes) || pass_before_rescan == Some(original.pass))
             && !set.contains(&position)
             && included.any(|item| item.pass >= FIRST_SCAN_PASS && item.evidence.modality == original.evidence.modality)
     }
 
-    fn evidence_set_of_scans(&self, manifest: Option<usize>) -> Option<Vec<u32>> {
+    /// Returns the evidence set of a container that has scan evidence but no completed lane pass, otherwise `None`.
+    fn evidence_set_of_scans(&self, manifest_index: Option<usize>) -> Option<Vec<u32>> {
         if self.scans.is_empty() || self.pass_complete || self.second_look.is_some() {
             return None;
         }
@@ -277,11 +282,11 @@ impl Inspection {
             Some(conclusion) => conclusion.evidence.clone(),
             None => self.usable_evidence(),
         };
-        set.retain(|at| self.evidence[*at as usize].pass >= FIRST_SCAN_PASS);
+        set.retain(|position| self.evidence[*position as usize].pass >= FIRST_SCAN_PASS);
         if set.is_empty() {
             return None;
         }
-        set.extend(manifest.and_then(|at| u32::try_from(at).ok()));
+        set.extend(manifest_index.and_then(|position| u32::try_from(position).ok()));
         set.sort_unstable();
         Some(set)
     }
@@ -306,8 +311,8 @@ impl Inspection {
         self.compute_verdict(FusionRule::UpToFirstStop, policy, evidence, now, drifting)
     }
 
-    /// Computes a policy's verdict on the evidence at the given indices. `drifting` lists the charts with an active
-    /// alarm.
+    /// Computes a policy's verdict on the evidence at the given indices. `drifting` lists the drift monitoring charts
+    /// that have an active alarm.
     pub fn compute_verdict(
         &self,
         rule: FusionRule,
@@ -318,10 +323,11 @@ impl Inspection {
     ) -> Verdict {
         let included = self.evidence_at(evidence);
         let mut verdict = rule.judge(&self.policy_for(policy), &self.as_fusion_case(&included, now, drifting));
-        // Findings from a superseded pass still apply, just as a scan's findings apply through its own verdict.
+        // Where a scan has replaced evidence from a lane pass, the findings of the replaced evidence still apply.
+        // Replaced scan evidence needs no such step, because each scan has its own verdict with its findings.
         let superseded = (0..)
             .zip(&self.evidence)
-            .filter(|(at, _)| self.is_superseded(*at, evidence));
+            .filter(|(position, _)| self.is_superseded(*position, evidence));
         for sample_finding in superseded.flat_map(|(_, item)| &item.evidence.findings) {
             let code = sample_finding.finding.code;
             if let Some(tier) = policy.tier_for_finding(code) {
@@ -331,14 +337,15 @@ impl Inspection {
         }
         let verdict = self.apply_release_gate(rule, self.with_outstanding_controls(verdict));
         match &self.conclusion {
-            // Recomputing a release from before cluster version 6 must not add these findings.
+            // Before cluster version 6, a container could be released despite a mandatory finding. Recomputing such a
+            // release must give the same verdict, so the findings are added only to other conclusions.
             Some(conclusion) if conclusion.verdict.tier > Tier::Release => self.with_mandatory_findings(verdict),
             _ => verdict,
         }
     }
 
-    /// Turns a release into a review if a called-up pass has a finding that needs an officer under every policy.
-    /// A scan has such findings in its own verdict.
+    /// Turns a release into a review if a lane pass has a mandatory finding: one that needs an officer under every
+    /// policy. Scans are skipped, because each scan's own verdict already includes such findings.
     pub(crate) fn with_mandatory_findings(&self, mut verdict: Verdict) -> Verdict {
         let pass_evidence = self.evidence.iter().filter(|item| item.pass < FIRST_SCAN_PASS);
         let mut codes = pass_evidence
@@ -353,8 +360,8 @@ impl Inspection {
         verdict
     }
 
-    /// The verdict of a policy on the evidence of a conclusion alone. Holds, selections and the wait for an analyst are left out,
-    /// because they would hide the difference between two policies.
+    /// Returns the verdict that `policy` would reach from only the evidence that `conclusion` used. Holds, selections
+    /// and the wait for an analyst are left out, because they would hide the difference between two policies.
     pub fn dry_run(&self, rule: FusionRule, policy: &Policy, conclusion: &Conclusion) -> Verdict {
         self.compute_verdict(rule, policy, &conclusion.evidence, conclusion.at, &[])
             .without_outstanding_controls()
@@ -417,8 +424,8 @@ impl Inspection {
         !is_settled && self.adjudications.is_empty()
     }
 
-    /// Returns whether this is an exercise that may be shown as such. An unmarked exercise looks like a real case until
-    /// it is decided, unless it would trigger a real radiation response.
+    /// Returns whether this is an exercise and officers may be told so. An unmarked exercise looks like a real case
+    /// until it is decided, unless it would trigger a real radiation response.
     pub fn is_disclosed_exercise(&self) -> bool {
         Exercise::from_findings(&self.findings)
             .is_some_and(|exercise| !(exercise.unmarked && self.is_undecided()) || self.radiation_alarm().is_some())
@@ -466,8 +473,8 @@ impl Inspection {
             .filter(|reservation| now < reservation.ends)
     }
 
-    /// Returns the deadline for an officer's ruling. There is no deadline between an officer's hold or referral and the
-    /// examination record.
+    /// Returns the deadline for an officer's ruling. After an officer has held the container or referred it for
+    /// examination, there is no deadline until the examination is recorded.
     pub fn ruling_deadline(&self) -> Option<Timestamp> {
         let targeting = &self.targeting;
         let referral = Ground::Referral(Channel::Examination);

@@ -1,5 +1,5 @@
-//! The one instruction that a terminal has to follow for a container. [`Ledger::instruction`](crate::ledger::Ledger::instruction)
-//! derives it from the release gate.
+//! The single instruction that a terminal has to follow for a container.
+//! [`Ledger::instruction`](crate::ledger::Ledger::instruction) derives it from the release gate.
 
 use crate::base::id::LaneId;
 

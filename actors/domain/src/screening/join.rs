@@ -1,7 +1,7 @@
 //! Matches a device's records to vehicles, by licence plate or else by capture time and order.
 //!
-//! The result depends only on the records and sightings, not on when they arrived. Any record may be lost, and a device may report one
-//! vehicle twice, so a record is assigned only if no other assignment is possible.
+//! The result depends only on the records and sightings, not on when they arrived. Any record may be lost, and a device
+//! may report one vehicle twice, so a record is assigned to a vehicle only if no other assignment is possible.
 
 use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
 
@@ -66,18 +66,19 @@ impl Vehicle<'_> {
     }
 }
 
-/// Groups sightings into vehicles, in order of passing. The containers of one record share a trailer, and several devices may see one
-/// container.
+/// Groups sightings into vehicles, in order of passing. Two sightings are of the same vehicle if they come from one
+/// record (containers that share a trailer), or if they show the same container at about the same time (seen by several
+/// devices).
 pub(crate) fn group_into_vehicles(mut sightings: Vec<Sighting<'_>>, window_ms: u64) -> Vec<Vehicle<'_>> {
     sightings.sort_by_key(|sighting| (sighting.at, sighting.visit));
     let mut vehicles: Vec<Vehicle<'_>> = Vec::new();
     for new in sightings {
-        let is_same = |known: &Sighting<'_>| {
+        let is_same_vehicle = |known: &Sighting<'_>| {
             (known.record.is_some() && known.record == new.record)
                 || (known.visit == new.visit && new.at.millis_since(known.at) <= 2 * window_ms)
         };
-        let same = vehicles.extract_if(.., |vehicle| vehicle.0.iter().any(is_same));
-        let mut merged = Vec::from_iter(same.flat_map(|vehicle| vehicle.0).chain([new]));
+        let matching_vehicles = vehicles.extract_if(.., |vehicle| vehicle.0.iter().any(is_same_vehicle));
+        let mut merged = Vec::from_iter(matching_vehicles.flat_map(|vehicle| vehicle.0).chain([new]));
         merged.sort_by_key(|sighting| (sighting.at, sighting.visit));
         vehicles.push(Vehicle(merged));
     }
@@ -85,8 +86,10 @@ pub(crate) fn group_into_vehicles(mut sightings: Vec<Sighting<'_>>, window_ms: u
     vehicles
 }
 
-/// Returns the failed camera reads that must show a vehicle missing from `vehicles`. Each of the others repeats a read,
-/// or pairs with a nearby vehicle that its camera has not read. `failed_reads` is in ascending order of time.
+/// Returns the failed camera reads that must show a vehicle missing from `vehicles`.
+///
+/// A failed read is explained, and so left out, if it duplicates another read by the same camera, or if a known vehicle
+/// passed at about that time and that camera has no read of it yet. `failed_reads` is in ascending order of time.
 pub(crate) fn unexplained_reads<'a>(
     failed_reads: &[Sighting<'a>],
     vehicles: &[Vehicle<'a>],
@@ -115,8 +118,8 @@ pub(crate) fn unexplained_reads<'a>(
 /// Matches a record to a vehicle by licence plate. Returns `None` unless exactly one vehicle has the plate.
 ///
 /// A matching plate doubles the time window. Outside that window the truck may have returned with another container, so
-/// the match is `Unknown`. A mismatch proves nothing: cameras misread plates, and tractor and trailer have different
-/// ones.
+/// the match is `Unknown`. A different plate proves nothing: cameras misread plates, and tractor and trailer have
+/// different ones.
 pub(crate) fn match_by_plate(
     at: Timestamp,
     vehicles: &[Vehicle<'_>],
@@ -140,6 +143,7 @@ pub(crate) fn match_by_time(
     let candidates = Vec::from_iter(records.iter().enumerate().filter_map(|(record, &at)| {
         let is_near = |vehicle: &Vehicle<'_>| vehicle.is_near(at, tolerance.window_ms);
         let first = vehicles.iter().position(is_near)?;
+        // Production builds use the last argument of `mutant!`. The one before it is a bug for mutation tests.
         let last = mutant!(JoinTakesFirstCandidate, first, vehicles.iter().rposition(is_near)?);
         Some(Candidates {
             record,
@@ -165,17 +169,19 @@ pub(crate) fn match_by_time(
     results
 }
 
-/// Removes the candidates that would require vehicles to overtake. None if the records need more vehicles than there are.
+/// Removes the candidates that would require vehicles to overtake each other. Returns `None` if the records need more
+/// vehicles than there are.
 fn narrow_by_order(group: &[Candidates], duplicate_window_ms: u64) -> Option<Vec<Candidates>> {
-    let vehicles_apart =
+    // 0 if a record may duplicate the previous record, and 1 if it must belong to a later vehicle.
+    let min_vehicle_gap =
         |later: usize| usize::from(group[later].at.millis_since(group[later - 1].at) >= duplicate_window_ms);
     let mut narrowed = group.to_vec();
     for later in 1..group.len() {
-        let earliest = narrowed[later - 1].first + vehicles_apart(later);
+        let earliest = narrowed[later - 1].first + min_vehicle_gap(later);
         narrowed[later].first = narrowed[later].first.max(earliest);
     }
     for later in (1..group.len()).rev() {
-        let latest = narrowed[later].last.checked_sub(vehicles_apart(later))?;
+        let latest = narrowed[later].last.checked_sub(min_vehicle_gap(later))?;
         narrowed[later - 1].last = narrowed[later - 1].last.min(latest);
     }
     narrowed

@@ -13,27 +13,28 @@ use crate::sensing::evidence::Modality;
 /// A visit's outstanding scanning work. Empty before cluster version 6.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct LaneWork {
-    /// The lane that the scheduler advised, and when. Cleared by a record from that lane or by a call-up.
+    /// The lane that the scheduler advised, and when. Reset when that lane delivers a scan record, or when the
+    /// container is called up to a lane.
     pub(crate) advised_lane: Option<(LaneId, Timestamp)>,
     /// The log entry and time of an officer's rescan order. Cleared when the rescan completes or officers release or
     /// seize the container.
     pub(crate) rescan_order: Option<(EntryNo, Timestamp)>,
     pub(crate) completion: Option<Arc<EvidenceCompletion>>,
-    /// Set when a new scan record invalidates a pending ruling. Only another ruling can then release the container
-    /// (invariant P15).
+    /// Set when a new scan record invalidates a pending ruling. Only another ruling can then release the container.
     pub(crate) needs_ruling: bool,
 }
 
 canonical!(struct LaneWork { advised_lane, rescan_order, completion, needs_ruling });
 
-/// The result of scoring late evidence or a rescan. The original conclusion is unchanged (invariant P2).
+/// The result of scoring late evidence or a rescan. The original conclusion is unchanged, because an inspection is
+/// concluded at most once.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct EvidenceCompletion {
     /// Positions in [`Inspection::evidence`].
     pub(crate) evidence: Vec<u32>,
-    /// The worst tier of the completions since the last ruling, so that further rescans cannot lower it.
+    /// The most severe tier among all such results since the last ruling, so that further rescans cannot lower it.
     pub(crate) tier: Tier,
-    /// The number of rulings made before this completion.
+    /// The number of rulings made before this result.
     pub(crate) prior_ruling_count: u32,
 }
 
@@ -68,6 +69,7 @@ impl Inspection {
         self.conclusion.as_ref().is_some_and(|conclusion| {
             let reasons = conclusion.verdict.without_outstanding_controls().reasons;
             reasons.iter().all(|reason| match reason {
+                // The required evidence exists but is inconclusive.
                 Reason::NotSeen { modality, .. } => {
                     let mut used = self.evidence_at(&conclusion.evidence).into_iter();
                     used.any(|evidence| evidence.modality == *modality && self.is_defective_image(evidence.digest))

@@ -72,7 +72,7 @@ pub struct Coefficient {
 
 canonical!(struct Coefficient { modality, permille });
 
-/// The prior and tier thresholds of a threat family, as odds in milli-decibans.
+/// The prior and tier thresholds of a threat family, as log odds in milli-decibans (10,000 log10 of the odds).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FamilyRule {
     /// The family.
@@ -235,11 +235,12 @@ pub struct Policy {
     pub sensor_kinds: Vec<SensorKind>,
     /// The threat families that the port defines, each a [`ThreatFamily::Custom`].
     pub custom_families: Vec<FamilyRule>,
-    /// Overrides the default responses to document differences. Sorted by kind.
+    /// Overrides the default responses when a new report differs from earlier documents. Sorted by kind of difference.
     pub differences: Vec<(Difference, Response)>,
     /// Selects the images that an analyst must read. `None` disables image review.
     pub image_review: Option<ImageReviewPolicy>,
-    /// Overrides for exposure limits and marker vapours. Unlisted gases use the defaults.
+    /// Overrides for exposure limits and for marker vapours (gases that indicate a threat). Unlisted gases use the
+    /// defaults.
     pub gases: Vec<GasRule>,
 }
 
@@ -262,7 +263,7 @@ impl Policy {
             return Version::V6;
         }
         let modalities = self.referenced_modalities().map(|(_, modality)| modality);
-        let newest = modalities.map(Modality::min_version).max().unwrap_or(Version::V1);
+        let modality_version = modalities.map(Modality::min_version).max().unwrap_or(Version::V1);
         if self.image_review.as_ref().is_some_and(|section| section.drive_on)
             || self.gases.iter().any(GasRule::needs_version_6)
         {
@@ -270,11 +271,11 @@ impl Policy {
         } else if !self.differences.is_empty() || self.image_review.is_some() || !self.gases.is_empty() {
             return Version::V5;
         } else if !self.sections().is_empty() {
-            return newest.max(Version::V3);
+            return modality_version.max(Version::V3);
         }
         match self.two_officers.is_empty() && self.image_model.is_none() && self.look_again.is_none() {
-            true => newest,
-            false => newest.max(Version::V2),
+            true => modality_version,
+            false => modality_version.max(Version::V2),
         }
     }
 
@@ -305,22 +306,22 @@ impl Policy {
     /// Converts a score to a probability in millionths, interpolating linearly between calibration points and clamping
     /// outside them. Without a calibration table, treats the score as exact log odds.
     pub fn probability_ppm(&self, score: i32) -> u32 {
-        let odds = identity_calibration();
+        let default_points = identity_calibration();
         let points: &[CalibrationPoint] = if self.calibration.is_empty() {
-            &odds
+            &default_points
         } else {
             &self.calibration
         };
-        let after = points.partition_point(|point| point.score <= score);
-        match (after.checked_sub(1).and_then(|i| points.get(i)), points.get(after)) {
+        let next_index = points.partition_point(|point| point.score <= score);
+        match (next_index.checked_sub(1).and_then(|i| points.get(i)), points.get(next_index)) {
             (None, None) => 0,
             (Some(last), None) => last.ppm,
             (None, Some(first)) => first.ppm,
-            (Some(a), Some(b)) => {
-                let span = i64::from(b.score) - i64::from(a.score);
-                let rise = i64::from(b.ppm) - i64::from(a.ppm);
-                let offset = i64::from(score) - i64::from(a.score);
-                let ppm = i64::from(a.ppm) + rise * offset / span.max(1);
+            (Some(lower), Some(upper)) => {
+                let span = i64::from(upper.score) - i64::from(lower.score);
+                let rise = i64::from(upper.ppm) - i64::from(lower.ppm);
+                let offset = i64::from(score) - i64::from(lower.score);
+                let ppm = i64::from(lower.ppm) + rise * offset / span.max(1);
                 u32::try_from(ppm).unwrap_or(0)
             }
         }
@@ -346,9 +347,10 @@ impl Policy {
         if let Some(selection) = &mut self.selection {
             selection.passive.sort_unstable();
         }
-        if let Some(watch) = &mut self.watch {
-            watch.weights.sort_by_key(|entry| entry.modality);
-            watch.shares.sort_by_key(|entry| entry.share);
+        if let Some(drift_baseline) = &mut self.watch {
+            drift_baseline.weights.sort_by_key(|entry| entry.modality);
+            // The baseline rates, sorted by outcome category.
+            drift_baseline.shares.sort_by_key(|entry| entry.share);
         }
         self
     }
@@ -431,8 +433,9 @@ impl Policy {
                 .to_vec(),
             stopping: EarlyStopping {
                 least_samples: 5,
-                // Exceeds the gap between prior and review threshold for the nuclear and undeclared families, so an
-                // early release needs favourable evidence from the radiation portal, weighbridge and camera.
+                // For the nuclear and undeclared families, the prior is less than this margin below the review
+                // threshold. An early release therefore needs favourable evidence from the radiation portal,
+                // weighbridge and camera.
                 release_margin: 14_000,
                 exam_margin: 6_000,
             },

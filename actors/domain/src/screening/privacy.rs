@@ -1,4 +1,5 @@
-//! Retention of personal data. The data itself is in the personal data store, and the log has commitments to it.
+//! Retention of personal data. The data itself is in the personal data store, and the log has only commitments (salted
+//! hashes) that refer to it.
 
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, InspectionNo};
@@ -24,7 +25,7 @@ pub struct PrivacyRetention {
 canonical!(struct PrivacyRetention { days, found_days });
 
 impl Default for PrivacyRetention {
-    /// Three years and ten years.
+    /// Three years for an ordinary inspection, and ten years after a find or seizure.
     fn default() -> Self {
         Self {
             days: 1096,

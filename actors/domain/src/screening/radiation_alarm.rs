@@ -23,6 +23,7 @@ impl Inspection {
         if self.conclusion.is_none() && self.scans.is_empty() {
             return None;
         }
+        // Detached scans turned out to show another container, so they are ignored.
         let verdicts = self.conclusion.iter().map(|item| &item.verdict);
         let mut reasons = verdicts
             .chain(
@@ -38,10 +39,11 @@ impl Inspection {
             .iter()
             .filter(|item| !is_detached(item.pass))
             .map(|recorded| &recorded.evidence);
-        let portal = evidence.filter(|item| item.modality == Modality::Radiation);
-        let findings = portal.flat_map(|item| &item.findings).map(|entry| &entry.finding);
-        let nearby = self.scans.iter().filter(|item| item.scan.is_notice());
-        let findings = findings.chain(nearby.flat_map(|item| &item.scan.findings));
+        let portal_evidence = evidence.filter(|item| item.modality == Modality::Radiation);
+        let findings = portal_evidence.flat_map(|item| &item.findings).map(|entry| &entry.finding);
+        // A notice refers to an unidentified alarm or scan that may belong to this container.
+        let notices = self.scans.iter().filter(|item| item.scan.is_notice());
+        let findings = findings.chain(notices.flat_map(|item| &item.scan.findings));
         let has_finding = |code| findings.clone().any(|finding| finding.code == code);
         let is_nuclear = |reason: &Reason| {
             matches!(

@@ -1,4 +1,5 @@
-//! Reports about a container other than its declarations, and queries over all of a visit's documents (invariant P22).
+//! Reports about a container other than its declarations, and queries over all of a visit's documents. Reports are
+//! stored so that nothing a sender submits is discarded.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,7 +14,7 @@ use crate::screening::inspection::Inspection;
 /// The kind of event that a report describes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReportKind {
-    /// A plan, order, manifest or declaration that changes no declaration.
+    /// A plan, order, manifest or declaration that leaves the inspection's stored declarations unchanged.
     Document,
     /// A document that was replaced by a different document, rather than revised by its sender.
     Displaced,
@@ -81,9 +82,11 @@ pub struct Report {
     pub kind: ReportKind,
     /// The terminal that the report was submitted for.
     pub terminal: TerminalId,
-    /// The reported data. The time of the move is in the routing details. Parties are sealed in the log.
+    /// The reported data. The time of the move is in the routing details. In the log, the parties' details are replaced
+    /// by salted hashes.
     pub content: PackedManifest,
-    /// The gate or vessel of an exit, the other port, or the reason code of a refusal. Contains no personal data.
+    /// Depends on `kind`: the gate or vessel for an exit, the port for `Elsewhere`, or the reason code for `Refused`.
+    /// Contains no personal data.
     pub remark: String,
 }
 
@@ -162,7 +165,7 @@ impl Inspection {
 
     /// Returns whether a known move is at least as recent as the move that `document` reports.
     pub(crate) fn has_moved_since(&self, document: &PackedManifest) -> bool {
-        let mut times = self.accepted_documents().filter_map(|one| one.routing.details.moved_at);
+        let mut times = self.accepted_documents().filter_map(|accepted| accepted.routing.details.moved_at);
         document
             .routing
             .details
@@ -170,10 +173,10 @@ impl Inspection {
             .is_some_and(|moved_at| times.any(|known| moved_at <= known))
     }
 
-    /// Returns the documents that can exist only from cluster version 5. Recomputing an older selection therefore never
-    /// includes them.
+    /// Returns the declarations that have routing details, followed by the contents of the reports. Such documents
+    /// exist only from cluster version 5, so they never affect the recomputation of an older selection.
     pub(crate) fn detailed_documents(&self) -> impl Iterator<Item = &PackedManifest> {
-        let declarations = self.individual_declarations().iter().filter(|one| one.has_details());
+        let declarations = self.individual_declarations().iter().filter(|declaration| declaration.has_details());
         declarations.chain(self.report_contents())
     }
 
@@ -186,13 +189,13 @@ impl Inspection {
     /// Returns the latest refusal that has not been followed by an accepted document of the same format.
     pub(crate) fn unresolved_refusal(&self) -> Option<&Report> {
         let format = |report: &Report| report.content.document.as_ref().map(|entry| entry.format.clone());
-        let mut accepted = BTreeSet::new();
+        let mut accepted_formats = BTreeSet::new();
         let mut latest_first = self.reports.iter().rev().map(|entry| &*entry.report);
         latest_first.find(|report| match (report.kind, format(report)) {
-            (ReportKind::Refused, None) => accepted.is_empty(),
-            (ReportKind::Refused, format) => !accepted.contains(&format),
+            (ReportKind::Refused, None) => accepted_formats.is_empty(),
+            (ReportKind::Refused, format) => !accepted_formats.contains(&format),
             (ReportKind::Document | ReportKind::Discharge | ReportKind::GateIn, format) => {
-                accepted.insert(format);
+                accepted_formats.insert(format);
                 false
             }
             _ => false,

@@ -1,8 +1,9 @@
-//! Rescans: the step between releasing a container and referring it to an officer.
+//! Automatic rescans, for containers that are too doubtful to release at once but may not need an officer.
 //!
-//! A view from another direction often resolves what the first scan left doubtful or could not see. The policy sets the rescan's
-//! modality and the odds from which it is worth the time. The engine proposes a rescan, the ledger grants it, and the container
-//! is called up again. The evidence of both scans is fused. In a port without a suitable lane, the first scan decides alone.
+//! A view from another direction often resolves what the first scan left doubtful or could not see. The policy sets the
+//! rescan's modality and the minimum threat odds at which a rescan is worth the time. The engine proposes a rescan, the
+//! ledger grants it, and the container is called up again. The evidence of both scans is fused. In a port without a
+//! suitable lane, the first scan decides alone.
 
 use crate::base::codec::canonical;
 use crate::base::id::{EntryNo, PassNo, Timestamp};
@@ -34,7 +35,7 @@ canonical!(struct GrantedRescan { with, after, verdict, at, ends, entry });
 /// Returns the rescan to run before concluding, or `None` if it would be uninformative or not worth the time. Another
 /// view cannot resolve mismatched documents, a wrong number or a drifting detector.
 pub fn recommend_rescan(policy: &Policy, case: &FusionCase<'_>, verdict: &Verdict) -> Option<RescanPolicy> {
-    let rescan = policy.look_again?;
+    let rescan_policy = policy.look_again?;
     let scanned = case
         .evidence
         .iter()
@@ -42,13 +43,14 @@ pub fn recommend_rescan(policy: &Policy, case: &FusionCase<'_>, verdict: &Verdic
     let rescan_helps = |reason: &Reason| match reason {
         // A rescan uses a built-in sensor, which provides no evidence for a custom family.
         Reason::Score { family, tier, .. } => *tier == Tier::Review && family.custom_name().is_none(),
-        Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } => *modality == rescan.makes_up_for,
+        Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } => *modality == rescan_policy.makes_up_for,
         Reason::NothingAgainst => true,
         Reason::Stale { .. } | Reason::Found { .. } | Reason::PassesExhausted { .. } | Reason::Drifting { .. } => false,
     };
-    let doubtful = verdict.tier > Tier::Release || verdict.scores.0.iter().any(|score| *score >= rescan.from);
-    (scanned && doubtful && !rescan.has_rescan_in(case.evidence) && verdict.reasons.iter().all(rescan_helps))
-        .then_some(rescan)
+    let trigger_score = rescan_policy.from;
+    let doubtful = verdict.tier > Tier::Release || verdict.scores.0.iter().any(|score| *score >= trigger_score);
+    (scanned && doubtful && !rescan_policy.has_rescan_in(case.evidence) && verdict.reasons.iter().all(rescan_helps))
+        .then_some(rescan_policy)
 }
 
 // Former names, kept for compatibility with earlier releases.

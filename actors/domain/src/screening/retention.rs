@@ -23,8 +23,8 @@ pub const FREE_PERCENT_MAX: u8 = 50;
 /// The maximum number of inspections whose readings one log entry deletes.
 pub const DELETION_BATCH_MAX: usize = 1000;
 
-/// Grace period after departure, in milliseconds of log time. Enquiries are likely during this period, so readings are
-/// not deleted to free space.
+/// Grace period after departure, in milliseconds, measured by the log's timestamps. Enquiries are likely during this
+/// period, so readings are not deleted to free space.
 pub const DELETION_GRACE_MS: u64 = 3600 * 1000;
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
@@ -55,13 +55,14 @@ impl Fate {
         let left_unreleased = closed
             .findings
             .iter()
-            .any(|one| one.code == FindingCode::LeftUnreleased);
-        let held = closed.adjudications.iter().any(|one| one.ruling == Ruling::Hold);
-        // A seizure is always the last ruling. An earlier `Seize` may have been overruled by a third officer.
+            .any(|finding| finding.code == FindingCode::LeftUnreleased);
+        let held = closed.adjudications.iter().any(|adjudication| adjudication.ruling == Ruling::Hold);
+        // Only the last ruling shows whether the container was seized, because an earlier `Seize` may have been
+        // overruled by a third officer.
         let seized = closed
             .adjudications
             .last()
-            .is_some_and(|one| one.ruling == Ruling::Seize);
+            .is_some_and(|adjudication| adjudication.ruling == Ruling::Seize);
         let flagged_by_engine = closed
             .conclusion
             .as_ref()
@@ -70,11 +71,11 @@ impl Fate {
             || closed
                 .scans
                 .iter()
-                .any(|one| one.verdict.tier == Tier::Exam || one.suspicion > Tier::Release);
+                .any(|scan| scan.verdict.tier == Tier::Exam || scan.suspicion > Tier::Release);
         let flagged_by_analyst = closed
             .image_reviews
             .iter()
-            .any(|one| one.outcome > Some(ImageVerdict::Clear));
+            .any(|review| review.outcome > Some(ImageVerdict::Clear));
         let closed_unannounced =
             closed.visit.closure.as_deref() == Some(&crate::screening::visit::Closure::Unannounced);
         match () {
@@ -118,8 +119,8 @@ pub struct Retention {
     pub held: Option<u32>,
     /// Like `released`, for seized containers.
     pub seized: Option<u32>,
-    /// Percentage of each disk to keep free. Below it, readings are deleted early, oldest first: those of released
-    /// containers, then those of held containers, but never those of seized containers.
+    /// Percentage of each disk to keep free. If less is free, readings are deleted early, oldest first: those of
+    /// released containers, then those of held containers, but never those of seized containers.
     pub free_percent: Option<u8>,
     /// Whether readings are archived before they are deleted from the nodes' disks. The archive has its own retention
     /// settings.

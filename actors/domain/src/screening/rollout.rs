@@ -1,5 +1,5 @@
-//! Phased rollout: a candidate policy runs in shadow, then as a canary, and must meet the port's requirements before it
-//! is activated.
+//! Phased rollout of a candidate policy. It first runs in shadow, where its verdicts are only compared, and then as a
+//! canary, where it decides a share of the containers. It must meet the port's requirements before it is activated.
 
 mod band;
 mod comparison;
@@ -34,7 +34,8 @@ pub struct Canary {
 canonical!(struct Canary { share_ppm, lanes, band });
 
 impl Canary {
-    /// Returns whether the container's pass is complete and the canary started at entry `run` samples it.
+    /// Returns whether the container's pass is complete and the container falls in the canary's random sample. `run` is
+    /// the log entry that started the canary.
     ///
     /// Sampling hashes the digests of the signed readings. These do not exist before the scan, so an announcement's
     /// number, time or text cannot be chosen to steer the result. An auditor can recompute it from the log.
@@ -77,7 +78,8 @@ pub struct Requirements {
 
 canonical!(struct Requirements { evaluation, shadow_ms, shadow_containers, second_approver, fairness_containers });
 
-/// The result of comparing a candidate's holds in shadow between groups of containers.
+/// The result of checking whether a candidate policy, while in shadow, would hold some groups of containers
+/// disproportionately often.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FairnessCheck {
     /// The number of containers that the candidate had assessed in shadow.
@@ -197,7 +199,8 @@ impl Inspection {
         case
     }
 
-    /// Returns the pass number of the scan in the evidence set whose readings `evidence` interprets.
+    /// Finds the scan evidence in the evidence set that has the same readings as `evidence`, and returns its pass
+    /// number.
     fn scan_pass_with_readings_of(&self, evidence: &Evidence) -> Option<PassNo> {
         let included = self.evidence_set().into_iter().map(|at| &self.evidence[at as usize]);
         let mut same_readings = included.filter(|recorded| recorded.evidence.readings == evidence.readings);

@@ -10,7 +10,7 @@ use crate::screening::adjudication::{Adjudication, Ruling};
 
 pub use crate::screening::policy::four_eyes::FourEyesRule;
 
-/// A ruling that awaits another officer expires after one shift, in milliseconds.
+/// How long a ruling may await another officer before it expires, in milliseconds: one shift.
 pub const PENDING_RULING_TTL_MS: u64 = 8 * 3600 * 1000;
 
 /// The maximum duration of a reservation, in milliseconds.

@@ -1,4 +1,5 @@
-//! The scans of one visit: which of them can satisfy its selection, and which raise a suspicion.
+//! The scans of one container visit. Determines which scans can satisfy the visit's selection (count as the scan that
+//! the container was selected for), and which raise a suspicion that an officer must clear.
 
 use std::sync::Arc;
 
@@ -19,9 +20,11 @@ pub const FIRST_SCAN_PASS: PassNo = PassNo(1001);
 /// The maximum time by which a scan may precede the arrival or ready time, in milliseconds. Allows for delays in
 /// reports and scanner links.
 pub(crate) const MAX_SCAN_LEAD_MS: u64 = 36 * 3600 * 1000;
-/// The stricter limit before an export's gate-in, because the load can be changed until then.
+/// Like `MAX_SCAN_LEAD_MS`, for a scan made before an export's gate-in. It is stricter because the load can be changed
+/// until the gate-in.
 const MAX_EXPORT_SCAN_LEAD_MS: u64 = 6 * 3600 * 1000;
-/// The largest score increase still attributed to the same load, in milli-decibans (a doubling of the odds).
+/// A new scan of an unchanged load may score this much higher through noise alone, in milli-decibans (a doubling of the
+/// odds).
 const SCORE_NOISE: i32 = 3_000;
 /// These findings need an officer under every policy.
 pub(super) const ALWAYS_SUSPICIOUS: [FindingCode; 5] = [
@@ -79,7 +82,7 @@ pub struct RecordedScan {
     pub copy_of: Option<InspectionNo>,
     /// The scan was found to belong to another container.
     pub detached: bool,
-    /// An officer has referred the container for a scan since its capture.
+    /// This scan was captured before an officer requested a new scan.
     pub(crate) before_referral: bool,
     /// The suspicion that no officer has cleared; [`Tier::Release`] for none.
     pub suspicion: Tier,
@@ -158,7 +161,7 @@ pub(crate) fn judge_scan(policy: &Policy, scan: &Scan, case: &FusionCase<'_>, is
     let measured = case.evidence.iter().filter(|evidence| evidence.modality.is_measured());
     let evidence_findings = measured
         .flat_map(|evidence| &evidence.findings)
-        .map(|noted| &noted.finding);
+        .map(|sample_finding| &sample_finding.finding);
     let codes: Vec<FindingCode> = evidence_findings
         .chain(&scan.findings)
         .map(|finding| finding.code)
@@ -191,15 +194,16 @@ pub(super) fn rank_reasons(verdict: &mut Verdict) {
     verdict.tier = verdict.reasons[0].tier();
 }
 
-/// Returns whether scan evidence replaces the same sensor's evidence from a called-up pass. The scan must be clearer,
-/// and nothing that the pass detected may be lost.
+/// Returns whether scan evidence replaces the same sensor's evidence from a scheduled pass through a lane. The scan
+/// must be clearer, and nothing that the pass detected may be lost.
 pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
     let (Some(new), Some(old)) = (scan.final_step(), pass.final_step()) else {
         return false;
     };
     let is_preserved = |code: FindingCode| {
-        !code.is_about_the_container() || scan.findings.iter().any(|noted| noted.finding.code == code)
+        !code.is_about_the_container() || scan.findings.iter().any(|sample_finding| sample_finding.finding.code == code)
     };
+    // `ability` is the quality of the observation, and lower is better.
     new.ability < old.ability
         && old
             .weights
@@ -208,7 +212,7 @@ pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
             .zip(new.weights.0)
             .all(|(old, new)| old <= new.max(0))
         && pass.gases.is_empty()
-        && pass.findings.iter().all(|noted| is_preserved(noted.finding.code))
+        && pass.findings.iter().all(|sample_finding| is_preserved(sample_finding.finding.code))
 }
 
 impl Scan {
@@ -257,7 +261,8 @@ impl Inspection {
         self.is_unannounced() && !self.equipment.findings().is_empty()
     }
 
-    /// Returns whether the container is profiled but neither in a pass nor decided. It may have been called up.
+    /// Returns whether the manifest has been scored, but the container is neither in a pass nor decided. It may have
+    /// been called up to a lane.
     pub fn is_before_pass(&self) -> bool {
         matches!(self.stage, Stage::Profiled | Stage::Queued | Stage::Assigned { .. })
     }
@@ -289,25 +294,25 @@ impl Inspection {
     pub(crate) fn suspicion_beyond_examination(&self, evidence: &[Evidence], verdict: &Verdict) -> Tier {
         let mut codes = evidence
             .iter()
-            .flat_map(|one| &one.findings)
-            .map(|noted| noted.finding.code);
+            .flat_map(|source| &source.findings)
+            .map(|sample_finding| sample_finding.finding.code);
         let has_gamma_finding =
             codes.any(|code| matches!(code, FindingCode::GammaAlarm | FindingCode::GammaUnexplained));
-        let examination = self.targeting.examinations.iter().rfind(|one| one.correction.is_none());
+        let examination = self.targeting.examinations.iter().rfind(|record| record.correction.is_none());
         let Some(examination) = examination.filter(|_| !has_gamma_finding) else {
             return verdict.tier;
         };
         let scan_verdicts = self
             .scans
             .iter()
-            .filter(|one| !one.detached)
-            .map(|one| (one.entry, &one.verdict));
-        let earlier = scan_verdicts.chain(self.conclusion.iter().map(|one| (one.entry, &one.verdict)));
-        let known = earlier
+            .filter(|scan| !scan.detached)
+            .map(|scan| (scan.entry, &scan.verdict));
+        let earlier = scan_verdicts.chain(self.conclusion.iter().map(|conclusion| (conclusion.entry, &conclusion.verdict)));
+        let known_reasons = earlier
             .filter(|(entry, _)| *entry < examination.entry)
             .flat_map(|(_, verdict)| &verdict.reasons);
         let is_known = |new: &Reason| {
-            known.clone().any(|old| match (old, new) {
+            known_reasons.clone().any(|old| match (old, new) {
                 (
                     Reason::Score { family, score, .. },
                     Reason::Score {
@@ -333,20 +338,20 @@ impl Inspection {
 
     /// Returns the highest uncleared suspicion from scans and image reviews, or [`Tier::Release`] if there is none.
     pub fn suspicion(&self) -> Tier {
-        let suspicions = self.scans.iter().map(|one| one.suspicion);
-        let has_adverse_review = self.image_reviews.iter().any(|one| one.is_adverse());
+        let suspicions = self.scans.iter().map(|scan| scan.suspicion);
+        let has_adverse_review = self.image_reviews.iter().any(|review| review.is_adverse());
         suspicions
             .chain(has_adverse_review.then_some(Tier::Review))
             .max()
             .unwrap_or(Tier::Release)
     }
 
-    /// Returns whether some scans need review, solely because they were uploaded.
+    /// Returns whether at least one scan needs review, and the only reason in each case is that a person uploaded it.
     pub fn has_only_clean_uploads_open(&self) -> bool {
-        let mut open = self.scans.iter().filter(|one| one.suspicion > Tier::Release).peekable();
+        let mut open = self.scans.iter().filter(|scan| scan.suspicion > Tier::Release).peekable();
         open.peek().is_some()
             && open.all(RecordedScan::is_clean_upload)
-            && !self.image_reviews.iter().any(|one| one.is_adverse())
+            && !self.image_reviews.iter().any(|review| review.is_adverse())
     }
 
     /// Returns a scan's sensor evidence, excluding the manifest's.
@@ -356,17 +361,18 @@ impl Inspection {
         evidence
     }
 
-    /// Returns whether a scan raises no suspicion but has a shielded sensor, which could not see the whole load.
+    /// Returns whether a scan raises no suspicion but one of its sensors could not see the whole load.
     pub fn is_inconclusive(&self, scan: &RecordedScan) -> bool {
-        let mut totals = self.scan_evidence(scan).into_iter().filter_map(Evidence::final_step);
-        scan.verdict.tier == Tier::Release && totals.any(|step| step.ability == Ability::Shielded)
+        let mut final_steps = self.scan_evidence(scan).into_iter().filter_map(Evidence::final_step);
+        scan.verdict.tier == Tier::Release && final_steps.any(|step| step.ability == Ability::Shielded)
     }
 
-    /// Returns the earliest scan with the same image, so that resubmitting an image cannot refresh its date. A
-    /// requested rescan shows the same load and is expected to be similar, so it matches only if it is an exact copy.
+    /// Returns the earliest scan with the same image, so that resubmitting an image cannot make it look recent. A
+    /// rescan that an officer requested shows the same load, so it is expected to resemble the earlier scans. It counts
+    /// as a resubmission only if it is an exact copy.
     fn first_submission<'a>(&'a self, recorded: &'a RecordedScan) -> &'a RecordedScan {
         let may_be_rescan = self.awaits_rescan() || self.visit.lane_work.completion.is_some();
-        let sizes = |record: &'a RecordedScan| {
+        let file_sizes = |record: &'a RecordedScan| {
             record
                 .scan
                 .files
@@ -374,15 +380,15 @@ impl Inspection {
                 .filter(|file| !file.kind.is_personal())
                 .map(|file| file.size)
         };
-        let is_exact = |other: &'a RecordedScan| {
-            other.scan.fingerprint == recorded.scan.fingerprint && sizes(other).eq(sizes(recorded))
+        let is_exact_copy = |other: &'a RecordedScan| {
+            other.scan.fingerprint == recorded.scan.fingerprint && file_sizes(other).eq(file_sizes(recorded))
         };
         let similar = self
             .scans
             .iter()
             .filter(|other| other.scan.has_same_image_as(&recorded.scan));
-        let same = similar.filter(|other| !(may_be_rescan && other.before_referral) || is_exact(other));
-        same.min_by_key(|other| other.scan.captured_at).unwrap_or(recorded)
+        let same_image = similar.filter(|other| !(may_be_rescan && other.before_referral) || is_exact_copy(other));
+        same_image.min_by_key(|other| other.scan.captured_at).unwrap_or(recorded)
     }
 
     /// Returns the reason why a scan cannot satisfy this visit's selection, if any.
@@ -490,14 +496,14 @@ impl Inspection {
         self.scans.iter().filter(contributes)
     }
 
-    /// Returns whether the conclusion, or the evidence that later completed it, uses `scan`.
+    /// Returns whether the conclusion, or the later scoring of late evidence or a rescan, uses `scan`.
     pub fn conclusion_uses_scan(&self, scan: &RecordedScan) -> bool {
-        let completed = self.visit.lane_work.completion.iter().flat_map(|one| &one.evidence);
-        let mut used = self.conclusion.iter().flat_map(|one| &one.evidence).chain(completed);
+        let late_evidence = self.visit.lane_work.completion.iter().flat_map(|completion| &completion.evidence);
+        let mut used = self.conclusion.iter().flat_map(|conclusion| &conclusion.evidence).chain(late_evidence);
         used.any(|index| {
             self.evidence
                 .get(*index as usize)
-                .is_some_and(|one| one.pass == scan.pass)
+                .is_some_and(|recorded| recorded.pass == scan.pass)
         })
     }
 
@@ -525,16 +531,16 @@ impl Inspection {
         if self.scans.is_empty() || !is_pending {
             return None;
         }
-        let current = self.current_manifest_evidence()?.digest;
+        let current_manifest = self.current_manifest_evidence()?.digest;
         self.scans.iter().find(|recorded| {
             let is_readable = recorded.scan.can_satisfy_selection() && !self.scan_evidence(recorded).is_empty();
             let is_eligible = !recorded.detached && (!is_in_pass || recorded.scan.origin.lane().is_some());
-            is_readable && is_eligible && (recorded.manifest != Some(current) || self.may_be_trailer_excess(recorded))
+            is_readable && is_eligible && (recorded.manifest != Some(current_manifest) || self.may_be_trailer_excess(recorded))
         })
     }
 
-    /// Returns whether a single-container weighing shows excess mass, and the same lane later recorded a second
-    /// container on the trailer.
+    /// Returns whether excess mass may be due to a second container on the trailer: `recorded` is an overweight
+    /// weighing attributed to one container, and the same lane later recorded two containers.
     pub(crate) fn may_be_trailer_excess(&self, recorded: &RecordedScan) -> bool {
         let shows_trailer = |other: &RecordedScan| {
             other.scan.containers == 2
@@ -548,7 +554,7 @@ impl Inspection {
         recorded.scan.containers == 1
             && self.scans.iter().any(shows_trailer)
             && matches!(self.scan_evidence(recorded)[..], [only] if only.modality == Modality::Weighbridge
-                && only.findings.iter().any(|noted| noted.finding.code == FindingCode::MassOverDeclared))
+                && only.findings.iter().any(|sample_finding| sample_finding.finding.code == FindingCode::MassOverDeclared))
     }
 
     /// Returns the most suspicious scan (the latest, on a tie) if it explains the case better than the conclusion.
@@ -570,15 +576,15 @@ impl Inspection {
             let awaits_lane = (self.is_waiting() || self.stage.lane().is_some()) && !self.is_unannounced();
             return (scan.verdict.tier > Tier::Release || !(awaits_lane || scan.evidence.is_empty())).then_some(scan);
         };
-        let concluded = conclusion.verdict.without_outstanding_controls().tier;
-        let is_open = scan.suspicion > Tier::Release && !self.conclusion_uses_scan(scan);
-        (scan.verdict.tier > concluded || (is_open && scan.verdict.tier == concluded)).then_some(scan)
+        let conclusion_tier = conclusion.verdict.without_outstanding_controls().tier;
+        let has_separate_suspicion = scan.suspicion > Tier::Release && !self.conclusion_uses_scan(scan);
+        (scan.verdict.tier > conclusion_tier || (has_separate_suspicion && scan.verdict.tier == conclusion_tier)).then_some(scan)
     }
 
     /// Returns the policy used to explain the case: that of the leading scan, or else of the conclusion.
     pub fn explained_policy(&self) -> Option<&Digest> {
-        let concluded = self.conclusion.as_ref().map(|one| &one.policy);
-        self.leading_scan().map(|scan| &scan.policy).or(concluded)
+        let conclusion_policy = self.conclusion.as_ref().map(|conclusion| &conclusion.policy);
+        self.leading_scan().map(|scan| &scan.policy).or(conclusion_policy)
     }
 
     /// Returns the tier of the conclusion, or of a more suspicious scan.
@@ -590,36 +596,36 @@ impl Inspection {
         let flagged_by_analyst = self
             .image_reviews
             .iter()
-            .any(|one| one.outcome > Some(ImageVerdict::Clear));
+            .any(|review| review.outcome > Some(ImageVerdict::Clear));
         // Neither waiting for an analyst nor an early exit accepted by an officer counts as a recommendation to stop
         // the container.
-        let is_settled = |one: Blocker| one == Blocker::UnreleasedExit && !self.adjudications.is_empty();
+        let is_accepted_exit = |blocker: Blocker| blocker == Blocker::UnreleasedExit && !self.adjudications.is_empty();
         let only_awaited_analyst = !self.image_reviews.is_empty()
-            && self.adjudications.iter().all(|one| one.ruling == Ruling::Release)
+            && self.adjudications.iter().all(|adjudication| adjudication.ruling == Ruling::Release)
             && self
                 .blocker_counts()
-                .all(|(one, _)| one == Blocker::ImageReview || is_settled(one));
-        let completed = self.visit.lane_work.completion.as_ref().map(|one| one.tier);
-        let concluded = self
+                .all(|(blocker, _)| blocker == Blocker::ImageReview || is_accepted_exit(blocker));
+        let late_evidence_tier = self.visit.lane_work.completion.as_ref().map(|completion| completion.tier);
+        let conclusion_tier = self
             .conclusion
             .as_ref()
-            .filter(|_| completed.is_none() || !self.was_held_only_for_missing_evidence())
-            .map(|one| match only_awaited_analyst && one.verdict.is_held_only_by_gate() {
+            .filter(|_| late_evidence_tier.is_none() || !self.was_held_only_for_missing_evidence())
+            .map(|conclusion| match only_awaited_analyst && conclusion.verdict.is_held_only_by_gate() {
                 true => Tier::Release,
-                false => one.verdict.tier,
+                false => conclusion.verdict.tier,
             });
         scan_tier
-            .max(concluded)
-            .max(completed)
+            .max(conclusion_tier)
+            .max(late_evidence_tier)
             .max(flagged_by_analyst.then_some(Tier::Review))
     }
 
     /// Returns the sensors that the next scan requires and that no usable scan covers.
     pub fn missing_sensors(&self, policy: &Policy) -> Vec<Modality> {
         let available = self.evidence_at(&self.usable_evidence());
-        let mut needs = self.required_modalities(policy);
-        needs.retain(|need| need.is_measured() && available.iter().all(|evidence| evidence.modality != *need));
-        needs
+        let mut missing = self.required_modalities(policy);
+        missing.retain(|sensor| sensor.is_measured() && available.iter().all(|evidence| evidence.modality != *sensor));
+        missing
     }
 }
 

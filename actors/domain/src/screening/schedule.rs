@@ -4,7 +4,8 @@
 //! `ready time + longest wait`. Each goes to the capable lane with the earliest expected finish, with a penalty for
 //! sensors that the container does not need. Only the next container on each lane with a free slot is committed.
 //!
-//! Committing late avoids reassignments when conditions change, and the ageing cap prevents starvation.
+//! Committing late avoids reassignments when conditions change, and treating a container as due after the longest wait
+//! prevents starvation.
 
 use crate::base::id::{CommandNo, Epoch, InspectionNo, LaneId, Timestamp};
 use crate::sensing::evidence::Modality;
@@ -33,13 +34,13 @@ pub struct CandidateLane {
     pub lane: LaneId,
     /// The lane actor's epoch. The assignment is valid only while it is unchanged.
     pub epoch: Epoch,
-    /// The modalities currently available.
+    /// The modalities that the lane can currently measure.
     pub can: Vec<Modality>,
     /// When the lane is expected to be free.
     pub free_at: Timestamp,
     /// The mean pass duration, in seconds.
     pub pass_s: u32,
-    /// Whether the lane's call-up slot is empty.
+    /// Whether a container can be called up to the lane. A lane has one slot for its next container.
     pub slot_free: bool,
 }
 
@@ -55,8 +56,8 @@ pub struct PlannerConfig {
 }
 
 impl Default for PlannerConfig {
-    /// In simulation (8 lanes, three seeds), these ageing and penalty values keep both lateness and the longest wait
-    /// low.
+    /// In simulation (8 lanes, three seeds), these values for the longest wait and the penalty keep both lateness and
+    /// the worst observed wait low.
     fn default() -> Self {
         Self {
             longest_wait_ms: 3_600_000,
@@ -84,12 +85,12 @@ pub fn plan(
     now: Timestamp,
     waiting: &[WaitingContainer],
     lanes: &[CandidateLane],
-    rules: &PlannerConfig,
+    config: &PlannerConfig,
 ) -> Vec<Assignment> {
     let shortest_pass_ms = lanes.iter().map(pass_ms).min().unwrap_or(0);
     let mut order: Vec<&WaitingContainer> = waiting.iter().collect();
     order.sort_by_key(|container| {
-        let wait_deadline = container.ready_at.plus_millis(rules.longest_wait_ms);
+        let wait_deadline = container.ready_at.plus_millis(config.longest_wait_ms);
         let due = container.due_at.map_or(wait_deadline, |due| {
             Timestamp(due.0.saturating_sub(shortest_pass_ms)).min(wait_deadline)
         });
@@ -98,18 +99,19 @@ pub fn plan(
 
     let mut free_at: Vec<Timestamp> = lanes.iter().map(|lane| lane.free_at.max(now)).collect();
     let mut slot_free: Vec<bool> = lanes.iter().map(|lane| lane.slot_free).collect();
+    let penalty_per_modality_ms = config.spare_ability_ms;
     let mut plan = Vec::new();
-    for container in order.into_iter().take(rules.horizon) {
+    for container in order.into_iter().take(config.horizon) {
         let best = lanes
             .iter()
             .enumerate()
             .filter(|(_, lane)| container.needs.iter().all(|need| lane.can.contains(need)))
             .map(|(index, lane)| {
-                let done = free_at[index].plus_millis(pass_ms(lane));
+                let finish_at = free_at[index].plus_millis(pass_ms(lane));
                 let unneeded_modalities =
                     u64::try_from(lane.can.len().saturating_sub(container.needs.len())).unwrap_or(0);
                 (
-                    done.plus_millis(unneeded_modalities * rules.spare_ability_ms),
+                    finish_at.plus_millis(unneeded_modalities * penalty_per_modality_ms),
                     lane.lane,
                     index,
                 )

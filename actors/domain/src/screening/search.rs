@@ -66,7 +66,7 @@ impl Disposition {
     }
 }
 
-/// A search query. All non-empty conditions must match. Conditions on goods may match different goods items.
+/// A search query. All non-empty conditions must match. The conditions on goods need not all match the same goods item.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Query {
     /// Any part of the container number: at least [`Self::MIN_CONTAINER_FRAGMENT_LEN`] ASCII letters and digits.
@@ -127,20 +127,20 @@ pub fn threats(case: &Inspection) -> BTreeSet<String> {
         .examinations
         .last()
         .into_iter()
-        .flat_map(|one| &one.examination.finds);
+        .flat_map(|record| &record.examination.finds);
     let families = suspected
         .chain(finds.map(|find| find.family))
         .map(|family| family.name().to_owned());
     let findings = case
         .evidence
         .iter()
-        .flat_map(|one| &one.evidence.findings)
-        .map(|noted| &noted.finding);
+        .flat_map(|recorded| &recorded.evidence.findings)
+        .map(|sample_finding| &sample_finding.finding);
     let substances = findings
         .clone()
-        .filter(|one| matches!(one.code, FindingCode::SubstanceFound | FindingCode::NqrLineFound));
+        .filter(|finding| matches!(finding.code, FindingCode::SubstanceFound | FindingCode::NqrLineFound));
     families
-        .chain(substances.map(|one| one.field.clone()))
+        .chain(substances.map(|finding| finding.field.clone()))
         .chain(parse_nuclides(findings))
         .collect()
 }
@@ -148,11 +148,11 @@ pub fn threats(case: &Inspection) -> BTreeSet<String> {
 /// Returns the officers who ruled on, examined or annotated the case, or have it on hold.
 pub fn officers(case: &Inspection) -> impl Iterator<Item = &Principal> {
     let targeting = &case.targeting;
-    let ruled = case.adjudications.iter().map(|one| &one.by);
-    ruled
-        .chain(targeting.examinations.iter().map(|one| &one.by))
-        .chain(targeting.notes.iter().map(|one| &one.by))
-        .chain(targeting.hold.iter().map(|one| &one.by))
+    let ruling_officers = case.adjudications.iter().map(|record| &record.by);
+    ruling_officers
+        .chain(targeting.examinations.iter().map(|record| &record.by))
+        .chain(targeting.notes.iter().map(|record| &record.by))
+        .chain(targeting.hold.iter().map(|record| &record.by))
 }
 
 /// Returns the reasons why a case is in the backlog: its release blockers, plus `threat:FAMILY`, `evidence` (missing or
@@ -178,12 +178,12 @@ pub fn backlog_reasons(case: &Inspection, blockers: &[Blocker]) -> BTreeSet<Stri
 }
 
 fn reasons(case: &Inspection) -> impl Iterator<Item = Reason> {
-    let scans = case.scans.iter().filter(|one| !one.detached).map(|one| &one.verdict);
-    let verdicts = case.conclusion.iter().map(|one| &one.verdict).chain(scans);
-    verdicts.flat_map(|one| {
-        // Missing evidence is expected after an early stop.
-        let reasons = one.without_outstanding_controls().reasons.into_iter();
-        reasons.filter(move |reason| !(one.stopped && matches!(reason, Reason::Missing { .. })))
+    let scans = case.scans.iter().filter(|scan| !scan.detached).map(|scan| &scan.verdict);
+    let verdicts = case.conclusion.iter().map(|conclusion| &conclusion.verdict).chain(scans);
+    verdicts.flat_map(|verdict| {
+        // Missing evidence is expected if the lane stopped the pass early.
+        let reasons = verdict.without_outstanding_controls().reasons.into_iter();
+        reasons.filter(move |reason| !(verdict.stopped && matches!(reason, Reason::Missing { .. })))
     })
 }
 

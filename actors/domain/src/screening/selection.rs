@@ -1,4 +1,4 @@
-//! Selection: which controls a container gets, why, and with what probability.
+//! Selection: which controls (document check, scan or examination) a container gets, why, and with what probability.
 
 mod budget;
 pub mod draw;
@@ -21,7 +21,7 @@ pub const HITS_MAX: usize = 64;
 /// A container's strictest control. Variants are ordered by increasing strictness.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Channel {
-    /// Release on documents, after the passive checks.
+    /// Release based on the documents and on the passive sensors, which measure every container.
     Release,
     /// An officer checks the documents.
     DocumentCheck,
@@ -102,13 +102,14 @@ pub struct ListHit {
     pub list: ListName,
     /// The digest of the list's files.
     pub version: Digest,
-    /// The commitment to the record of the matched value and list entry.
+    /// The salted hash that refers to the stored record of the matched value and list entry.
     pub record: Digest,
     /// The similarity, in thousandths.
     pub score: u32,
     /// The version of the matcher.
     pub matcher: u32,
-    /// An identifier matched exactly, which leads to a scan and a review. A name leads to a review only.
+    /// True if an identifier matched exactly, which leads to a scan and a review. False for a name match, which leads
+    /// only to a review.
     pub exact: bool,
 }
 
@@ -141,8 +142,8 @@ pub enum Ground {
     Referral(Channel),
     /// Carried over from this earlier, withdrawn announcement.
     Carried(InspectionNo),
-    /// This partner could not be queried. Requires no control. Unlike all other grounds, it can be removed, once the
-    /// check succeeds.
+    /// The watch list of this partner agency could not be queried. This ground requires no control. It is the only
+    /// ground that can be removed, which happens when the query succeeds.
     NotChecked(ListName),
 }
 
@@ -159,7 +160,7 @@ pub enum BudgetCategory {
     Random,
     /// Among the highest risks: the rest of the budget.
     Risk,
-    /// On top of the budget.
+    /// Required regardless of the budget, and not counted against it.
     Mandatory,
 }
 
@@ -178,9 +179,9 @@ pub struct Selection {
     pub history: TraderHistory,
     /// The random draw; `None` if the policy scans every container.
     pub draw: Option<Draw>,
-    /// The probability of a scan before the draw, in millionths.
+    /// The probability of being selected for a scan, as it stood before the random draw, in millionths.
     pub scan_ppm: u32,
-    /// The probability of being selected for an examination before the draw, in millionths.
+    /// The probability of being selected for an examination, as it stood before the random draw, in millionths.
     pub examine_ppm: u32,
     /// The policy that was active at the latest change.
     pub policy: Digest,
@@ -255,7 +256,8 @@ impl Selection {
     }
 }
 
-/// The inputs of a selection that are computed outside the ledger, because they need names or the secret key.
+/// The inputs of a selection that are computed outside the ledger, because they need the parties' names or the secret
+/// key of the random draw.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct SelectionInputs {
     /// The proof of the draw, if the container needs one.
@@ -272,7 +274,8 @@ pub struct SelectionInputs {
 
 canonical!(struct SelectionInputs { proof, history, hits, unscreened, unchecked });
 
-/// An officer's order that a container must not leave. It belongs to the container number, so it outlasts a withdrawal.
+/// An officer's order that a container must not leave. It belongs to the container number, so it stays in force if the
+/// announcement is withdrawn.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Hold {
     /// The officer.
@@ -281,7 +284,7 @@ pub struct Hold {
     pub at: Timestamp,
     /// The log entry that placed it.
     pub entry: EntryNo,
-    /// The commitment to the officer's note.
+    /// The salted hash that refers to the officer's note.
     pub note: Digest,
 }
 

@@ -1,4 +1,7 @@
-//! Private matching between agencies: the watch lists that this cluster shares, and the partners whose lists it checks against.
+//! Private matching between agencies: the watch lists that this cluster shares, and the partners whose lists it checks
+//! against.
+//!
+//! A *share* is one watch list that one partner agency is allowed to query.
 
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, ListName, Principal, Timestamp};
@@ -25,7 +28,8 @@ pub struct ShareTerms {
     pub quota: u32,
     /// The public key.
     pub key: ShareKey,
-    /// The commitment to the record from which all secret keys of the share are derived.
+    /// The commitment (salted hash) that refers to the stored record from which all secret keys of the share are
+    /// derived.
     pub secret: Digest,
 }
 
@@ -40,16 +44,16 @@ pub struct SharedList {
     pub rotations: u32,
     /// The start of the last UTC day with a query.
     pub day: Timestamp,
-    /// Identifiers charged on that day.
+    /// The number of queried identifiers counted against the quota on `day`.
     pub used: u32,
-    /// Identifiers charged since the share was granted.
+    /// The number of queried identifiers counted since the share was granted.
     pub total: u64,
 }
 
 canonical!(struct SharedList { terms, rotations, day, used, total });
 
 impl SharedList {
-    /// Identifiers charged on the day of `now`.
+    /// Returns the number of identifiers counted against the quota on the day of `now`.
     pub fn used_at(&self, now: Timestamp) -> u32 {
         if DailyCounts::for_day(now).start > self.day {
             0
@@ -93,7 +97,8 @@ canonical!(struct Change { name, kind, reason });
 pub enum ChangeKind {
     /// Creates a share or changes its quota. An existing share retains its keys and usage.
     Grant(ShareTerms),
-    /// Replaces the OPRF key of a share. The pinned key is unchanged.
+    /// Replaces a share's key for the oblivious pseudorandom function (OPRF). The public key that the partner pinned is
+    /// unchanged.
     Rotate,
     /// Ends a share.
     Revoke,

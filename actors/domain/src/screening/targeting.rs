@@ -1,7 +1,8 @@
 //! Conditions of targeting rules: typed expressions over a container's declared data.
 //!
-//! The `portcullis-rules` crate compiles a subset of CEL into a [`Condition`]. This module holds everything that must give
-//! the same result on every node: the type rules, the canonical encoding and the evaluation.
+//! The `portcullis-rules` crate compiles a subset of the Common Expression Language (CEL) into a [`Condition`]. This
+//! module holds everything that must give the same result on every node: the type rules, the canonical encoding and the
+//! evaluation.
 
 mod encoding;
 mod evaluate;

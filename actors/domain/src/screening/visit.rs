@@ -105,7 +105,7 @@ pub struct Stop {
     pub by: Principal,
     /// When the stop was placed.
     pub at: Timestamp,
-    /// The commitment to the reason.
+    /// The salted hash that refers to the stored reason.
     pub note: Digest,
 }
 
@@ -131,7 +131,8 @@ pub enum Cause {
     Find(InspectionNo),
     /// A watch list.
     List(ListName),
-    /// The notice of an unidentified scan, by its id. Only the ledger removes it, from cluster version 6.
+    /// A notice, given by its id, that an unidentified scan may show the container. Only the ledger itself withdraws
+    /// this cause, from cluster version 6.
     Scan(Digest),
 }
 
@@ -187,14 +188,15 @@ pub enum IdentityCheck {
 
 canonical!(enum IdentityCheck { 1 => NotReported, 2 => Passed, 3 => Failed });
 
-/// The status of the NQR check of unloaded goods.
+/// The status of the nuclear quadrupole resonance (NQR) check of unloaded goods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NqrStatus {
     /// An officer ordered the check.
     Ordered,
-    /// A package showed no threat's spectral line, and at least one threat has a detection limit.
+    /// A package showed no spectral line of any threat substance, and the measurement established a detection limit for
+    /// at least one of them.
     NoAlarm,
-    /// No threat was found or ruled out.
+    /// No threat was found, but none could be ruled out.
     Inconclusive,
     /// A package showed a threat's spectral line that the declared goods do not explain.
     Alarm,
@@ -221,7 +223,7 @@ impl NqrStatus {
 /// The parties that took a container through the gate.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Collector {
-    /// The haulier, driver and vehicle plate. They are sealed in the log.
+    /// The haulier, driver and vehicle plate. The log has only salted hashes of them.
     pub parties: Vec<Party>,
     /// The gate's identity check.
     pub identity_check: IdentityCheck,
@@ -255,8 +257,8 @@ pub enum Closure {
     Unannounced,
     /// A scan opened the visit without an announcement, and was later reassigned to another container.
     Identified,
-    /// The container left before its release, and that exit counts as its departure. If the container is not cleared,
-    /// two officers settled the exit during a recovery. Requires cluster version 6.
+    /// The container left before its release, and that exit counts as its departure. Either the container was cleared
+    /// afterwards, or two officers settled the exit during a cluster recovery. Requires cluster version 6.
     LeftEarly,
 }
 
@@ -301,7 +303,7 @@ impl Visit {
     /// Returns the permit if it is in use or has not expired at `now`.
     pub fn valid_permit(&self, now: Timestamp) -> Option<&Permit> {
         let permit = self.permit.as_deref();
-        permit.filter(|one| one.left_at.is_some() || now.millis_since(one.at) <= PERMIT_VALID_MS)
+        permit.filter(|permit| permit.left_at.is_some() || now.millis_since(permit.at) <= PERMIT_VALID_MS)
     }
 
     /// Returns whether the container has left under a permit and not yet arrived.

@@ -1,4 +1,5 @@
-//! Device-side fencing of barrier orders. Stale orders and orders for another container must not move the barrier.
+//! Lets a device validate the orders that open or close a lane's barrier. Stale orders and orders for another container
+//! must not move the barrier.
 
 use thiserror::Error;
 

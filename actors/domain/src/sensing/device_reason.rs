@@ -96,8 +96,8 @@ device_reasons! {
 impl DeviceReason {
     /// Returns the finding to record for the container in the lane when a reading is rejected for this reason.
     ///
-    /// A stray reading alone is not suspicious: working sensors retransmit after a connection failure, and may still be
-    /// sending readings of an aborted pass.
+    /// A stray reading (a repeat, or one for another container or pass) alone is not suspicious: working sensors
+    /// retransmit after a connection failure, and may still be sending readings of an aborted pass.
     pub fn finding(&self) -> Option<FindingCode> {
         match self {
             Self::SignatureInvalid

@@ -105,7 +105,7 @@ pub enum Ability {
     Clear,
     /// The measurement had limitations, which are recorded as findings.
     Degraded,
-    /// The load could not be observed. This is not a negative result.
+    /// The load could not be observed. The result is inconclusive, and does not mean that there is no threat.
     Shielded,
 }
 
@@ -135,8 +135,8 @@ pub struct Weights(pub [i32; 6]);
 
 canonical!(newtype Weights);
 
-/// The maximum weight magnitude of a single source, in milli-decibans. No sensor model is reliable at a likelihood
-/// ratio of 10,000,000.
+/// The maximum weight magnitude of a single source, in milli-decibans. It equals a likelihood ratio of 10,000,000,
+/// which is more certainty than any sensor model can justify.
 pub const WEIGHT_LIMIT: i32 = 70_000;
 
 impl Weights {
@@ -170,7 +170,7 @@ pub struct Step {
 
 canonical!(struct Step { sample, ability, weights });
 
-/// The maximum number of steps per evidence item. With eight sources, a leaf stays far below 64 KiB.
+/// The maximum number of steps per evidence item. With eight sources, a log entry stays far below 64 KiB.
 pub const STEPS_MAX: usize = 240;
 /// The maximum number of findings per evidence item.
 pub const EVIDENCE_FINDINGS_MAX: usize = 64;

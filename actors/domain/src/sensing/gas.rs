@@ -9,9 +9,10 @@ use crate::sensing::custom::{CUSTOM_NAME_MAX, CustomName, Score};
 
 /// The maximum number of gases per measurement or policy.
 pub const GASES_MAX: usize = 64;
-/// The interpreter named by evidence that holds gas concentrations.
+/// The value of `Evidence::interpreter` for evidence that holds gas concentrations.
 pub const GAS_INTERPRETER: &str = "gas-concentrations";
-/// One ppm by volume. Concentrations are stored as scores in ppm, so policies calibrate them like any other score.
+/// One ppm by volume as a raw [`Score`], which counts millionths. Concentrations are stored as scores in ppm, so
+/// policies calibrate them like any other score.
 pub(crate) const PPM: i64 = 1_000_000;
 /// The concentration of a pure gas.
 pub(crate) const PURE_GAS: Score = Score(1_000_000 * PPM);
@@ -151,8 +152,8 @@ impl GasReading {
     }
 
     pub(crate) fn exceeds_maximum(&self) -> bool {
-        let both = self.detected().zip(self.gas.max_safe_concentration());
-        both.is_some_and(|(value, maximum)| value > maximum || (self.over_range && value == maximum))
+        let value_and_maximum = self.detected().zip(self.gas.max_safe_concentration());
+        value_and_maximum.is_some_and(|(value, maximum)| value > maximum || (self.over_range && value == maximum))
     }
 
     /// Returns the more hazardous of two readings of the same gas, or the more sensitive if neither detected it.
@@ -161,7 +162,8 @@ impl GasReading {
         let sign = if self.gas.limit_is_minimum() { -1 } else { 1 };
         let mut worse = std::cmp::max_by_key(self, other, |reading| {
             let value = reading.detected().map_or(0, |value| value.0);
-            // Excess oxygen ranks highest, because it is the only hazard independent of the policy.
+            // Excess oxygen ranks highest, because it is the only hazard whose limit is fixed. Whether any other
+            // reading is hazardous depends on the policy.
             (
                 reading.exceeds_maximum().then_some(value),
                 sign * value,

@@ -19,7 +19,7 @@ const CUSTOM_PREFIX: &str = "custom:";
 pub enum DeviceKind {
     /// A sensor of the given modality.
     Sensor(Modality),
-    /// Controls the lane: shows the call-up, reports the truck, moves the barrier.
+    /// Controls the lane: shows which container is called up next, reports the truck, and moves the barrier.
     Controller,
 }
 
@@ -29,7 +29,7 @@ impl DeviceKind {
     /// The keywords of all built-in kinds: the controller, then the sensors in modality order.
     pub const KEYWORDS: [&'static str; Modality::ALL.len()] = {
         let mut words = [CONTROLLER; Modality::ALL.len()];
-        // Index 0 is the manifest modality, which has no sensor.
+        // Index 0 is the manifest modality, which has no sensor, so that slot keeps the controller's keyword.
         let mut at = 1;
         while at < words.len() {
             words[at] = Modality::ALL[at].as_str();
@@ -97,7 +97,8 @@ pub struct LaneSpec {
     pub terminal: TerminalId,
     /// The lane's devices.
     pub devices: Vec<DeviceSpec>,
-    /// The nodes wired to the lane's hardware, which placement prefers; empty for no preference.
+    /// The nodes wired to the lane's hardware. The cluster prefers to run the lane on one of them. Empty for no
+    /// preference.
     pub nodes: Vec<NodeId>,
     /// The scheduler's initial estimate of the pass duration, in seconds of the port's clock.
     pub usual_pass_s: u32,
@@ -174,8 +175,8 @@ pub struct Lane {
     pub next: Option<InspectionNo>,
     /// The container being scanned.
     pub current: Option<InspectionNo>,
-    /// The log entry of the lane's last change. Call-ups carry this entry, whereas barrier orders carry the
-    /// conclusion's entry.
+    /// The log entry of the lane's last change. A message that calls up a container carries this entry number. A
+    /// barrier order instead carries the entry number of the container's conclusion.
     pub entry: EntryNo,
 }
 

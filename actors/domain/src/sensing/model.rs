@@ -18,7 +18,8 @@ const SIMULATED_NAME_MARKERS: [&str; 3] = [
     " images of simulated lanes,",
     " simulated exports",
 ];
-/// Marks the detail of `DECLARATION_WEIGHED` if the model was trained on simulated data. It is part of the log format.
+/// This text appears in the detail of a `DECLARATION_WEIGHED` finding if the model that scored the declaration was
+/// trained on simulated data. It is part of the log format.
 pub const SIMULATED_MODEL_MARKER: &str = " by simulated trade";
 
 /// Whether a model of this name was trained on simulated data.

@@ -27,7 +27,7 @@ pub use trace::{
 };
 pub use validation::{CAPTURE_SKEW_MAX_MS, CaptureTimeBounds, CurrentPass, ReadingRejection, SendingDevice};
 
-/// The domain separation prefix that is hashed before a reading's body for signing.
+/// The domain separation prefix for signatures. It is prepended to a reading's body before hashing.
 pub const SIGNING_CONTEXT: &[u8] = b"portcullis.reading.v1\0";
 
 /// A reading with its device's signature. All readings of one sensor in one pass are stored as a canonically encoded
@@ -164,7 +164,7 @@ impl ReadingContent {
 pub struct ScoreReading {
     /// None if the sensor could not measure.
     pub score: Option<Score>,
-    /// The quality of the measurement; [`Ability::Shielded`] without a score.
+    /// The quality of the measurement; [`Ability::Shielded`] (inconclusive) if there is no score.
     pub ability: Ability,
 }
 
@@ -305,7 +305,7 @@ pub struct SourceDocument {
     pub findings: Vec<Finding>,
 }
 
-/// The maximum number of complex samples per NQR reading, including the reference.
+/// The maximum number of complex samples per NQR reading, including the noise samples in `NqrWaveform::reference`.
 pub const NQR_SAMPLES_MAX: usize = 65_536;
 /// The maximum number of field values per magnetic profile, across all sensors.
 pub const MAGNETIC_VALUES_MAX: usize = 65_536;
@@ -338,8 +338,8 @@ pub struct NqrWaveform {
     pub quality_factor: u32,
     /// Quality factor of the empty coil.
     pub quality_factor_empty: u32,
-    /// Calibration: the first echo's amplitude at the receiver input, in picovolts, for one mole of nuclei of one site
-    /// at the empty coil's least sensitive position.
+    /// Calibration: the first echo's amplitude at the receiver input, in picovolts. It applies to one mole of nuclei
+    /// that occupy the same site in the crystal, placed where the empty coil is least sensitive.
     pub picovolts_per_mole: u32,
     /// The concatenated echo windows.
     pub echo_train: Vec<Iq>,

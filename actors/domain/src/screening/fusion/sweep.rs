@@ -1,8 +1,10 @@
-//! Incremental, sample-by-sample scoring. Used throughout a pass and again for its verdict.
+//! Computes the fused score of each threat family incrementally, sample by sample. Used while a container passes
+//! through a lane, and again for the verdict on that pass.
 //!
-//! Each source has a cursor into its steps. A source is rescored only when it has a new step, or when another source of
-//! its modality reports for the first time. The sums are then adjusted by the difference. The scores are bit-identical
-//! to those of [`super::contributions`].
+//! Each source (a sensor or the manifest) reports a list of steps, and each step holds its cumulative weights up to one
+//! sample. The sweep has one cursor per source. A source is rescored only when it has a new step, or when another
+//! source of its modality reports for the first time. The running sums are then adjusted by the change in that source's
+//! contribution. The scores are bit-identical to those of [`super::contributions`].
 
 use super::{calibrated_weights, score_terms};
 use crate::base::id::SampleNo;
@@ -12,7 +14,7 @@ use crate::sensing::evidence::{Evidence, Step, Weights};
 /// A cursor over one source's steps.
 struct SourceCursor<'a> {
     evidence: &'a Evidence,
-    permille: i32,
+    coefficient_permille: i32,
     /// The weights of a custom sensor kind, which replace those of its steps.
     calibrated: Option<Weights>,
     /// The number of steps consumed.
@@ -30,12 +32,13 @@ pub(super) struct Sweep<'a> {
     next_keys: Vec<u64>,
     /// The minimum of `next_keys`.
     min_key: u64,
-    /// Each family's prior plus contributions, with wrapping arithmetic. Equal to the scores while `bounded` is true.
+    /// Each family's prior plus contributions, with wrapping arithmetic. Equal to the scores while `all_terms_bounded` is true.
     sums: Weights,
-    /// The largest magnitude of a prior or contribution that cannot overflow 32 bits in any summation order.
+    /// If no term (a prior or a contribution) exceeds this magnitude, the sums cannot overflow 32 bits, whatever the
+    /// order of summation.
     bound: u32,
     /// Whether all terms so far have been within `bound`.
-    bounded: bool,
+    all_terms_bounded: bool,
 }
 
 /// The key of an exhausted cursor. Sorts after all other keys.
@@ -52,7 +55,7 @@ impl<'a> Sweep<'a> {
     pub(super) fn new(policy: &Policy, evidence: &[&'a Evidence]) -> Self {
         let cursor = |evidence: &&'a Evidence| SourceCursor {
             evidence,
-            permille: policy.coefficient_permille(evidence.modality),
+            coefficient_permille: policy.coefficient_permille(evidence.modality),
             calibrated: calibrated_weights(policy, evidence),
             consumed: 0,
             source_count: 0,
@@ -69,8 +72,8 @@ impl<'a> Sweep<'a> {
             .enumerate()
             .map(|(index, cursor)| cursor.next_key(index))
             .collect();
-        let terms = u32::try_from(cursors.len()).unwrap_or(u32::MAX).saturating_add(1);
-        let bound = i32::MAX.unsigned_abs() / terms;
+        let term_count = u32::try_from(cursors.len()).unwrap_or(u32::MAX).saturating_add(1);
+        let bound = i32::MAX.unsigned_abs() / term_count;
         Self {
             priors,
             min_key: next_keys.iter().copied().min().unwrap_or(EXHAUSTED_KEY),
@@ -78,7 +81,7 @@ impl<'a> Sweep<'a> {
             cursors,
             sums: priors,
             bound,
-            bounded: all_within_bound(priors, bound),
+            all_terms_bounded: all_within_bound(priors, bound),
         }
     }
 
@@ -101,7 +104,7 @@ impl<'a> Sweep<'a> {
             if is_first_step {
                 self.rescore_modality(index);
             } else {
-                self.bounded &= cursor.rescore(&mut self.sums, self.bound);
+                self.all_terms_bounded &= cursor.rescore(&mut self.sums, self.bound);
             }
             self.min_key = self.next_keys.iter().copied().min().unwrap_or(EXHAUSTED_KEY);
         }
@@ -112,11 +115,11 @@ impl<'a> Sweep<'a> {
         let Some(modality) = self.cursors.get(index).map(|cursor| cursor.evidence.modality) else {
             return;
         };
-        let of_modality = |cursor: &&mut SourceCursor<'_>| cursor.evidence.modality == modality && cursor.consumed > 0;
-        let source_count = self.cursors.iter_mut().filter(of_modality).count();
-        for cursor in self.cursors.iter_mut().filter(of_modality) {
+        let has_reported_modality = |cursor: &&mut SourceCursor<'_>| cursor.evidence.modality == modality && cursor.consumed > 0;
+        let source_count = self.cursors.iter_mut().filter(has_reported_modality).count();
+        for cursor in self.cursors.iter_mut().filter(has_reported_modality) {
             cursor.source_count = source_count;
-            self.bounded &= cursor.rescore(&mut self.sums, self.bound);
+            self.all_terms_bounded &= cursor.rescore(&mut self.sums, self.bound);
         }
     }
 
@@ -128,7 +131,7 @@ impl<'a> Sweep<'a> {
 
     /// The fused scores.
     pub(super) fn scores(&self) -> Weights {
-        if self.bounded {
+        if self.all_terms_bounded {
             return self.sums;
         }
         // The sums may overflow 32 bits, so recompute them in source order: saturating addition is not associative.
@@ -167,11 +170,12 @@ impl<'a> SourceCursor<'a> {
             .and_then(|last| self.evidence.steps.get(last))
     }
 
-    /// Scores the latest step and adjusts `sums` by the difference. Returns whether all terms are within `bound`.
+    /// Scores the latest step and adjusts `sums` by the change in this source's contribution. Returns whether all terms
+    /// are within `bound`.
     fn rescore(&mut self, sums: &mut Weights, bound: u32) -> bool {
         let Some(step) = self.latest_step() else { return true };
         let contribution = score_terms(
-            self.permille,
+            self.coefficient_permille,
             self.calibrated.unwrap_or(step.weights),
             self.source_count,
         );

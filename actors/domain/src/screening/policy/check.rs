@@ -8,7 +8,7 @@ use crate::sensing::evidence::ThreatFamily;
 
 /// The maximum length of a policy name, in bytes.
 pub const NAME_MAX: usize = 128;
-/// The maximum number of requirements, and of finding rules, in a policy.
+/// The maximum number of requirements in a policy. The same limit applies separately to its finding rules.
 pub const RULES_MAX: usize = 64;
 /// The maximum number of points in a calibration table.
 pub const CALIBRATION_POINTS_MAX: usize = 1024;
@@ -16,8 +16,8 @@ pub const CALIBRATION_POINTS_MAX: usize = 1024;
 /// The length of the longest Harmonised System code, including national digits.
 const COMMODITY_PREFIX_MAX: usize = 12;
 /// The maximum coefficient of a modality, in thousandths.
-const PERMILLE_MAX: i32 = 2000;
-/// One day.
+const COEFFICIENT_MAX_PERMILLE: i32 = 2000;
+/// The longest time that a policy may wait for a rescan: one day.
 const RESCAN_WAIT_MAX_S: u32 = 86_400;
 
 /// A policy validation error.
@@ -56,6 +56,7 @@ impl Policy {
         for family in ThreatFamily::ALL {
             self.check_family(family)?;
         }
+        // `differences` maps each kind of conflict between documents to the response to it.
         if !self.differences.is_sorted_by(|entry, next| entry.0 < next.0) {
             return invalid_field("differences", "a kind is repeated or out of order");
         }
@@ -95,15 +96,16 @@ impl Policy {
         self.image_review
             .as_ref()
             .map_or(Ok(()), super::ImageReviewPolicy::check)?;
-        self.watch.as_ref().map_or(Ok(()), DriftBaseline::check)
+        let drift_baseline = self.watch.as_ref();
+        drift_baseline.map_or(Ok(()), DriftBaseline::check)
     }
 
     fn check_exchange_rates(&self) -> CheckResult {
         let Some(table) = &self.exchange_rates else {
             return Ok(());
         };
-        let is_code = |code: &str| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase());
-        if !is_code(&table.base) {
+        let is_currency_code = |code: &str| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase());
+        if !is_currency_code(&table.base) {
             return invalid_field("exchange_rates.base", "give an ISO 4217 code, such as EUR");
         }
         if table.rates.len() > RATES_MAX {
@@ -114,7 +116,7 @@ impl Policy {
         }
         for (index, rate) in table.rates.iter().enumerate() {
             let previous = table.rates[..index].last();
-            let reason = if !is_code(&rate.currency) || rate.currency == table.base {
+            let reason = if !is_currency_code(&rate.currency) || rate.currency == table.base {
                 "give an ISO 4217 code other than the base currency"
             } else if rate.per_base == 0 {
                 "the rate must be above 0"
@@ -174,10 +176,10 @@ impl Policy {
             if matching.next().is_some() {
                 return invalid_field(format!("coefficients.{modality}"), "named twice");
             }
-            if let Some(found) = first.filter(|entry| !(0..=PERMILLE_MAX).contains(&entry.permille)) {
+            if let Some(found) = first.filter(|entry| !(0..=COEFFICIENT_MAX_PERMILLE).contains(&entry.permille)) {
                 return invalid_field(
                     format!("coefficients.{modality}"),
-                    format!("{} is not between 0 and {PERMILLE_MAX} permille", found.permille),
+                    format!("{} is not between 0 and {COEFFICIENT_MAX_PERMILLE} permille", found.permille),
                 );
             }
             if self
@@ -246,25 +248,27 @@ impl Policy {
 
     fn check_rescan(&self) -> CheckResult {
         let Some(rescan) = &self.look_again else { return Ok(()) };
-        if !rescan.with.is_measured() {
+        let (rescan_modality, replaced_modality) = (rescan.with, rescan.makes_up_for);
+        let (trigger_score, threshold_reduction) = (rescan.from, rescan.lowers);
+        if !rescan_modality.is_measured() {
             return invalid_field("look_again.with", "no device looks at a manifest");
         }
-        if rescan.makes_up_for == rescan.with || !rescan.makes_up_for.is_measured() {
+        if replaced_modality == rescan_modality || !replaced_modality.is_measured() {
             return invalid_field(
                 "look_again.makes_up_for",
-                format!("{} cannot be made up for by {}", rescan.makes_up_for, rescan.with),
+                format!("{replaced_modality} cannot be made up for by {rescan_modality}"),
             );
         }
-        if rescan.from.unsigned_abs() > ODDS_LIMIT {
+        if trigger_score.unsigned_abs() > ODDS_LIMIT {
             return invalid_field(
                 "look_again.from",
-                format!("{} is beyond {ODDS_LIMIT} milli-decibans", rescan.from),
+                format!("{trigger_score} is beyond {ODDS_LIMIT} milli-decibans"),
             );
         }
-        if !u32::try_from(rescan.lowers).is_ok_and(|lowers| lowers <= ODDS_LIMIT) {
+        if !u32::try_from(threshold_reduction).is_ok_and(|reduction| reduction <= ODDS_LIMIT) {
             return invalid_field(
                 "look_again.lowers",
-                format!("{} is not between 0 and {ODDS_LIMIT} milli-decibans", rescan.lowers),
+                format!("{threshold_reduction} is not between 0 and {ODDS_LIMIT} milli-decibans"),
             );
         }
         if !(1..=RESCAN_WAIT_MAX_S).contains(&rescan.wait_s) {
@@ -314,7 +318,7 @@ mod tests {
     #[test]
     fn errors_name_the_invalid_field() {
         type Mutation = fn(&mut Policy);
-        let field = |mutate: Mutation| {
+        let check_after = |mutate: Mutation| {
             let mut policy = Policy::initial();
             mutate(&mut policy);
             policy.check().map_err(|invalid| invalid.field)
@@ -358,7 +362,7 @@ mod tests {
             ),
         ];
         for (mutate, expected) in cases {
-            assert_eq!(field(mutate), Err(expected.to_owned()));
+            assert_eq!(check_after(mutate), Err(expected.to_owned()));
         }
     }
 

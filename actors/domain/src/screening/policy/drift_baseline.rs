@@ -1,7 +1,8 @@
 //! A policy's drift baseline: the expected statistics of the port, against which the ledger detects drift.
 //!
-//! All parameters for summing log-likelihood ratios are integers, in micro-nats: logarithms and exponentials are computed once,
-//! when the policy is trained. See [`crate::drift`] for the CUSUM charts that use them.
+//! Drift is detected by CUSUM charts (see [`crate::drift`]), which sum one log-likelihood ratio per container. Their
+//! parameters are integers in micro-nats (millionths of a natural logarithm). Logarithms and exponentials are computed
+//! only once, when the policy is trained.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,12 +13,14 @@ use crate::base::codec::canonical;
 use crate::base::id::InvalidId;
 use crate::sensing::evidence::{Modality, WEIGHT_LIMIT};
 
-/// The largest absolute sum of the six weights of a piece of evidence, in milli-decibans.
+/// The largest absolute sum of the six weights (one per built-in threat family) of a piece of evidence, in
+/// milli-decibans.
 pub const WEIGHT_SUM_LIMIT: i32 = 6 * WEIGHT_LIMIT;
 
 /// The largest shift that may be monitored, in thousandths of a standard deviation: a larger one is obvious without a chart.
 const SHIFT_MAX: u32 = 5_000;
-/// Valid alarm limits, in micro-nats. A lower one is reached by chance every few containers, a higher one never.
+/// Valid alarm limits, in micro-nats. A chart would reach a lower limit by chance every few containers, and would never
+/// reach a higher limit.
 const LIMIT_RANGE: std::ops::RangeInclusive<u32> = 1_000_000..=100_000_000;
 /// The largest step of a chart for one container, up or down, in micro-nats.
 const STEP_MAX: u32 = 20_000_000;
@@ -46,7 +49,7 @@ pub struct DriftBaseline {
 canonical!(struct DriftBaseline { shift_permille, limit, weights, shares, device_tier, port_tier });
 
 /// The baseline distribution of a modality's evidence weight, summed over all families, in milli-decibans. Excludes
-/// shielded measurements.
+/// inconclusive measurements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WeightBaseline {
     /// The modality.
@@ -59,10 +62,11 @@ pub struct WeightBaseline {
     pub mean: i32,
     /// Standard deviation of the clamped sums.
     pub deviation: u32,
-    /// The allowance of the upward chart, subtracted for each container, in micro-nats: at least the logarithm of the mean of
-    /// e^(shift x deviations above the mean).
+    /// The CUSUM allowance of the chart that detects a rising mean: the amount subtracted for each container, in
+    /// micro-nats. It is at least `ln(mean(e^(shift * z)))`, where `z` is the number of standard deviations by which a
+    /// container's sum exceeds the mean.
     pub rise_toll: u32,
-    /// The allowance of the downward chart.
+    /// Like `rise_toll`, for the chart that detects a falling mean.
     pub fall_toll: u32,
 }
 
@@ -84,7 +88,7 @@ pub enum Share {
 canonical!(enum Share { 1 => Held, 2 => Examined, 3 => Unseen, 4 => Hiding });
 
 impl Share {
-    /// All shares.
+    /// All categories.
     pub const ALL: [Self; 4] = [Self::Held, Self::Examined, Self::Unseen, Self::Hiding];
 
     /// The name in configuration, API and logs.
@@ -120,9 +124,10 @@ pub struct ShareBaseline {
     pub share: Share,
     /// Its expected rate, in parts per million.
     pub ppm: u32,
-    /// The chart's increment for a container in the share, in micro-nats: ln of the rate to detect over the baseline rate.
+    /// The amount added to the chart for a container in the category, in micro-nats:
+    /// `ln(rate to detect / baseline rate)`.
     pub hit: u32,
-    /// The allowance, subtracted for every other container, in micro-nats.
+    /// The amount subtracted from the chart for a container outside the category, in micro-nats.
     pub toll: u32,
 }
 
@@ -155,17 +160,17 @@ impl DriftBaseline {
                 "what rests on a device that is adrift cannot be released",
             );
         }
-        for (index, reference) in self.weights.iter().enumerate() {
-            reference.check()?;
-            let modality = reference.modality;
+        for (index, baseline) in self.weights.iter().enumerate() {
+            baseline.check()?;
+            let modality = baseline.modality;
             if self.weights[..index].iter().any(|entry| entry.modality == modality) {
                 return invalid_field(format!("watch.weights.{modality}"), "named twice");
             }
         }
         for share in Share::ALL {
             let mut matching = self.shares.iter().filter(|entry| entry.share == share);
-            if let Some(reference) = matching.next() {
-                reference.check()?;
+            if let Some(baseline) = matching.next() {
+                baseline.check()?;
             }
             if matching.next().is_some() {
                 return invalid_field(format!("watch.shares.{share}"), "named twice");
@@ -274,29 +279,29 @@ mod tests {
     #[test]
     fn errors_name_the_invalid_field() {
         type Mutation = fn(&mut DriftBaseline);
-        let field = |mutate: Mutation| {
+        let check_after = |mutate: Mutation| {
             let mut policy = Policy::initial();
             let mut baseline = sample_baseline();
             mutate(&mut baseline);
             policy.watch = Some(baseline);
             policy.check().map_err(|error| error.field)
         };
-        assert_eq!(field(|_| ()), Ok(()));
+        assert_eq!(check_after(|_| ()), Ok(()));
         let cases: [(Mutation, &str); 11] = [
-            (|w| w.shift_permille = 0, "watch.shift_permille"),
-            (|w| w.limit = 100, "watch.limit"),
-            (|w| w.device_tier = Tier::Release, "watch.device_tier"),
-            (|w| w.weights[0].mean = 3_001, "watch.weights.radiation.mean"),
-            (|w| w.weights[0].low = i32::MIN, "watch.weights.radiation.low"),
-            (|w| w.weights[1].deviation = 0, "watch.weights.weighbridge.deviation"),
-            (|w| w.weights[1].fall_toll = 0, "watch.weights.weighbridge.fall_toll"),
-            (|w| w.weights.extend_from_within(..1), "watch.weights.radiation"),
-            (|w| w.shares[0].ppm = 1_000_000, "watch.shares.examined.ppm"),
-            (|w| w.shares[0].toll = 8_000, "watch.shares.examined.toll"),
-            (|w| w.shares.extend_from_within(..), "watch.shares.examined"),
+            (|baseline| baseline.shift_permille = 0, "watch.shift_permille"),
+            (|baseline| baseline.limit = 100, "watch.limit"),
+            (|baseline| baseline.device_tier = Tier::Release, "watch.device_tier"),
+            (|baseline| baseline.weights[0].mean = 3_001, "watch.weights.radiation.mean"),
+            (|baseline| baseline.weights[0].low = i32::MIN, "watch.weights.radiation.low"),
+            (|baseline| baseline.weights[1].deviation = 0, "watch.weights.weighbridge.deviation"),
+            (|baseline| baseline.weights[1].fall_toll = 0, "watch.weights.weighbridge.fall_toll"),
+            (|baseline| baseline.weights.extend_from_within(..1), "watch.weights.radiation"),
+            (|baseline| baseline.shares[0].ppm = 1_000_000, "watch.shares.examined.ppm"),
+            (|baseline| baseline.shares[0].toll = 8_000, "watch.shares.examined.toll"),
+            (|baseline| baseline.shares.extend_from_within(..), "watch.shares.examined"),
         ];
         for (mutate, expected) in cases {
-            assert_eq!(field(mutate), Err(expected.to_owned()));
+            assert_eq!(check_after(mutate), Err(expected.to_owned()));
         }
     }
 

@@ -17,10 +17,12 @@ const EXCHANGE_RATES: u16 = 1;
 const SELECTION: u16 = 2;
 const SENSOR_KINDS: u16 = 3;
 const CUSTOM_FAMILIES: u16 = 4;
+/// The responses to conflicts between a container's documents.
 const DIFFERENCES: u16 = 5;
 const GASES: u16 = 6;
 const IMAGE_REVIEW: u16 = 7;
-/// An empty section whose presence sets `drive_on` in the image review section.
+/// An empty section whose presence sets `drive_on` in the image review section: released containers then need not wait
+/// for an image review.
 const DRIVE_ON: u16 = 8;
 
 /// A tag and the canonical bytes of its content.
@@ -95,17 +97,17 @@ fn read_list<T: Canonical>(bytes: &[u8]) -> Result<Vec<T>, CodecError> {
 
 impl Canonical for Policy {
     fn put(&self, out: &mut Vec<u8>) {
-        let two_officers = if self.two_officers.is_empty() {
+        let two_officers_flag = if self.two_officers.is_empty() {
             0
         } else {
             TWO_OFFICERS_FLAG
         };
-        let image_model = self.image_model.map_or(0, |_| IMAGE_MODEL_FLAG);
+        let image_model_flag = self.image_model.map_or(0, |_| IMAGE_MODEL_FLAG);
         let rescan_flag = self.look_again.map_or(0, |_| RESCAN_FLAG);
         let sections = self.sections();
         let sections_flag = if sections.is_empty() { 0 } else { SECTIONS_FLAG };
         self.name.put(out);
-        (self.algorithm | two_officers | image_model | rescan_flag | sections_flag).put(out);
+        (self.algorithm | two_officers_flag | image_model_flag | rescan_flag | sections_flag).put(out);
         self.coefficients.put(out);
         self.families.put(out);
         self.required.put(out);
@@ -114,9 +116,10 @@ impl Canonical for Policy {
         self.stopping.put(out);
         self.passes_max.put(out);
         self.calibration.put(out);
-        self.watch.put(out);
+        let drift_baseline = &self.watch;
+        drift_baseline.put(out);
         self.manifest_models.put(out);
-        if two_officers > 0 {
+        if two_officers_flag > 0 {
             self.two_officers.put(out);
         }
         if let Some(model) = &self.image_model {
@@ -132,10 +135,10 @@ impl Canonical for Policy {
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
         let name = Canonical::take(from)?;
-        let algorithm = u16::take(from)?;
+        let algorithm_and_flags = u16::take(from)?;
         let mut policy = Self {
             name,
-            algorithm: algorithm & !(TWO_OFFICERS_FLAG | IMAGE_MODEL_FLAG | RESCAN_FLAG | SECTIONS_FLAG),
+            algorithm: algorithm_and_flags & !(TWO_OFFICERS_FLAG | IMAGE_MODEL_FLAG | RESCAN_FLAG | SECTIONS_FLAG),
             coefficients: Canonical::take(from)?,
             families: Canonical::take(from)?,
             required: Canonical::take(from)?,
@@ -157,20 +160,20 @@ impl Canonical for Policy {
             image_review: None,
             gases: Vec::new(),
         };
-        if algorithm & TWO_OFFICERS_FLAG > 0 {
+        if algorithm_and_flags & TWO_OFFICERS_FLAG > 0 {
             policy.two_officers = Canonical::take(from)?;
             if policy.two_officers.is_empty() {
                 let why = "a list that is said to be there is empty".to_owned();
                 return Err(CodecError::Invalid { what: "policy", why });
             }
         }
-        if algorithm & IMAGE_MODEL_FLAG > 0 {
+        if algorithm_and_flags & IMAGE_MODEL_FLAG > 0 {
             policy.image_model = Some(Canonical::take(from)?);
         }
-        if algorithm & RESCAN_FLAG > 0 {
+        if algorithm_and_flags & RESCAN_FLAG > 0 {
             policy.look_again = Some(Canonical::take(from)?);
         }
-        if algorithm & SECTIONS_FLAG > 0 {
+        if algorithm_and_flags & SECTIONS_FLAG > 0 {
             policy.read_sections(Canonical::take(from)?)?;
         }
         Ok(policy)

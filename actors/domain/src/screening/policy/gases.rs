@@ -1,4 +1,4 @@
-//! A port's exposure limits, and its calibrations of marker vapours.
+//! A port's gas settings: exposure limits, and the calibration of marker vapours (gases that indicate a threat).
 
 use super::Policy;
 use super::check::{CheckResult, invalid_field};
@@ -7,7 +7,8 @@ use crate::base::codec::canonical;
 use crate::sensing::evidence::{Score, ThreatFamily};
 use crate::sensing::gas::{FLAMMABILITY, GASES_MAX, Gas, GasReading, PPM, PURE_GAS};
 
-/// Gas, limit in thousandths of its unit, and whether it must be measured. `docs/container-air.md` has the sources.
+/// Each row has a gas, its exposure limit in thousandths of the gas's unit, and whether the gas must be measured before
+/// an examination. `docs/container-air.md` has the sources.
 const DEFAULT_LIMITS: [(&str, i64, bool); 18] = [
     ("phosphine", 50, true),
     ("methyl_bromide", 1_000, true),
@@ -57,6 +58,7 @@ impl GasRule {
     }
 }
 
+/// Returns the gas's default exposure limit, and whether the gas must be measured by default.
 fn default_limit(gas: Gas) -> Option<(Score, bool)> {
     let row = DEFAULT_LIMITS.iter().find(|row| row.0 == gas.as_str())?;
     Some((Score(row.1 * (PPM / 1000)), row.2))

@@ -11,7 +11,7 @@ const TIME_MAX_S: u32 = 7 * 24 * 3600;
 /// Selects the images that need an analyst's verdict before a release. An image is selected if any criterion matches.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ImageReviewPolicy {
-    /// The random share of all images, in millionths; 1,000,000 for every image.
+    /// The share of all images that is selected at random, in millionths. 1,000,000 selects every image.
     pub share_ppm: u32,
     /// Selects an image if the fused score of any built-in family reaches this threshold, in milli-decibans.
     pub score_from: Option<i32>,
@@ -82,13 +82,13 @@ impl ImageReviewPolicy {
 
     /// Returns whether this policy could skip a first or second reading that `old` requires.
     pub(crate) fn is_weaker_than(&self, old: &Self) -> bool {
-        let by_score = old
+        let relaxes_score_threshold = old
             .score_from
             .is_some_and(|old| self.score_from.is_none_or(|new| new > old));
-        let by_rule = old.rules.iter().any(|rule| !self.rules.contains(rule));
+        let drops_rule = old.rules.iter().any(|rule| !self.rules.contains(rule));
         self.share_ppm < old.share_ppm
             || (self.drive_on && !old.drive_on && *old != Self::default())
             || self.second_read_ppm < old.second_read_ppm
-            || (self.share_ppm < CERTAIN_PPM && (by_score || by_rule))
+            || (self.share_ppm < CERTAIN_PPM && (relaxes_score_threshold || drops_rule))
     }
 }

@@ -15,7 +15,8 @@ const HISTORY_WEIGHT_MAX: i64 = 15_000;
 /// How containers are selected. Shares are in millionths of all containers, and risks in milli-decibans above the base rate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SelectionPolicy {
-    /// The share that is scanned, including both random samples. Mandatory selections come on top.
+    /// The share that is scanned, including the two random samples below. Mandatory selections do not count against
+    /// this budget.
     pub budget_ppm: u32,
     /// The share randomly sampled for a scan.
     pub random_scan_ppm: u32,
@@ -69,22 +70,23 @@ impl SelectionPolicy {
         }
     }
 
-    /// The share of both random samples together.
+    /// Returns the total share that is sampled at random, for a scan alone or for a scan and an examination.
     pub fn random_ppm(&self) -> u32 {
         self.random_scan_ppm.saturating_add(self.random_examination_ppm)
     }
 
-    /// Returns the risk added by a trader's history: the log odds ratio of a beta-binomial estimate to the base rate.
+    /// Returns the risk added by a trader's history. The trader's find rate is estimated with a beta-binomial model,
+    /// and the risk is the log odds ratio of that estimate to the base rate.
     pub fn history_weight(&self, history: TraderHistory) -> i32 {
-        let certain = u64::from(CERTAIN_PPM);
-        let rate = u64::from(self.find_rate_ppm).clamp(1, certain - 1);
+        let million = u64::from(CERTAIN_PPM);
+        let base_rate_ppm = u64::from(self.find_rate_ppm).clamp(1, million - 1);
         let found = u64::from(history.found.min(history.examined));
         let clean = u64::from(history.examined) - found;
-        let gain = |count: u64, share: u64| {
-            let prior = PRIOR_EXAMINATIONS * share;
-            milli_decibans(count * certain + prior) - milli_decibans(prior)
+        let log_ratio_to_prior = |count: u64, prior_share_ppm: u64| {
+            let prior = PRIOR_EXAMINATIONS * prior_share_ppm;
+            milli_decibans(count * million + prior) - milli_decibans(prior)
         };
-        let weight = (gain(found, rate) - gain(clean, certain - rate)).clamp(-HISTORY_WEIGHT_MAX, HISTORY_WEIGHT_MAX);
+        let weight = (log_ratio_to_prior(found, base_rate_ppm) - log_ratio_to_prior(clean, million - base_rate_ppm)).clamp(-HISTORY_WEIGHT_MAX, HISTORY_WEIGHT_MAX);
         i32::try_from(weight * i64::from(self.history_permille) / 1000).unwrap_or(0)
     }
 
@@ -124,10 +126,11 @@ impl SelectionPolicy {
 /// 10,000 log10(value) of a positive value, in integers.
 fn milli_decibans(value: u64) -> i64 {
     const FRACTION_BITS: u32 = 16;
-    let whole = value.ilog2();
-    // In [1, 2), with 62 bits after the point. Each squaring yields one more bit of the logarithm.
-    let mut mantissa = (u128::from(value) << 62) >> whole;
-    let mut log2 = i64::from(whole);
+    let integer_log2 = value.ilog2();
+    // The mantissa is a fixed-point number in [1, 2) with 62 fractional bits. Each squaring yields one more bit of the
+    // logarithm.
+    let mut mantissa = (u128::from(value) << 62) >> integer_log2;
+    let mut log2 = i64::from(integer_log2);
     for _ in 0..FRACTION_BITS {
         mantissa = (mantissa * mantissa) >> 62;
         let bit = mantissa >> 63 > 0;

@@ -12,7 +12,7 @@ pub const SENSOR_KINDS_MAX: usize = 16;
 pub const CUSTOM_FAMILIES_MAX: usize = 8;
 /// The maximum number of calibration points per sensor kind.
 pub const SCORE_POINTS_MAX: usize = 64;
-/// Chosen so that `model/version` fits the 64-byte limit on interpreter names.
+/// This limit and `VERSION_MAX_BYTES` are chosen so that `model/version` fits the 64-byte limit on interpreter names.
 const MODEL_NAME_MAX_BYTES: usize = 47;
 const VERSION_MAX_BYTES: usize = 16;
 
@@ -23,7 +23,7 @@ pub struct SensorKind {
     pub name: CustomName,
     /// The external algorithm that computes the score; none if the devices send scores.
     pub algorithm: Option<Algorithm>,
-    /// The families, built-in or custom, that each receive its weight.
+    /// The threat families, built-in or custom, that this sensor indicates. Each receives the sensor's weight.
     pub families: Vec<ThreatFamily>,
     /// Maps scores to weights. Scores must be strictly increasing and weights non-decreasing.
     pub calibration: Vec<ScorePoint>,
@@ -38,7 +38,8 @@ pub struct Algorithm {
     pub model: String,
     /// Its version.
     pub version: String,
-    /// The model's input: an X-ray modality, or the sensor kind itself for opaque readings from its own devices.
+    /// The model's input. This is either an X-ray modality or, if the model interprets raw data from the sensor kind's
+    /// own devices, that kind's custom modality.
     pub input: Modality,
 }
 
@@ -153,11 +154,11 @@ pub(super) fn interpolate(points: &[ScorePoint], score: Score) -> i32 {
     match (below.last(), above.first()) {
         (None, None) => 0,
         (Some(end), None) | (None, Some(end)) => end.weight,
-        (Some(a), Some(b)) => {
-            let span = i128::from(b.score.0) - i128::from(a.score.0);
-            let offset = i128::from(score.0) - i128::from(a.score.0);
-            let rise = i128::from(b.weight) - i128::from(a.weight);
-            i32::try_from(i128::from(a.weight) + (rise * offset).div_euclid(span.max(1))).unwrap_or(0)
+        (Some(lower), Some(upper)) => {
+            let span = i128::from(upper.score.0) - i128::from(lower.score.0);
+            let offset = i128::from(score.0) - i128::from(lower.score.0);
+            let rise = i128::from(upper.weight) - i128::from(lower.weight);
+            i32::try_from(i128::from(lower.weight) + (rise * offset).div_euclid(span.max(1))).unwrap_or(0)
         }
     }
 }
@@ -218,8 +219,8 @@ impl Policy {
         evidence.modality.custom_name().is_none() || kind().is_some_and(|kind| kind.accepts(evidence))
     }
 
-    /// Returns the weight that the marker vapours in `evidence` add to `family`. Markers share a source, so only the
-    /// largest weight is used.
+    /// Returns the weight that the marker vapours in `evidence` add to `family`. Markers of one family come from the
+    /// same source and are not independent evidence, so only the largest weight is used.
     pub(crate) fn weight_of_markers(&self, evidence: &Evidence, family: ThreatFamily) -> i32 {
         let markers = evidence
             .gases
@@ -250,7 +251,7 @@ impl Policy {
     /// fits only built-in modalities, and uses this method to preserve the rest.
     #[must_use]
     pub fn with_custom_settings_from(mut self, other: &Self) -> Self {
-        fn replace<T: Clone>(target: &mut Vec<T>, other: &[T], modality: fn(&T) -> Modality) {
+        fn replace_custom_entries<T: Clone>(target: &mut Vec<T>, other: &[T], modality: fn(&T) -> Modality) {
             target.retain(|entry| modality(entry).custom_name().is_none());
             target.extend(
                 other
@@ -262,12 +263,12 @@ impl Policy {
         self.sensor_kinds.clone_from(&other.sensor_kinds);
         self.gases.clone_from(&other.gases);
         self.custom_families.clone_from(&other.custom_families);
-        replace(&mut self.coefficients, &other.coefficients, |entry| entry.modality);
-        replace(&mut self.required, &other.required, |entry| entry.modality);
-        replace(&mut self.maximum_ages, &other.maximum_ages, |entry| entry.modality);
-        if let Some(watch) = &mut self.watch {
-            let baselines = other.watch.as_ref().map_or(&[][..], |watch| &watch.weights);
-            replace(&mut watch.weights, baselines, |entry| entry.modality);
+        replace_custom_entries(&mut self.coefficients, &other.coefficients, |entry| entry.modality);
+        replace_custom_entries(&mut self.required, &other.required, |entry| entry.modality);
+        replace_custom_entries(&mut self.maximum_ages, &other.maximum_ages, |entry| entry.modality);
+        if let Some(drift_baseline) = &mut self.watch {
+            let baselines = other.watch.as_ref().map_or(&[][..], |drift_baseline| &drift_baseline.weights);
+            replace_custom_entries(&mut drift_baseline.weights, baselines, |entry| entry.modality);
         }
         self
     }
@@ -288,14 +289,14 @@ impl Policy {
             let reason = format!("{modality} is not a sensor kind of this policy; define it under sensor_kinds");
             return invalid_field(field, reason);
         }
-        let rescan = self
+        let rescan_modalities = self
             .look_again
             .iter()
             .flat_map(|entry| [entry.with, entry.makes_up_for]);
         let passive = self.selection.iter().flat_map(|entry| &entry.passive);
-        let built_in_only = rescan.map(|entry| ("look_again", entry));
-        let mut built_in_only = built_in_only.chain(passive.map(|entry| ("selection.passive", *entry)));
-        match built_in_only.find(|(_, entry)| entry.custom_name().is_some()) {
+        let must_be_built_in = rescan_modalities.map(|entry| ("look_again", entry));
+        let mut must_be_built_in = must_be_built_in.chain(passive.map(|entry| ("selection.passive", *entry)));
+        match must_be_built_in.find(|(_, entry)| entry.custom_name().is_some()) {
             Some((field, modality)) => {
                 invalid_field(field, format!("{modality} is a custom kind; name a built-in modality"))
             }
@@ -310,13 +311,13 @@ impl Policy {
                 format!("at most {CUSTOM_FAMILIES_MAX} custom ones are allowed"),
             );
         }
-        let built_in_only = self.families.iter().map(|rule| ("families", rule.family));
-        let mut built_in_only = built_in_only.chain(
+        let must_be_built_in = self.families.iter().map(|rule| ("families", rule.family));
+        let mut must_be_built_in = must_be_built_in.chain(
             self.manifest_models
                 .iter()
                 .map(|model| ("manifest_models", model.family)),
         );
-        if let Some((field, family)) = built_in_only.find(|(_, family)| family.custom_name().is_some()) {
+        if let Some((field, family)) = must_be_built_in.find(|(_, family)| family.custom_name().is_some()) {
             return invalid_field(format!("{field}.{family}"), "only a built-in family is allowed here");
         }
         for family in self.custom_families.iter().map(|rule| rule.family) {
@@ -338,7 +339,7 @@ impl Policy {
     /// Returns each modality that has a coefficient, requirement, age limit or drift baseline, with the name of that
     /// field.
     pub(super) fn referenced_modalities(&self) -> impl Iterator<Item = (&'static str, Modality)> {
-        let baselines = self.watch.iter().flat_map(|watch| &watch.weights);
+        let baselines = self.watch.iter().flat_map(|drift_baseline| &drift_baseline.weights);
         let coefficients = self.coefficients.iter().map(|entry| ("coefficients", entry.modality));
         coefficients
             .chain(self.required.iter().map(|entry| ("required", entry.modality)))

@@ -1,9 +1,12 @@
 //! A sequential test of whether a hold rate lies in a band.
 //!
-//! Each side has a test martingale. For a limit p and an alternative with r times its odds, a container multiplies the
-//! likelihood ratio by r / (1 + (r - 1) p) if it favours the alternative, and by 1 / (1 + (r - 1) p) otherwise. The
-//! statistic is the mean of these ratios over three alternatives and over the change point n, with weights 1 / (n (n +
-//! 1)) that sum to 1.
+//! The upper and the lower limit each have a test martingale. It compares the limit `p` with an alternative rate whose
+//! odds are `r` times those of `p`. Each container multiplies the likelihood ratio by `r / (1 + (r - 1) p)` if its
+//! outcome favours the alternative, and by `1 / (1 + (r - 1) p)` otherwise.
+//!
+//! Neither the size of a deviation nor its start is known in advance. The test statistic therefore averages the ratios
+//! over three values of `r`, and over every container `n` at which the deviation could have started. Start `n` has the
+//! weight `1 / (n (n + 1))`, and these weights sum to 1.
 //!
 //! While the rate is inside the band, Ville's inequality bounds the probability that the statistic ever reaches 200 by
 //! 0.5 %, however long the canary runs. Every step rounds down, which preserves that bound.
@@ -17,7 +20,7 @@ use crate::screening::policy::CERTAIN_PPM;
 /// The fixed-point unit of a likelihood ratio.
 const ONE: u64 = 1_000_000_000_000_000;
 /// The odds ratios of the alternatives, multiplied by 4: a slight, a clear and a gross deviation.
-const ALTERNATIVES: [u128; 3] = [5, 8, 32];
+const ODDS_RATIOS_IN_QUARTERS: [u128; 3] = [5, 8, 32];
 /// Rejection threshold for the sum of the three ratios, equivalent to a mean of 200.
 const THRESHOLD: u64 = 3 * 200 * ONE;
 
@@ -78,17 +81,17 @@ canonical!(struct Ratios { slight, clear, gross });
 
 impl Ratios {
     /// Updates the ratios with one observation. `limit_ppm` is the highest acceptable rate of adverse observations.
-    fn observe(&mut self, weight: u64, limit_ppm: u32, is_adverse: bool) {
+    fn observe(&mut self, start_weight: u64, limit_ppm: u32, is_adverse: bool) {
         let (million, limit) = (u128::from(CERTAIN_PPM), u128::from(limit_ppm));
         let ratios = [&mut self.slight, &mut self.clear, &mut self.gross];
-        for (ratio, quarters) in ratios.into_iter().zip(ALTERNATIVES) {
-            let factor = million * if is_adverse { quarters } else { 4 };
-            let next = (u128::from(*ratio) + u128::from(weight)) * factor / (4 * million + (quarters - 4) * limit);
+        for (ratio, odds_ratio_quarters) in ratios.into_iter().zip(ODDS_RATIOS_IN_QUARTERS) {
+            let factor = million * if is_adverse { odds_ratio_quarters } else { 4 };
+            let next = (u128::from(*ratio) + u128::from(start_weight)) * factor / (4 * million + (odds_ratio_quarters - 4) * limit);
             *ratio = u64::try_from(next).unwrap_or(u64::MAX);
         }
     }
 
-    fn rejects(self) -> bool {
+    fn reaches_threshold(self) -> bool {
         self.slight.saturating_add(self.clear).saturating_add(self.gross) >= THRESHOLD
     }
 }
@@ -107,15 +110,15 @@ impl BandTest {
     /// Records whether the next container was held.
     pub fn observe(&mut self, band: Band, held: bool) {
         self.containers += 1;
-        let weight = ONE / self.containers / (self.containers + 1);
-        self.above.observe(weight, band.high_ppm, held);
+        let start_weight = ONE / self.containers / (self.containers + 1);
+        self.above.observe(start_weight, band.high_ppm, held);
         self.below
-            .observe(weight, CERTAIN_PPM.saturating_sub(band.low_ppm), !held);
+            .observe(start_weight, CERTAIN_PPM.saturating_sub(band.low_ppm), !held);
     }
 
     /// Returns the side on which the rate has left the band, once the deviation is significant.
     pub fn breach(&self) -> Option<Side> {
-        match (self.above.rejects(), self.below.rejects()) {
+        match (self.above.reaches_threshold(), self.below.reaches_threshold()) {
             (true, _) => Some(Side::Above),
             (false, true) => Some(Side::Below),
             (false, false) => None,
@@ -166,8 +169,8 @@ mod tests {
             let mut breaches: Vec<_> = (0..101)
                 .map(|seed| first_breach(BAND, seed, |_| rate).unwrap())
                 .collect();
-            assert!(breaches.iter().all(|(_, breaches)| *breaches == side), "{rate}");
-            breaches.sort_by_key(|(after, _)| *after);
+            assert!(breaches.iter().all(|(_, breached_side)| *breached_side == side), "{rate}");
+            breaches.sort_by_key(|(container_count, _)| *container_count);
             println!("rate {rate} ppm: rolled back after a median of {}", breaches[50].0);
             assert!(breaches[50].0 <= max_median, "{rate}: {:?}", breaches[50]);
         }
@@ -175,13 +178,13 @@ mod tests {
 
     #[test]
     fn detects_change_after_long_in_band_period() {
-        let (after, side) = first_breach(
+        let (container_count, side) = first_breach(
             BAND,
             1,
             |container| if container <= 1_500 { 100_000 } else { 1_000_000 },
         )
         .unwrap();
-        assert!(side == Side::Above && (1_501..=1_520).contains(&after), "{after}");
+        assert!(side == Side::Above && (1_501..=1_520).contains(&container_count), "{container_count}");
     }
 
     #[test]

@@ -31,7 +31,8 @@ pub struct Comparison {
     pub active: Tier,
     /// The tier under the candidate; `None` if the readings could not be reinterpreted.
     pub candidate: Option<Tier>,
-    /// The active policy holds the container for a nuclear reason that the candidate drops or downgrades.
+    /// Whether the active policy holds the container because of a possible nuclear threat, and the candidate drops that
+    /// reason or gives it a lower tier.
     pub nuclear: bool,
     /// The main reason of the stricter policy; `None` if the policies agree.
     pub reason: Option<Reason>,
@@ -75,22 +76,22 @@ impl Comparison {
 
 impl Inspection {
     /// Returns whether the active policy's verdict overrides the canary's: either for a nuclear reason, or because
-    /// evidence that the active policy requires is missing, inconclusive, stale, drifting or not authentic (invariant
-    /// P7).
+    /// evidence that the active policy requires is missing, inconclusive, stale, drifting or not authentic. Such a
+    /// container must never be released.
     pub(crate) fn active_overrides_canary(&self, policy: &Policy, active: &Verdict, candidate: &Verdict) -> bool {
-        let unmet = active.reasons.iter().filter(|reason| match reason {
+        let unmet_requirements = active.reasons.iter().filter(|reason| match reason {
             Reason::Missing { .. } | Reason::NotSeen { .. } | Reason::Stale { .. } | Reason::Drifting { .. } => true,
             Reason::Found { code, .. } => code.is_about_delivery(),
             Reason::Score { .. } | Reason::PassesExhausted { .. } | Reason::NothingAgainst => false,
         });
-        unmet.map(Reason::tier).any(|tier| tier > candidate.tier) || self.lowers_nuclear_tier(policy, active, candidate)
+        unmet_requirements.map(Reason::tier).any(|tier| tier > candidate.tier) || self.lowers_nuclear_tier(policy, active, candidate)
     }
 
     /// Returns whether `candidate` drops or downgrades a nuclear reason of `active`.
     ///
     /// A hold for another reason is no substitute: the officer would not see the nuclear reason, and no alarm would be
     /// raised. The radiation portal and each custom sensor kind that feeds the nuclear family in the active `policy`
-    /// are compared separately.
+    /// are compared separately, one sensor at a time.
     fn lowers_nuclear_tier(&self, policy: &Policy, active: &Verdict, candidate: &Verdict) -> bool {
         let kinds = policy.sensor_kinds.iter();
         let kinds = kinds.filter(|kind| kind.families.contains(&ThreatFamily::Nuclear));
@@ -125,7 +126,7 @@ impl Inspection {
         let sensor_evidence = sensor_evidence.filter(|item| item.modality == sensor);
         let is_from_sensor = |code: FindingCode| {
             let mut findings = sensor_evidence.clone().flat_map(|item| &item.findings);
-            findings.any(|noted| noted.finding.code == code)
+            findings.any(|sample_finding| sample_finding.finding.code == code)
         };
         let nuclear = verdict.reasons.iter().filter(|reason| match reason {
             Reason::Score { family, .. } => *family == ThreatFamily::Nuclear,

@@ -1,8 +1,8 @@
 //! The scan budget: an online algorithm that selects the highest-risk containers.
 //!
-//! Each container must be selected on arrival, before later risks are known. Its risk is ranked within a sliding
-//! window, and the top share is scanned. That share adapts to the unspent credit, so total scans stay close to the
-//! budget when risks shift.
+//! Whether to scan a container must be decided on arrival, before the risks of later containers are known. Its risk is
+//! ranked within a sliding window, and the top share is scanned. That share adapts to the credit (the budget accrued
+//! but not yet spent), so total scans stay close to the budget when risks shift.
 
 use imbl::Vector;
 
@@ -43,17 +43,20 @@ impl Budget {
         if risk_budget_ppm >= unsampled_ppm {
             return CERTAIN_PPM;
         }
-        // Even in debt, the very highest risks are scanned.
-        let share = risk_budget_ppm * SCAN_COST / unsampled_ppm
+        // The credit scales the share, but never below an eighth, so the very highest risks are scanned even when the
+        // budget is overspent.
+        let scanned_share_ppm = risk_budget_ppm * SCAN_COST / unsampled_ppm
             * (DOUBLING_CREDIT + self.credit).max(DOUBLING_CREDIT / 8)
             / DOUBLING_CREDIT;
-        let (mut total, mut above, mut equal) = (1, 0, 1);
+        // The counts include this container. Riskier containers get the window's scans first, and tied containers split
+        // the rest.
+        let (mut total, mut riskier_count, mut tied_count) = (1, 0, 1);
         for other in &self.recent {
             total += 1;
-            above += i64::from(*other > risk);
-            equal += i64::from(*other == risk);
+            riskier_count += i64::from(*other > risk);
+            tied_count += i64::from(*other == risk);
         }
-        u32::try_from(((share * total - above * SCAN_COST) / equal).clamp(0, SCAN_COST)).unwrap_or(0)
+        u32::try_from(((scanned_share_ppm * total - riskier_count * SCAN_COST) / tied_count).clamp(0, SCAN_COST)).unwrap_or(0)
     }
 
     /// Records a new container and credits its share of the budget. Mandatory selections are excluded from the ranking.
@@ -66,7 +69,8 @@ impl Budget {
         }
         self.credit = (self.credit + i64::from(policy.budget_ppm)).min(CREDIT_LIMIT);
         if self.credit == CREDIT_LIMIT {
-            // Risks have fallen, as after a change of model: the old ones would outrank every new one until they age out.
+            // The budget is going unspent, so risks must have fallen, for example after a change of model. Evict old
+            // risks early, or they would outrank every new risk until they leave the window.
             self.recent = self.recent.skip(
                 self.recent
                     .len()
@@ -85,7 +89,7 @@ impl Budget {
     }
 }
 
-/// Daily selection counts under a selective policy, excluding exercises.
+/// Daily selection counts under a policy that scans only selected containers, excluding exercises.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct DailyCounts {
     /// Midnight UTC.

@@ -55,7 +55,7 @@ pub fn is_public_key(key: &PublicKey) -> bool {
     EdVrfEdwards25519TaiPublicKey::from_slice(key).is_ok()
 }
 
-/// Returns the VRF input for a visit (`alpha` in RFC 9381). Amendments cannot change it.
+/// Returns the VRF input for a visit (`alpha` in RFC 9381). Amending the container's documents cannot change it.
 pub fn input(equipment: &EquipmentId, visit: InspectionNo) -> Vec<u8> {
     format!("portcullis.draw.v1 {equipment} {}", visit.0).into_bytes()
 }
@@ -63,7 +63,8 @@ pub fn input(equipment: &EquipmentId, visit: InspectionNo) -> Vec<u8> {
 /// Verifies the proof and returns the VRF output (`beta` in RFC 9381).
 pub fn verify(key: &PublicKey, input: &[u8], proof: &Proof) -> Option<[u8; 64]> {
     let decoded = EdVrfProof::decode_pi(proof).ok()?;
-    // The library reduces the scalar, which section 5.4.4 of the RFC forbids.
+    // Section 5.4.4 of the RFC requires rejecting a proof whose scalar is not below the group order. The library
+    // reduces the scalar instead, so detect that case by encoding the proof again.
     if decoded.encode_to_pi() != proof {
         return None;
     }

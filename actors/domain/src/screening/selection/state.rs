@@ -35,7 +35,7 @@ pub struct Targeting {
     pub(crate) suspended: Controls,
     /// Examination records and their corrections, oldest first. The last record is authoritative.
     pub examinations: Vec<Arc<ExaminationRecord>>,
-    /// Commitments to the examination photos.
+    /// The salted hashes that refer to the examination photos.
     pub photos: Vec<Digest>,
     /// Officers' notes and marks, oldest first.
     pub notes: Vec<Note>,
@@ -53,7 +53,7 @@ canonical!(struct Targeting {
 /// The requirements that targeting adds to the policy for a conclusion.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct RequiredControls {
-    /// The outstanding controls; `sensors` includes the passive ones.
+    /// The outstanding controls; `sensors` includes the passive sensors, which measure every container.
     controls: Controls,
     hold: bool,
 }
@@ -73,6 +73,7 @@ impl Targeting {
     }
 
     pub(crate) fn is_on_hold(&self) -> bool {
+        // Production builds use the last argument of `mutant!`. The one before it is a bug for mutation tests.
         mutant!(HoldOverlooked, false, self.hold.is_some())
     }
 
@@ -106,7 +107,8 @@ impl Inspection {
         }
     }
 
-    /// Returns `policy` with its required evidence adjusted to this container's channel (invariant P7).
+    /// Returns `policy` with its required evidence adjusted to the controls and sensors that this container was
+    /// selected for. The container cannot be released without that evidence.
     pub fn policy_for<'a>(&self, policy: &'a Policy) -> Cow<'a, Policy> {
         let controls = match self.required_controls() {
             Some(RequiredControls { controls, .. }) if !controls.scan || !controls.sensors.is_empty() => controls,
@@ -154,9 +156,9 @@ impl Inspection {
     /// Returns this container's probability of being examined, in millionths, for inverse probability weighting of its
     /// outcome.
     ///
-    /// A container held because of its scan would be examined whenever scanned. As an approximation, an officer's
-    /// referral after a review is also treated as certain. Only the random sample gives estimates free of such
-    /// assumptions.
+    /// A container held because of its scan would be examined whenever scanned, so its probability of a scan counts as
+    /// its probability of an examination. As an approximation, an officer's referral after a review is also treated as
+    /// certain. Only the random sample gives estimates free of such assumptions.
     pub fn examination_ppm(&self) -> u32 {
         let Some(selection) = &self.targeting.selection else {
             return CERTAIN_PPM;
@@ -166,7 +168,7 @@ impl Inspection {
             .as_ref()
             .map(|conclusion| conclusion.verdict.without_outstanding_controls().tier);
         let held_by_scan = evidence_tier == Some(Tier::Exam);
-        let nuclear = |reason: &Reason| {
+        let is_radiation_alarm = |reason: &Reason| {
             matches!(
                 reason,
                 Reason::Score {
@@ -184,7 +186,7 @@ impl Inspection {
             .conclusion
             .iter()
             .flat_map(|conclusion| &conclusion.verdict.reasons);
-        if selection.passive.contains(&Modality::Radiation) && reasons.any(nuclear) {
+        if selection.passive.contains(&Modality::Radiation) && reasons.any(is_radiation_alarm) {
             return CERTAIN_PPM;
         }
         let referred_by_officer =

@@ -1,7 +1,8 @@
-//! Three-valued evaluation with a step budget.
+//! Evaluates a targeting rule's condition to true, false or unknown, within a step budget.
 //!
-//! A missing field is not a value (invariant P14). It propagates like an error in CEL: through every operator, except
-//! that `&&`, `||`, `exists` and `all` ignore it if another operand decides the result.
+//! A missing field never gets a default value. It is unknown, which propagates like an error in the Common Expression
+//! Language (CEL): through every operator, except that `&&`, `||`, `exists` and `all` ignore it if another operand
+//! decides the result.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -71,10 +72,10 @@ pub(super) fn evaluate(expr: &Expr, inspection: &Inspection) -> Evaluation {
         steps_left: STEPS_MAX,
     };
     let mut result = evaluator.test(expr, None);
-    let by_route = routing_variants(inspection, &evaluator.routing)
+    let route_variants = routing_variants(inspection, &evaluator.routing)
         .into_iter()
         .map(|routing| (routing, &*inspection.manifest));
-    for (routing, manifest) in by_route.chain(manifests.iter().map(|variant| (inspection.routing(), variant))) {
+    for (routing, manifest) in route_variants.chain(manifests.iter().map(|variant| (inspection.routing(), variant))) {
         if matches!(result, Ok(true) | Err(Unknown::BudgetExceeded)) {
             break;
         }
@@ -107,8 +108,8 @@ fn routing_variants(inspection: &Inspection, combined: &Routing) -> Vec<Routing>
     all
 }
 
-/// Returns variants of the manifest, each extended with the goods of one other document. Plans contain only
-/// descriptions, so their other item fields are copied from the first declared item.
+/// Returns variants of the manifest, each extended with the goods of one other document. The goods items of a plan
+/// (such as a stowage plan) have only a description, so their other fields are copied from the first declared item.
 fn manifest_variants(inspection: &Inspection) -> Vec<Manifest> {
     let declared = &inspection.manifest;
     let merge = |document: &PackedManifest| {
@@ -126,7 +127,7 @@ fn manifest_variants(inspection: &Inspection) -> Vec<Manifest> {
                 }),
         );
         let country = Some(&document.dispatch_country)
-            .filter(|one| !one.is_empty())
+            .filter(|country| !country.is_empty())
             .unwrap_or(&declared.dispatch_country);
         let extra_goods = Vec::from_iter(extra_goods.into_iter().filter(|item| !declared.goods.contains(item)));
         (!extra_goods.is_empty() || *country != declared.dispatch_country).then(|| Manifest {
@@ -137,7 +138,7 @@ fn manifest_variants(inspection: &Inspection) -> Vec<Manifest> {
     };
     inspection
         .detailed_documents()
-        .filter(|one| *one != declared)
+        .filter(|document| *document != declared)
         .filter_map(merge)
         .collect()
 }
@@ -161,7 +162,7 @@ struct Evaluator<'a> {
 }
 
 impl<'a> Evaluator<'a> {
-    fn spend(&mut self, steps: usize) -> Result<(), Unknown> {
+    fn spend_steps(&mut self, steps: usize) -> Result<(), Unknown> {
         self.steps_left = self.steps_left.checked_sub(steps).ok_or(Unknown::BudgetExceeded)?;
         Ok(())
     }
@@ -171,7 +172,7 @@ impl<'a> Evaluator<'a> {
     }
 
     fn value(&mut self, expr: &'a Expr, item: Option<&'a GoodsItem>) -> Result<Value<'a>, Unknown> {
-        self.spend(1)?;
+        self.spend_steps(1)?;
         let value = match expr {
             Expr::Bool(value) => Value::Bool(*value),
             Expr::Int(value) => Value::Int(*value),
@@ -192,15 +193,15 @@ impl<'a> Evaluator<'a> {
             Expr::Binary(op, left, right) => binary(*op, self.value(left, item)?, self.value(right, item)?)?,
             Expr::InInts(operand, list) => {
                 let operand = self.value(operand, item)?;
-                Value::Bool(list.binary_search_by(|one| Value::Int(*one).cmp(&operand)).is_ok())
+                Value::Bool(list.binary_search_by(|element| Value::Int(*element).cmp(&operand)).is_ok())
             }
             Expr::InStrings(operand, list) => {
                 let operand = self.value(operand, item)?;
-                let found = list.binary_search_by(|one| Value::String(one.into()).cmp(&operand));
+                let found = list.binary_search_by(|element| Value::String(element.into()).cmp(&operand));
                 Value::Bool(found.is_ok())
             }
-            Expr::And(operands) => self.short_circuit(false, operands.iter().map(|one| (one, item)))?,
-            Expr::Or(operands) => self.short_circuit(true, operands.iter().map(|one| (one, item)))?,
+            Expr::And(operands) => self.short_circuit(false, operands.iter().map(|operand| (operand, item)))?,
+            Expr::Or(operands) => self.short_circuit(true, operands.iter().map(|operand| (operand, item)))?,
             Expr::Goods(quantifier, predicate) => {
                 let goods = &self.manifest.goods;
                 if goods.is_empty() && !self.manifest.empty {
@@ -210,8 +211,8 @@ impl<'a> Evaluator<'a> {
                 let decisive = *quantifier == Quantifier::Exists;
                 let value = self.short_circuit(decisive, tests)?;
                 // A plan lists only dangerous goods, if any, so its goods list is incomplete.
-                let partial = !self.manifest.empty && DocumentKind::of(self.manifest) == DocumentKind::Plan;
-                if partial && value != Value::Bool(decisive) {
+                let is_goods_list_partial = !self.manifest.empty && DocumentKind::of(self.manifest) == DocumentKind::Plan;
+                if is_goods_list_partial && value != Value::Bool(decisive) {
                     return Err(Unknown::GoodsMissing);
                 }
                 value
@@ -219,12 +220,13 @@ impl<'a> Evaluator<'a> {
         };
         // The operation that consumes a string takes time in proportion to its length.
         if let Value::String(text) = &value {
-            self.spend(text.len() / BYTES_PER_STEP)?;
+            self.spend_steps(text.len() / BYTES_PER_STEP)?;
         }
         Ok(value)
     }
 
-    /// Returns `decisive` as soon as one test does. Otherwise returns the first unknown result, or else the opposite value.
+    /// Evaluates an OR (`decisive` is true) or an AND (`decisive` is false). Returns `decisive` as soon as a test
+    /// evaluates to it. Otherwise returns the first unknown result, or `!decisive` if no result is unknown.
     fn short_circuit(
         &mut self,
         decisive: bool,
@@ -250,9 +252,9 @@ impl<'a> Evaluator<'a> {
             (UnaryOp::LowerAscii, Value::String(text)) => Value::String(text.to_ascii_lowercase().into()),
             (UnaryOp::InSeals, Value::String(text)) => {
                 let seals = &self.manifest.seals;
-                self.spend(seals.len().saturating_mul(1 + text.len() / BYTES_PER_STEP))?;
-                let reported = Vec::from_iter(self.inspection.detailed_documents().flat_map(|one| &one.seals));
-                self.spend(reported.len())?;
+                self.spend_steps(seals.len().saturating_mul(1 + text.len() / BYTES_PER_STEP))?;
+                let reported = Vec::from_iter(self.inspection.detailed_documents().flat_map(|document| &document.seals));
+                self.spend_steps(reported.len())?;
                 Value::Bool(seals.iter().chain(reported).any(|seal| seal.as_str() == text))
             }
             (UnaryOp::InBills, Value::String(text)) => {
@@ -261,8 +263,8 @@ impl<'a> Evaluator<'a> {
                     .routing
                     .bills
                     .binary_search_by(|bill| bill.number.as_str().cmp(&key));
-                let reported = Vec::from_iter(self.inspection.detailed_documents().flat_map(|one| &one.routing.bills));
-                self.spend(reported.len())?;
+                let reported = Vec::from_iter(self.inspection.detailed_documents().flat_map(|document| &document.routing.bills));
+                self.spend_steps(reported.len())?;
                 let is_reported = |wanted: BillNo| reported.iter().any(|bill| bill.number.is_compatible_with(&wanted));
                 Value::Bool(found.is_ok() || BillNo::new(&key).is_ok_and(is_reported))
             }
@@ -275,8 +277,8 @@ impl<'a> Evaluator<'a> {
         let number = self.inspection.equipment.as_str();
         let amount = item.and_then(|item| item.amount.as_ref());
         let kg = |grams: Option<u64>| Some(Value::Int(i64::try_from(grams? / 1000).ok()?));
-        let call = self.routing.call();
-        let owned = |text: String| (!text.is_empty()).then(|| Value::String(text.into()));
+        let vessel_call = self.routing.call();
+        let owned_text = |text: String| (!text.is_empty()).then(|| Value::String(text.into()));
         let value = match field {
             Field::Number => text(number),
             Field::Owner => match Iso6346::parse(number) {
@@ -291,12 +293,12 @@ impl<'a> Evaluator<'a> {
             }
             Field::GrossKg => kg(self.gross_mass_g),
             Field::TareKg => kg(manifest.tare_mass_g),
-            Field::Direction => self.routing.direction.and_then(|one| text(one.as_str())),
-            Field::Vessel => call.and_then(|call| owned(call.vessel_name.trim_ascii().to_ascii_uppercase())),
-            Field::VesselId => call.and_then(|call| owned(search_key(&call.vessel_id))),
-            Field::Voyage => call.and_then(|call| owned(search_key(&call.voyage))),
-            Field::LoadingPort => owned(search_key(&self.routing.loading_port)),
-            Field::DischargePort => owned(search_key(&self.routing.discharge_port)),
+            Field::Direction => self.routing.direction.and_then(|direction| text(direction.as_str())),
+            Field::Vessel => vessel_call.and_then(|call| owned_text(call.vessel_name.trim_ascii().to_ascii_uppercase())),
+            Field::VesselId => vessel_call.and_then(|call| owned_text(search_key(&call.vessel_id))),
+            Field::Voyage => vessel_call.and_then(|call| owned_text(search_key(&call.voyage))),
+            Field::LoadingPort => owned_text(search_key(&self.routing.loading_port)),
+            Field::DischargePort => owned_text(search_key(&self.routing.discharge_port)),
             Field::HsCode => self.normalised_code(item.map(|item| &*item.commodity_code), char::is_ascii_digit)?,
             Field::Description => item.and_then(|item| text(&item.description)),
             Field::Origin => self.normalised_code(item.map(|item| &*item.origin), char::is_ascii_alphabetic)?,
@@ -319,7 +321,7 @@ impl<'a> Evaluator<'a> {
         keep: fn(&char) -> bool,
     ) -> Result<Option<Value<'a>>, Unknown> {
         let declared = declared.unwrap_or_default();
-        self.spend(declared.len() / BYTES_PER_STEP)?;
+        self.spend_steps(declared.len() / BYTES_PER_STEP)?;
         if declared.chars().all(|c| keep(&c) && !c.is_ascii_lowercase()) {
             return Ok(text(declared));
         }

@@ -163,14 +163,14 @@ pub enum Expr {
     And(Vec<Expr>),
     /// True if any operand is true, even if another is unknown.
     Or(Vec<Expr>),
-    /// A predicate over the goods items, combined like `Or` or `And`.
+    /// A predicate over the goods items, whose results are combined like `Or` for `Exists`, and like `And` for `All`.
     Goods(Quantifier, Box<Expr>),
 }
 
 impl Expr {
     /// Returns the lowest cluster version that supports this expression.
     pub(super) fn min_version(&self) -> Version {
-        let newest = match self {
+        let required = match self {
             Self::Field(field) | Self::Has(field) => field.is_routing_field().then_some(Version::V4),
             Self::Finding(code) => Some(code.min_version()),
             Self::Unary(UnaryOp::InBills, _) => Some(Version::V4),
@@ -179,10 +179,10 @@ impl Expr {
             | Self::InStrings(operand, _)
             | Self::Goods(_, operand) => Some(operand.min_version()),
             Self::Binary(_, left, right) => Some(left.min_version().max(right.min_version())),
-            Self::And(all) | Self::Or(all) => all.iter().map(Self::min_version).max(),
+            Self::And(operands) | Self::Or(operands) => operands.iter().map(Self::min_version).max(),
             Self::Bool(_) | Self::Int(_) | Self::String(_) | Self::GoodsCount | Self::SealCount => None,
         };
-        newest.unwrap_or(Version::V1)
+        required.unwrap_or(Version::V1)
     }
 
     /// Checks this subtree, whose root is at level `depth`, and returns its type.
@@ -190,7 +190,7 @@ impl Expr {
         if depth > DEPTH_MAX {
             return Err(InvalidCondition::TooDeep);
         }
-        let expect =
+        let expect_type =
             |operand: &Self, expected: Type, in_loop: bool| match operand.check(depth + 1, in_loop)? == expected {
                 true => Ok(()),
                 false => Err(InvalidCondition::Type),
@@ -206,30 +206,31 @@ impl Expr {
             Self::Field(field) => Ok(field.value_type()),
             Self::Unary(op, operand) => {
                 let (expected, result) = op.signature();
-                expect(operand, expected, in_loop).map(|()| result)
+                expect_type(operand, expected, in_loop).map(|()| result)
             }
             Self::Binary(op, left, right) => {
                 let (allowed, result) = op.signature();
-                let found = left.check(depth + 1, in_loop)?;
-                if !allowed.contains(&found) {
+                let left_type = left.check(depth + 1, in_loop)?;
+                if !allowed.contains(&left_type) {
                     return Err(InvalidCondition::Type);
                 }
-                expect(right, found, in_loop).map(|()| result)
+                expect_type(right, left_type, in_loop).map(|()| result)
             }
-            Self::InInts(operand, list) => expect(operand, Type::Int, in_loop).and(check_list(list)),
-            Self::InStrings(operand, list) => expect(operand, Type::String, in_loop).and(check_list(list)),
+            Self::InInts(operand, list) => expect_type(operand, Type::Int, in_loop).and(check_list(list)),
+            Self::InStrings(operand, list) => expect_type(operand, Type::String, in_loop).and(check_list(list)),
             Self::And(operands) | Self::Or(operands) if operands.len() < 2 => Err(InvalidCondition::List),
             Self::And(operands) | Self::Or(operands) => {
-                operands.iter().try_for_each(|one| expect(one, Type::Bool, in_loop))?;
+                operands.iter().try_for_each(|operand| expect_type(operand, Type::Bool, in_loop))?;
                 Ok(Type::Bool)
             }
             Self::Goods(..) if in_loop => Err(InvalidCondition::NestedLoop),
-            Self::Goods(_, predicate) => expect(predicate, Type::Bool, true).map(|()| Type::Bool),
+            Self::Goods(_, predicate) => expect_type(predicate, Type::Bool, true).map(|()| Type::Bool),
         }
     }
 }
 
-/// Strict order gives each set one encoding, and allows a binary search.
+/// Checks that a list is non-empty and strictly ascending. That order gives each set one encoding, and allows a binary
+/// search.
 fn check_list<T: Ord>(list: &[T]) -> Result<Type, InvalidCondition> {
     match !list.is_empty() && list.is_sorted_by(|previous, next| previous < next) {
         true => Ok(Type::Bool),

@@ -1,4 +1,5 @@
-//! The fields and findings that a rule can read. Parties, exercise markers and results of the lane are not among them.
+//! The fields and findings that a rule can read. Rules cannot read the parties, the results of a scan, or the findings
+//! that mark a container as a simulated exercise.
 
 use super::expr::Type;
 use crate::base::codec::canonical;
@@ -84,7 +85,8 @@ impl Field {
 /// The findings that a rule can test: those about the container number, the announcement and its documents.
 ///
 /// Exercise markers are excluded so that a rule cannot reveal an exercise. Findings that depend on the scan or on the
-/// departure are excluded so that a back-test cannot use hindsight. Stored conditions must stay valid: never remove a code.
+/// departure are excluded so that testing a rule on past containers cannot use facts that were unknown at selection
+/// time. Stored conditions must stay valid: never remove a code.
 pub const VISIBLE_FINDINGS: &[FindingCode] = &[
     FindingCode::EquipmentIdShape,
     FindingCode::EquipmentCategory,

@@ -1,4 +1,4 @@
-//! The ledger's targeting records: rules, watch lists, the draw key and four-eyes approval requests.
+//! The ledger's targeting records: rules, watch lists, the key of the random draw and four-eyes approval requests.
 
 use std::fmt;
 use std::sync::Arc;
@@ -25,11 +25,12 @@ pub struct RuleSpec {
     pub source: String,
     /// The compiled condition.
     pub condition: Condition,
-    /// The control for a match; not [`Channel::Release`].
+    /// The control that a matching container gets. Must not be [`Channel::Release`].
     pub action: Channel,
     /// Additional sensors. If not empty, matching containers are scanned regardless of `action`.
     pub sensors: Vec<Modality>,
-    /// Whether an unknown result triggers a document check.
+    /// Whether a container gets a document check if the condition cannot be decided, for example because a field is
+    /// missing.
     pub review_unknown: bool,
     /// The person responsible for the rule.
     pub owner: Principal,
@@ -37,7 +38,7 @@ pub struct RuleSpec {
     pub from: Option<Timestamp>,
     /// The end of the validity period, exclusive.
     pub until: Option<Timestamp>,
-    /// The commitment to the rule's reason and instructions for officers.
+    /// The commitment (salted hash) that refers to the rule's reason and instructions for officers.
     pub note: Digest,
 }
 
