@@ -36,10 +36,12 @@ pub fn bootstrap(cluster: ClusterId, policy: Policy) -> [ClusterCommand; 2] {
         capacity: 100,
         version: Version::NEWEST.number(),
     };
-    [ClusterCommand::Found { cluster, policy }, node_up]
+    let create_cluster = ClusterCommand::Found { cluster, policy };
+    [create_cluster, node_up]
 }
 
-/// Returns the commands that place all fusion shards, followed by `others`, on the node.
+/// Returns the commands that assign actors to the node: first all fusion shards (the actors that turn evidence into
+/// verdicts), then `others`.
 pub fn placements(others: impl IntoIterator<Item = ActorKey>) -> impl Iterator<Item = ClusterCommand> {
     let keys = (0..FUSION_SHARDS).map(ActorKey::Fusion).chain(others);
     keys.map(|key| ClusterCommand::Place {
@@ -91,7 +93,7 @@ pub fn narcotics_weights(weight: i32) -> Weights {
     Weights::ZERO.with_weight(ThreatFamily::Narcotics, weight)
 }
 
-/// Builds evidence with one clear sample and no readings or findings.
+/// Builds evidence with one unobstructed sample and no readings or findings.
 pub fn evidence(modality: Modality, captured_at: Timestamp, weights: Weights) -> Evidence {
     Evidence {
         modality,

@@ -36,9 +36,9 @@ pub struct LedgerDriver {
     pub now: Timestamp,
     /// How far each command advances `now`.
     pub tick_ms: u64,
-    /// All commands so far, including refused ones. Empty when streaming.
+    /// All commands so far, including refused ones. Empty when [streaming](Self::streaming).
     pub commands: Vec<Command>,
-    /// The decision log. Empty when streaming.
+    /// The entries of the decision log, which are the leaves of its Merkle tree. Empty when streaming.
     pub leaves: Vec<Leaf>,
     /// When streaming, the encoded leaves that the caller has not taken yet.
     stream: Option<Vec<Vec<u8>>>,
@@ -157,7 +157,8 @@ impl LedgerDriver {
         Ok(())
     }
 
-    /// Defines the lanes, and places them and the fusion shards.
+    /// Defines the lanes, then assigns their actors and the fusion shards (the actors that turn evidence into verdicts)
+    /// to the node.
     pub fn install_lanes(&mut self, lanes: impl IntoIterator<Item = LaneSpec>) -> Result<(), Refusal> {
         let mut keys = Vec::new();
         for lane in lanes {
@@ -188,7 +189,8 @@ impl LedgerDriver {
         Arc::clone(self.ledger.inspection(no).expect("the inspection is open"))
     }
 
-    /// Announces a container, as the principal `tos`, and returns the number of its inspection.
+    /// Announces a container, as the principal `tos` (terminal operating system), and returns the number of its
+    /// inspection.
     pub fn announce(&mut self, announcement: Announcement) -> Result<InspectionNo, Refusal> {
         let equipment = announcement.equipment.clone();
         self.send_external("tos", ExternalBody::Announce(announcement))?;
@@ -196,7 +198,7 @@ impl LedgerDriver {
         Ok(case.expect("an announced container has an open inspection").no)
     }
 
-    /// Records the weights of the manifest, as the fusion shard.
+    /// Acts as the fusion shard, and records manifest evidence with these weights.
     pub fn record_manifest_weights(&mut self, inspection: InspectionNo, weights: Weights) -> Result<Answer, Refusal> {
         let evidence = build::evidence(Modality::Manifest, self.ledger.now(), weights);
         self.record_manifest_evidence(inspection, evidence)
@@ -213,8 +215,8 @@ impl LedgerDriver {
         self.send_as_actor(shard, ActorBody::Profile { inspection, evidence })
     }
 
-    /// Proposes a selection, as the selector, with the proof of its random draw. Skips the command if it would have no
-    /// effect.
+    /// Acts as the selector, and proposes which controls the container gets, with the proof of its random draw. Skips
+    /// the command if it would have no effect.
     pub fn select(
         &mut self,
         inspection: InspectionNo,
@@ -265,7 +267,7 @@ impl LedgerDriver {
         self.send_as_actor(ActorKey::Lane(lane), record)
     }
 
-    /// Concludes under the active policy, as the fusion shard.
+    /// Acts as the fusion shard, and concludes the inspection under the active policy.
     pub fn conclude(&mut self, inspection: InspectionNo) -> Result<Answer, Refusal> {
         let (policy, _) = self.ledger.policy().expect("a cluster has a policy");
         self.conclude_under(inspection, policy)

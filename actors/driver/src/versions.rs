@@ -9,8 +9,8 @@
 //! fn a_find_prevents_a_release(version: Version) { ... }
 //! ```
 //!
-//! If the expected result differs by version, branch on the responsible rule with `ledger.holds(Rule::...)`. Golden
-//! bytes are compared only at the pinned version.
+//! If the expected result differs by version, branch on `ledger.is_rule_active(Rule::...)`, which returns whether the
+//! cluster's version has that behaviour. Output is compared with stored golden bytes only at the pinned version.
 
 /// Runs a test at versions 1, 5 and the newest.
 #[macro_export]

@@ -2,7 +2,7 @@
 
 use thiserror::Error;
 
-/// An error that makes the whole file unusable. Segment positions are 1-based and exclude UNA.
+/// An error that makes the whole file unusable. Segment positions are 1-based and exclude the optional UNA header.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ReadError {
     /// The file does not start with an EDIFACT header.

@@ -14,17 +14,18 @@ pub enum Format {
     Edifact,
     /// A CSV or xlsx list of containers.
     List,
-    /// XML or JSON that a [`Layout`] describes, such as ASYCUDA's.
+    /// XML or JSON that a [`Layout`] describes, such as the files of the ASYCUDA customs system.
     Structured,
-    /// A WCO declaration. Also the fallback for unrecognised input, because this parser's error reports the actual file
-    /// type.
+    /// A WCO declaration. Also the fallback for unrecognised input, because the WCO parser's error message names the
+    /// actual file type.
     Wco,
 }
 
 impl Format {
     /// Detects the format of `content`. `mapping` is the column mapping or layout supplied with the document, or empty.
     pub fn detect(content: &[u8], mapping: &[u8]) -> Self {
-        // Accept invalid layouts here, so that the layout parser can report the error.
+        // A mapping that contains `=` is taken to be a TOML layout. It is not validated here, so that the layout parser
+        // can report any error.
         let has_layout = |root: String| mapping.contains(&b'=') || Layout::built_in(&root).is_some();
         if is_interchange(content) {
             Self::Edifact

@@ -31,8 +31,8 @@ pub struct Interchange {
     pub envelope: Option<Envelope>,
     /// The messages, in file order. Never empty.
     pub messages: Vec<Message>,
-    /// All identifiers and names from NAD and CTA segments and from parties, sorted and deduplicated. May contain
-    /// personal data.
+    /// All identifiers and names from NAD (name and address) and CTA (contact) segments and from parties, sorted and
+    /// deduplicated. May contain personal data.
     pub names: Vec<String>,
     /// Findings about the encoding and the envelope.
     pub findings: Vec<Finding>,
@@ -129,12 +129,12 @@ pub struct Message {
     pub items: Vec<Item>,
     /// Listed equipment that produced no item.
     pub skipped: Vec<SkippedEquipment>,
-    /// Message-level findings. Unread-text findings among them apply to every container.
+    /// Message-level findings. Those that report text which the parser did not read apply to every container.
     pub findings: Vec<Finding>,
-    /// Screening-only text that applies to every container.
+    /// Text to check against watch lists for every container. It is not stored in the manifests.
     pub asides: Vec<ScreeningText>,
-    /// The reason and remedy if the message was rejected. A rejected message is an original without items, and its
-    /// containers are skipped as invalid.
+    /// The reason and remedy if the message was rejected. A rejected message has the function `Original` and no items,
+    /// and its containers are skipped as invalid.
     pub refusal: Option<String>,
 }
 
@@ -147,8 +147,8 @@ pub struct Item {
     pub equipment: EquipmentId,
     /// The action to apply.
     pub action: Action,
-    /// The inbound vessel's arrival at this port (DTM+178, falling back to 132). `None` for a container that is loaded
-    /// here.
+    /// The inbound vessel's arrival at this port (the actual time in DTM+178, or else the estimate in DTM+132). `None`
+    /// for a container that is loaded here.
     pub arrival: Option<DateTime>,
     /// The time of the reported gate move, discharge or loading.
     pub moved: Option<DateTime>,
@@ -157,7 +157,7 @@ pub struct Item {
     pub bills: Vec<BillNo>,
     /// Findings for this container, excluding those about its number (`EquipmentId::findings`).
     pub findings: Vec<Finding>,
-    /// Screening-only text for this container.
+    /// Text to check against watch lists for this container. It is not stored in the manifest.
     pub asides: Vec<ScreeningText>,
 }
 
@@ -175,8 +175,8 @@ pub struct ScreeningText {
 pub enum Action {
     /// CUSCAR: announce the container with goods and parties.
     Declare(Manifest),
-    /// COPRAR, BAPLIE: announce the container with size, mass, seals and dangerous goods. This must never overwrite a
-    /// manifest.
+    /// COPRAR, BAPLIE: announce the container with size, mass, seals and dangerous goods. This data must never
+    /// overwrite that of a cargo manifest.
     Plan(Manifest),
     /// CODECO: the container entered the terminal.
     GateIn(GateMove),
@@ -201,7 +201,8 @@ pub struct GateMove {
     pub empty: bool,
     /// The reported container details. For a gate-out, the parties are in `collector` instead.
     pub plan: Option<Box<Manifest>>,
-    /// For a gate-out, the collector and any other parties in the report.
+    /// For a gate-out, the parties that picked up the container (haulier, driver and vehicle) and any other parties in
+    /// the report.
     pub collector: Collector,
 }
 

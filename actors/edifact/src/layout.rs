@@ -11,8 +11,9 @@ use serde::Deserialize;
 use crate::syntax::{is_json, xml_root};
 
 const BYTES_MAX: usize = 64 << 10;
-/// Reading time grows with the number and length of paths, codes and patterns.
+/// The maximum number of paths, codes and patterns in a layout. Each of them makes documents slower to read.
 const ENTRIES_MAX: usize = 500;
+/// The maximum length of one path, code or pattern. Longer entries also make documents slower to read.
 const ENTRY_BYTES_MAX: usize = 200;
 const NAME_BYTES_MAX: usize = 32;
 
@@ -62,11 +63,13 @@ pub(crate) struct Definition {
     kind: Option<Kind>,
     /// Patterns for the XML root element's name. Empty for JSON.
     pub(crate) roots: Vec<String>,
-    /// Candidate document keys. The first candidate whose paths all have values identifies the document.
+    /// Alternative ways to identify a document, each a list of paths. The first list whose paths all have values is
+    /// used.
     pub(crate) key: Vec<Vec<Path>>,
     pub(crate) mass_unit: MassUnit,
     pub(crate) decimal_comma: bool,
-    /// Names of elements whose content is screened, but neither used nor reported.
+    /// Names of elements whose content is only checked against watch lists. It is neither mapped to a field nor
+    /// reported as unused.
     pub(crate) routine: Vec<String>,
     codes: BTreeMap<CodeMeaning, Vec<String>>,
     pub(crate) document: Section,
@@ -233,30 +236,30 @@ impl Definition {
     }
 
     fn check(&self) -> Result<(), String> {
-        let parties = format!("remarks {}", ROLES.map(|(key, _)| key).join(" "));
-        let cargo = format!("{CARGO_KEYS} {QUANTITY_KEYS} {parties}");
+        let party_keys = format!("remarks {}", ROLES.map(|(key, _)| key).join(" "));
+        let cargo_keys = format!("{CARGO_KEYS} {QUANTITY_KEYS} {party_keys}");
         let mut entries = Vec::from_iter(self.key.iter().flatten().map(|path| &path.text));
         entries.extend(self.codes.values().flatten().chain(&self.routine).chain(&self.roots));
         for (name, section, keys) in [
             (
                 "document",
                 &self.document,
-                format!("{DOCUMENT_KEYS} {ROUTE_KEYS} {parties}"),
+                format!("{DOCUMENT_KEYS} {ROUTE_KEYS} {party_keys}"),
             ),
             (
                 "bill",
                 &self.bill,
-                format!("each number type container_count amount currency {ROUTE_KEYS} {parties}"),
+                format!("each number type container_count amount currency {ROUTE_KEYS} {party_keys}"),
             ),
             (
                 "container",
                 &self.container,
-                format!("number size_type status seals tare gross_mass item {cargo}"),
+                format!("number size_type status seals tare gross_mass item {cargo_keys}"),
             ),
             (
                 "goods",
                 &self.goods,
-                format!("container tariff_text code_suffix {cargo}"),
+                format!("container tariff_text code_suffix {cargo_keys}"),
             ),
             ("commodity", &self.commodity, format!("container {CARGO_KEYS}")),
             ("party", &self.party, "name code address country".to_owned()),

@@ -1,7 +1,10 @@
 //! Parses a file: checks that the envelope is complete and dispatches each message to the parser for its type.
 //!
-//! The parsers rely on qualifiers and trigger segments, which have been stable since EDIFACT directory 91.1, rather
-//! than on segment tables, which differ between directories.
+//! The parsers rely on qualifiers and on trigger segments (those that start a group), which have been stable since
+//! directory 91.1. A directory is a release of the EDIFACT standard. The parsers do not use the segment tables, which
+//! differ between directories.
+//!
+//! Envelopes nest: an interchange (UNB to UNZ) holds optional groups (UNG to UNE) of messages (UNH to UNT).
 
 mod cuscar;
 mod equipment;
@@ -44,7 +47,7 @@ use crate::limits::{BYTES_MAX, Budget, ENTRY_OVERHEAD_BYTES};
 /// Number of leading bytes searched for the interchange header.
 const HEAD_BYTES: usize = 4_096;
 
-/// A partner's CONTRL or APERAK for something that we sent.
+/// A partner's acknowledgement (a CONTRL or APERAK message) of something that we sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Receipt {
     /// Whether the partner reports an error or a rejection.
@@ -74,8 +77,8 @@ struct Reader<'a> {
     names: BTreeSet<String>,
     message: Option<(Header<'a>, Body)>,
     personal_segments: PersonalDataTracker,
-    /// For the open interchange and the open group respectively: the data collected from the header, and the index of
-    /// the first message.
+    /// Index 0 is for the open interchange, and index 1 for the open group. Each pair has the notes collected from that
+    /// envelope's header, and the index of the first message inside it.
     enclosing_headers: [(Notes, usize); 2],
     /// The first message's error. Cleared once any message is usable.
     first_error: Option<ReadError>,
@@ -362,8 +365,8 @@ impl Reader<'_> {
     }
 
     /// Collects references from interchange and group envelopes. Header references apply to all enclosed messages.
-    /// Those messages are already built when the trailer arrives, so references found only in the trailer go into their
-    /// `asides`.
+    /// Those messages are already built when the trailer arrives, so references found only in the trailer go into each
+    /// message's `asides`, the texts that are only checked against watch lists.
     fn screen_envelope(&mut self, segment: &Segment<'_>) -> Result<(), ReadError> {
         let (level, is_header) = match segment.tag() {
             "UNB" => (0, true),

@@ -38,7 +38,8 @@ pub struct PassTiming {
     /// The scanner's typical delay relative to the lane's other devices for the same truck, in milliseconds; negative
     /// if earlier.
     pub offset_ms: i64,
-    /// A record without a number may belong to any container that passed within this time before or after it, in milliseconds.
+    /// A record without a container number may belong to any container that passed within this time before or after it,
+    /// in milliseconds.
     pub window_ms: u64,
 }
 
@@ -72,8 +73,8 @@ pub const SCANNER_SENSORS: [Modality; 4] = [
     Modality::Ocr,
 ];
 
-/// Returns the device id that keys the readings and drift chart of one of a scanner's sensors. Readings are looked up
-/// by device, so each sensor needs a distinct id.
+/// Returns the device id for one sensor of a scanner. The sensor's readings and drift statistics are stored under this
+/// id. Readings are looked up by device, so each sensor needs a distinct id.
 pub fn sensor_device(scanner: &DeviceId, sensor: Modality) -> DeviceId {
     let suffix = match sensor {
         Modality::Radiation => "portal",
@@ -175,7 +176,7 @@ impl FileKind {
     }
 }
 
-/// An original file. Its name is in the scan's personal record.
+/// An original file. Its name is stored separately, in the personal data store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ScanFile {
     /// The content type.
@@ -194,9 +195,9 @@ pub enum Order {
     /// The order is unknown, so every part of the image is attributed to every container.
     #[default]
     Unknown,
-    /// The first is on the left.
+    /// The first container is on the left.
     LeftToRight,
-    /// The first is on the right.
+    /// The first container is on the right.
     RightToLeft,
 }
 
@@ -257,12 +258,12 @@ pub struct Scan {
     pub revision: Digest,
     /// The scanner or lane that made the scan.
     pub origin: Origin,
-    /// The terminal to which the sender is restricted; `None` for the whole port. From cluster version 6, a live pass
-    /// sets this to its lane's terminal.
+    /// The terminal to which the sender is restricted; `None` for the whole port. From cluster version 6, a lane that
+    /// records a repeat pass sets this to its own terminal.
     pub limited_to: Option<TerminalId>,
     /// The capture time, on the scanner's clock.
     pub captured_at: Timestamp,
-    /// The number as the scanner read it, or a [`placeholder_number`].
+    /// The container number as the scanner read it, or a [`placeholder_number`].
     pub named: EquipmentId,
     /// The container's position in the record, from 0.
     pub position: u8,
@@ -274,7 +275,7 @@ pub struct Scan {
     pub fingerprint: Option<Fingerprint>,
     /// The original files.
     pub files: Vec<ScanFile>,
-    /// The commitment to the record as it was submitted, with its signature.
+    /// The commitment (salted hash) that refers to the record as it was submitted, with its signature.
     pub record: Option<Digest>,
     /// Commitments to its plates and staff names.
     pub names: Vec<Digest>,
@@ -311,7 +312,8 @@ impl Scan {
             || self.has_finding(FindingCode::NumberMentioned)
     }
 
-    /// False only for a live repeat pass from before cluster version 6, which could revoke a release but not grant one.
+    /// Returns whether this scan can count as the scan that the container was selected for. False only for a lane's
+    /// repeat pass from before cluster version 6, which could revoke a release but not grant one.
     pub(crate) fn can_satisfy_selection(&self) -> bool {
         self.origin.scanner().is_some() || self.limited_to.is_some()
     }
@@ -337,13 +339,15 @@ impl Scan {
             .is_some_and(|(own, other)| own.matches(&other))
     }
 
-    /// Returns whether this is a notice: a reference to a portal alarm or scan without a valid container number. The
-    /// original record and its files belong to another inspection, and `revision` holds its id.
+    /// Returns whether this is a notice: a stand-in for a portal alarm or scan that had no valid container number and
+    /// may belong to this container. The original record and its files belong to another inspection, and `revision`
+    /// holds the original's id.
     pub fn is_notice(&self) -> bool {
         self.has_finding(FindingCode::AlarmNearby) || self.is_candidate_notice()
     }
 
-    /// Returns whether this is a notice that was matched by number rather than by time.
+    /// Returns whether this is a notice that was matched by a similar or mentioned container number rather than by
+    /// time.
     pub(crate) fn is_candidate_notice(&self) -> bool {
         self.has_finding(FindingCode::ScanUnassigned)
     }
@@ -360,11 +364,11 @@ impl Scan {
 
     /// Returns the person who uploaded the scan, or `None` if a gateway or lane delivered it.
     pub fn uploader(&self) -> Option<&str> {
-        let mark = self
+        let upload_finding = self
             .findings
             .iter()
             .find(|finding| finding.code == FindingCode::ScanUploaded)?;
-        Some(&mark.detail)
+        Some(&upload_finding.detail)
     }
 
     /// Marks the scan as uploaded by `name`. The finding is inserted first, so truncation never drops it.
@@ -393,8 +397,8 @@ impl Scan {
         mentions.filter_map(|finding| EquipmentId::new(&finding.detail).ok())
     }
 
-    /// Returns the smallest edit distance from `other` to the scanned number or any mentioned number. A mention with a
-    /// valid check digit counts only as an exact match.
+    /// Returns the smallest edit distance from `other` to the scanned number or any mentioned number. A mentioned
+    /// number with a valid check digit is ignored unless it equals `other`.
     pub(crate) fn edit_distance_to(&self, other: &EquipmentId) -> usize {
         self.mentioned_numbers()
             .filter(|number| number == other || !number.findings().is_empty())
@@ -436,8 +440,8 @@ pub fn placeholder_number(scan: Digest, position: u8) -> EquipmentId {
     EquipmentId::new(&text).expect("17 letters and digits")
 }
 
-/// Returns the [`Scan::named`] value of a joined record: a placeholder whose position is out of range for submitted
-/// records.
+/// Returns the [`Scan::named`] value for a record that was matched to its container by time and order. It is a
+/// placeholder with a position that no submitted record can have, so [`Scan::is_joined`] can recognise it.
 pub(crate) fn joined_placeholder_number(scan: Digest, position: u8) -> EquipmentId {
     placeholder_number(scan, position.wrapping_add(CONTAINERS_MAX as u8))
 }

@@ -1,5 +1,8 @@
-//! Parses CUSCAR cargo manifests. A message lists equipment, then consignments with their parties and goods. SGP
-//! segments assign the goods to the equipment.
+//! Parses CUSCAR cargo manifests. A message lists equipment (EQD segments), then consignments (CNI) with their parties
+//! (NAD) and goods items (GID). SGP segments assign the goods to the equipment.
+//!
+//! An RFF segment names a bill of lading with the qualifier `MB` (master bill), `BH` (house bill) or `BM` (level not
+//! stated).
 
 pub(super) mod structured;
 
@@ -40,10 +43,11 @@ enum SegmentGroup {
 #[derive(Debug, Default)]
 struct Consignment {
     parties: Vec<Party>,
-    /// Index of the consignment to inherit parties from if this consignment has no traders.
+    /// Index of the consignment to inherit parties from if this consignment has no traders (parties with a role other
+    /// than `Other`).
     master: Option<usize>,
-    /// A bill reference's qualifier and the parties that precede it. They also apply to later bills with that
-    /// qualifier.
+    /// The qualifier of a bill reference, such as `BH`, and the parties listed before that reference. Those parties
+    /// also apply to later bills with the same qualifier.
     common_parties: Option<(String, Vec<Party>)>,
     route: Route,
     itinerary: Itinerary,
@@ -75,8 +79,8 @@ impl Consignment {
         self.parties.iter().any(|party| party.role != PartyRole::Other)
     }
 
-    /// Fills in a sole goods item's masses from the total. Adds a finding if the total differs from the sum of the
-    /// items by more than 1%.
+    /// If there is only one goods item, fills in its missing masses from the consignment's total. Adds a finding if the
+    /// total differs from the sum of the items by more than 1%.
     fn reconcile_total(&mut self) {
         self.notes.extend(std::mem::take(&mut self.total.notes).finish());
         let total = &self.total.item;
@@ -101,6 +105,7 @@ impl Consignment {
         }
     }
 
+    /// Returns whether this is only a bill number that follows another bill, with no goods or containers of its own.
     fn is_trailing_bill(&self) -> bool {
         self.has_previous_bill && self.goods.is_empty() && !self.has_container()
     }
@@ -130,7 +135,8 @@ pub(super) struct Cuscar {
     group: SegmentGroup,
     equipment: Vec<Equipment>,
     equipment_by_number: HashMap<String, usize>,
-    /// Equipment with no EQD so far. Maps its index to the number of consignments at its first mention.
+    /// Equipment that has been mentioned but has no EQD segment yet. Maps the equipment's index to the number of
+    /// consignments that had been started when it was first mentioned.
     awaiting_eqd: BTreeMap<usize, usize>,
     /// Parties of the whole message, such as the carrier.
     parties: Vec<Party>,
@@ -197,7 +203,7 @@ impl Cuscar {
             match self.group {
                 SegmentGroup::Header => {}
                 SegmentGroup::Equipment(index) => self.equipment[index].itinerary.process_loc(segment, header.ports),
-                // One goods item's foreign port of discharge does not apply to the other items.
+                // A foreign port on one goods item must not make the whole consignment count as bound elsewhere.
                 SegmentGroup::Goods if !header.ports.is_local(&segment.place()) => {}
                 SegmentGroup::Consignment | SegmentGroup::Goods => {
                     self.current_consignment().itinerary.process_loc(segment, header.ports)
@@ -579,7 +585,8 @@ impl Cuscar {
                 }
                 equipment.notes.merge(&consignment_notes[*consignment_index], budget)?;
             }
-            // Warn only for laden containers without goods. If there are none, the unplaced goods are break bulk.
+            // Goods that name no container may be in any laden container that has no goods yet, so warn on those. If
+            // there is no such container, the goods are break bulk.
             equipment
                 .notes
                 .extend((has_unplaced && load.goods.is_empty() && !equipment.empty).then(unplaced_goods_finding));
@@ -614,20 +621,20 @@ impl Cuscar {
         parties::merge_unique(all, &mut equipment.notes, budget)
     }
 
-    /// Returns the itinerary of each consignment in a container. Adds the container's own if it has no consignments or
-    /// mentions this port.
+    /// Returns the itinerary of each consignment in a container. Also includes the container's own itinerary if the
+    /// container has no consignments or if that itinerary includes this port.
     fn itineraries(&self, equipment: &Equipment, load: &ContainerLoad, header: &Header<'_>) -> Vec<Itinerary> {
-        let outer = equipment.itinerary.with_defaults(&header.itinerary);
+        let container_itinerary = equipment.itinerary.with_defaults(&header.itinerary);
         let mut itineraries = Vec::new();
-        for consignment in load.consignments.iter().map(|number| &self.consignments[*number]) {
+        for consignment in load.consignments.iter().map(|index| &self.consignments[*index]) {
             let master = consignment.master.map(|master| &self.consignments[master].itinerary);
             // Inherit from an earlier bill under the same CNI only if that bill is not bound for another port.
-            let master = master.map(|master| master.with_defaults(&outer));
+            let master = master.map(|master| master.with_defaults(&container_itinerary));
             let master = master.filter(|master| master.foreign_discharge_port().is_none());
-            itineraries.push(consignment.itinerary.with_defaults(master.as_ref().unwrap_or(&outer)));
+            itineraries.push(consignment.itinerary.with_defaults(master.as_ref().unwrap_or(&container_itinerary)));
         }
         if itineraries.is_empty() || equipment.itinerary.includes_local_port() {
-            itineraries.push(outer);
+            itineraries.push(container_itinerary);
         }
         itineraries
     }
@@ -646,7 +653,8 @@ impl Cuscar {
                 .notes
                 .add_finding(FindingCode::ElementMissing, "EQD", detail);
         }
-        // An IFTMCS is the bill itself, and need not repeat its number in RFF.
+        // An IFTMCS message is itself a bill of lading, so its document number is the bill number unless an RFF gives
+        // one.
         if header.message.type_name() == "IFTMCS"
             && header.bills.most_specific().next().is_none()
             && let Some(bill) = unread::parse_bill(header.message.target_document_number(), false)
@@ -667,17 +675,17 @@ impl Cuscar {
                 continue;
             }
             equipment.itinerary = Itinerary::combine(&itineraries);
-            let consignments = load.consignments.iter().map(|number| &self.consignments[*number]);
+            let consignments = load.consignments.iter().map(|index| &self.consignments[*index]);
             let groups = Vec::from_iter(consignments.map(|consignment| (&consignment.route, &consignment.bills)));
-            let bills = header.bills.len() + groups.iter().map(|(_, bills)| bills.len()).sum::<usize>();
-            budget.manifest_bytes.add(bills * ENTRY_OVERHEAD_BYTES)?;
+            let bill_count = header.bills.len() + groups.iter().map(|(_, bills)| bills.len()).sum::<usize>();
+            budget.manifest_bytes.add(bill_count * ENTRY_OVERHEAD_BYTES)?;
             equipment.notes.merge_references(&header.notes.references, budget)?;
-            let mut deleted = BTreeSet::new();
+            let mut deleted_bills = BTreeSet::new();
             if header.message.function == MessageFunction::Delete {
-                deleted.extend(groups.iter().flat_map(|(_, bills)| bills.most_specific()));
-                for outer in [&equipment.bills, &header.bills] {
-                    if deleted.is_empty() {
-                        deleted.extend(outer.most_specific());
+                deleted_bills.extend(groups.iter().flat_map(|(_, bills)| bills.most_specific()));
+                for fallback_bills in [&equipment.bills, &header.bills] {
+                    if deleted_bills.is_empty() {
+                        deleted_bills.extend(fallback_bills.most_specific());
                     }
                 }
             }
@@ -688,7 +696,7 @@ impl Cuscar {
             for (item, sequence) in load.goods.iter_mut().zip(1..) {
                 item.sequence = sequence;
             }
-            let routes = load.consignments.iter().map(|number| &self.consignments[*number].route);
+            let routes = load.consignments.iter().map(|index| &self.consignments[*index].route);
             let dispatch_country = routes
                 .chain([&equipment.route, &header.route])
                 .find_map(Route::dispatch_country);
@@ -707,7 +715,7 @@ impl Cuscar {
             });
             match result {
                 Ok((id, action)) => header.message.items.push(Item {
-                    bills: Vec::from_iter(deleted),
+                    bills: Vec::from_iter(deleted_bills),
                     ..equipment.into_item(id, action, arrival)
                 }),
                 Err(reason) => header.message.skipped.push(equipment.skipped(reason)),

@@ -1,4 +1,4 @@
-//! Parses an equipment group: an EQD segment and the segments that belong to it.
+//! Parses an equipment group: an EQD (equipment details) segment and the segments that belong to it.
 
 use std::collections::BTreeSet;
 
@@ -51,15 +51,15 @@ pub(super) struct Equipment {
     pub(super) status: String,
     pub(super) empty: bool,
     pub(super) full: bool,
-    /// The cargo description from this group's FTX segments.
+    /// The cargo description from this group's FTX (free text) segments.
     pub(super) description: Text,
     pub(super) parties: Vec<Party>,
     pub(super) bills: Bills,
     pub(super) identity_check: IdentityCheck,
-    verified_g: Option<u64>,
-    with_tare_g: Option<u64>,
+    verified_gross_g: Option<u64>,
+    gross_with_tare_g: Option<u64>,
     pub(super) cargo_g: Option<u64>,
-    /// Serves only to check `cargo_g`.
+    /// The net mass of the cargo. Used only to detect whether `cargo_g` includes the tare.
     net_g: Option<u64>,
     pub(super) tare_g: Option<u64>,
     seals: Vec<Text>,
@@ -71,7 +71,7 @@ pub(super) struct Equipment {
     /// Whether the message lists this container more than once.
     repeated: bool,
     dangerous_goods: Vec<GoodsItem>,
-    /// Whether subsequent masses and texts belong to the most recent DGS segment.
+    /// Whether subsequent masses and texts belong to the most recent DGS (dangerous goods) segment.
     in_dgs_group: bool,
     pub(super) moved_at: Option<DateTime>,
     /// Fallback for a missing `moved_at`.
@@ -95,7 +95,8 @@ impl Equipment {
                 if !segment.get(4, 0).is_empty() {
                     truncate_chars(segment.get(4, 0), 3).clone_into(&mut self.status);
                 }
-                // Code list 8169. If a manifest lists a container as both full and empty, treat it as full.
+                // The full/empty indicator (code list 8169). If a manifest lists a container as both full and empty,
+                // treat it as full.
                 let (empty, full) = (
                     segment.get(5, 0) == "4",
                     matches!(segment.get(5, 0), "5" | "6" | "7" | "8"),
@@ -116,7 +117,8 @@ impl Equipment {
             }
             ("DTM", "203" | "ACT") if self.moved_at.is_none() => self.executed_at = segment.date_time(&mut self.notes),
             ("TDT", "20") => segment.flag_unused(),
-            // Stop one item past the manifest limit, which is enough to reject the container later.
+            // Collect at most one item more than a manifest may have. That is enough for `Manifest::check` to reject
+            // the container later.
             ("DGS", _) if self.dangerous_goods.len() <= GOODS_ITEMS_MAX => {
                 self.in_dgs_group = true;
                 let numbers = segment.un_numbers(&mut self.notes);
@@ -176,8 +178,8 @@ impl Equipment {
         self.bills.append(duplicate.bills);
         self.parties.append(&mut duplicate.parties);
         self.dangerous_goods.append(&mut duplicate.dangerous_goods);
-        self.verified_g = self.verified_g.max(duplicate.verified_g);
-        self.with_tare_g = self.with_tare_g.max(duplicate.with_tare_g);
+        self.verified_gross_g = self.verified_gross_g.max(duplicate.verified_gross_g);
+        self.gross_with_tare_g = self.gross_with_tare_g.max(duplicate.gross_with_tare_g);
         self.tare_g = self.tare_g.or(duplicate.tare_g);
         self.size_type = self.size_type.take().or(duplicate.size_type);
         self.moved_at = self.moved_at.or(duplicate.moved_at);
@@ -191,12 +193,12 @@ impl Equipment {
         self.notes.merge(&duplicate.notes.take_group_notes(), budget)
     }
 
-    /// Parses an MEA mass using code lists 6311 and 6313. Gross weight (`G`) excludes the container in the standard and
-    /// in manifests, but includes it in terminal messages.
+    /// Parses an MEA mass using code lists 6311 and 6313. Gross weight (`G`) excludes the container's tare in the
+    /// standard and in manifests, but includes it in terminal messages.
     fn read_mass(&mut self, mea: &Segment<'_>, message_type: MessageType) {
         let mass = match (mea.qualifier(), mea.get(1, 0)) {
-            ("VGM", _) | (_, "VGM") => &mut self.verified_g,
-            // The quantity of the dangerous goods.
+            ("VGM", _) | (_, "VGM") => &mut self.verified_gross_g,
+            // This is the quantity of the dangerous goods, not the container's mass. `get` only marks it as read.
             _ if self.in_dgs_group => {
                 mea.get(2, 1);
                 return;
@@ -206,10 +208,10 @@ impl Equipment {
                 self.net_g = self.net_g.or(mea.grams(&mut self.notes));
                 return mea.flag_unused();
             }
-            (_, "AET" | "EGW") => &mut self.with_tare_g,
+            (_, "AET" | "EGW") => &mut self.gross_with_tare_g,
             _ if mea.is_gross_mass() => match message_type {
                 MessageType::Cuscar => &mut self.cargo_g,
-                _ => &mut self.with_tare_g,
+                _ => &mut self.gross_with_tare_g,
             },
             _ => return mea.skip_measure(),
         };
@@ -222,7 +224,7 @@ impl Equipment {
         let numbered_as_container = id
             .as_ref()
             .is_ok_and(|id| matches!(Iso6346::parse(id.as_str()), Iso6346::Number { category: 'U', .. }));
-        // Container, trailer, swap body.
+        // CN is a container, TE a trailer and SW a swap body.
         if !(matches!(self.qualifier.as_str(), "" | "CN" | "TE" | "SW") || numbered_as_container) {
             return Err(SkipReason::NotAContainer(self.qualifier.clone()));
         }
@@ -266,13 +268,13 @@ impl Equipment {
         mut goods: Vec<GoodsItem>,
         routing: Routing,
     ) -> Result<Manifest, SkipReason> {
-        let described = self.describes_cargo().then(|| GoodsItem {
+        let described_item = self.describes_cargo().then(|| GoodsItem {
             description: self.description.clone(),
             ..GoodsItem::default()
         });
         // An empty container may hold the residue of dangerous goods.
-        let empty = self.empty && goods.is_empty() && (described.is_none() || !self.dangerous_goods.is_empty());
-        // The mass is counted with the goods of the consignments.
+        let empty = self.empty && goods.is_empty() && (described_item.is_none() || !self.dangerous_goods.is_empty());
+        // If `goods` has items, they already account for the cargo's mass, so the items added below get a mass of zero.
         let gross_mass_g = (!goods.is_empty()).then_some(0);
         let declared_count = goods.len();
         if self.repeated {
@@ -280,7 +282,7 @@ impl Equipment {
             self.dangerous_goods
                 .retain(|item| seen.insert((item.dangerous_goods, item.description.clone())));
         }
-        for candidate in std::mem::take(&mut self.dangerous_goods).into_iter().chain(described) {
+        for candidate in std::mem::take(&mut self.dangerous_goods).into_iter().chain(described_item) {
             let is_duplicate = |item: &GoodsItem| {
                 candidate
                     .dangerous_goods
@@ -323,7 +325,7 @@ impl Equipment {
         if manifest.empty {
             let tare = tare::estimate(&manifest).mass_g.saturating_mul(1 + self.attached_count);
             // A manifest often states the tare as the gross weight of an empty container.
-            let total = self.verified_g.max(self.with_tare_g).max(self.cargo_g);
+            let total = self.verified_gross_g.max(self.gross_with_tare_g).max(self.cargo_g);
             manifest.gross_mass_g = total
                 .map(|total| total.saturating_sub(tare))
                 .filter(|load| *load > TARE_MARGIN_G);
@@ -357,7 +359,7 @@ impl Equipment {
     /// Returns the total mass minus the tare. The weighbridge check adds the same tare back, so an estimate does not
     /// distort the comparison.
     fn mass_without_tare(&mut self, manifest: &Manifest) -> Option<u64> {
-        let (total, tare) = (self.verified_g.or(self.with_tare_g)?, tare::estimate(manifest).mass_g);
+        let (total, tare) = (self.verified_gross_g.or(self.gross_with_tare_g)?, tare::estimate(manifest).mass_g);
         if total <= tare {
             let detail = format!(
                 "{} kg with the container is no more than its tare of {} kg",

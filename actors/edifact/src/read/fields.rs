@@ -14,42 +14,44 @@ const PARTY_TAGS: [&str; 8] = ["NAD", "CTA", "COM", "FII", "PNA", "ADR", "NAT", 
 const PARTY_REFERENCES: [&str; 9] = ["VA", "FC", "AHP", "GN", "XA", "ADE", "AIG", "ARJ", "ABZ"];
 /// Reference qualifiers that belong to the cargo, voyage or document, even inside a party group.
 const CARGO_REFERENCES: [&str; 10] = ["BM", "BH", "MB", "BN", "AAQ", "EQ", "HS", "VM", "VON", "ACW"];
-/// A control reference with at most this many digits is a counter. Bills of lading have nine or more.
+/// A control reference with at most this many digits is taken to be a sequence counter rather than an identifier. Bill
+/// of lading numbers have nine or more digits.
 const COUNTER_DIGITS_MAX: usize = 8;
-/// SMDG's agency code in code list 3055.
+/// The agency code (code list 3055) of SMDG, the group that maintains EDIFACT guides and code lists for shipping.
 const SMDG: &str = "306";
 
 /// Tracks party groups within a message, to determine which segments may contain personal data.
 #[derive(Debug, Default)]
 pub(super) struct PersonalDataTracker {
-    in_party: bool,
+    in_party_group: bool,
 }
 
 impl PersonalDataTracker {
     pub(super) fn next_is_personal(&mut self, segment: &Segment<'_>, message_type: MessageType) -> bool {
         let (tag, qualifier) = (segment.tag(), segment.peek(0, 0));
-        self.in_party = match tag {
+        self.in_party_group = match tag {
             "RFF" if matches!(qualifier, "BM" | "BH" | "MB") => false,
-            "RFF" | "DOC" | "DTM" => self.in_party,
+            "RFF" | "DOC" | "DTM" => self.in_party_group,
             _ => PARTY_TAGS.contains(&tag),
         };
         match tag {
-            "RFF" => PARTY_REFERENCES.contains(&qualifier) || (self.in_party && !CARGO_REFERENCES.contains(&qualifier)),
+            "RFF" => PARTY_REFERENCES.contains(&qualifier) || (self.in_party_group && !CARGO_REFERENCES.contains(&qualifier)),
             "FTX" => !describes_goods(segment),
             "TDT" => !is_by_water(segment, message_type),
             "PCI" => true,
-            _ => self.in_party,
+            _ => self.in_party_group,
         }
     }
 }
 
-/// Returns whether a TDT segment describes water transport, based on its mode (UN Recommendation 19) or, failing that,
-/// its stage. Stage 1 is inland transport.
+/// Returns whether a TDT (transport details) segment describes water transport, based on its mode (UN Recommendation
+/// 19) or, failing that, its stage. Stage 1 is inland transport.
 fn is_by_water(tdt: &Segment<'_>, message_type: MessageType) -> bool {
     match (tdt.peek(2, 0).bytes().next(), tdt.peek(0, 0)) {
         (Some(b'2' | b'3'), _) => false,
         (Some(b'1' | b'8'), _) | (_, "20") => true,
-        // Pre-carriage and on-carriage are mostly by road. Code lists 103 and 146 are those of call signs and IMO numbers.
+        // Pre-carriage (10) and on-carriage (30) are mostly by road, so the vehicle must look like a vessel. Code list
+        // 103 holds call signs, and 146 holds IMO numbers.
         (None, "10" | "30") if message_type != MessageType::Codeco => {
             let is_name = tdt.peek(7, 0).is_empty() && !tdt.peek(7, 3).contains(char::is_numeric);
             is_name
@@ -63,7 +65,8 @@ fn is_by_water(tdt: &Segment<'_>, message_type: MessageType) -> bool {
 
 /// Yields the vessel numbers, call signs and names in a segment, and marks them as used.
 pub(super) fn vessels<'a>(segment: &'a Segment<'_>) -> impl Iterator<Item = &'a str> {
-    // (element, component, minimum length); shorter values are codes. BAPLIE 1.5 has the vessel in the fourth element.
+    // Each tuple is (element, component, minimum length). A value below the minimum length is a code, not a vessel.
+    // BAPLIE 1.5 has the vessel in the fourth element.
     let positions: &[(usize, usize, usize)] = match (segment.tag(), segment.peek(0, 0)) {
         _ if segment.is_personal => &[],
         ("TDT", _) if segment.peek(7, 3).is_empty() => &[(7, 0, 1), (7, 2, 4), (7, 4, 4), (3, 0, 4), (3, 3, 1)],

@@ -1,4 +1,6 @@
 //! Parses a manifest's goods item: a GID segment and the segments that belong to it.
+//!
+//! An SGP segment places the goods in a container, MEA gives a mass, and DGS starts a group about dangerous goods.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -87,9 +89,9 @@ impl Goods {
     pub(super) fn check_placements(&mut self) {
         let masses = self.placements.iter().filter_map(|placement| placement.gross_mass_g);
         let placed = masses.fold(0, u64::saturating_add);
-        let exceeds = |total: u64| placed.saturating_sub(total) > total / 100;
+        let is_exceeded = |total: u64| placed.saturating_sub(total) > total / 100;
         if (1..self.placements.len()).contains(&self.dgs_count_at_placement.len())
-            && self.item.gross_mass_g.is_some_and(exceeds)
+            && self.item.gross_mass_g.is_some_and(is_exceeded)
         {
             let detail = "a goods item names a container twice, and these masses add up to more than its own";
             self.notes.add_finding(FindingCode::CountDiffers, "SGP", detail);
@@ -101,7 +103,7 @@ impl Goods {
             ("FTX", _) if describes_goods(segment) => {
                 append_description(&mut self.item.description, &segment.free_text(), &mut self.notes)
             }
-            // The quantity of the dangerous goods.
+            // This is the quantity of the dangerous goods, not the item's mass. `get` only marks it as read.
             ("MEA", _) if self.in_dgs_group => _ = segment.get(2, 1),
             ("MEA", _) => self.read_mass(segment),
             // Invoice amounts, customs value, declared values.
@@ -132,7 +134,8 @@ impl Goods {
             }
             ("CST", _) => {
                 self.add_codes(segment.get(1, 0));
-                // Shorter codes in the further elements are procedures and additional codes.
+                // In the remaining elements, a code shorter than a subheading is a customs procedure or an additional
+                // code, not a commodity code.
                 for element in (2..=5).filter(|element| segment.peek(*element, 0).len() >= SUBHEADING_DIGITS) {
                     self.add_codes(segment.get(element, 0));
                 }
@@ -218,25 +221,26 @@ impl Goods {
             origin: origin.clone(),
             ..copy()
         });
-        // Together with `first`, this many items exceed the limit, so the container is still rejected.
+        // Cap the number of copies. This never drops goods silently: if the cap is reached, the copies plus `first`
+        // exceed `GOODS_ITEMS_MAX`, so `Manifest::check` later rejects the container.
         dangerous.chain(codes).chain(origins).take(GOODS_ITEMS_MAX).collect()
     }
 
     /// Returns the item's portion for one of `container_count` containers. Quantities shared by several containers are
     /// omitted, so that they are not compared with one container's weight.
     pub(super) fn per_container(&self, mut placement: Placement, container_count: usize) -> GoodsItem {
-        let whole = (container_count == 1).then_some(&self.item);
+        let undivided_item = (container_count == 1).then_some(&self.item);
         // After DGS, the quantities may be those of the dangerous part only.
-        if let Some(item) = whole.filter(|_| self.dgs_count_at_placement.get(&placement.equipment) > Some(&0)) {
+        if let Some(item) = undivided_item.filter(|_| self.dgs_count_at_placement.get(&placement.equipment) > Some(&0)) {
             placement.gross_mass_g = placement.gross_mass_g.max(item.gross_mass_g);
             placement.net_mass_g = placement.net_mass_g.max(item.net_mass_g);
             placement.packages = placement.packages.max(item.packages);
         }
         GoodsItem {
-            gross_mass_g: placement.gross_mass_g.or(whole.and_then(|item| item.gross_mass_g)),
-            net_mass_g: placement.net_mass_g.or(whole.and_then(|item| item.net_mass_g)),
-            packages: placement.packages.or(whole.and_then(|item| item.packages)),
-            amount: whole.and_then(|item| item.amount.clone()),
+            gross_mass_g: placement.gross_mass_g.or(undivided_item.and_then(|item| item.gross_mass_g)),
+            net_mass_g: placement.net_mass_g.or(undivided_item.and_then(|item| item.net_mass_g)),
+            packages: placement.packages.or(undivided_item.and_then(|item| item.packages)),
+            amount: undivided_item.and_then(|item| item.amount.clone()),
             ..self.item.clone()
         }
     }

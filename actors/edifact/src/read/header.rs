@@ -19,7 +19,8 @@ use crate::interchange::{
 /// The message being built, and the state parsed from its header.
 pub(super) struct Header<'a> {
     pub(super) message: Message,
-    /// The position of BGM and its document name code.
+    /// The position of the BGM (beginning of message) segment, and its document name code, which gives the kind of
+    /// document.
     pub(super) document_name: Option<(usize, String)>,
     /// The ports of the whole message.
     pub(super) route: Route,
@@ -129,15 +130,15 @@ impl<'a> Header<'a> {
         collect_bills(segment, &mut self.bills);
         match (segment.tag(), segment.qualifier()) {
             ("BGM", _) if self.document_name.is_some() => segment.flag_unused(),
-            ("BGM", name) => {
-                self.document_name = Some((segment.position, truncate_chars(name, 3).to_owned()));
+            ("BGM", name_code) => {
+                self.document_name = Some((segment.position, truncate_chars(name_code, 3).to_owned()));
                 if !segment.get(1, 0).is_empty() {
                     segment.text(1, 0, 70).clone_into(&mut self.message.document_number);
                 }
                 self.is_test |= marks_test(segment);
                 self.message.function = match self.parse_function(segment.get(2, 0)) {
                     // A partial stowage plan must not cancel the containers that it omits.
-                    MessageFunction::Replace if name == "659" => MessageFunction::Change,
+                    MessageFunction::Replace if name_code == "659" => MessageFunction::Change,
                     function => function,
                 };
             }
@@ -151,7 +152,8 @@ impl<'a> Header<'a> {
             ("DTM", "7" | "203") if matches!(message_type, MessageType::Codeco | MessageType::Coarri) => {
                 segment.set_once(&mut self.moved_at, segment.date_time(&mut self.notes))
             }
-            // At the border, at departure, at destination, and the legs of the main carriage (code list 8051).
+            // Other transport stages: at the border, at departure, at destination, and the legs of the main carriage
+            // (code list 8051).
             ("TDT", "11" | "12" | "13" | "21" | "22" | "23" | "24")
                 if !segment.is_personal && !segment.peek(1, 0).is_empty() =>
             {
@@ -186,8 +188,8 @@ impl<'a> Header<'a> {
         }
     }
 
-    /// Returns whether the containers arrive on the vessel. Containers in a loading order must be screened before the
-    /// vessel arrives.
+    /// Returns whether the containers arrive on the vessel. False for a loading order, whose containers must be
+    /// screened before the vessel arrives.
     fn announces_arrival(&self) -> bool {
         match self.message.message_type {
             MessageType::Cuscar | MessageType::Baplie => true,
@@ -230,7 +232,7 @@ impl<'a> Header<'a> {
             // Confirmations, additional transmission, provisional, definitive, test; and a national code for an advance manifest.
             "6" | "42" | "43" | "46" | "47" | "53" | "VSA" => MessageFunction::Original,
             "5" | "18" => MessageFunction::Replace,
-            // Also the change or replacement of one section.
+            // Change, including the codes that change or replace one section of the document.
             "4" | "20" | "21" | "33" | "36" => MessageFunction::Change,
             "2" => MessageFunction::Add,
             "3" | "40" => MessageFunction::Delete,
@@ -261,11 +263,11 @@ impl<'a> Header<'a> {
     }
 
     pub(super) fn document(&self, digest: Digest) -> Document {
-        let subject = self.message.target_document_number();
+        let document_number = self.message.target_document_number();
         Document {
             digest,
             format: self.message.format.as_str().into(),
-            reference: (!subject.is_empty()).then(|| subject.into()),
+            reference: (!document_number.is_empty()).then(|| document_number.into()),
         }
     }
 

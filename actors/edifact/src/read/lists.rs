@@ -1,4 +1,5 @@
-//! Parses the messages that list equipment: COPRAR, BAPLIE, CODECO and COARRI.
+//! Parses the messages that list equipment: COPRAR (discharge or loading order), BAPLIE (stowage plan), CODECO (gate
+//! report) and COARRI (discharge or loading report). Each EQD segment lists one piece of equipment.
 
 use std::collections::HashMap;
 
@@ -35,7 +36,7 @@ pub(super) struct EquipmentList {
     /// The ports listed before a stowage cell's first EQD, as in BAPLIE 1 and 2. They apply to all equipment in the
     /// cell.
     cell_route: Route,
-    /// The number of containers according to CNT.
+    /// The number of containers according to the CNT (control total) segment.
     stated_count: Option<usize>,
     /// Parties listed before the first container, which apply to all containers.
     parties: Vec<Party>,
@@ -52,8 +53,8 @@ struct HeaderGoods {
     references: References,
 }
 
-/// Extracts a segment's parties, including the collector for a gate-out. Returns true if the segment needs no further
-/// processing.
+/// Extracts a segment's parties, including, for a gate-out, the haulier, driver and vehicle that picked up the
+/// container. Returns true if the segment needs no further processing.
 fn extract_parties(
     segment: &Segment<'_>,
     mut parties: PartyCollector<'_>,
@@ -66,13 +67,13 @@ fn extract_parties(
         ("NAD", role, _) if matches!(role, "GA" | "DR") || ROUTINE_ROLES.contains(&role) => {
             parties.screen_routine_party(segment)
         }
-        // SMDG codes identify only shipping lines and terminals.
+        // Codes from the lists of SMDG (a shipping standards group) identify only shipping lines and terminals.
         ("NAD", role, _) if role_of(role) == PartyRole::Other && is_smdg_code(segment, 1) => {
             parties.screen_routine_party(segment)
         }
         ("NAD", role, _) => parties.add_nad(segment, role_of(role)),
         ("CTA", ..) if in_header => parties.screen_routine_party(segment),
-        // Mode 1 is by sea.
+        // Any transport except the main carriage (stage 20) or transport by sea (mode 1).
         ("TDT", stage, Some(_)) if stage != "20" && segment.get(2, 0) != "1" => {
             for (element, role) in [(4, PartyRole::Haulier), (7, PartyRole::Vehicle)] {
                 parties.add_component(segment, (element, 0), role);
@@ -189,6 +190,7 @@ impl EquipmentList {
                 .as_ref()
                 .is_ok_and(|id| matches!(Iso6346::parse(id.as_str()), Iso6346::Number { .. }))
             {
+                // Called only to mark the container number as used.
                 segment.text(0, 0, 35);
             }
             goods.containers.extend(id);
@@ -200,7 +202,7 @@ impl EquipmentList {
         next.route = route;
         match self.current.replace(next) {
             Some(last) if last.segment != 0 => self.completed.push(last),
-            // A cell without EQD is blocked, or holds break bulk.
+            // A stowage cell without an EQD segment has no container. It is blocked off, or holds break bulk.
             Some(cell) if cell.describes_cargo() || !cell.parties.is_empty() => {
                 notes.add_finding(
                     FindingCode::ElementUnused,
@@ -212,8 +214,8 @@ impl EquipmentList {
         }
     }
 
-    /// Copies each header-level goods description to its containers, or to all containers if it matches none in the
-    /// message.
+    /// Copies each header-level goods description to its containers, or to all containers if it names no container that
+    /// the message lists.
     fn place_goods(&mut self, budget: &mut Budget) -> Result<(), ReadError> {
         if self.goods.is_empty() {
             return Ok(());

@@ -1,4 +1,5 @@
-//! Collects the findings, references and screening-only text of a segment group. Repeated findings are merged.
+//! Collects the findings, references and screening-only text of a segment group. Screening-only text is checked against
+//! watch lists but not stored in the manifest. Repeated findings are merged.
 //!
 //! Findings go into the decision log, so they never quote names or free text.
 
@@ -16,7 +17,8 @@ use crate::error::ReadError;
 use crate::interchange::ScreeningText;
 use crate::limits::{Budget, ENTRY_OVERHEAD_BYTES};
 
-/// Maximum number of distinct findings. The first unread-text finding is exempt.
+/// Maximum number of distinct findings. The first `TextUnread` finding is kept even beyond this limit, because it
+/// blocks the release.
 const DISTINCT_FINDINGS_MAX: usize = 64;
 
 #[derive(Debug, Default)]
@@ -103,8 +105,8 @@ impl Notes {
                     self.add_for_screening(Some(PartyRole::Other), party, tag);
                 }
             } else if usage != ComponentUsage::Text && tag != "LOC" {
-                // Screen the words that produce no finding: vehicle names, date placeholders and apparent code list
-                // names.
+                // Vehicle names, placeholders for dates and apparent code list names are never reported as unread, so
+                // check them against watch lists instead.
                 let is_unreported = matches!((tag, position), ("TDT", (7, 0 | 3)) | ("DTM", _))
                     || (fields::is_code_word(segment, position, name) && !fields::is_smdg_code(segment, element));
                 if is_unreported && unread::is_prose(name) {
@@ -112,7 +114,7 @@ impl Notes {
                 }
             }
         }
-        // A number may continue on the next line.
+        // A reference number may be split across two lines, so also search the joined text.
         if tag == "FTX" && !segment.is_personal && segment.lines(3).nth(1).is_some() {
             self.references.add(&segment.peek_free_text(), segment.position);
         }
@@ -167,7 +169,8 @@ impl Notes {
     pub(super) fn record_unused(&mut self, segment: &Segment<'_>) {
         self.collect_identifiers(segment);
         let relevance = unused::relevance(segment);
-        // An unused-value finding does not block release, so any phrases still have to be screened.
+        // This segment will only be reported as an unused value, which does not block the release. Any phrases in it
+        // must therefore still be checked against watch lists.
         if relevance == Relevance::Value && segment.tag() != "LOC" {
             for (_, _, name, usage) in segment.components() {
                 if usage != ComponentUsage::Text && unread::is_phrase(name) {

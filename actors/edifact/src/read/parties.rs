@@ -1,4 +1,4 @@
-//! Extracts parties from NAD and the other segments that can contain a name.
+//! Extracts parties from NAD (name and address) segments and the other segments that can contain a name.
 
 use std::collections::BTreeSet;
 
@@ -13,9 +13,9 @@ use crate::error::ReadError;
 use crate::interchange::ScreeningText;
 use crate::limits::{Budget, ENTRY_OVERHEAD_BYTES};
 
-/// Maximum length of a name line (data elements 3036 and 3124) in earlier and later EDIFACT directories.
+/// Maximum length of a name line (data elements 3036 and 3124) in earlier (35) and later (70) releases of EDIFACT.
 const NAME_LINE_LENGTHS: [usize; 2] = [35, 70];
-/// Subjects of FTX (code list 4451) that describe goods.
+/// Subjects of FTX free text (code list 4451) that describe goods.
 const GOODS_SUBJECTS: [&str; 4] = ["AAA", "AAC", "AAD", "PRD"];
 /// Subjects of FTX with instructions for handling, stowage and loading.
 const INSTRUCTION_SUBJECTS: [&str; 3] = ["HAN", "CLR", "LOI"];
@@ -68,10 +68,10 @@ pub(super) fn names(segment: &Segment<'_>) -> Vec<String> {
     names
 }
 
-/// Joins the lines of a name. A full line may end either mid-word or between words, in which case both variants are
-/// returned.
+/// Joins the lines of a name. A line of maximum length may end either mid-word or between words. If there is such a
+/// line, returns two variants: without and with a space after it.
 fn name_variants(nad: &Segment<'_>, element: usize) -> Vec<String> {
-    // The sixth component of C080 is a format code.
+    // The sixth component of the party name (C080) is a format code, not a line.
     let lines = || {
         nad.lines(element)
             .enumerate()
@@ -141,8 +141,8 @@ impl PartyCollector<'_> {
     /// Adds the party in a NAD segment. The identifier is added first because it identifies the trader. The name is
     /// needed because most watch lists have only names.
     ///
-    /// C080 is the name. C058 holds the name and address with no boundary between them, so all of it is screened as a
-    /// name.
+    /// Element 3 (C080 in the standard) is the name. Element 2 (C058) holds the name and address with no boundary
+    /// between them, so all of it is screened as a name.
     pub(super) fn add_nad(&mut self, nad: &Segment<'_>, role: PartyRole) {
         (2..9).for_each(|element| nad.mark_lines_read(element));
         let country = Some(nad.peek(8, 0)).filter(|code| code.len() == 2 && nad.lines(8).count() == 1);
@@ -173,8 +173,8 @@ impl PartyCollector<'_> {
         }
     }
 
-    /// Handles a party that recurs on every voyage, without adding it to the manifest. Names are reported and screened,
-    /// while bare codes are ignored.
+    /// Handles a party that recurs on every voyage, without adding it to the manifest. Names are reported as unused and
+    /// checked against watch lists, while bare codes are ignored.
     pub(super) fn screen_routine_party(&mut self, segment: &Segment<'_>) {
         let (elements, role) = match segment.tag() {
             "NAD" => (1..9, role_of(segment.qualifier())),
@@ -192,7 +192,8 @@ impl PartyCollector<'_> {
         }
         for &(element, _, name, _) in &names {
             if element == elements.start {
-                // A contact is often a first name or a department.
+                // A contact is often just a first name or a department, so it is screened as plain text, without a
+                // role.
                 let role = Some(role).filter(|_| segment.tag() != "CTA");
                 self.notes.add_for_screening(
                     role,

@@ -32,7 +32,7 @@ impl LocalPorts<'_> {
     }
 }
 
-/// How a message, container or consignment relates to the local port, according to its LOC segments.
+/// How a message, container or consignment relates to the local port, according to its LOC (location) segments.
 #[derive(Debug, Default, Clone)]
 pub(super) struct Itinerary {
     /// The local port appears in a role other than loading, or the port of discharge may be local.
@@ -98,16 +98,17 @@ impl Itinerary {
 #[derive(Debug, Default)]
 pub(super) struct VesselTimes {
     in_main_transport: bool,
-    /// Whether the last port of arrival is another port.
+    /// Whether the most recently read port of arrival is another port. `None` until one is read.
     arrival_port_is_elsewhere: Option<bool>,
-    /// The last LOC is a port that the vessel leaves.
+    /// The most recently read port is a port of departure.
     after_departure_port: bool,
     estimated_arrival: Option<DateTime>,
     actual_arrival: Option<DateTime>,
     /// The first arrival and departure times in the message, at any port.
     first_arrival: EventTime,
     first_departure: EventTime,
-    /// The departure time listed after a possibly local port of arrival.
+    /// When the vessel sails on from here: the departure time that follows a port of arrival which may be the local
+    /// port.
     onward_departure: EventTime,
 }
 
@@ -138,7 +139,7 @@ impl VesselTimes {
     pub(super) fn process_segment(
         &mut self,
         segment: &Segment<'_>,
-        kind: MessageType,
+        message_type: MessageType,
         ports: LocalPorts<'_>,
         notes: &mut Notes,
     ) {
@@ -154,18 +155,19 @@ impl VesselTimes {
                 }
                 (self.arrival_port_is_elsewhere, self.after_departure_port) = (Some(elsewhere), false);
             }
+            // The estimated (132) or actual (178) time of arrival.
             ("DTM", qualifier @ ("132" | "178")) => {
                 let at = segment.date_time(notes);
                 self.first_arrival.set_once(qualifier == "178", at);
                 if may_be_here && qualifier == "132" {
                     segment.set_once(&mut self.estimated_arrival, at);
-                } else if may_be_here && !self.after_departure_port && kind != MessageType::Baplie {
+                } else if may_be_here && !self.after_departure_port && message_type != MessageType::Baplie {
                     // Stowage plans are excluded because their actual arrival refers to the issuing port.
                     segment.set_once(&mut self.actual_arrival, at);
                 }
             }
             // A stowage plan's departure time refers to the issuing port.
-            ("DTM", qualifier @ ("133" | "136" | "186")) if kind != MessageType::Baplie => {
+            ("DTM", qualifier @ ("133" | "136" | "186")) if message_type != MessageType::Baplie => {
                 let at = segment.date_time(notes);
                 self.first_departure.set_once(qualifier != "133", at);
                 if self.arrival_port_is_elsewhere == Some(false) && !self.after_departure_port {
@@ -182,8 +184,8 @@ impl VesselTimes {
 
     /// Returns the arrival and departure times at the local port. Orders and reports cover one port, whereas a manifest
     /// covers both ends of the voyage.
-    pub(super) fn port_stay(&self, kind: MessageType, is_outbound: bool) -> (Option<DateTime>, Option<DateTime>) {
-        let (arrival, departure) = match (kind, is_outbound) {
+    pub(super) fn port_stay(&self, message_type: MessageType, is_outbound: bool) -> (Option<DateTime>, Option<DateTime>) {
+        let (arrival, departure) = match (message_type, is_outbound) {
             (MessageType::Cuscar, true) => (None, self.first_departure.time()),
             (MessageType::Cuscar | MessageType::Baplie, _) => (self.arrival_time(), self.onward_departure.time()),
             (_, true) => (self.first_arrival.time(), self.first_departure.time()),

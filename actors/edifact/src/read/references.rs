@@ -1,4 +1,5 @@
-//! Collects all references and vessels in a segment group, whether or not a parser used them.
+//! Collects all references (identifiers such as booking numbers) and vessels in a segment group, whether or not a
+//! parser used them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +10,8 @@ use portcullis_domain::text::Text;
 
 /// Maximum number of vessel ids and names per container.
 const VESSELS_MAX: usize = 32;
-/// Limit during collection. Allows for bill numbers, which are removed at the end.
+/// The maximum number of references while collecting. It exceeds the final limit to leave room for bill numbers, which
+/// `store` removes.
 const COLLECTED_MAX: usize = REFERENCES_MAX + BILLS_MAX;
 
 #[derive(Debug, Default, Clone)]
@@ -61,11 +63,13 @@ impl References {
         earlier
     }
 
+    /// Returns whether every reference in `value` has already been collected.
     pub(super) fn covers(&self, value: &str) -> bool {
         references_in(value).iter().all(|key| self.keys.contains_key(key))
     }
 
-    /// Returns the bytes charged to the budget for a copy. Long texts are shared between copies and not counted.
+    /// Returns how many bytes a copy of this set counts against the file's memory budget. Long texts are shared between
+    /// copies and not counted.
     pub(super) fn budget_bytes(&self) -> usize {
         (self.keys.len() + self.vessels.len()) * size_of::<(Text, usize)>()
     }

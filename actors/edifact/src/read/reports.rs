@@ -1,4 +1,5 @@
-//! Determines which move a CODECO or COARRI reports, and whether it took place at this port.
+//! Determines which container move a CODECO (gate report) or COARRI (discharge or loading report) describes, and
+//! whether it took place at this port.
 
 use super::equipment::Equipment;
 use super::header::Header;
@@ -96,14 +97,15 @@ impl MoveReportKind {
 
     /// Checks that the container made this move at this port. The most specific location takes precedence.
     pub(super) fn check_moved_here(self, equipment: &Equipment, header: &Header<'_>) -> Result<(), SkipReason> {
-        let is_bound_here = self == Self::Loading && header.ports.is_local(equipment.route.discharge_port());
+        let is_loaded_for_this_port = self == Self::Loading && header.ports.is_local(equipment.route.discharge_port());
         let vessel_location = match self {
             Self::GateIn | Self::GateOut | Self::StatusChange => None,
             Self::Discharge => Some(&header.move_locations.discharge),
             Self::Loading => Some(&header.move_locations.loading),
         };
-        // A transhipment may state its original port of loading, so use this only for cargo bound for this port.
-        let container_location = is_bound_here.then_some(&equipment.move_locations.loading);
+        // A transhipped container may state its original port of loading rather than where this move happened. The
+        // container's own port of loading is therefore used only if it is being loaded for discharge at this port.
+        let container_location = is_loaded_for_this_port.then_some(&equipment.move_locations.loading);
         let mut locations = [&equipment.move_locations.activity, &header.move_locations.activity]
             .into_iter()
             .chain(vessel_location)
@@ -113,7 +115,7 @@ impl MoveReportKind {
         }
         // Equipment status (code list 8249): 4 remain on board, 5 shifter, 14 reloader, 7 shortlanded.
         match equipment.status.as_str() {
-            _ if is_bound_here => {
+            _ if is_loaded_for_this_port => {
                 let reason =
                     "it is loaded for discharge at this port; correct LOC+11, or name the port of loading in LOC+9";
                 Err(SkipReason::Invalid(reason.to_owned()))

@@ -18,7 +18,8 @@ pub(super) const BILL_LEN_MIN: usize = 6;
 /// The ports and country of dispatch of a message, container or consignment.
 #[derive(Debug, Default, Clone)]
 pub(super) struct Route {
-    /// The country of dispatch, with a priority that is higher for more direct sources.
+    /// A priority and the country of dispatch. A more direct source has a higher priority: for example, a stated
+    /// country of dispatch outranks the country of the port of loading.
     dispatch: Option<(u8, Text)>,
     loading: Port,
     discharge: Port,
@@ -134,6 +135,7 @@ pub(super) fn collect_bills(rff: &Segment<'_>, bills: &mut Bills) {
 #[derive(Debug, Default, Clone)]
 pub(super) struct Bills {
     pub(super) master: Vec<Bill>,
+    /// Bills that are not marked as either master or house bills.
     pub(super) plain: Vec<Bill>,
     house: Vec<Bill>,
 }
@@ -153,8 +155,9 @@ impl Bills {
         self.all().any(|bill| bill.number == *number)
     }
 
-    /// Adds the CNI document number as a master bill, or as a plain bill if the RFF bills imply that, such as when they
-    /// list only a different master bill.
+    /// Adds the document number of a consignment (CNI segment), normally as a master bill. It becomes a plain bill
+    /// instead in two cases. Either there is no master bill, and the group has house bills or already has this number
+    /// as a plain bill. Or the group has only master bills, and this number is none of them.
     pub(super) fn add_cni_bill(&mut self, bill: Bill) {
         // The same bill may appear with and without the carrier's code.
         let is_same_bill = |other: &Bill| {
@@ -215,18 +218,18 @@ pub(super) fn build_routing(
 ) -> Routing {
     let ports = header.ports;
     let port = |select: fn(&Route) -> &Port| {
-        let inner = groups.iter().map(|(route, _)| *route).chain([&equipment.route]);
-        let stated = inner.map(select).filter(|port| !port.place.is_empty());
+        let cargo_routes = groups.iter().map(|(route, _)| *route).chain([&equipment.route]);
+        let stated = cargo_routes.map(select).filter(|port| !port.place.is_empty());
         // A stowage plan's header has the vessel's ports, not the cargo's.
-        let outer = Some(select(&header.route)).filter(|_| header.message.message_type == MessageType::Cuscar);
+        let header_port = Some(select(&header.route)).filter(|_| header.message.message_type == MessageType::Cuscar);
         let best = stated
             .min_by_key(|port| (!port.is_explicit, !ports.is_local(&port.place)))
-            .or(outer);
+            .or(header_port);
         best.map(|port| ports.locode(&port.place)).unwrap_or_default()
     };
     let (loading_port, discharge_port) = (port(|route| &route.loading), port(|route| &route.discharge));
     let (loaded_here, discharged_here) = (ports.is_local(&loading_port), ports.is_local(&discharge_port));
-    // Code list 8249.
+    // The direction implied by the equipment status (code list 8249).
     let status = match equipment.status.as_str() {
         "2" => Some(Direction::Export),
         "3" => Some(Direction::Import),
@@ -241,7 +244,8 @@ pub(super) fn build_routing(
         _ if discharged_here => Some(false),
         (_, MessageType::Baplie) => None,
         _ if loaded_here || equipment.itinerary.is_export() => Some(true),
-        // A manifest issued at a foreign port of loading describes its cargo as an export, so ignore that.
+        // A manifest issued at a foreign port of loading calls its cargo an export from there. That does not make it an
+        // export from this port.
         (_, MessageType::Cuscar) if ports.is_elsewhere(&loading_port) => None,
         _ => header
             .is_outbound()

@@ -11,14 +11,14 @@ use crate::error::ReadError;
 use crate::interchange::DateTime;
 use crate::limits::SEGMENT_BYTES_MAX;
 
-/// Usage is tracked for this many elements per segment and components per element. The EDIFACT directories define
-/// fewer.
+/// Usage is tracked for this many elements per segment and components per element. No release (directory) of EDIFACT
+/// defines that many.
 const TRACKED_POSITIONS: usize = 16;
-/// The length of a line of free text (4440) in the directories before D.99A.
+/// The length of a line of free text (data element 4440) in the directories before D.99A.
 const FREE_TEXT_LINE_CHARS: usize = 70;
 
 pub(super) struct Segment<'a> {
-    /// One-based position in the file, not counting UNA.
+    /// One-based position in the file, not counting the optional UNA header.
     pub(super) position: usize,
     /// The segment may contain personal data, so none of its content may enter the decision log.
     pub(super) is_personal: bool,
@@ -85,7 +85,7 @@ impl Segment<'_> {
         }
     }
 
-    /// Returns a component and marks it as read as a code or number.
+    /// Returns a component and records that it was used as a code or number.
     pub(super) fn get(&self, element: usize, component: usize) -> &str {
         self.mark(element, component, ComponentUsage::Code);
         self.peek(element, component)
@@ -225,7 +225,7 @@ impl Segment<'_> {
     pub(super) fn is_gross_mass(&self) -> bool {
         match (self.qualifier(), self.get(1, 0)) {
             ("WT" | "AAI", "") | (_, "G" | "WT" | "AAB" | "AAD") => true,
-            // Here `L` may mean litres.
+            // With these generic qualifiers, the unit `L` may mean litres rather than pounds.
             ("AAE" | "AAH", "") => micrograms_per_unit(self.peek(2, 0)).is_some() && self.peek(2, 0) != "L",
             _ => false,
         }

@@ -73,7 +73,7 @@ fn encodings_separators_and_line_breaks_do_not_change_the_result() {
             .collect::<Vec<_>>()
             .join("\r\n")
     };
-    let separated = |component: &str, element: &str, terminator: &str| {
+    let with_separators = |component: &str, element: &str, terminator: &str| {
         let text = without_una
             .replace("?:", "\u{1}")
             .replace(':', component)
@@ -94,17 +94,17 @@ fn encodings_separators_and_line_breaks_do_not_change_the_result() {
         without_una.replace("'\n", "\r\n"),
         wrapped(80),
         wrapped(7),
-        format!("UNA>*,\\ ~{}", separated(">", "*", "~")),
-        format!("UNA|^.  \n{}", separated("|", "^", "\n")),
-        separated("\u{1f}", "\u{1d}", "\u{1c}"),
+        format!("UNA>*,\\ ~{}", with_separators(">", "*", "~")),
+        format!("UNA|^.  \n{}", with_separators("|", "^", "\n")),
+        with_separators("\u{1f}", "\u{1d}", "\u{1c}"),
         SAMPLE
             .replace("UNH+", "UNG+CUSCAR+A+B+260301:0800+5+UN+D:95B'UNH+")
             .replace("UNZ+", "UNE+1+5'UNZ+"),
     ];
-    let latin = |text: &str| encoding_rs::WINDOWS_1252.encode(text).0.into_owned();
+    let encode_latin1 = |text: &str| encoding_rs::WINDOWS_1252.encode(text).0.into_owned();
     let encoded = [
-        latin(SAMPLE),
-        latin(&SAMPLE.replace("UNOC", "UNOA")),
+        encode_latin1(SAMPLE),
+        encode_latin1(&SAMPLE.replace("UNOC", "UNOA")),
         encoding_rs::ISO_8859_2
             .encode(&SAMPLE.replace("UNOC", "UNOD"))
             .0
@@ -115,12 +115,12 @@ fn encodings_separators_and_line_breaks_do_not_change_the_result() {
             .collect(),
         SAMPLE.encode_utf16().flat_map(u16::to_be_bytes).collect(),
     ];
-    let clean = manifests_by_container(SAMPLE);
-    assert_eq!(clean.len(), 2);
+    let expected = manifests_by_container(SAMPLE);
+    assert_eq!(expected.len(), 2);
     for (number, variant) in texts.into_iter().map(String::into_bytes).chain(encoded).enumerate() {
         assert!(is_interchange(&variant), "variant {number}");
         assert_eq!(try_read(&variant).err(), None, "variant {number}");
-        assert_eq!(manifests_by_container(&variant), clean, "variant {number}");
+        assert_eq!(manifests_by_container(&variant), expected, "variant {number}");
         assert_eq!(read_envelope(&variant).unwrap().reference, "1001", "variant {number}");
     }
 }
@@ -146,8 +146,8 @@ fn unescaped_punctuation_loses_no_text_or_segments() {
         ("O?'NEIL ?? A?+B", "O'NEIL ? A+B"),
         ("WHAT? BEANS?", "WHAT? BEANS?"),
     ] {
-        let read = manifests_by_container(SAMPLE.replace("Ethanol", input));
-        let goods = &read[1].1.goods[0];
+        let manifests = manifests_by_container(SAMPLE.replace("Ethanol", input));
+        let goods = &manifests[1].1.goods[0];
         assert_eq!(
             (goods.description.as_str(), goods.gross_mass_g),
             (expected, Some(7_200_500))
@@ -205,8 +205,8 @@ fn concatenated_interchanges_keep_their_senders_and_unsupported_types_are_reject
         .map(|message| message.sender)
         .collect();
     assert_eq!(senders, ["NORTHQUAY", "LINE"]);
-    let mut read = try_read(format!("{SAMPLE}{}", enveloped("IFTSTA:D:00B:UN", ""))).unwrap();
-    let error = read.messages.remove(1).refusal.unwrap();
+    let mut interchange = try_read(format!("{SAMPLE}{}", enveloped("IFTSTA:D:00B:UN", ""))).unwrap();
+    let error = interchange.messages.remove(1).refusal.unwrap();
     assert!(
         error.starts_with("segment 33 begins a message of type IFTSTA"),
         "{error}"
@@ -217,17 +217,17 @@ fn concatenated_interchanges_keep_their_senders_and_unsupported_types_are_reject
 
 #[test]
 fn limits_are_enforced_even_for_small_files() {
-    let limit = |identifier, body: String| match try_read(enveloped(identifier, &body)) {
+    let exceeded_limit = |identifier, body: String| match try_read(enveloped(identifier, &body)) {
         Err(ReadError::Limit { what, .. }) => what,
         other => panic!("{:?}", other.err()),
     };
     assert_eq!(
-        limit("BAPLIE:D:95B:UN", "EQD+CN+A'".repeat(CONTAINERS_MAX + 1)),
+        exceeded_limit("BAPLIE:D:95B:UN", "EQD+CN+A'".repeat(CONTAINERS_MAX + 1)),
         "containers"
     );
     let containers: String = (0..1_000).map(|number| format!("EQD+CN+A{number}'")).collect();
     let goods = format!("GID+1'FTX+AAA+++{}'", "X".repeat(500)).repeat(900);
-    assert!(limit("CUSCAR:D:95B:UN", format!("{containers}CNI+1'{goods}")).starts_with("bytes of goods"));
+    assert!(exceeded_limit("CUSCAR:D:95B:UN", format!("{containers}CNI+1'{goods}")).starts_with("bytes of goods"));
     let long = enveloped("CUSCAR:D:95B:UN", &format!("FTX+{}'", "X".repeat(20_000)));
     assert!(matches!(try_read(long), Err(ReadError::Syntax { segment: 3, .. })));
 }

@@ -57,14 +57,14 @@ pub struct EnergyImage {
 /// Dark-field and flat-field calibration values for each detector row.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct FlatFieldCalibration {
-    /// Beam off, one value for each row.
+    /// The pixel value of each row with the beam off.
     pub dark: Vec<u16>,
-    /// Unobstructed beam, one value for each row.
+    /// The pixel value of each row with an unobstructed beam.
     pub air: Vec<u16>,
 }
 
 /// A third-party algorithm's result for an image. Follows the semantics of a DICOS threat detection report (NEMA IIC 1)
-/// of type Machine.
+/// whose report type is "Machine", meaning that an algorithm produced it rather than an operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ThreatReport {
     /// The algorithm's vendor.

@@ -8,8 +8,9 @@ use crate::sensing::device_mark::DeviceMark;
 use crate::sensing::device_reason::DeviceReason;
 use crate::sensing::lane::DeviceKind;
 
-/// Maximum clock skew of a capture time, in milliseconds of the port's clock: ahead of that clock, or before the pass began.
-/// Readings that precede a pass may be older.
+/// The maximum clock skew of a capture time, in milliseconds of the port's clock. A capture time may be at most this
+/// far ahead of that clock, and at most this long before the pass began. Readings that are meant to precede a pass,
+/// such as radiation backgrounds, may be older.
 pub const CAPTURE_SKEW_MAX_MS: u64 = 5 * 60 * 1000;
 
 /// Why a reading is rejected.
@@ -59,6 +60,7 @@ impl SendingDevice<'_> {
             sequence: header.sequence,
         };
         let same_boot = header.boot == self.boot;
+        // Production builds use the last argument of `mutant!`. The one before it is a bug for mutation tests.
         let is_new = mutant!(
             OldStartsTaken,
             !same_boot || mark > self.seen,
@@ -98,7 +100,8 @@ pub struct CaptureTimeBounds {
     pub began: Option<Timestamp>,
     /// The current time.
     pub now: Timestamp,
-    /// The allowed clock skew: [`CAPTURE_SKEW_MAX_MS`], or more if an accelerated port clock magnifies message latency.
+    /// The allowed clock skew, normally [`CAPTURE_SKEW_MAX_MS`]. It may be larger if the port's clock runs faster than
+    /// real time, because message latency then looks like a larger skew.
     pub off_max_ms: u64,
 }
 
@@ -110,17 +113,17 @@ impl CaptureTimeBounds {
     pub fn check(&self, reading: &Reading) -> Result<(), ReadingRejection> {
         let captured_at = reading.header.captured_at;
         let ahead_ms = captured_at.millis_since(self.now);
-        let before_ms = self
+        let before_pass_ms = self
             .began
             .filter(|_| !reading.content.precedes_pass())
             .map_or(0, |began| began.millis_since(captured_at));
-        let skewed = ahead_ms.max(before_ms) > self.off_max_ms;
+        let skewed = ahead_ms.max(before_pass_ms) > self.off_max_ms;
         if !mutant!(ClocksUnchecked, false, skewed) {
             return Ok(());
         }
-        let skew = match before_ms {
+        let skew = match before_pass_ms {
             0 => format!("{} s ahead of the port's clock", ahead_ms / 1000),
-            _ => format!("{} s before the pass began", before_ms / 1000),
+            _ => format!("{} s before the pass began", before_pass_ms / 1000),
         };
         let detail = format!(
             "it was captured {skew}, at {} ms; the port's clock shows {} ms, and {} s are allowed",
@@ -260,18 +263,18 @@ mod tests {
                 "{boot} {seen:?}"
             );
         }
-        let kind = |kind| {
+        let kind_error = |kind| {
             sender(3, (0, 0), kind)
                 .check_kind(&sample)
                 .err()
                 .map(|error| error.reason)
         };
-        assert_eq!(kind(portal), None);
+        assert_eq!(kind_error(portal), None);
         assert_eq!(
-            kind(DeviceKind::Sensor(Modality::Ocr)),
+            kind_error(DeviceKind::Sensor(Modality::Ocr)),
             Some(DeviceReason::WrongModality)
         );
-        assert_eq!(kind(DeviceKind::Controller), Some(DeviceReason::NotASensor));
+        assert_eq!(kind_error(DeviceKind::Controller), Some(DeviceReason::NotASensor));
     }
 
     #[test]

@@ -1,5 +1,5 @@
-//! Parses XML or JSON according to a layout. The data is converted to CUSCAR consignments, so that the CUSCAR code
-//! builds each container's manifest.
+//! Parses XML or JSON according to a layout. The data is converted to the consignments of a CUSCAR (the EDIFACT cargo
+//! manifest), so that the CUSCAR code builds each container's manifest.
 
 mod bills;
 mod cargo;
@@ -33,14 +33,15 @@ use crate::read::ports::LocalPorts;
 use crate::read::segment::{Segment, segments, truncate_chars};
 use crate::syntax::{is_json, xml_root};
 
-/// An ASYCUDA bill with one container has about 70 elements. A single attachment may be as large as the whole file.
+/// Parser limits. For scale, an ASYCUDA bill with one container has about 70 elements. The text limit equals the file
+/// limit, because a single embedded attachment may fill almost the whole file.
 const LIMITS: Limits = Limits {
     bytes: BYTES_MAX,
     elements: 2_000_000,
     text: BYTES_MAX,
     ..Limits::DECLARATION
 };
-/// Maximum document number length that a message reference preserves.
+/// The longest document number that fits in a message reference. Longer numbers are shortened and given a hash suffix.
 const DOCUMENT_NUMBER_BYTES_MAX: usize = 70;
 
 /// An error that rejects an entire XML or JSON document. The message includes a remedy.
@@ -167,7 +168,8 @@ impl Reader<'_> {
         self.complete_items(call.as_ref(), arrival, &consolidation);
 
         let mut message = self.header.finish();
-        // These files have no function code. `Change` ensures that reloading a manifest preserves bills appended since.
+        // Unlike EDIFACT messages, these files do not state whether they replace or change a document. A manifest
+        // counts as a `Change`, so that loading it again keeps the bills that other files have added in the meantime.
         message.function = if document.layout.is_declaration() {
             MessageFunction::Replace
         } else {
@@ -249,9 +251,9 @@ impl Reader<'_> {
             voyage: truncate_name(voyage),
             ..VesselCall::default()
         };
-        // A declarant's spelling of a vessel's name is screened, but does not identify a call.
-        let is_call = !voyage.is_empty() || (!document.layout.is_declaration() && call != VesselCall::default());
-        (is_call.then_some(call), document.arrival(notes))
+        // A declarant's spelling of a vessel's name is screened, but is not enough to identify the vessel's port call.
+        let identifies_call = !voyage.is_empty() || (!document.layout.is_declaration() && call != VesselCall::default());
+        (identifies_call.then_some(call), document.arrival(notes))
     }
 
     fn check_totals(&mut self, bills: &[BillEntry<'_>]) -> Result<(), StructuredError> {
@@ -299,8 +301,8 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Returns the index of the container with this number, adding it if it is new. Its segment position is the index
-    /// plus one.
+    /// Returns the index of the container with this number, adding it if it is new. These files have no segments, so
+    /// the index plus one is stored as the container's segment position.
     fn container_index(&mut self, raw_number: &str) -> Result<usize, ReadError> {
         let mut eqd = synthetic_segment("EQD+CN'")?;
         eqd.position = self.cuscar.equipment.len() + 1;
@@ -344,12 +346,12 @@ impl Reader<'_> {
             });
             let inferred_direction = routing.direction;
             routing.direction = stated.flatten().or(inferred_direction);
-            let leg = if routing.direction == Some(Direction::Transhipment) {
+            let vessel_direction = if routing.direction == Some(Direction::Transhipment) {
                 inferred_direction
             } else {
                 routing.direction
             };
-            if leg == Some(Direction::Export) {
+            if vessel_direction == Some(Direction::Export) {
                 routing.outbound = call.cloned();
             } else {
                 let arrives_at = arrival.map(|at| Timestamp(at.utc_ms().unwrap_or(at.local_ms)));

@@ -48,21 +48,21 @@ proptest! {
 
     #[test]
     fn a_corrupted_file_is_refused_or_yields_valid_manifests(
-        (message_type, name) in select(vec![("CUSCAR", 85), ("IFCSUM", 785), ("IFTMCS", 705),
+        (message_type, code) in select(vec![("CUSCAR", 85), ("IFCSUM", 785), ("IFTMCS", 705),
             ("COPRAR", 43), ("BAPLIE", 36), ("CODECO", 36), ("COARRI", 98)]),
         edits in proptest::collection::vec(edit(), 1..8),
     ) {
-        let mut bytes = SAMPLE.replace("CUSCAR", message_type).replace("BGM+85", &format!("BGM+{name}")).into_bytes();
-        for (place, at_segment, removed, inserted) in edits {
-            let mut at = place.index(bytes.len());
-            if at_segment {
+        let mut bytes = SAMPLE.replace("CUSCAR", message_type).replace("BGM+85", &format!("BGM+{code}")).into_bytes();
+        for (position, at_next_segment, removed_len, inserted) in edits {
+            let mut at = position.index(bytes.len());
+            if at_next_segment {
                 at += bytes[at..].iter().position(|byte| *byte == b'\n').map_or(0, |end| end + 1);
             }
-            bytes.splice(at..(at + removed).min(bytes.len()), inserted);
+            bytes.splice(at..(at + removed_len).min(bytes.len()), inserted);
         }
         let _ = (read_envelope(&bytes), read_receipt(&bytes));
         let options = ReadOptions { ports: vec!["NLRTM".parse().unwrap()] };
-        let messages = read(&bytes, &options, || [0; 16]).map(|read| read.messages).unwrap_or_default();
+        let messages = read(&bytes, &options, || [0; 16]).map(|file| file.messages).unwrap_or_default();
         for item in messages.iter().flat_map(|message| &message.items) {
             if let Some(manifest) = item.action.manifest() {
                 prop_assert!(manifest.check().is_ok());

@@ -27,22 +27,22 @@ const FILES: [&str; 16] = [
 const BILL: &str = "EXL2600777";
 const IMO: &str = "9000003";
 
-/// A segment with the indices of the message and the container entry that it applies to. `None` means that it applies
-/// to all.
+/// A segment's text, the index of its message, and the index of its container entry. A `None` index means that the
+/// segment applies to all messages or to all containers.
 type ScopedSegment = (String, Option<usize>, Option<usize>);
 
 /// Returns a file's segments, keeping only the first two containers of each message. The published manifests have one
 /// container each.
 fn shortened_segments(bytes: &[u8]) -> Vec<ScopedSegment> {
     let text = text::normalise(std::str::from_utf8(bytes).unwrap(), &mut Notes::default()).unwrap();
-    let trigger = if text.contains("+BAPLIE:") { "LOC+147" } else { "EQD" };
+    let listing_start = if text.contains("+BAPLIE:") { "LOC+147" } else { "EQD" };
     let (mut messages, mut listings, mut kept) = (0, 0_usize, Vec::new());
     for segment in text.replace("?:", " ").split_terminator('\'') {
         messages += usize::from(segment.starts_with("UNH"));
         listings = if segment.starts_with("UN") {
             0
         } else {
-            listings + usize::from(segment.starts_with(trigger))
+            listings + usize::from(segment.starts_with(listing_start))
         };
         let message = (!matches!(&segment[..3], "UNB" | "UNZ")).then(|| messages - 1);
         kept.extend((listings <= 2).then(|| (segment.to_owned(), message, listings.checked_sub(1))));
@@ -78,8 +78,8 @@ fn is_screened(value: &str, message: &Message, item: &Item) -> bool {
         || has_unread(&message.findings)
 }
 
-/// Returns true for the password field, and for positions where seven digits are a valid quantity, stowage cell or
-/// control reference.
+/// Returns true for the password field, and for positions where the seven-digit `IMO` number is a valid quantity,
+/// stowage cell or control reference.
 fn is_exempt(value: &str, segment: &str, position: (usize, usize)) -> bool {
     match (&segment[..3], position) {
         ("UNB", (6, 0)) => true,
@@ -139,15 +139,15 @@ fn identifier_injected_into_published_file_is_screened_or_rejected() {
                     .filter(|(index, _)| message_index.is_none_or(|candidate| candidate == *index));
                 for (_, message) in messages {
                     // The injected value was parsed as a different equipment number.
-                    if message.skipped.iter().any(|candidate| candidate.written == value) {
+                    if message.skipped.iter().any(|skipped| skipped.written == value) {
                         continue;
                     }
                     // If the qualifier is overwritten, the stowage cell is parsed as a location of the previous
                     // container.
-                    let is_displaced = segment.starts_with("LOC+147")
+                    let joins_previous_container = segment.starts_with("LOC+147")
                         && !injected.starts_with("LOC+147")
                         && message.message_type == MessageType::Baplie;
-                    let affected_listing = listing_index.map(|index| index.saturating_sub(usize::from(is_displaced)));
+                    let affected_listing = listing_index.map(|index| index.saturating_sub(usize::from(joins_previous_container)));
                     let is_affected =
                         |position: usize| affected_listing.is_none() || segments[position - 1].2 == affected_listing;
                     // A container that is listed twice is one item.
@@ -172,7 +172,8 @@ fn identifier_injected_into_published_file_is_screened_or_rejected() {
 #[test]
 fn identifier_injected_into_ifcsum_or_iftmcs_is_screened_for_its_group() {
     let (mut checked, mut missed) = (0, Vec::new());
-    // Container number suffixes: first for the whole message, then for each CNI group.
+    // For each file, the last digits of its container numbers: first all containers, then those of each consignment
+    // (CNI group).
     let files: [(&str, &[&[&str]]); 2] = [
         ("ifcsum", &[&["019", "024", "030"], &["019", "024"], &["030"]]),
         ("iftmcs", &[&["045"]]),

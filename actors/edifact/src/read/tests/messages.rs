@@ -77,7 +77,7 @@ fn a_manifest_gives_each_container_its_goods_and_parties() {
 }
 
 #[test]
-fn groupage_is_merged_and_split_goods_use_only_per_container_masses() {
+fn container_combines_its_consignments_and_split_goods_use_only_per_container_masses() {
     let message = message(
         CUSCAR,
         "BGM+85+M+9'EQD+CN+A1'EQD+CN+B2'\
@@ -142,7 +142,7 @@ fn all_baplie_versions_yield_the_containers_for_this_port() {
     let baplie_3_cell = |id, port| {
         format!("LOC+147+1'EQD+CN+{id}:6346:5+22G1:6346:5+++5'MEA+AAE+AET+KGM:12300'LOC+9+CNSHA'LOC+11+{port}'CNT+8:1'")
     };
-    let generations: [(&str, CellFormatter); 3] = [
+    let versions: [(&str, CellFormatter); 3] = [
         ("1:911:UN:SMDG15", &baplie_1_cell),
         ("D:95B:UN:SMDG22", &baplie_2_cell),
         ("D:13B:UN:SMDG31", &baplie_3_cell),
@@ -150,7 +150,7 @@ fn all_baplie_versions_yield_the_containers_for_this_port() {
     let options = ReadOptions {
         ports: vec!["nl rtm".parse().unwrap()],
     };
-    for (directory, cell) in generations {
+    for (directory, cell) in versions {
         let cells = [
             cell("A1", "NLRTM"),
             cell("B2", "DEHAM"),
@@ -232,14 +232,14 @@ fn amendments_carry_their_function_and_original_reference() {
 
 #[test]
 fn gate_report_requires_a_direction() {
-    let report = |name: &str, time: &str| {
+    let report = |document_code: &str, time: &str| {
         enveloped(
             "CODECO:D:95B:UN",
-            &format!("BGM+{name}+G+9'EQD+CN+A1+22G1+++4'DTM+7:{time}'"),
+            &format!("BGM+{document_code}+G+9'EQD+CN+A1+22G1+++4'DTM+7:{time}'"),
         )
     };
-    let action = |name, time| {
-        try_read(report(name, time))
+    let action = |document_code, time| {
+        try_read(report(document_code, time))
             .unwrap()
             .messages
             .remove(0)
@@ -253,11 +253,11 @@ fn gate_report_requires_a_direction() {
         ("2603011200:201", None),
         ("202603011200?+02:303", Some(NOON - 7_200_000)),
     ] {
-        let Action::GateOut(out) = action("36", time) else {
+        let Action::GateOut(gate_move) = action("36", time) else {
             panic!("{time}")
         };
-        let at = out.at.unwrap();
-        assert_eq!((at.local_ms, at.utc_ms(), out.empty), (NOON, utc, true), "{time}");
+        let at = gate_move.at.unwrap();
+        assert_eq!((at.local_ms, at.utc_ms(), gate_move.empty), (NOON, utc, true), "{time}");
     }
     assert!(matches!(action("34", "202600011200:203"), Action::GateIn(moved) if moved.at.is_none()));
     assert!(matches!(

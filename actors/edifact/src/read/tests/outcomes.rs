@@ -5,7 +5,7 @@ use super::vessels::read_at_rotterdam;
 use super::*;
 use crate::interchange::MessageFunction;
 
-fn reasons(message: &Message) -> Vec<SkipReason> {
+fn skip_reasons(message: &Message) -> Vec<SkipReason> {
     message.skipped.iter().map(|skipped| skipped.reason.clone()).collect()
 }
 
@@ -16,12 +16,12 @@ fn test_messages_are_skipped_without_hiding_real_messages() {
         .replace("0042+9", "0042+1");
     for test in [flagged, SAMPLE.replace("0042+9", "0042+53")] {
         let mixed = format!("{test}{SAMPLE}");
-        let read = try_read(&mixed).unwrap().messages;
+        let parsed = try_read(&mixed).unwrap().messages;
         assert_eq!(
-            (read[0].function, read[0].items.len(), read[1].items.len()),
+            (parsed[0].function, parsed[0].items.len(), parsed[1].items.len()),
             (MessageFunction::Original, 0, 2)
         );
-        assert_eq!(reasons(&read[0]), [SkipReason::Test, SkipReason::Test]);
+        assert_eq!(skip_reasons(&parsed[0]), [SkipReason::Test, SkipReason::Test]);
         for file in [
             &test,
             &test[..200],
@@ -65,13 +65,13 @@ fn invalid_message_is_rejected_without_affecting_others() {
         let file = enveloped(kind, body);
         let error = try_read(&file).unwrap_err().to_string();
         assert!(error.contains(expected_error), "{error}");
-        let read = try_read(format!("{file}{SAMPLE}{file}")).unwrap().messages;
+        let parsed = try_read(format!("{file}{SAMPLE}{file}")).unwrap().messages;
         assert_eq!(
-            (read[0].function, read[0].items.len(), read[1].items.len()),
+            (parsed[0].function, parsed[0].items.len(), parsed[1].items.len()),
             (MessageFunction::Original, 0, 2)
         );
-        assert_eq!(read[0].refusal.as_ref(), Some(&error));
-        assert_eq!(reasons(&read[0]), vec![SkipReason::Invalid(error); containers]);
+        assert_eq!(parsed[0].refusal.as_ref(), Some(&error));
+        assert_eq!(skip_reasons(&parsed[0]), vec![SkipReason::Invalid(error); containers]);
     }
 }
 
@@ -104,9 +104,10 @@ fn amendment_removes_only_listed_items() {
 
 #[test]
 fn movement_reports_include_time_and_container_details() {
-    for (kind, name) in [("CODECO", 109), ("CODECO", 111), ("COARRI", 44), ("COARRI", 46)] {
+    // The BGM codes mean gate-in, gate-out, discharge and loading.
+    for (kind, bgm_code) in [("CODECO", 109), ("CODECO", 111), ("COARRI", 44), ("COARRI", 46)] {
         let body = format!(
-            "BGM+{name}+R+9'TDT+20+V1+1+++++ZZ1'EQD+CN+A1+22G1+++5'DTM+203:197001010001:203'LOC+11+KPNAM'\
+            "BGM+{bgm_code}+R+9'TDT+20+V1+1+++++ZZ1'EQD+CN+A1+22G1+++5'DTM+203:197001010001:203'LOC+11+KPNAM'\
              MEA+AAE+G+KGM:12300'SEL+S1'FTX+AAA+++TEA'NAD+CN+++ONE'"
         );
         let item = read_at_rotterdam(kind, &body).items.remove(0);
@@ -121,14 +122,14 @@ fn movement_reports_include_time_and_container_details() {
         );
         assert_eq!(parties(&item), ["Consignee ONE"]);
         assert_eq!(item.findings, []);
-        assert_eq!(matches!(item.action, Action::GateOut(_)), name == 111);
+        assert_eq!(matches!(item.action, Action::GateOut(_)), bgm_code == 111);
         assert_eq!(
             (plan.parties.is_empty(), plan.routing.outbound.is_some()),
-            (name == 111, matches!(name, 109 | 46))
+            (bgm_code == 111, matches!(bgm_code, 109 | 46))
         );
     }
     let resealed = message("CODECO", "BGM+999+R+9'EQD+CN+A1'SEL+S2'");
-    assert!(matches!(&resealed.items[0].action, Action::StatusChanged(now) if now.seals == ["S2"]));
+    assert!(matches!(&resealed.items[0].action, Action::StatusChanged(updated) if updated.seals == ["S2"]));
 }
 
 #[test]
@@ -139,8 +140,8 @@ fn master_bill_applies_to_following_consignments_and_routing_omits_licence_plate
         consignment(1),
         consignment(2)
     );
-    let read = message("CUSCAR", &body);
-    let routing = format!("{:?}", read.items[1].action.manifest().unwrap().routing);
+    let parsed = message("CUSCAR", &body);
+    let routing = format!("{:?}", parsed.items[1].action.manifest().unwrap().routing);
     assert_eq!(
         ["EXL2600002", "EXL2600001", "AB123CD"].map(|reference| routing.contains(reference)),
         [true, false, false]
@@ -149,23 +150,23 @@ fn master_bill_applies_to_following_consignments_and_routing_omits_licence_plate
 
 #[test]
 fn empty_container_reports_mass_well_above_its_tare() {
-    for (suffix, load) in [
+    for (suffix, expected_load_g) in [
         ("4500", None),
         ("24300", Some(22_000_000)),
         ("8000'EQA+CN+B2'EQA+CN+C3", None),
     ] {
-        let read = message(
+        let parsed = message(
             "CODECO",
             &format!("BGM+36+R+9'EQD+CN+A1+22G1+++4'MEA+AAE+G+KGM:{suffix}'"),
         );
-        let plan = manifest(&read.items[0]);
-        assert_eq!((plan.empty, plan.gross_mass_g), (true, load));
+        let plan = manifest(&parsed.items[0]);
+        assert_eq!((plan.empty, plan.gross_mass_g), (true, expected_load_g));
     }
 }
 
 #[test]
 fn movement_uses_the_most_specific_location() {
-    for (kind, name) in [("CODECO", 34), ("CODECO", 36), ("COARRI", 44), ("COARRI", 46)] {
+    for (kind, bgm_code) in [("CODECO", 34), ("CODECO", 36), ("COARRI", 44), ("COARRI", 46)] {
         for (header, container_segments, is_here) in [
             ("LOC+175+BRSSZ'", "", false),
             ("LOC+165+NLRTM'", "TDT+1++3'LOC+165+BRSSZ:139:6'", false),
@@ -173,9 +174,9 @@ fn movement_uses_the_most_specific_location() {
             ("LOC+165+BRSSZ'", "LOC+175+NLRTM'", true),
             ("", "LOC+165+DELTA:TER:ZZZ'LOC+9+BRSSZ'", true),
         ] {
-            let read = read_at_rotterdam(kind, &format!("BGM+{name}+R+9'{header}EQD+CN+A1'{container_segments}"));
+            let parsed = read_at_rotterdam(kind, &format!("BGM+{bgm_code}+R+9'{header}EQD+CN+A1'{container_segments}"));
             let expected = Vec::from_iter((!is_here).then(|| SkipReason::Elsewhere("BRSSZ".to_owned())));
-            assert_eq!(reasons(&read), expected, "{name} {header} {container_segments}");
+            assert_eq!(skip_reasons(&parsed), expected, "{bgm_code} {header} {container_segments}");
         }
     }
 }

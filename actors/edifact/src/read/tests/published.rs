@@ -25,7 +25,7 @@ pub(super) fn load_test_file(path: &str) -> Option<Vec<u8>> {
 
 #[test]
 fn published_files_parse_with_expected_findings() {
-    for (path, containers, first, goods_kg, expected_finding) in [
+    for (path, containers, first_container, goods_kg, expected_finding) in [
         ("edifact/d04b_baplie.edi", 1, "CONTAINER", Some(20_700), None),
         (
             "edifact/d95b_coprar.edi",
@@ -73,7 +73,7 @@ fn published_files_parse_with_expected_findings() {
         let mass = manifest(items[0]).declared_mass_g().map(|grams| grams / 1_000);
         assert_eq!(
             (items.len(), items[0].equipment.as_str(), mass),
-            (containers, first, goods_kg),
+            (containers, first_container, goods_kg),
             "{path}"
         );
         let found = finding_codes(&messages[0].findings);
@@ -139,11 +139,11 @@ fn published_files_have_expected_routing_and_no_unread_text() {
         ("edifact-more/cuscar_d99a.edi", "None CNYTN> "),
     ] {
         let Some(bytes) = load_test_file(path) else { return };
-        let read = try_read(bytes).unwrap();
-        assert_eq!(routing::summary(&read.messages[0].items[0]), expected, "{path}");
-        for message in &read.messages {
+        let interchange = try_read(bytes).unwrap();
+        assert_eq!(routing::summary(&interchange.messages[0].items[0]), expected, "{path}");
+        for message in &interchange.messages {
             let item_findings = message.items.iter().flat_map(|item| &item.findings);
-            let mut all = read.findings.iter().chain(&message.findings).chain(item_findings);
+            let mut all = interchange.findings.iter().chain(&message.findings).chain(item_findings);
             assert_eq!(
                 all.find(|finding| finding.code == FindingCode::TextUnread),
                 None,

@@ -48,13 +48,14 @@ fn personal_identifiers_are_never_stored_as_references() {
         "FTX+HAN+++",
         "TDT+1++3+++++",
     ] {
-        for name in [34, 36] {
-            let read = try_read(enveloped(
+        // Gate-in and gate-out.
+        for bgm_code in [34, 36] {
+            let interchange = try_read(enveloped(
                 "CODECO",
-                &format!("BGM+{name}+G+9'EQD+CN+A1'{field}AB123456'"),
+                &format!("BGM+{bgm_code}+G+9'EQD+CN+A1'{field}AB123456'"),
             ))
             .unwrap();
-            let item = &read.messages[0].items[0];
+            let item = &interchange.messages[0].items[0];
             let screening_texts = item.asides.iter().map(|text| text.value.as_str());
             let values = item
                 .action
@@ -64,7 +65,7 @@ fn personal_identifiers_are_never_stored_as_references() {
                 .chain(screening_texts);
             assert_eq!(values.filter(|value| *value == "AB123456").count(), 1, "{field}");
             assert_eq!(*details(item), Details::default(), "{field}");
-            assert!(read.names.iter().any(|name| name == "AB123456"), "{field}");
+            assert!(interchange.names.iter().any(|name| name == "AB123456"), "{field}");
         }
     }
 }
@@ -136,8 +137,8 @@ fn additional_codes_and_origins_become_goods_items_without_mass() {
         let items = cuscar(&format!(
             "EQD+CN+A1'GID+1'MEA+WT++KGM:50'LOC+27+CN'LOC+27+KP'DGS+IMD++UN3480/2915'{repeated}"
         ));
-        let read = manifest(&items[0]);
-        let goods = read.goods.iter().map(|item| {
+        let parsed = manifest(&items[0]);
+        let goods = parsed.goods.iter().map(|item| {
             format!(
                 "{} {} {}",
                 item.commodity_code,
@@ -149,7 +150,7 @@ fn additional_codes_and_origins_become_goods_items_without_mass() {
             Vec::from_iter(goods),
             ["690721 3480 CN", "690721 2915 CN", "930630 3480 CN", "690721 3480 KP"]
         );
-        assert_eq!(read.declared_mass_g(), Some(50_000));
+        assert_eq!(parsed.declared_mass_g(), Some(50_000));
     }
 }
 
@@ -160,7 +161,7 @@ fn repeated_entries_for_a_container_are_merged() {
             "EQD+CN+A1+22G1'RFF+BM:B10{n}'RFF+BN:BOOK0{n}'LOC+11+{port}'MEA+WT++KGM:12300'SEL+S{n}'DGS+IMD++117{n}'NAD+CN+P{n}'"
         )
     };
-    let read = |port| {
+    let read_with_second_port = |port| {
         message(
             "COPRAR",
             &[listing(1, "AEJEA"), listing(2, port), listing(1, "AEJEA")].concat(),
@@ -168,7 +169,7 @@ fn repeated_entries_for_a_container_are_merged() {
         .items
         .remove(0)
     };
-    let item = read("AEJEA");
+    let item = read_with_second_port("AEJEA");
     let plan = manifest(&item);
     assert_eq!(summary(&item), "None >AEJEA B101,B102");
     assert_eq!(plan.seals, ["S1", "S2"]);
@@ -177,7 +178,7 @@ fn repeated_entries_for_a_container_are_merged() {
         (plan.goods.len(), plan.parties.len(), plan.declared_mass_g()),
         (2, 2, Some(10_000_000))
     );
-    assert!(item.findings.is_empty() && has_unread(&read("KPNAM").findings));
+    assert!(item.findings.is_empty() && has_unread(&read_with_second_port("KPNAM").findings));
 }
 
 #[test]

@@ -1,4 +1,5 @@
-//! Tests parsing of a container's direction, vessel calls, ports, bills of lading and collector.
+//! Tests parsing of a container's direction, vessel calls, ports, bills of lading and collector (the haulier, driver
+//! and vehicle that pick it up).
 
 use portcullis_domain::routing::ArrivalMode;
 use portcullis_domain::visit::IdentityCheck;
@@ -28,7 +29,7 @@ pub(super) fn summary(item: &Item) -> String {
 
 #[test]
 fn direction_uses_configured_ports_and_falls_back_to_message_codes() {
-    for (kind, name, ports, status, configured, unconfigured) in [
+    for (kind, bgm_code, ports, status, expected_at_rotterdam, expected_without_port) in [
         (
             "CUSCAR",
             85,
@@ -94,21 +95,21 @@ fn direction_uses_configured_ports_and_falls_back_to_message_codes() {
     ] {
         let (kind, body) = (
             format!("{kind}:D:95B:UN"),
-            format!("BGM+{name}+M+9'{VESSEL}{ports}EQD+CN+A1+++{status}+5'"),
+            format!("BGM+{bgm_code}+M+9'{VESSEL}{ports}EQD+CN+A1+++{status}+5'"),
         );
-        for (read, expected) in [
-            (read_at_rotterdam(&kind, &body), configured),
-            (message(&kind, &body), unconfigured),
+        for (parsed, expected) in [
+            (read_at_rotterdam(&kind, &body), expected_at_rotterdam),
+            (message(&kind, &body), expected_without_port),
         ] {
-            let found = summary(&read.items[0]);
+            let found = summary(&parsed.items[0]);
             assert!(
                 found.starts_with(&format!("{expected} STAR V1 ")),
                 "{kind} {body}: {found}"
             );
-            let routing = &manifest(&read.items[0]).routing;
+            let routing = &manifest(&parsed.items[0]).routing;
             let arrived = [(98, ArrivalMode::Discharge), (34, ArrivalMode::GateIn)]
                 .into_iter()
-                .find(|(code, _)| *code == name);
+                .find(|(code, _)| *code == bgm_code);
             assert_eq!((routing.full, routing.arrived), (true, arrived.map(|(_, mode)| mode)));
         }
     }
@@ -117,39 +118,39 @@ fn direction_uses_configured_ports_and_falls_back_to_message_codes() {
 #[test]
 fn vessel_call_uses_only_times_at_this_port() {
     let time = |qualifier: u8, hour: u8| format!("DTM+{qualifier}:19700101{hour:02}00:203'");
-    let (early, arrival, late) = (time(133, 1), time(132, 5), time(133, 9));
-    for (kind, name, transport, expected) in [
+    let (early_departure, arrival, late_departure) = (time(133, 1), time(132, 5), time(133, 9));
+    for (kind, bgm_code, transport, expected) in [
         (
             "CUSCAR",
             85,
-            format!("LOC+9+BRSSZ'{early}LOC+11+NLRTM'{arrival}{late}"),
+            format!("LOC+9+BRSSZ'{early_departure}LOC+11+NLRTM'{arrival}{late_departure}"),
             [Some(5), Some(9)],
         ),
         (
             "CUSCAR",
             85,
-            format!("LOC+9+BRSSZ'LOC+11+NLRTM'{early}{arrival}"),
+            format!("LOC+9+BRSSZ'LOC+11+NLRTM'{early_departure}{arrival}"),
             [Some(5), None],
         ),
         (
             "CUSCAR",
             85,
-            format!("LOC+9+NLRTM'{early}LOC+11+USNYC'{arrival}"),
+            format!("LOC+9+NLRTM'{early_departure}LOC+11+USNYC'{arrival}"),
             [None, Some(1)],
         ),
         (
             "BAPLIE",
             658,
-            format!("LOC+5+GBFXT'LOC+61+NLRTM'{early}{arrival}"),
+            format!("LOC+5+GBFXT'LOC+61+NLRTM'{early_departure}{arrival}"),
             [Some(5), None],
         ),
-        ("COPRAR", 45, format!("LOC+9+NLRTM'{arrival}{late}"), [Some(5), Some(9)]),
+        ("COPRAR", 45, format!("LOC+9+NLRTM'{arrival}{late_departure}"), [Some(5), Some(9)]),
     ] {
-        let read = read_at_rotterdam(
+        let parsed = read_at_rotterdam(
             &format!("{kind}:D:95B:UN"),
-            &format!("BGM+{name}+M+9'{VESSEL}{transport}EQD+CN+A1'"),
+            &format!("BGM+{bgm_code}+M+9'{VESSEL}{transport}EQD+CN+A1'"),
         );
-        let call = manifest(&read.items[0]).routing.call().unwrap();
+        let call = manifest(&parsed.items[0]).routing.call().unwrap();
         assert_eq!(
             [call.arrives_at, call.departs_at].map(|at| at.map(|at| at.0 / 3_600_000)),
             expected,
@@ -169,9 +170,9 @@ fn container_gets_consignment_bills_except_placeholders() {
 
 #[test]
 fn collector_is_recorded_on_gate_out_but_not_on_gate_in() {
-    let body = |name, check| {
+    let body = |bgm_code, check| {
         format!(
-            "BGM+{name}+G+9'NAD+MS+T1'EQD+CN+A1'FTX+ZZZ++IDC+{check}'TDT+1++3+31+:::Fast Haulage+++AB-12-CD'\
+            "BGM+{bgm_code}+G+9'NAD+MS+T1'EQD+CN+A1'FTX+ZZZ++IDC+{check}'TDT+1++3+31+:::Fast Haulage+++AB-12-CD'\
              NAD+DR+++Jo Driver'NAD+CF+EXL'EQD+CN+B2'"
         )
     };
@@ -180,8 +181,8 @@ fn collector_is_recorded_on_gate_out_but_not_on_gate_in() {
         ("failed", IdentityCheck::Failed),
         ("MAYBE", IdentityCheck::Failed),
     ] {
-        let read = try_read(enveloped("CODECO:D:95B:UN", &body(36, check))).unwrap();
-        let items = &read.messages[0].items;
+        let parsed = try_read(enveloped("CODECO:D:95B:UN", &body(36, check))).unwrap();
+        let items = &parsed.messages[0].items;
         assert_eq!(
             parties(&items[0]),
             ["Haulier Fast Haulage", "Driver Jo Driver", "Vehicle AB-12-CD"]
@@ -189,7 +190,7 @@ fn collector_is_recorded_on_gate_out_but_not_on_gate_in() {
         assert!(matches!(&items[0].action, Action::GateOut(out) if out.collector.identity_check == expected));
         assert!(matches!(&items[1].action, Action::GateOut(out) if out.collector == Default::default()));
         assert!(
-            read.names.iter().any(|name| name == "AB-12-CD"),
+            parsed.names.iter().any(|stored| stored == "AB-12-CD"),
             "erasure must be able to find the original file"
         );
     }

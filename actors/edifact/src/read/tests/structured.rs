@@ -1,4 +1,4 @@
-//! Tests for ASYCUDA files and custom XML or JSON layouts.
+//! Tests for files of the ASYCUDA customs system and custom XML or JSON layouts.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::routing::Direction;
@@ -26,10 +26,10 @@ fn custom_layout() -> &'static str {
 fn read_with_layout(layout: &str, bytes: impl AsRef<[u8]>) -> Result<Message, String> {
     let layout = (!layout.is_empty()).then(|| Layout::parse(layout.as_bytes()));
     let layout = layout.transpose().map_err(|error| error.to_string())?;
-    let read = read_structured(bytes.as_ref(), layout.as_ref(), None, &ReadOptions::default(), || {
+    let parsed = read_structured(bytes.as_ref(), layout.as_ref(), None, &ReadOptions::default(), || {
         [7; 16]
     });
-    read.map(|mut read| read.messages.remove(0))
+    parsed.map(|mut parsed| parsed.messages.remove(0))
         .map_err(|error| error.to_string())
 }
 
@@ -61,19 +61,19 @@ fn samples_parse_to_expected_values() {
         };
         for row in String::from_utf8(expected).unwrap().lines().skip(1) {
             let cells = Vec::from_iter(row.split(','));
-            let [file, container, bill, master, kg, packages, un] = cells[..] else {
+            let [file, container, bill, master, kg, packages, un_number] = cells[..] else {
                 panic!("{row}")
             };
-            let read = read_with_layout("", load_test_file(&format!("{folder}/{file}")).unwrap()).unwrap();
-            assert!(!has_unread_text(&read) && read.skipped.is_empty(), "{read:?}");
-            let found = manifest(
-                read.items
+            let parsed = read_with_layout("", load_test_file(&format!("{folder}/{file}")).unwrap()).unwrap();
+            assert!(!has_unread_text(&parsed) && parsed.skipped.is_empty(), "{parsed:?}");
+            let parsed_manifest = manifest(
+                parsed.items
                     .iter()
                     .find(|item| item.equipment.as_str() == container)
                     .unwrap(),
             );
             let is_house = |number: &str| {
-                found
+                parsed_manifest
                     .routing
                     .bills
                     .iter()
@@ -86,7 +86,7 @@ fn samples_parse_to_expected_values() {
                 "{row}"
             );
             let belongs_to_bill = |index: &usize| {
-                found
+                parsed_manifest
                     .routing
                     .details
                     .goods_bills
@@ -94,9 +94,9 @@ fn samples_parse_to_expected_values() {
                     .is_none_or(|goods_bill| goods_bill.as_ref().unwrap().as_str() == bill)
             };
             let goods = Vec::from_iter(
-                (0..found.goods.len())
+                (0..parsed_manifest.goods.len())
                     .filter(belongs_to_bill)
-                    .map(|index| &found.goods[index]),
+                    .map(|index| &parsed_manifest.goods[index]),
             );
             let grams: Option<u64> = goods.iter().map(|item| item.gross_mass_g).sum();
             assert_eq!(grams, kg.parse::<f64>().ok().map(|kg| (kg * 1e3) as u64), "{row}");
@@ -107,10 +107,10 @@ fn samples_parse_to_expected_values() {
             );
             assert_eq!(
                 goods.iter().find_map(|item| item.dangerous_goods),
-                un.parse::<u16>().ok(),
+                un_number.parse::<u16>().ok(),
                 "{row}"
             );
-            assert_eq!(found.empty, kg == "0", "{row}");
+            assert_eq!(parsed_manifest.empty, kg == "0", "{row}");
         }
     }
 }
@@ -127,16 +127,16 @@ fn only_cargo_that_stays_on_board_is_skipped() {
             .messages
             .pop()
     };
-    let Some(read) = read_at_port("BBBGI", "barbados-1") else {
+    let Some(parsed) = read_at_port("BBBGI", "barbados-1") else {
         return;
     };
-    assert_eq!((read.items.len(), read.skipped[0].written.as_str()), (6, "EXLU1000058"));
-    assert_eq!(manifest(&read.items[3]).routing.consolidated_bills().count(), 1);
+    assert_eq!((parsed.items.len(), parsed.skipped[0].written.as_str()), (6, "EXLU1000058"));
+    assert_eq!(manifest(&parsed.items[3]).routing.consolidated_bills().count(), 1);
     assert_eq!(
-        manifest(&read.items[4]).routing.direction,
+        manifest(&parsed.items[4]).routing.direction,
         Some(Direction::Transhipment)
     );
-    assert_eq!(finding_codes(&read.findings), ["ELEMENT_UNUSED bill"]);
+    assert_eq!(finding_codes(&parsed.findings), ["ELEMENT_UNUSED bill"]);
     assert_eq!(read_at_port("BDCGP", "bangladesh").unwrap().items.len(), 3);
 }
 
@@ -149,8 +149,8 @@ fn cargo_for_this_port_is_kept_when_the_vessel_sails_on() {
     };
     for (destination, kept) in [("NLRTM", 1), ("DEHAM", 0)] {
         let xml = xml.replace("DEDUI", destination);
-        let read = read_structured(xml.as_bytes(), None, None, &options, || [7; 16]).unwrap();
-        assert_eq!(read.messages[0].items.len(), kept, "{destination}");
+        let parsed = read_structured(xml.as_bytes(), None, None, &options, || [7; 16]).unwrap();
+        assert_eq!(parsed.messages[0].items.len(), kept, "{destination}");
     }
 }
 
@@ -160,9 +160,9 @@ fn house_bill_is_consolidated_only_if_it_has_a_master_type() {
         let elements = format!(
             "<Master_bol_ref_number>{master}</Master_bol_ref_number></Bol_id><Consolidated_Cargo>1</Consolidated_Cargo>"
         );
-        let read = read_with_layout("", XML.replace("710", code).replace("</Bol_id>", &elements)).unwrap();
+        let parsed = read_with_layout("", XML.replace("710", code).replace("</Bol_id>", &elements)).unwrap();
         assert_eq!(
-            manifest(&read.items[0]).routing.consolidated_bills().count(),
+            manifest(&parsed.items[0]).routing.consolidated_bills().count(),
             consolidated,
             "{master} {code}"
         );
@@ -172,16 +172,16 @@ fn house_bill_is_consolidated_only_if_it_has_a_master_type() {
 #[test]
 fn house_bill_file_marks_its_master_as_consolidated() {
     let master = "<Awbolds><Master_bol><Reference_number>M1001</Reference_number></Master_bol>";
-    let read = read_with_layout("", XML.replace("<Awmds>", master).replace("Awmds", "Awbolds")).unwrap();
-    let marked = manifest(&read.items[0]).routing.consolidated_bills();
+    let parsed = read_with_layout("", XML.replace("<Awmds>", master).replace("Awmds", "Awbolds")).unwrap();
+    let marked = manifest(&parsed.items[0]).routing.consolidated_bills();
     assert_eq!(Vec::from_iter(marked.map(|bill| bill.to_string())), ["M1001"]);
 }
 
 #[test]
 fn a_placeholder_is_not_announced_as_a_container() {
     for placeholder in ["NONE", "UNKNOWN", "00000000000"] {
-        let read = read_with_layout("", XML.replace("MSKU1234565", placeholder)).unwrap();
-        assert_eq!((read.items.len(), read.skipped.len()), (0, 1), "{placeholder}");
+        let parsed = read_with_layout("", XML.replace("MSKU1234565", placeholder)).unwrap();
+        assert_eq!((parsed.items.len(), parsed.skipped.len()), (0, 1), "{placeholder}");
     }
 }
 
@@ -194,22 +194,22 @@ fn a_declaration_needs_its_items_and_a_container() {
     let bytes = load_test_file("asycuda-sad/bill-only.xml").unwrap();
     assert!(read_with_layout("", &bytes).unwrap_err().contains("--equipment"));
     let container = EquipmentId::new("EXLU1000084").unwrap();
-    let read = read_structured(&bytes, None, Some(&container), &ReadOptions::default(), || [7; 16]).unwrap();
-    assert_eq!(masses(&read.messages[0]), [Some(24_000_000)]);
+    let parsed = read_structured(&bytes, None, Some(&container), &ReadOptions::default(), || [7; 16]).unwrap();
+    assert_eq!(masses(&parsed.messages[0]), [Some(24_000_000)]);
 }
 
 #[test]
 fn encoding_line_ends_letter_case_and_decimal_sign_do_not_change_the_result() {
     let parse_manifest = |bytes: &[u8]| {
         assert_eq!(Format::detect(bytes, &[]), Format::Structured);
-        let read = read_with_layout("", bytes).unwrap();
+        let parsed = read_with_layout("", bytes).unwrap();
         assert!(
-            read.findings.is_empty() && read.items[0].findings.is_empty(),
-            "{read:?}"
+            parsed.findings.is_empty() && parsed.items[0].findings.is_empty(),
+            "{parsed:?}"
         );
         Manifest {
             document: None,
-            ..manifest(&read.items[0]).clone()
+            ..manifest(&parsed.items[0]).clone()
         }
     };
     let lower_tags = XML.split_inclusive(['<', '>']).map(|part| {
@@ -252,16 +252,16 @@ fn neither_a_tare_nor_house_bills_add_to_the_mass() {
             "</Bol_id>",
             "<Master_bol_ref_number>SSZ260412</Master_bol_ref_number></Bol_id>",
         );
-        let read = read_with_layout("", format!("{head}{}{house}{tail}", bills[0])).unwrap();
-        assert_eq!(masses(&read), [Some(19_200_500)]);
+        let parsed = read_with_layout("", format!("{head}{}{house}{tail}", bills[0])).unwrap();
+        assert_eq!(masses(&parsed), [Some(19_200_500)]);
     }
 }
 
 #[test]
 fn custom_layouts_read_json_and_national_xml_elements() {
-    let read = read_with_layout(custom_layout(), JSON).unwrap();
-    assert_eq!(masses(&read), [Some(2_000_000), Some(900_500)]);
-    assert!(!has_unread_text(&read));
+    let parsed = read_with_layout(custom_layout(), JSON).unwrap();
+    assert_eq!(masses(&parsed), [Some(2_000_000), Some(900_500)]);
+    assert!(!has_unread_text(&parsed));
     assert!(has_unread_text(
         &read_with_layout(custom_layout(), JSON.replace("receiver", "buyer")).unwrap()
     ));
@@ -270,8 +270,8 @@ fn custom_layouts_read_json_and_national_xml_elements() {
         read_with_layout("", &national).unwrap().skipped[0].written,
         "MSKU1234565"
     );
-    let read = read_with_layout("name = 'own'\nextends = 'asycuda'\ncontainer.each = 'Box'", national).unwrap();
-    assert_eq!(masses(&read), [Some(19_200_500)]);
+    let parsed = read_with_layout("name = 'own'\nextends = 'asycuda'\ncontainer.each = 'Box'", national).unwrap();
+    assert_eq!(masses(&parsed), [Some(19_200_500)]);
 }
 
 #[test]
@@ -283,8 +283,8 @@ fn a_bill_that_is_repeated_for_a_container_is_reported() {
         (bills[0].replace("MSKU1234565", "CSQU3054383"), false),
         (bills[0].replace("19200.5", "400"), false),
     ] {
-        let read = read_with_layout("", format!("{head}{}{second}{tail}", bills[0])).unwrap();
-        let mut findings = read.items.iter().flat_map(|item| &item.findings);
+        let parsed = read_with_layout("", format!("{head}{}{second}{tail}", bills[0])).unwrap();
+        let mut findings = parsed.items.iter().flat_map(|item| &item.findings);
         assert_eq!(
             findings.any(|finding| finding.detail.contains("is repeated")),
             is_reported,
@@ -301,8 +301,8 @@ fn unused_boolean_is_a_non_blocking_finding() {
         ("\"True Arms\"", "TEXT_UNREAD paid"),
     ] {
         let json = JSON.replace("\"receiver\"", &format!("\"paid\": {value}, \"receiver\""));
-        let read = read_with_layout(custom_layout(), json).unwrap();
-        assert_eq!(finding_codes(&read.items[0].findings), [code]);
+        let parsed = read_with_layout(custom_layout(), json).unwrap();
+        assert_eq!(finding_codes(&parsed.items[0].findings), [code]);
     }
 }
 
@@ -333,11 +333,12 @@ fn errors_include_the_cause() {
     }
 }
 
-/// Returns whether, for any container, `value` is visible to holds and watch lists or an officer's review is required.
+/// Returns whether holds and watch lists can match `value` on at least one container, or unread text forces an
+/// officer's review.
 fn reaches_screening(value: &str, message: &Message) -> bool {
     let has_value = |item: &Item| {
-        let found = manifest(item);
-        let mut texts = Vec::from_iter(found.parties.iter().map(parties::identity_text));
+        let parsed_manifest = manifest(item);
+        let mut texts = Vec::from_iter(parsed_manifest.parties.iter().map(parties::identity_text));
         texts.extend(
             message
                 .asides
@@ -346,17 +347,17 @@ fn reaches_screening(value: &str, message: &Message) -> bool {
                 .map(|entry| entry.value.as_str()),
         );
         texts.extend(
-            found
+            parsed_manifest
                 .routing
                 .details
                 .references
                 .iter()
-                .chain(&found.seals)
+                .chain(&parsed_manifest.seals)
                 .map(|text| text.as_str()),
         );
-        texts.extend(found.routing.bills.iter().map(|bill| bill.number.as_str()));
+        texts.extend(parsed_manifest.routing.bills.iter().map(|bill| bill.number.as_str()));
         texts.extend(
-            found
+            parsed_manifest
                 .goods
                 .iter()
                 .map(|goods| goods.description.as_str())
@@ -437,23 +438,24 @@ fn limits_allow_ten_thousand_single_container_bills() {
             .replace("1000084", &format!("{number:07}"))
             .replace("260009", &format!("{number:06}"))
     };
-    let read = read_with_layout("", format!("{head}{}{tail}", String::from_iter((0..10_000).map(bill)))).unwrap();
-    assert_eq!(masses(&read), vec![Some(24_000_000); 10_000]);
+    let parsed = read_with_layout("", format!("{head}{}{tail}", String::from_iter((0..10_000).map(bill)))).unwrap();
+    assert_eq!(masses(&parsed), vec![Some(24_000_000); 10_000]);
 }
 
-/// Replaces, repeats or removes the pieces between delimiters.
+/// Replaces, repeats or removes the pieces between delimiters. Each edit is `(index, choice, value)`. A `choice` below
+/// 50 overwrites a piece with zero to two copies of another piece. Any other `choice` overwrites a value with `value`.
 fn mutated(text: &str, edits: &[(usize, usize, String)]) -> String {
     let delimiters = ['<', '>', '"', '\n'];
     let mut pieces = Vec::from_iter(text.split_inclusive(delimiters).map(str::to_owned));
-    for (index, from, value) in edits {
+    for (index, choice, value) in edits {
         // Mostly mutate values, so that most files stay well-formed.
         let Some(index) =
-            (index % pieces.len()..pieces.len()).find(|index| *from < 50 || pieces[*index].ends_with(['<', '"']))
+            (index % pieces.len()..pieces.len()).find(|index| *choice < 50 || pieces[*index].ends_with(['<', '"']))
         else {
             continue;
         };
-        pieces[index] = match *from < 50 {
-            true => pieces[from % pieces.len()].repeat(from % 3),
+        pieces[index] = match *choice < 50 {
+            true => pieces[choice % pieces.len()].repeat(choice % 3),
             false => format!("{value}{}", pieces[index].chars().last().unwrap()),
         };
     }

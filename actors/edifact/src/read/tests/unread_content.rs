@@ -102,6 +102,8 @@ fn excess_parties_and_truncated_text_are_reported_as_unread() {
 
 #[test]
 fn unread_text_is_reported_only_on_affected_containers() {
+    // The digits 0 to 3 before a tag mark where unread text is inserted. Each row lists whether it is then reported on
+    // the message and on containers A1, B2 and C3.
     let template = "BGM+85+M+9'0EQD+CN+A1'1EQD+CN+B2'EQD+CN+C3'CNI+1'GID+1'SGP+A1'CNI+2'2GID+1'SGP+B2'GID+2'3SGP+C3'";
     for (position, expected) in [
         [true, false, false, false],
@@ -118,12 +120,12 @@ fn unread_text_is_reported_only_on_affected_containers() {
                 if index == position { "'IMD+F++:::RIFLES'" } else { "'" },
             )
         });
-        let read = message(CUSCAR, &body);
-        let lists = [&read.findings]
+        let parsed = message(CUSCAR, &body);
+        let finding_lists = [&parsed.findings]
             .into_iter()
-            .chain(read.items.iter().map(|item| &item.findings));
+            .chain(parsed.items.iter().map(|item| &item.findings));
         assert_eq!(
-            Vec::from_iter(lists.map(|findings| has_unread(findings))),
+            Vec::from_iter(finding_lists.map(|findings| has_unread(findings))),
             expected,
             "{body}"
         );
@@ -132,15 +134,15 @@ fn unread_text_is_reported_only_on_affected_containers() {
 
 #[test]
 fn plan_keeps_cargo_descriptions_and_traders_but_omits_routine_parties() {
-    let cell = |text, id, load| format!("LOC+147+1'FTX+AAA+++{text}'EQD+CN+{id}+45G1+++{load}'NAD+CA+EXL:172:20'");
+    let cell = |text, id, fullness_code| format!("LOC+147+1'FTX+AAA+++{text}'EQD+CN+{id}+45G1+++{fullness_code}'NAD+CA+EXL:172:20'");
     let cells = [
         cell("USED CARS", "A1", 5),
         cell("EMPTY", "B2", 4),
         cell("RIFLES", "C3", 4),
         cell("TEA", "A1", 5),
     ];
-    let read = message(BAPLIE, &format!("BGM++P+9'{}", cells.concat()));
-    let cargo = read.items.iter().map(|item| {
+    let parsed = message(BAPLIE, &format!("BGM++P+9'{}", cells.concat()));
+    let cargo = parsed.items.iter().map(|item| {
         let plan = manifest(item);
         (
             plan.goods.first().map(|goods| goods.description.as_str()),
@@ -157,15 +159,15 @@ fn plan_keeps_cargo_descriptions_and_traders_but_omits_routine_parties() {
             (Some("RIFLES"), false, 0, false)
         ]
     );
-    let order = message(
+    let gate_report = message(
         "CODECO:D:95B:UN",
         "BGM+34+G+9'GID+1'FTX+AAA+++TEA'SGP+B2'EQD+CN+A1'NAD+CZ+++ONE'EQD+CN+B2'",
     );
     assert_eq!(
-        (parties(&order.items[0]), manifest(&order.items[0]).goods.len()),
+        (parties(&gate_report.items[0]), manifest(&gate_report.items[0]).goods.len()),
         (vec!["Consignor ONE".to_owned()], 0)
     );
-    assert_eq!(manifest(&order.items[1]).goods[0].description, "TEA");
+    assert_eq!(manifest(&gate_report.items[1]).goods[0].description, "TEA");
 }
 
 #[test]
@@ -182,6 +184,7 @@ fn routine_parties_instructions_and_labels_are_stored_outside_the_manifest() {
         "BGM++P+9'TDT+20+V1+++EXL:172:20:EXAMPLE LINE'LOC+147+1'EQD+CN+A1'NAD+CA+ZVK:172:20++ZARVENKO:SHIPPING'\
          LOC+147+2'EQD+CN+B2'NAD+CA+EXL:172:20'",
     );
+    // `asides` holds the texts that are only checked against watch lists.
     assert_eq!(texts(&plan.asides), ["Some(Carrier) EXAMPLE LINE"]);
     assert_eq!(texts(&plan.items[0].asides), ["Some(Carrier) ZARVENKO SHIPPING"]);
     assert!(plan.items[1].asides.is_empty());
@@ -216,21 +219,21 @@ fn fumigation_instruction_is_attached_only_to_its_container() {
 
 #[test]
 fn house_bills_inherit_master_bill_parties() {
-    let read = message(
+    let parsed = message(
         CUSCAR,
         "BGM+85+M+9'CNI+1'RFF+MB:M100'NAD+CZ+++MASTER'RFF+BH:H100'NAD+CN+++ONE'GID+1'SGP+A1'\
          RFF+BH:H200'NAD+CN+++TWO'GID+1'SGP+B2'RFF+MB:M200'NAD+CN+++THREE'GID+1'SGP+C3'",
     );
-    assert_eq!(parties(&read.items[1]), ["Consignor MASTER", "Consignee TWO"]);
-    assert_eq!(parties(&read.items[2]), ["Consignee THREE"]);
+    assert_eq!(parties(&parsed.items[1]), ["Consignor MASTER", "Consignee TWO"]);
+    assert_eq!(parties(&parsed.items[2]), ["Consignee THREE"]);
 }
 
 #[test]
 fn the_control_totals_of_a_manifest_are_checked() {
     for (total, differs) in [("16:1", false), ("16:2", true), ("10:1", false), ("10:3", true)] {
-        let read = message(CUSCAR, &format!("BGM+85+M+9'EQD+CN+A1'CNT+{total}'CNI+1'GID+1'SGP+A1'"));
+        let parsed = message(CUSCAR, &format!("BGM+85+M+9'EQD+CN+A1'CNT+{total}'CNI+1'GID+1'SGP+A1'"));
         assert_eq!(
-            finding_codes(&read.findings) == ["COUNT_DIFFERS CNT"],
+            finding_codes(&parsed.findings) == ["COUNT_DIFFERS CNT"],
             differs,
             "{total}"
         );
@@ -255,17 +258,17 @@ fn every_character_set_of_the_syntax_is_decoded_or_reported() {
         ("UNOX", sets::ISO_2022_JP, "商事"),
         ("KECA", sets::EUC_KR, "부산"),
     ] {
-        let read = try_read(encoding.encode(&file(set, name)).0).unwrap();
+        let parsed = try_read(encoding.encode(&file(set, name)).0).unwrap();
         assert!(
-            read.names.iter().any(|decoded| decoded == name) && read.findings.is_empty(),
+            parsed.names.iter().any(|decoded| decoded == name) && parsed.findings.is_empty(),
             "{set}: {:?}",
-            read.names
+            parsed.names
         );
     }
-    let latin = |text: String| try_read(sets::WINDOWS_1252.encode(&text).0);
-    assert!(has_unread(&latin(file("UNOZ", "Müller")).unwrap().findings));
+    let read_as_latin1 = |text: String| try_read(sets::WINDOWS_1252.encode(&text).0);
+    assert!(has_unread(&read_as_latin1(file("UNOZ", "Müller")).unwrap().findings));
     assert!(matches!(
-        latin(file("UNOC", "Müller") + &file("UNOE", "ÿ")),
+        read_as_latin1(file("UNOC", "Müller") + &file("UNOE", "ÿ")),
         Err(ReadError::Encoding(_))
     ));
 }
@@ -293,15 +296,15 @@ const BODIES: [(&str, &str); 5] = [
 /// Returns whether the changed message is rejected, has more findings than the original, or contains `value` after
 /// parsing.
 fn is_used_or_reported(kind: &str, original: &str, changed: &str, value: &str) -> bool {
-    let findings = |message: &Message| {
+    let problem_count = |message: &Message| {
         message.findings.len()
             + message.skipped.len()
             + message.items.iter().map(|item| item.findings.len()).sum::<usize>()
     };
-    try_read(enveloped(kind, changed)).map_or(true, |read| {
-        let read = &read.messages[0];
-        findings(read) > findings(&message(kind, original))
-            || format!("{read:?}").replace(' ', "").contains(&value.replace(' ', ""))
+    try_read(enveloped(kind, changed)).map_or(true, |parsed| {
+        let parsed = &parsed.messages[0];
+        problem_count(parsed) > problem_count(&message(kind, original))
+            || format!("{parsed:?}").replace(' ', "").contains(&value.replace(' ', ""))
     })
 }
 

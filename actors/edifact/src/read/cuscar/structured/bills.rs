@@ -152,8 +152,8 @@ impl<'a> Reader<'a> {
             &mut consignment.itinerary,
         )?;
         let mut types = fields.marked_nodes("type", Usage::Code);
-        // Every house bill is consolidated cargo, so only the first value, its type code, shows whether more bills
-        // follow.
+        // A house bill is always part of consolidated cargo, so a consolidation flag on it means nothing. Only the
+        // first value, the bill's type code, shows whether it has house bills of its own.
         if master.is_some() {
             types.truncate(1);
         }
@@ -175,7 +175,8 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Reads a bill's containers and goods, which may be siblings or nested either way round.
+    /// Reads a bill's containers and goods, which may be siblings or nested (goods inside containers, or containers
+    /// inside goods).
     fn read_cargo(
         &mut self,
         bill: &mut BillEntry<'a>,
@@ -184,7 +185,7 @@ impl<'a> Reader<'a> {
     ) -> Result<(), ReadError> {
         let layout = self.document.layout;
         let may_nest = layout.container.has("each") && layout.goods.has("each");
-        // A `//` path matches a nested element twice, so deduplicate.
+        // A `//` path (any descendant) finds a nested element both from the bill and from its parent, so deduplicate.
         let mut seen = BTreeSet::new();
         let mut is_new =
             |fields: &Fields<'a>| seen.insert((std::ptr::from_ref(fields.section), std::ptr::from_ref(fields.node)));
@@ -267,19 +268,19 @@ impl<'a> Reader<'a> {
             .grams("gross_mass", notes)
             .filter(|_| line.item.gross_mass_g.is_none());
         line.item.gross_mass_g = line.item.gross_mass_g.or(gross);
-        let unloaded = Manifest {
+        let empty_container = Manifest {
             tare_mass_g: equipment.tare_g,
             size_type: equipment.size_type.clone().unwrap_or_default(),
             ..Manifest::default()
         };
-        let stated_item = fields
+        let stated_goods_index = fields
             .parse_count("item", notes)
             .and_then(|position| (position as usize).checked_sub(1));
         self.screening.collect_parties(fields, &mut equipment.parties, notes);
-        let possible_tare_g = gross.map(|_| tare::estimate(&unloaded).mass_g);
+        let possible_tare_g = gross.map(|_| tare::estimate(&empty_container).mass_g);
         bill.cargo.listings.push(ContainerListing {
             container,
-            goods_index: goods_index.or(stated_item),
+            goods_index: goods_index.or(stated_goods_index),
             empty,
             possible_tare_g,
             line,
@@ -308,12 +309,12 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Reads a goods or commodity element. It inherits the `outer` containers unless it lists its own.
+    /// Reads a goods or commodity element. It inherits `parent_containers` unless it lists its own.
     fn goods_entry(
         &mut self,
         bill: &mut BillEntry<'a>,
         fields: Fields<'a>,
-        outer: &BTreeSet<usize>,
+        parent_containers: &BTreeSet<usize>,
     ) -> Result<GoodsEntry, ReadError> {
         let mut containers = BTreeSet::new();
         for node in fields
@@ -333,7 +334,7 @@ impl<'a> Reader<'a> {
             }
         }
         if containers.is_empty() {
-            containers.clone_from(outer);
+            containers.clone_from(parent_containers);
         }
         self.budget.goods.add(containers.len().max(1))?;
         Ok(GoodsEntry {
@@ -342,7 +343,8 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Screens or reports a bill's remaining text, and distributes its goods to its containers.
+    /// Passes a bill's unused text to watch-list screening or reports it as a finding, and distributes its goods to its
+    /// containers.
     pub(super) fn add_bill(&mut self, bill: BillEntry<'a>) -> Result<(), ReadError> {
         let mut consignment = bill.consignment;
         for (node, container) in bill.elements {

@@ -1,4 +1,5 @@
-//! Merges a bill's two cargo descriptions, by container and by goods item, counting each quantity once.
+//! A bill may describe its cargo twice: once per container and once per goods item. This module merges the two
+//! descriptions, so that each quantity is counted once.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,7 +38,7 @@ pub(super) struct ContainerListing {
     /// The index of a goods item, if the entry applies only to that item.
     pub(super) goods_index: Option<usize>,
     pub(super) empty: bool,
-    /// The tare, if the mass may include it.
+    /// The container's estimated tare. Set only if the mass in `line` is a gross mass that may include the tare.
     pub(super) possible_tare_g: Option<u64>,
     pub(super) line: GoodsLine,
 }
@@ -214,20 +215,20 @@ fn combine(mut listed: Vec<GoodsLine>, mut goods: Vec<GoodsLine>) -> Vec<GoodsLi
         lines.append(&mut goods);
     } else {
         // A listing without a description uses that of the first goods item.
-        let first = goods
+        let first_description = goods
             .first()
-            .map(|first| first.item.description.clone())
+            .map(|line| line.item.description.clone())
             .unwrap_or_default();
         for line in listed.iter_mut().filter(|line| line.item.description.is_empty()) {
-            line.item.description = first.clone();
+            line.item.description = first_description.clone();
         }
         lines.append(&mut listed);
     }
-    let others = listed
+    let remaining_lines = listed
         .into_iter()
         .chain(goods)
         .filter(|line| line.declares_goods(false));
-    lines.extend(others.map(GoodsLine::without_quantities));
+    lines.extend(remaining_lines.map(GoodsLine::without_quantities));
     lines
 }
 
@@ -281,16 +282,16 @@ impl Cargo {
         );
         let laden = BTreeSet::from_iter(containers.difference(&empties).copied());
         let default_containers = if laden.is_empty() { containers } else { &laden };
-        let mut listed: BTreeMap<usize, Vec<GoodsLine>> = BTreeMap::new();
+        let mut listed_by_container: BTreeMap<usize, Vec<GoodsLine>> = BTreeMap::new();
         let mut listings_by_item: BTreeMap<usize, Vec<ContainerListing>> = BTreeMap::new();
-        let count = self.goods.len();
+        let goods_count = self.goods.len();
         for listing in self.listings {
-            match listing.goods_index.filter(|item| *item < count) {
+            match listing.goods_index.filter(|item| *item < goods_count) {
                 Some(item) => listings_by_item.entry(item).or_default().push(listing),
-                None => listed.entry(listing.container).or_default().push(listing.line),
+                None => listed_by_container.entry(listing.container).or_default().push(listing.line),
             }
         }
-        let mut shares: BTreeMap<usize, Vec<GoodsLine>> = BTreeMap::new();
+        let mut goods_by_container: BTreeMap<usize, Vec<GoodsLine>> = BTreeMap::new();
         for (position, goods) in self.goods.iter().enumerate() {
             let listings = listings_by_item.remove(&position).unwrap_or_default();
             let mut unlisted_containers = if goods.containers.is_empty() && listings.is_empty() {
@@ -304,10 +305,10 @@ impl Cargo {
             let container_count = listings.len() + unlisted_containers.len();
             for listing in listings {
                 let lines = listing.line.merge(goods.line.per_container(container_count, budget)?);
-                shares.entry(listing.container).or_default().extend(lines);
+                goods_by_container.entry(listing.container).or_default().extend(lines);
             }
             for index in unlisted_containers {
-                shares
+                goods_by_container
                     .entry(index)
                     .or_default()
                     .push(goods.line.per_container(container_count, budget)?);
@@ -316,8 +317,8 @@ impl Cargo {
         let mut lines_by_container: BTreeMap<usize, Vec<GoodsLine>> = BTreeMap::new();
         for index in containers {
             let mut lines = combine(
-                listed.remove(index).unwrap_or_default(),
-                shares.remove(index).unwrap_or_default(),
+                listed_by_container.remove(index).unwrap_or_default(),
+                goods_by_container.remove(index).unwrap_or_default(),
             );
             if default_containers.len() > 1 && default_containers.contains(index) && total_mass_g(&lines).is_none() {
                 notes.add_finding(

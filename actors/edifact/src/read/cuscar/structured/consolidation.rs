@@ -22,7 +22,7 @@ impl Consolidation {
     /// from its house bills.
     ///
     /// `master` is the document-level master bill of a file of house bills. Such a file may arrive before the manifest,
-    /// and a master may have several.
+    /// and a master bill may have several such files.
     pub(super) fn link(
         bills: &mut [BillEntry<'_>],
         master: Option<BillNo>,

@@ -67,7 +67,8 @@ impl<'a> Fields<'a> {
         nodes
     }
 
-    /// Joins all texts for `key` and marks them as fully used, so the caller must store the result.
+    /// Joins all texts for `key` and marks them as fully used, which exempts them from the check for unread text. The
+    /// caller must therefore store the result.
     pub(super) fn text(self, key: &str) -> String {
         Vec::from_iter(
             self.marked_nodes(key, Usage::Complete)
@@ -152,7 +153,8 @@ impl<'a> Fields<'a> {
         })
     }
 
-    /// Parses a bill number. Manifests accept even short numbers, because later files replace goods by bill number.
+    /// Parses a bill number. In a manifest, even a very short number is accepted, because later files use it to
+    /// identify the goods that they replace.
     pub(super) fn bill_number(self, key: &str) -> Option<BillNo> {
         let raw = self.code(key).filter(|text| !is_placeholder_code(text))?;
         match self.layout.is_declaration() {
@@ -192,7 +194,8 @@ impl<'a> Fields<'a> {
         })
     }
 
-    /// Adds the element's ports to `route` and `itinerary`, as LOC segments with qualifiers from code list 3227.
+    /// Adds the element's ports to `route` and `itinerary`, by converting them to EDIFACT LOC (location) segments with
+    /// qualifiers from code list 3227.
     pub(super) fn read_route(
         self,
         direction: Option<Direction>,
@@ -213,8 +216,8 @@ impl<'a> Fields<'a> {
             route.process_loc(&loc, ports);
             itinerary.process_loc(&loc, ports);
         }
-        // Exports and transhipments pass through this port, wherever they are discharged. An empty LOC+11 is treated as
-        // this port.
+        // Exports and transhipments pass through this port, wherever they are discharged. An empty port of discharge
+        // (LOC+11) is treated as this port.
         if matches!(direction, Some(Direction::Export | Direction::Transhipment)) {
             itinerary.process_loc(&synthetic_segment("LOC+11'")?, ports);
         }

@@ -1,4 +1,5 @@
-//! Extracts parties and remarks, and ensures that all unmapped content is screened or reported (invariant P20).
+//! Extracts parties and remarks. Content that the layout does not map is never silently dropped: it is either screened
+//! against watch lists or reported as a finding.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -22,11 +23,12 @@ pub(super) struct ScreeningCollector<'a> {
     salt: fn() -> [u8; 16],
     /// Salts by party value, so that a party repeated in many bills is stored only once.
     salts: HashMap<String, [u8; 16]>,
-    /// Caches whether an element name matches the layout's `routine` patterns.
+    /// Caches whether an element name matches the layout's `routine` patterns. Such elements are screened, but not
+    /// reported as unused.
     is_routine_by_name: HashMap<&'a str, bool>,
     pub(super) names: BTreeSet<String>,
-    /// A declaration's text from elements that the layout lists as `routine`. Stored separately because its tariff
-    /// texts would exceed the per-container limit.
+    /// The text of a declaration's `routine` elements. It is stored once for the whole message, because a declaration's
+    /// tariff descriptions would exceed the limit on texts per container.
     pub(super) common_screening_texts: BTreeSet<ScreeningText>,
     pub(super) unread_containers: BTreeSet<String>,
 }
@@ -180,7 +182,7 @@ impl<'a> ScreeningCollector<'a> {
             }
         } else if text.len() > TEXT_MAX {
             notes.push(unread::truncation_finding("routine text"));
-        } else if !is_date_or_fraction(text) {
+        } else if !is_date_or_decimal(text) {
             notes.references.add(text, 0);
         }
     }
@@ -202,8 +204,9 @@ impl<'a> ScreeningCollector<'a> {
             node,
             "the layout does not use this value",
         ));
-        // An unknown number may be personal.
-        if !(is_date_or_fraction(&node.text) || references_in(&node.text).is_empty()) {
+        // A number of unknown meaning may be personal data, so screen it as a party instead of logging it as a
+        // reference.
+        if !(is_date_or_decimal(&node.text) || references_in(&node.text).is_empty()) {
             notes.add_for_screening(Some(PartyRole::Other), name_only(&one_line(&node.text)), "references");
         }
     }
@@ -219,12 +222,12 @@ fn is_attachment(text: &str) -> bool {
 }
 
 /// Detects dates and decimal numbers, which have enough digits to be mistaken for references.
-fn is_date_or_fraction(text: &str) -> bool {
-    let lengths = |separators: [char; 2]| -> Option<Vec<usize>> {
+fn is_date_or_decimal(text: &str) -> bool {
+    let digit_group_lengths = |separators: [char; 2]| -> Option<Vec<usize>> {
         text.split(separators)
             .map(|part| part.bytes().all(|byte| byte.is_ascii_digit()).then_some(part.len()))
             .collect()
     };
-    matches!(lengths(['.', ',']).as_deref(), Some([_, 1..=3]))
-        || matches!(lengths(['-', '/']).as_deref(), Some([4, 2, 2] | [1..=2, 1..=2, 2 | 4]))
+    matches!(digit_group_lengths(['.', ',']).as_deref(), Some([_, 1..=3]))
+        || matches!(digit_group_lengths(['-', '/']).as_deref(), Some([4, 2, 2] | [1..=2, 1..=2, 2 | 4]))
 }
