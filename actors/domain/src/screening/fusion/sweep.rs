@@ -32,7 +32,8 @@ pub(super) struct Sweep<'a> {
     next_keys: Vec<u64>,
     /// The minimum of `next_keys`.
     min_key: u64,
-    /// Each family's prior plus contributions, with wrapping arithmetic. Equal to the scores while `all_terms_bounded` is true.
+    /// Each family's prior plus contributions, with wrapping arithmetic. Equal to the scores while `all_terms_bounded`
+    /// is true.
     sums: Weights,
     /// If no term (a prior or a contribution) exceeds this magnitude, the sums cannot overflow 32 bits, whatever the
     /// order of summation.
