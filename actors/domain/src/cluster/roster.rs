@@ -1,7 +1,8 @@
 //! The roster of the cluster's node ids, each permanently bound to one data directory.
 //!
-//! Raft is unsafe if a voter loses the record of its votes. Each node id is therefore granted once, to one incarnation
-//! of a data directory, and can never be reused by another directory or by a removed node.
+//! Raft is unsafe if a voter loses the record of its votes. Each node id is therefore granted once, to one data
+//! directory, which is identified by its *incarnation*. The node id can never be reused by another directory or by a
+//! removed node.
 
 use crate::base::codec::canonical;
 use crate::base::id::{Incarnation, NodeId};

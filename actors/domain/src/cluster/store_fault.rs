@@ -127,10 +127,10 @@ pub struct StoreFault {
 impl StoreFault {
     /// Creates a fault, reducing `cause` to a single line of at most 200 bytes.
     pub fn new(store: StoreKind, condition: StoreCondition, cause: &str) -> Self {
-        let fitting = cause
+        let chars_within_limit = cause
             .char_indices()
-            .take_while(|(at, c)| at + c.len_utf8() <= CAUSE_MAX_BYTES);
-        let cause = fitting.map(|(_, c)| if c.is_control() { ' ' } else { c }).collect();
+            .take_while(|(offset, c)| offset + c.len_utf8() <= CAUSE_MAX_BYTES);
+        let cause = chars_within_limit.map(|(_, c)| if c.is_control() { ' ' } else { c }).collect();
         Self {
             store,
             condition,
@@ -159,7 +159,8 @@ impl StoreFault {
         }
     }
 
-    /// Returns whether the fault prevents name screening, in which case another node should become leader.
+    /// Returns whether the fault prevents screening names against watch lists, in which case another node should become
+    /// leader.
     pub fn impairs_screening(&self) -> bool {
         self.store == StoreKind::Personal && self.condition != StoreCondition::AlmostFull
     }

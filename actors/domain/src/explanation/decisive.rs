@@ -1,4 +1,7 @@
 //! Determines the main reason for a verdict, the source that contributed most to it, and that source's observation.
+//!
+//! A verdict's *tier* is its recommendation: release, review or examination. Each threat *family*, such as weapons, has
+//! a score in milli-decibans, a unit of log-odds. Each source of evidence contributes one term to that score.
 
 use std::cmp::Reverse;
 
@@ -13,8 +16,8 @@ use crate::screening::radiation_alarm::parse_nuclides;
 
 /// Nuclides that occur naturally in stone, ceramics and fertiliser.
 const NATURAL_NUCLIDES: [&str; 3] = ["K-40", "Ra-226", "Th-232"];
-/// The contribution that doubles the odds. A source with at least this much can be cited instead of a stronger source
-/// that has only a score.
+/// A source is notable if it contributes at least this amount, which doubles the odds of a threat. A notable source can
+/// be cited instead of a stronger source that has only a score and no concrete observation.
 const NOTABLE_MILLI_DECIBANS: i32 = 3_000;
 const MAX_KEY_FACTS: usize = 3;
 
@@ -82,15 +85,15 @@ pub enum SourceObservation {
 }
 
 impl Cause {
-    /// `sums` must be sorted worst first, and `views` must be in the same order as each sum's terms.
+    /// `breakdowns` must be sorted worst first, and `sources` must be in the same order as each breakdown's terms.
     pub(super) fn from_verdict(
         verdict: &Verdict,
-        sums: &[ScoreBreakdown],
-        views: &[SourceSummary],
+        breakdowns: &[ScoreBreakdown],
+        sources: &[SourceSummary],
         manifest: Option<&Manifest>,
     ) -> Self {
         let verdict = verdict.without_outstanding_controls();
-        let observations = |reason: &Reason| observations(reason, sums, views, manifest);
+        let observations = |reason: &Reason| observations(reason, breakdowns, sources, manifest);
         let tier_reasons = verdict.reasons.iter().filter(|reason| reason.tier() == verdict.tier);
         let mut causes: Vec<_> = tier_reasons
             .map(|item| (item, observations(item).into_iter().next().map(|(_, first)| first)))
@@ -101,17 +104,17 @@ impl Cause {
             let is_radiation = decisive
                 .as_ref()
                 .is_some_and(|item| item.modality == Modality::Radiation);
-            let rank = sums.iter().position(|sum| Some(sum.family) == family_of(reason));
-            (!is_radiation, rank.unwrap_or(sums.len()))
+            let rank = breakdowns.iter().position(|breakdown| Some(breakdown.family) == family_of(reason));
+            (!is_radiation, rank.unwrap_or(breakdowns.len()))
         });
         let mut causes = causes.into_iter();
         let (reason, decisive) = causes.next().unwrap_or((&Reason::NothingAgainst, None));
-        let unexplained = views.iter().filter(|view| !view.is_explained_by_goods());
-        let mut nuclides = parse_nuclides(unexplained.flat_map(|view| &view.findings));
+        let unexplained_sources = sources.iter().filter(|source| !source.is_explained_by_goods());
+        let mut nuclides = parse_nuclides(unexplained_sources.flat_map(|source| &source.findings));
         if let Some(SourceObservation::Nuclides(named)) = decisive.as_ref().map(|item| &item.observed) {
             nuclides.retain(|item| !named.contains(item));
         }
-        let opaque_percent = opaque_percent(views);
+        let opaque_percent = opaque_percent(sources);
         let unmet = verdict.reasons.iter().filter(|item| match item {
             Reason::Missing { .. } if verdict.lacks_required_evidence() => true,
             Reason::NotSeen { modality, .. } if is_image(*modality) && opaque_percent.is_some() => false,
@@ -138,11 +141,11 @@ impl Cause {
 }
 
 impl CitedEvidence {
-    fn from_view(view: &SourceSummary, finding: Option<&Finding>) -> Self {
+    fn from_source(summary: &SourceSummary, finding: Option<&Finding>) -> Self {
         Self {
-            source: view.source.clone(),
-            modality: view.modality,
-            observed: finding.map_or(SourceObservation::Score, |finding| parse_observation(finding, view)),
+            source: summary.source.clone(),
+            modality: summary.modality,
+            observed: finding.map_or(SourceObservation::Score, |finding| parse_observation(finding, summary)),
             finding: finding.cloned(),
         }
     }
@@ -168,6 +171,7 @@ impl SourceSummary {
     }
 }
 
+/// Returns whether `reason` concerns required evidence that is missing, inconclusive (`NotSeen`) or too old.
 fn is_unmet(reason: &Reason) -> bool {
     matches!(
         reason,
@@ -185,21 +189,22 @@ fn family_of(reason: &Reason) -> Option<ThreatFamily> {
 /// Returns the contribution and observation of each source that supports `reason`, with the decisive source first.
 fn observations(
     reason: &Reason,
-    sums: &[ScoreBreakdown],
-    views: &[SourceSummary],
+    breakdowns: &[ScoreBreakdown],
+    sources: &[SourceSummary],
     manifest: Option<&Manifest>,
 ) -> Vec<(i32, CitedEvidence)> {
     match reason {
         Reason::Score { family, .. } => {
-            let terms = sums
+            let terms = breakdowns
                 .iter()
-                .filter(|sum| sum.family == *family)
-                .flat_map(|sum| &sum.terms);
-            let positive_terms = terms.zip(views).filter(|(term, _)| term.adds > 0);
-            let mut all = Vec::from_iter(
-                positive_terms.map(|(term, view)| (term.adds, best_observation(view, *family, manifest))),
+                .filter(|breakdown| breakdown.family == *family)
+                .flat_map(|breakdown| &breakdown.terms);
+            // `term.adds` is the source's contribution to the score.
+            let positive_terms = terms.zip(sources).filter(|(term, _)| term.adds > 0);
+            let mut supporting_facts = Vec::from_iter(
+                positive_terms.map(|(term, source)| (term.adds, best_observation(source, *family, manifest))),
             );
-            all.sort_by_key(|(contribution, fact)| {
+            supporting_facts.sort_by_key(|(contribution, fact)| {
                 let is_vague = matches!(fact.observed, SourceObservation::Score | SourceObservation::PastFinds);
                 let is_concrete =
                     *contribution >= NOTABLE_MILLI_DECIBANS && (!is_vague || fact.modality == Modality::Radiation);
@@ -207,17 +212,18 @@ fn observations(
                     is_concrete && *family == ThreatFamily::Undeclared && fact.is_about_the_whole_load();
                 (is_whole_load_fact, is_concrete, *contribution)
             });
-            all.reverse();
-            all
+            supporting_facts.reverse();
+            supporting_facts
         }
+        // A finding imposed the tier regardless of the scores, so it outranks every contribution.
         Reason::Found { code, .. } => {
-            let view = views.iter().find(|view| view.finding(*code).is_some());
-            Vec::from_iter(view.map(|view| {
-                let nuclide = view.finding(FindingCode::NuclideFound);
+            let source = sources.iter().find(|source| source.finding(*code).is_some());
+            Vec::from_iter(source.map(|source| {
+                let nuclide = source.finding(FindingCode::NuclideFound);
                 let nuclide = nuclide.filter(|_| *code == FindingCode::GammaUnexplained);
                 (
                     i32::MAX,
-                    CitedEvidence::from_view(view, nuclide.or_else(|| view.finding(*code))),
+                    CitedEvidence::from_source(source, nuclide.or_else(|| source.finding(*code))),
                 )
             }))
         }
@@ -225,22 +231,22 @@ fn observations(
     }
 }
 
-fn best_observation(view: &SourceSummary, family: ThreatFamily, manifest: Option<&Manifest>) -> CitedEvidence {
+fn best_observation(source: &SourceSummary, family: ThreatFamily, manifest: Option<&Manifest>) -> CitedEvidence {
     let is_model_score =
         |candidate: &&Finding| candidate.code == FindingCode::DeclarationWeighed && candidate.field == family.name();
-    let from_declaration = view.findings.iter().find(is_model_score).and_then(|finding| {
+    let from_declaration = source.findings.iter().find(is_model_score).and_then(|finding| {
         Some(CitedEvidence {
             observed: declaration_fact(&finding.detail, manifest?)?,
-            ..CitedEvidence::from_view(view, Some(finding))
+            ..CitedEvidence::from_source(source, Some(finding))
         })
     });
-    let ranked = view
+    let ranked = source
         .findings
         .iter()
         .filter_map(|candidate| Some((relevance_rank(candidate, family)?, candidate)));
     from_declaration.unwrap_or_else(|| {
-        CitedEvidence::from_view(
-            view,
+        CitedEvidence::from_source(
+            source,
             ranked.min_by_key(|(rank, _)| *rank).map(|(_, candidate)| candidate),
         )
     })
@@ -275,9 +281,9 @@ fn relevance_rank(finding: &Finding, family: ThreatFamily) -> Option<u8> {
     {
         return None;
     }
-    let undeclared = family == ThreatFamily::Undeclared;
-    if let Some(place) = ImageRegion::parse(&finding.detail) {
-        return Some(match (family, place.appearance) {
+    let suspects_undeclared_goods = family == ThreatFamily::Undeclared;
+    if let Some(region) = ImageRegion::parse(&finding.detail) {
+        return Some(match (family, region.appearance) {
             _ if refers_to(family) => 1,
             (ThreatFamily::Undeclared, _) => 5,
             (ThreatFamily::People, Appearance::Person)
@@ -291,16 +297,16 @@ fn relevance_rank(finding: &Finding, family: ThreatFamily) -> Option<u8> {
         F::ImageWeighed | F::DeclarationWeighed | F::AlgorithmScored | F::SensorScored => None,
         F::NeutronAlarm | F::OcrMismatch => Some(0),
         F::NuclideFound | F::SubstanceFound | F::NqrLineFound => Some(1),
-        F::LoadInEmpty | F::MassOverDeclared | F::MassUnderDeclared if undeclared => Some(2),
-        F::GoodsMismatch if undeclared => Some(3),
+        F::LoadInEmpty | F::MassOverDeclared | F::MassUnderDeclared if suspects_undeclared_goods => Some(2),
+        F::GoodsMismatch if suspects_undeclared_goods => Some(3),
         F::GammaUnexplained | F::SealBroken => Some(3),
         F::AxleOverloaded | F::MassOverRating | F::LoadUneven => Some(6),
         _ => Some(4),
     }
 }
 
-fn parse_observation(finding: &Finding, view: &SourceSummary) -> SourceObservation {
-    let same_code = view.findings.iter().filter(|other| other.code == finding.code);
+fn parse_observation(finding: &Finding, source: &SourceSummary) -> SourceObservation {
+    let same_code = source.findings.iter().filter(|other| other.code == finding.code);
     let specific = match finding.code {
         FindingCode::MassOverDeclared | FindingCode::MassUnderDeclared => {
             excess_kg(&finding.detail).map(SourceObservation::ExcessMass)
@@ -352,20 +358,20 @@ mod tests {
     }
 
     fn cause(families: &[ThreatFamily], sources: &[(Modality, i32, &[Finding])], manifest: Option<&Manifest>) -> Cause {
-        let (ability, tier, source) = (Ability::Clear, Tier::Exam, String::new);
-        let term = |&(modality, adds, _): &(Modality, i32, &[Finding])| ScoreTerm {
+        let (capability, tier, source) = (Ability::Clear, Tier::Exam, String::new);
+        let term = |&(modality, contribution, _): &(Modality, i32, &[Finding])| ScoreTerm {
             source: source(),
             modality,
-            ability,
-            adds,
+            ability: capability,
+            adds: contribution,
         };
-        let view = |&(modality, _, found): &(Modality, i32, &[Finding])| SourceSummary {
+        let summary = |&(modality, _, findings): &(Modality, i32, &[Finding])| SourceSummary {
             source: source(),
             modality,
-            ability,
-            findings: found.to_vec(),
+            ability: capability,
+            findings: findings.to_vec(),
         };
-        let sum = |&family: &ThreatFamily| ScoreBreakdown {
+        let breakdown = |&family: &ThreatFamily| ScoreBreakdown {
             family,
             prior: 0,
             terms: sources.iter().map(term).collect(),
@@ -389,11 +395,11 @@ mod tests {
             stopped: false,
             reasons: families.iter().rev().map(reason).collect(),
         };
-        let (sums, views) = (
-            Vec::from_iter(families.iter().map(sum)),
-            Vec::from_iter(sources.iter().map(view)),
+        let (breakdowns, summaries) = (
+            Vec::from_iter(families.iter().map(breakdown)),
+            Vec::from_iter(sources.iter().map(summary)),
         );
-        Cause::from_verdict(&verdict, &sums, &views, manifest)
+        Cause::from_verdict(&verdict, &breakdowns, &summaries, manifest)
     }
 
     #[test]
@@ -502,16 +508,16 @@ mod tests {
 
     #[test]
     fn an_opaque_load_comes_first_and_every_missing_sensor_is_named() {
-        let (modality, ability, tier) = (Modality::Radiography, Ability::Shielded, Tier::Review);
+        let (modality, capability, tier) = (Modality::Radiography, Ability::Shielded, Tier::Review);
         let findings = vec![Finding::new(
             FindingCode::NotPenetrated,
             "image",
             "83 % of the scanned load",
         )];
-        let side = SourceSummary {
+        let side_view = SourceSummary {
             source: String::new(),
             modality,
-            ability,
+            ability: capability,
             findings,
         };
         let reason = |reasons: &[Reason], views: &[SourceSummary]| {
@@ -528,15 +534,15 @@ mod tests {
         let mut reasons = Vec::from(missing.map(|modality| Reason::Missing { modality, tier }));
         reasons.push(Reason::NotSeen {
             modality,
-            ability,
+            ability: capability,
             tier,
         });
-        let above = SourceSummary {
+        let top_view = SourceSummary {
             modality: Modality::RadiographyAbove,
             ability: Ability::Clear,
-            ..side.clone()
+            ..side_view.clone()
         };
-        let (views, opaque) = ([side, above], "X-rays did not penetrate 83% of the load.");
+        let (views, opaque) = ([side_view, top_view], "X-rays did not penetrate 83% of the load.");
         assert_eq!(
             reason(&reasons, &views[..1]),
             format!("{opaque} Required evidence is missing (magnetometers, trace detector, weighbridge).")

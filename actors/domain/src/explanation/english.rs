@@ -57,14 +57,16 @@ fn group_thousands(number: u32) -> String {
     out
 }
 
-/// Collects a source's findings up to and including sample `at`.
-pub(super) fn summarize_source(evidence: &Evidence, ability: Ability, at: SampleNo) -> SourceSummary {
+/// Collects a source's findings up to and including `last_sample`. `capability` is how well the source could observe
+/// the load.
+pub(super) fn summarize_source(evidence: &Evidence, capability: Ability, last_sample: SampleNo) -> SourceSummary {
     // Load signatures serve only the similarity search and are not displayed.
     let visible = evidence.findings.iter();
     let visible =
-        visible.filter(|recorded| recorded.sample <= at && recorded.finding.code != FindingCode::LoadSignature);
+        visible.filter(|recorded| recorded.sample <= last_sample && recorded.finding.code != FindingCode::LoadSignature);
     let mut findings: Vec<Finding> = visible.map(|recorded| recorded.finding.clone()).collect();
-    // External algorithms already report their score as a finding, so only scoring sensors need one added.
+    // If the source is a sensor that reports a score, add that score as a finding. External algorithms already report
+    // their score as a finding.
     if let Some(score) = evidence.score.filter(|_| evidence.interpreter == SCORE_INTERPRETER) {
         findings.push(Finding::new(FindingCode::SensorScored, "score", score.to_string()));
     }
@@ -77,7 +79,7 @@ pub(super) fn summarize_source(evidence: &Evidence, ability: Ability, at: Sample
     SourceSummary {
         source: source_id(evidence),
         modality: evidence.modality,
-        ability,
+        ability: capability,
         findings,
     }
 }
@@ -173,16 +175,16 @@ pub(super) fn status_label(status: Status) -> &'static str {
     }
 }
 
-/// Returns the sentences that follow the status. Evidence that disagrees with the status is labelled as the screening
-/// result.
+/// Returns the sentences that follow the status in a headline. If the evidence disagrees with the status, as for a
+/// flagged container that was released, it gets the prefix "Screening result".
 pub(super) fn reason_text(headline: &Headline) -> String {
     let finds = (!headline.finds.is_empty()).then(|| describe_finds(&headline.finds));
-    let control = headline
+    let circumstance = headline
         .control
         .filter(|item| *item != Circumstance::Found || finds.is_none());
-    let control = control.map(|item| self::describe_control(item, &headline.grounds));
+    let circumstance = circumstance.map(|item| self::describe_circumstance(item, &headline.grounds));
     let Some(cause) = &headline.cause else {
-        return Vec::from_iter(finds.into_iter().chain(control)).join(" ");
+        return Vec::from_iter(finds.into_iter().chain(circumstance)).join(" ");
     };
     let flagged = cause.reason != Reason::NothingAgainst;
     let cleared = matches!(
@@ -194,20 +196,20 @@ pub(super) fn reason_text(headline: &Headline) -> String {
         .decisive
         .as_ref()
         .is_some_and(|item| item.modality == Modality::Radiation);
-    // A find replaces the suspicion that it confirms.
-    let superseded = finds.is_some() && !is_radiation && (!flagged || cause.family().is_some_and(is_found));
+    // If an examination found what the evidence suggested, report the find and omit the suspicion.
+    let is_superseded_by_find = finds.is_some() && !is_radiation && (!flagged || cause.family().is_some_and(is_found));
     let evidence_first = flagged && finds.is_none() && headline.control != Some(Circumstance::LeftUnreleased);
-    let labelled = flagged == cleared || headline.status == Status::Observed || finds.is_some();
-    let evidence = (!superseded).then(|| match labelled {
+    let needs_screening_label = flagged == cleared || headline.status == Status::Observed || finds.is_some();
+    let evidence = (!is_superseded_by_find).then(|| match needs_screening_label {
         true => format!("Screening result: {}", describe_evidence(cause)),
         false => describe_evidence(cause),
     });
-    let rest = if evidence_first {
-        [evidence, control]
+    let ordered_sentences = if evidence_first {
+        [evidence, circumstance]
     } else {
-        [control, evidence]
+        [circumstance, evidence]
     };
-    let mut parts = Vec::from_iter(finds.into_iter().chain(rest.into_iter().flatten()));
+    let mut parts = Vec::from_iter(finds.into_iter().chain(ordered_sentences.into_iter().flatten()));
     if !cause.nuclides.is_empty() {
         parts.push(format!("{} identified.", cause.nuclides.join(", ")));
     }
@@ -237,8 +239,8 @@ fn describe_finds(finds: &[Find]) -> String {
     format!("Found: {}.", parts.join(SEPARATOR))
 }
 
-fn describe_control(control: Circumstance, grounds: &[&str]) -> String {
-    let text = match control {
+fn describe_circumstance(circumstance: Circumstance, grounds: &[&str]) -> String {
+    let text = match circumstance {
         Circumstance::Hold => "An officer placed a hold",
         Circumstance::Examination => "Selected for examination",
         Circumstance::DocumentCheck => "Selected for a document check",
@@ -247,6 +249,7 @@ fn describe_control(control: Circumstance, grounds: &[&str]) -> String {
         Circumstance::NothingFound => "The examination found nothing",
         Circumstance::Referred => "An officer referred it for examination",
         Circumstance::GoodsChanged => "Its documents and reports disagree",
+        // The reason for stopping the container has ended, but the case is still open.
         Circumstance::Ended => "It was stopped earlier and still needs a decision",
         Circumstance::NotScanned => "No scan was required",
         Circumstance::LeftUnreleased => "A gate reported that it left without a release",
@@ -350,7 +353,7 @@ fn describe_leading_reason(cause: &Cause) -> Option<String> {
     )
 }
 
-/// Returns the phrase for a family that follows the word "possible".
+/// Returns the words that complete "possible ..." for a threat family, such as "concealed people".
 fn suspicion_phrase(family: ThreatFamily) -> String {
     match family {
         ThreatFamily::Nuclear => "nuclear or radioactive material".to_owned(),
@@ -361,8 +364,8 @@ fn suspicion_phrase(family: ThreatFamily) -> String {
 
 fn describe_observation(observed: &SourceObservation) -> String {
     match observed {
-        SourceObservation::Object(place) => {
-            let object = match place.appearance {
+        SourceObservation::Object(region) => {
+            let object = match region.appearance {
                 Appearance::Dense => "Dense object",
                 Appearance::Opaque => "Impenetrable object",
                 Appearance::Denser => "Denser area",
@@ -372,7 +375,7 @@ fn describe_observation(observed: &SourceObservation) -> String {
                 Appearance::InReeferUnit => "Object in the reefer unit",
                 Appearance::Other => "Anomaly",
             };
-            let tenths = place.from_front_mm.saturating_add(50) / 100;
+            let tenths = region.from_front_mm.saturating_add(50) / 100;
             format!("{object} {}.{} m from the front", tenths / 10, tenths % 10)
         }
         SourceObservation::ExcessMass(kg) => {
@@ -390,7 +393,8 @@ fn describe_observation(observed: &SourceObservation) -> String {
     }
 }
 
-/// Returns the names of the sources whose removal alone would bring `score` below `threshold`.
+/// Returns the names of the decisive sources. A source is decisive if `score` would be below `threshold` without its
+/// contribution (`term.adds`).
 pub(super) fn decisive_sources(terms: &[ScoreTerm], score: i32, threshold: i32) -> Vec<String> {
     let excess = i64::from(score) - i64::from(threshold);
     let mut names: Vec<String> = terms

@@ -14,18 +14,18 @@ pub(super) fn is_image(modality: Modality) -> bool {
 
 /// Returns the percentage of the load that X-rays did not penetrate in the best image, or `None` if any image is
 /// conclusive.
-pub(super) fn opaque_percent(views: &[SourceSummary]) -> Option<u32> {
-    let images = views.iter().filter(|view| is_image(view.modality));
-    let percent = |view: &SourceSummary| -> Option<u32> {
-        view.finding(FindingCode::NotPenetrated)?
+pub(super) fn opaque_percent(sources: &[SourceSummary]) -> Option<u32> {
+    let images = sources.iter().filter(|source| is_image(source.modality));
+    let percent = |source: &SourceSummary| -> Option<u32> {
+        source.finding(FindingCode::NotPenetrated)?
             .detail
             .split_once(" %")?
             .0
             .parse()
             .ok()
     };
-    let all_shielded = images.clone().all(|view| view.ability == Ability::Shielded);
-    images.filter_map(percent).min().filter(|_| all_shielded)
+    let all_inconclusive = images.clone().all(|source| source.ability == Ability::Shielded);
+    images.filter_map(percent).min().filter(|_| all_inconclusive)
 }
 
 /// Derives a fact from the largest positive factor in a model's score detail, such as
@@ -50,9 +50,9 @@ pub(super) fn declaration_fact(detail: &str, manifest: &Manifest) -> Option<Sour
 
 fn unit_price(item: &GoodsItem) -> Option<SourceObservation> {
     let (amount, grams) = (item.amount.as_ref()?, item.gross_mass_g.or(item.net_mass_g)?);
-    let millionths = (u128::try_from(amount.hundredths).ok()? * 10_000_000).checked_div(grams.into())?;
-    let per_kg = match (millionths + 5_000) / 10_000 {
-        0 => format!("0.{:04}", (millionths + 50) / 100),
+    let millionths_per_kg = (u128::try_from(amount.hundredths).ok()? * 10_000_000).checked_div(grams.into())?;
+    let per_kg = match (millionths_per_kg + 5_000) / 10_000 {
+        0 => format!("0.{:04}", (millionths_per_kg + 50) / 100),
         hundredths => format!("{}.{:02}", hundredths / 100, hundredths % 100),
     };
     Some(SourceObservation::UnitPrice {

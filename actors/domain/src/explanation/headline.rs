@@ -20,7 +20,8 @@ pub struct Headline {
     pub cause: Option<Cause>,
     /// The main circumstance other than the evidence, such as a hold.
     pub control: Option<Circumstance>,
-    /// The kinds of grounds for a selection that is still due, such as `rule`; empty for [`HeadlineAudience::Public`].
+    /// Why the container was selected for a check that is still outstanding, such as `rule` for a targeting rule. Empty
+    /// for [`HeadlineAudience::Public`].
     pub grounds: Vec<&'static str>,
     /// The finds of the latest examination; empty for [`HeadlineAudience::Public`].
     pub finds: Vec<Find>,
@@ -111,40 +112,41 @@ pub enum Circumstance {
 pub enum HeadlineAudience {
     /// May see selection grounds and examination results.
     Customs,
-    /// May see only the channel and any hold.
+    /// May see only the kind of check that the container was selected for (its channel), and any hold.
     Public,
 }
 
 /// Builds a case's headline. Pass the `explanation` of its conclusion to have the reason cite a source.
-pub fn headline(case: &Inspection, explanation: Option<&Explanation>, reader: HeadlineAudience) -> Headline {
-    // A terminal system must not act on the proposal of an observe-only lane.
-    let disclosed = reader == HeadlineAudience::Customs || !case.rollout.observed;
+pub fn headline(case: &Inspection, explanation: Option<&Explanation>, audience: HeadlineAudience) -> Headline {
+    // The verdict of an observe-only lane is only advice. Hide it outside customs, so that a terminal's system cannot
+    // act on it.
+    let may_show_verdict = audience == HeadlineAudience::Customs || !case.rollout.observed;
     let is_opaque = explanation.is_some_and(|item| item.cause.opaque_percent.is_some());
     let scan = case
         .leading_scan()
         .filter(|scan| is_opaque || !case.is_inconclusive(scan));
     let verdict = scan.map(|scan| &scan.verdict);
     let verdict = verdict.or(case.conclusion.as_ref().map(|concluded| &concluded.verdict));
-    let cause = verdict.filter(|_| disclosed).map(|verdict| match explanation {
+    let cause = verdict.filter(|_| may_show_verdict).map(|verdict| match explanation {
         Some(explanation) => explanation.cause.clone(),
         None => Cause::from_verdict(verdict, &[], &[], None),
     });
     let flagged = cause.as_ref().is_some_and(|item| item.reason != Reason::NothingAgainst);
-    // "No risk indicators" would contradict the analyst.
+    // If an image analyst objected to the scan, omit a cause that would only say "No risk indicators".
     let has_adverse_review =
-        reader == HeadlineAudience::Customs && case.image_reviews.iter().any(|item| item.is_adverse());
+        audience == HeadlineAudience::Customs && case.image_reviews.iter().any(|item| item.is_adverse());
     let cause = cause
         .filter(|item| flagged || !has_adverse_review || item.opaque_percent.is_some() || !item.nuclides.is_empty());
-    let control = main_circumstance(case, reader, flagged);
-    let examined = case.targeting.examinations.last();
-    let finds = examined.filter(|_| reader == HeadlineAudience::Customs);
+    let circumstance = main_circumstance(case, audience, flagged);
+    let last_examination = case.targeting.examinations.last();
+    let finds = last_examination.filter(|_| audience == HeadlineAudience::Customs);
     let finds = finds.map_or_else(Vec::new, |record| record.examination.finds.clone());
-    let selected = matches!(control, Some(Circumstance::Examination | Circumstance::DocumentCheck));
+    let selected = matches!(circumstance, Some(Circumstance::Examination | Circumstance::DocumentCheck));
     Headline {
-        status: status(case, control),
+        status: status(case, circumstance),
         cause,
-        control,
-        grounds: match selected && reader == HeadlineAudience::Customs {
+        control: circumstance,
+        grounds: match selected && audience == HeadlineAudience::Customs {
             true => ground_kinds(case),
             false => Vec::new(),
         },
@@ -156,7 +158,7 @@ impl Headline {
     /// Builds the headline for a verdict alone, before any officer has acted.
     pub fn from_verdict(tier: Tier, cause: Cause) -> Self {
         let flagged = cause.reason != Reason::NothingAgainst;
-        let (status, control) = match tier {
+        let (status, circumstance) = match tier {
             Tier::Release => (Status::Released, None),
             Tier::Review => (Status::Review, (!flagged).then_some(Circumstance::DocumentCheck)),
             Tier::Exam => (Status::Examination, None),
@@ -164,7 +166,7 @@ impl Headline {
         Self {
             status,
             cause: Some(cause),
-            control,
+            control: circumstance,
             grounds: Vec::new(),
             finds: Vec::new(),
         }
@@ -187,7 +189,8 @@ fn last_ruling(case: &Inspection) -> Option<Ruling> {
     case.adjudications.last().map(|adjudication| adjudication.ruling)
 }
 
-/// A reversal is recorded as `Hold` rulings after the seizure. No other action can add such rulings.
+/// Returns whether a seizure was reversed. A reversal is recorded as `Hold` rulings after the `Seize` ruling, and no
+/// other action can produce that sequence.
 fn is_seizure_reversed(case: &Inspection) -> bool {
     let last = case.adjudications.iter().rfind(|record| record.ruling != Ruling::Hold);
     let seizure = last.filter(|record| case.stage == Stage::Held && record.ruling == Ruling::Seize);
@@ -196,8 +199,8 @@ fn is_seizure_reversed(case: &Inspection) -> bool {
     seizure.is_some_and(|seizure| !records.any(|record| record.correction.is_none() && record.at > seizure.at))
 }
 
-fn status(case: &Inspection, control: Option<Circumstance>) -> Status {
-    match (case.stage, control) {
+fn status(case: &Inspection, circumstance: Option<Circumstance>) -> Status {
+    match (case.stage, circumstance) {
         (Stage::Announced | Stage::Profiled, _) => Status::Announced,
         (Stage::Queued | Stage::Assigned { .. }, _) => Status::AwaitingScan,
         (Stage::InPass { .. }, _) => Status::Scanning,
@@ -216,12 +219,14 @@ fn status(case: &Inspection, control: Option<Circumstance>) -> Status {
     }
 }
 
-fn main_circumstance(case: &Inspection, reader: HeadlineAudience, flagged: bool) -> Option<Circumstance> {
+/// Returns the most important circumstance that `audience` may see. `flagged` is true if the evidence itself raises
+/// suspicion.
+fn main_circumstance(case: &Inspection, audience: HeadlineAudience, flagged: bool) -> Option<Circumstance> {
     let targeting = &case.targeting;
     let cleared = matches!(case.stage, Stage::Released | Stage::Departed);
     let pending = !cleared && !matches!(case.stage, Stage::Seized | Stage::Withdrawn | Stage::Closed);
     let is_stopped = matches!(case.stage, Stage::UnderReview | Stage::Held);
-    let (examination_due, document_check_due, found) = match reader {
+    let (examination_due, document_check_due, examination_has_finds) = match audience {
         HeadlineAudience::Customs => (
             targeting.examination_due,
             targeting.review_due,
@@ -237,10 +242,10 @@ fn main_circumstance(case: &Inspection, reader: HeadlineAudience, flagged: bool)
             )
         }
     };
-    let adverse = case.image_reviews.iter().filter(|item| item.is_adverse());
-    let adverse_verdict = adverse.filter_map(|item| item.outcome).max().filter(|_| pending);
-    let is_customs = reader == HeadlineAudience::Customs;
-    Some(match found {
+    let adverse_reviews = case.image_reviews.iter().filter(|item| item.is_adverse());
+    let adverse_verdict = adverse_reviews.filter_map(|item| item.outcome).max().filter(|_| pending);
+    let is_customs = audience == HeadlineAudience::Customs;
+    Some(match examination_has_finds {
         _ if (is_stopped || case.stage == Stage::Seized) && case.left_unreleased() => Circumstance::LeftUnreleased,
         _ if pending && (targeting.hold.is_some() || !case.visit.stops.is_empty()) => Circumstance::Hold,
         _ if pending && examination_due => Circumstance::Examination,
@@ -262,13 +267,13 @@ fn main_circumstance(case: &Inspection, reader: HeadlineAudience, flagged: bool)
             Circumstance::ScanDetached
         }
         None if is_stopped && case.findings.iter().any(is_contradiction) => Circumstance::GoodsChanged,
-        None if is_stopped && reader == HeadlineAudience::Customs && case.has_related_find() => {
+        None if is_stopped && audience == HeadlineAudience::Customs && case.has_related_find() => {
             Circumstance::RelatedFind
         }
         None if is_stopped && is_customs && !flagged && case.has_only_clean_uploads_open() => {
             Circumstance::ScanUploaded
         }
-        None if is_stopped && reader == HeadlineAudience::Customs && case.suspicion() > Tier::Release && !flagged => {
+        None if is_stopped && audience == HeadlineAudience::Customs && case.suspicion() > Tier::Release && !flagged => {
             Circumstance::ScanRevised
         }
         // Readers outside customs must not be able to distinguish an adverse image verdict from a pending review.

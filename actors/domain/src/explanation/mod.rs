@@ -1,5 +1,6 @@
 //! Explains a conclusion: the breakdown of each score, each source's findings, gaps in the evidence, and the changes
-//! that would lead to another tier.
+//! that would lead to another tier (release, review or examination). There is one score per threat family, such as
+//! weapons.
 
 mod decisive;
 mod english;
@@ -122,37 +123,38 @@ pub fn explain_verdict(policy: &Policy, manifest: &Manifest, evidence: &[&Eviden
 }
 
 fn explain_case(policy: &Policy, case: &Inspection, evidence: &[&Evidence], verdict: &Verdict) -> Explanation {
-    let is_current = |item: &&Evidence| item.modality == Modality::Manifest && item.digest == case.manifest_digest();
+    let is_from_current_manifest = |item: &&Evidence| item.modality == Modality::Manifest && item.digest == case.manifest_digest();
     build_explanation(
         policy,
         &case.manifest,
-        evidence.iter().any(is_current),
+        evidence.iter().any(is_from_current_manifest),
         evidence,
         verdict,
     )
 }
 
-/// Quotes prices from `manifest` only if `was_scored` is true, so that they never come from a later amendment.
+/// `is_scored_manifest` is true if `manifest` is the version that the verdict was based on. Prices are quoted only in
+/// that case, so that they never come from a later amendment.
 fn build_explanation(
     policy: &Policy,
     manifest: &Manifest,
-    was_scored: bool,
+    is_scored_manifest: bool,
     evidence: &[&Evidence],
     verdict: &Verdict,
 ) -> Explanation {
     let terms = contributions(policy, evidence, verdict.at_sample);
-    let rescan_rule = policy.look_again.filter(|rescan| rescan.has_rescan_in(evidence));
-    let threshold_reduction = rescan_rule.map_or(0, |rescan| rescan.lowers);
+    let rescan_policy = policy.look_again.filter(|rescan| rescan.has_rescan_in(evidence));
+    let threshold_reduction = rescan_policy.map_or(0, |rescan| rescan.lowers);
 
-    let views: Vec<SourceSummary> = terms
+    let sources: Vec<SourceSummary> = terms
         .iter()
         .filter_map(|term| {
             let source = evidence.get(term.index as usize)?;
             Some(english::summarize_source(source, term.ability, verdict.at_sample))
         })
         .collect();
-    let mut sums: Vec<ScoreBreakdown> = family_scores(policy, &terms)
-        .map(|(rule, fused)| {
+    let mut breakdowns: Vec<ScoreBreakdown> = family_scores(policy, &terms)
+        .map(|(rule, recomputed_score)| {
             let family = rule.family;
             let terms = terms
                 .iter()
@@ -168,7 +170,7 @@ fn build_explanation(
             // A verdict records the scores of the built-in families only.
             let score = family
                 .custom_name()
-                .map_or(verdict.scores.for_family(family), |_| fused);
+                .map_or(verdict.scores.for_family(family), |_| recomputed_score);
             let probability_at =
                 |threshold| probability::probability_at_score(policy, &verdict.scores, family, threshold);
             ScoreBreakdown {
@@ -184,9 +186,9 @@ fn build_explanation(
             }
         })
         .collect();
-    sums.sort_by_key(|sum| (i64::from(sum.review) - i64::from(sum.score), sum.family));
+    breakdowns.sort_by_key(|breakdown| (i64::from(breakdown.review) - i64::from(breakdown.score), breakdown.family));
 
-    let unseen = views
+    let evidence_gaps = sources
         .iter()
         .filter_map(SourceSummary::describe_limitation)
         .chain(
@@ -201,14 +203,14 @@ fn build_explanation(
         )
         .collect();
 
-    let cause = Cause::from_verdict(verdict, &sums, &views, was_scored.then_some(manifest));
+    let cause = Cause::from_verdict(verdict, &breakdowns, &sources, is_scored_manifest.then_some(manifest));
     Explanation {
         sentence: Headline::from_verdict(verdict.tier, cause.clone()).sentence(),
         cause,
-        would_change: counterfactuals(policy, verdict, &sums),
-        views,
-        sums,
-        unseen,
+        would_change: counterfactuals(policy, verdict, &breakdowns),
+        views: sources,
+        sums: breakdowns,
+        unseen: evidence_gaps,
     }
 }
 
@@ -242,8 +244,8 @@ pub fn describe_reason(reason: &Reason) -> String {
             format_decibans(i64::from(*threshold))
         ),
         Reason::Missing { modality, .. } => format!("{modality} evidence is required and missing"),
-        Reason::NotSeen { modality, ability, .. } => {
-            format!("{modality} evidence is required and could not see ({ability})")
+        Reason::NotSeen { modality, ability: capability, .. } => {
+            format!("{modality} evidence is required and could not see ({capability})")
         }
         Reason::Stale { modality, age_s, .. } => {
             format!("{modality} evidence is required and {age_s} s old, which is too old")
@@ -255,41 +257,42 @@ pub fn describe_reason(reason: &Reason) -> String {
             ChartKey::Device(device) => format!("{device} has drifted from the training data of the policy"),
             ChartKey::Declarations => "declarations have drifted from the training data of the policy".to_owned(),
             ChartKey::Algorithm(name) => format!("the algorithm {name} has drifted from its calibration"),
-            ChartKey::Share(share) => format!("more containers are {share} than when the policy was learned"),
+            ChartKey::Share(outcome) => format!("more containers are {outcome} than when the policy was learned"),
         },
     }
 }
 
-fn counterfactuals(policy: &Policy, verdict: &Verdict, sums: &[ScoreBreakdown]) -> Vec<String> {
+/// Describes what would have to change for the verdict to have another tier.
+fn counterfactuals(policy: &Policy, verdict: &Verdict, breakdowns: &[ScoreBreakdown]) -> Vec<String> {
     let tier = verdict.tier;
     if tier == Tier::Release {
-        return sums
+        return breakdowns
             .iter()
             .take(2)
-            .map(|sum| {
-                let distance = i64::from(sum.review) - i64::from(sum.score);
+            .map(|breakdown| {
+                let gap_to_review = i64::from(breakdown.review) - i64::from(breakdown.score);
                 format!(
                     "{} points more for {} would mean a review ({} instead of {})",
-                    format_decibans(distance),
-                    english::family_name(sum.family),
+                    format_decibans(gap_to_review),
+                    english::family_name(breakdown.family),
                     english::format_probability(probability::probability_at_score(
                         policy,
                         &verdict.scores,
-                        sum.family,
-                        sum.review
+                        breakdown.family,
+                        breakdown.review
                     )),
-                    english::format_probability(sum.probability_ppm)
+                    english::format_probability(breakdown.probability_ppm)
                 )
             })
             .collect();
     }
     let decisive = verdict.reasons.iter().filter(|reason| reason.tier() == tier);
     decisive
-        .map(|reason| counterfactual_for(policy, verdict, reason, sums))
+        .map(|reason| counterfactual_for(policy, verdict, reason, breakdowns))
         .collect()
 }
 
-fn counterfactual_for(policy: &Policy, verdict: &Verdict, reason: &Reason, sums: &[ScoreBreakdown]) -> String {
+fn counterfactual_for(policy: &Policy, verdict: &Verdict, reason: &Reason, breakdowns: &[ScoreBreakdown]) -> String {
     match reason {
         Reason::Score {
             family,
@@ -298,9 +301,9 @@ fn counterfactual_for(policy: &Policy, verdict: &Verdict, reason: &Reason, sums:
             ..
         } => {
             let excess = i64::from(*score) - i64::from(*threshold) + 1;
-            let terms = sums.iter().find(|sum| sum.family == *family);
-            let sources = terms.map_or_else(Vec::new, |sum| {
-                english::decisive_sources(&sum.terms, *score, *threshold)
+            let family_breakdown = breakdowns.iter().find(|breakdown| breakdown.family == *family);
+            let sources = family_breakdown.map_or_else(Vec::new, |breakdown| {
+                english::decisive_sources(&breakdown.terms, *score, *threshold)
             });
             let evidence_clause = if sources.is_empty() {
                 String::new()
@@ -350,9 +353,9 @@ pub fn format_decibans(milli: i64) -> String {
 }
 
 /// Returns whether the prior and the terms add up to the score.
-pub fn adds_up(sum: &ScoreBreakdown) -> bool {
-    let total: i64 = i64::from(sum.prior) + sum.terms.iter().map(|term| i64::from(term.adds)).sum::<i64>();
-    total == i64::from(sum.score)
+pub fn adds_up(breakdown: &ScoreBreakdown) -> bool {
+    let total: i64 = i64::from(breakdown.prior) + breakdown.terms.iter().map(|term| i64::from(term.adds)).sum::<i64>();
+    total == i64::from(breakdown.score)
 }
 
 /// Formats the scores of all families as one line of a report.

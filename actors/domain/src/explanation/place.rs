@@ -48,8 +48,8 @@ impl ImageRegion {
     pub fn parse(detail: &str) -> Option<Self> {
         let (before, after) = detail.rsplit_once(" m at ")?;
         let (left, after) = after.split_once(" m from the front, ")?;
-        let side = after.split_once(" m below the roof");
-        let (top, _) = side.or_else(|| after.split_once(" m from the left wall"))?;
+        let side_view_parts = after.split_once(" m below the roof");
+        let (top, _) = side_view_parts.or_else(|| after.split_once(" m from the left wall"))?;
         let (before, height) = before.rsplit_once(" x ")?;
         let width = before.rsplit(' ').next()?;
         let mass = before.split_once(" kg").and_then(|(mass, _)| mass.rsplit(' ').next());
@@ -69,7 +69,7 @@ impl ImageRegion {
             width_mm: parse_metres_as_mm(width)?,
             height_mm: parse_metres_as_mm(height)?,
             mass_kg: mass.and_then(|mass| mass.parse().ok()).unwrap_or(0),
-            from_above: side.is_none(),
+            from_above: side_view_parts.is_none(),
             pixels: parse_pixels(after),
         })
     }
@@ -149,8 +149,8 @@ mod tests {
         #[test]
         fn malformed_numbers_never_panic(text in "[-+.0-9é ]{0,14}") {
             for number in ["-22", "0.54", "1.92", "2.18"] {
-                let place = ImageRegion::parse(&DETAIL.replace(number, &text));
-                prop_assert!(place.is_none_or(|place| place.height_mm == 260));
+                let region = ImageRegion::parse(&DETAIL.replace(number, &text));
+                prop_assert!(region.is_none_or(|region| region.height_mm == 260));
             }
         }
     }

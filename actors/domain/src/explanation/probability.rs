@@ -1,8 +1,8 @@
 //! Converts scores to per-family probabilities. These are for display only and affect no decision.
 //!
-//! The calibration table maps the highest score to the probability of a threat of any family, because only that event
-//! is frequent enough to measure. Scores are log-odds, so this probability is split among the families in proportion to
-//! their odds.
+//! Each threat family, such as weapons, has a score. The calibration table maps the highest score to the probability
+//! that the container holds any threat at all, because the individual families are too rare to calibrate. Scores are
+//! log-odds, so that probability is then split among the families in proportion to their odds.
 
 use crate::evidence::{ThreatFamily, Weights};
 use crate::policy::Policy;
@@ -18,9 +18,11 @@ pub(super) fn probability_at_score(policy: &Policy, scores: &Weights, family: Th
     if family.custom_name().is_none() {
         return family_probability(policy, &scores.with_weight(family, score), family);
     }
-    let (whole, odds) = (DECIBEL_RATIOS_PPM[0], attenuation_ppm(i64::from(score)));
-    let share = if score < 0 { odds } else { whole };
-    u32::try_from(whole * share / (whole + odds)).unwrap_or(0)
+    // Of the two outcomes, threat and no threat, give the likelier a weight of one million. With a negative score, the
+    // threat is the rarer outcome.
+    let (one_million, rarer_weight) = (DECIBEL_RATIOS_PPM[0], attenuation_ppm(i64::from(score)));
+    let threat_weight = if score < 0 { rarer_weight } else { one_million };
+    u32::try_from(one_million * threat_weight / (one_million + rarer_weight)).unwrap_or(0)
 }
 
 /// Returns the probability of `family` in parts per million, given all scores in milli-decibans.
@@ -40,13 +42,13 @@ fn family_probability(policy: &Policy, scores: &Weights, family: ThreatFamily) -
 /// error below 1 %.
 fn attenuation_ppm(millidecibels: i64) -> u64 {
     let millidecibels = millidecibels.unsigned_abs();
-    let tens = u32::try_from(millidecibels / 10_000).unwrap_or(u32::MAX);
+    let powers_of_ten = u32::try_from(millidecibels / 10_000).unwrap_or(u32::MAX);
     let rest = millidecibels % 10_000;
     let (index, fraction) = ((rest / 1_000) as usize, rest % 1_000);
     let (upper, lower) = (DECIBEL_RATIOS_PPM[index], DECIBEL_RATIOS_PPM[index + 1]);
     let ratio = upper - (upper - lower) * fraction / 1_000;
     ratio
-        .checked_div(10_u64.checked_pow(tens).unwrap_or(u64::MAX))
+        .checked_div(10_u64.checked_pow(powers_of_ten).unwrap_or(u64::MAX))
         .unwrap_or(0)
 }
 
@@ -68,7 +70,8 @@ mod tests {
         let mut scores = Weights([-30_000; 6]).with_weight(ThreatFamily::People, -10_000);
         let probabilities =
             |scores: &Weights| ThreatFamily::ALL.map(|family| family_probability(&policy(), scores, family));
-        // The other five families each have a hundredth of the odds, so the shares of 0.2 are 1 / 1.05 and 0.01 / 1.05.
+        // The other five families each have a hundredth of the odds, so the total probability of 0.2 splits into 0.2 /
+        // 1.05 for people and 0.002 / 1.05 for each other family.
         let actual = probabilities(&scores);
         assert_eq!(actual[ThreatFamily::People.index()], 190_476);
         assert_eq!(actual[ThreatFamily::Nuclear.index()], 1_904);

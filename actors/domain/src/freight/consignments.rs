@@ -1,4 +1,7 @@
 //! Splits and merges documents by consignment, to apply change messages and to avoid counting the same load twice.
+//!
+//! A consignment is the goods under one bill of lading. A carrier's *master* bill can cover several forwarders' *house*
+//! bills.
 
 use std::collections::BTreeSet;
 
@@ -27,9 +30,9 @@ pub(crate) fn has_house_bill(document: &Manifest) -> bool {
 
 /// Returns the bill of each goods item, if known.
 pub(super) fn goods_bills(document: &Manifest) -> Vec<Option<BillNo>> {
-    let (stated, own_bills) = (&document.routing.details.goods_bills, consignment_bills(document));
-    match stated.len() == document.goods.len() {
-        true => stated.clone(),
+    let (stated_bills, own_bills) = (&document.routing.details.goods_bills, consignment_bills(document));
+    match stated_bills.len() == document.goods.len() {
+        true => stated_bills.clone(),
         false => vec![own_bills.first().copied().filter(|_| own_bills.len() == 1).cloned(); document.goods.len()],
     }
 }
@@ -89,12 +92,12 @@ pub(crate) fn merge_as_one_load(declarations: &[PackedManifest]) -> PackedManife
     let has_inbound = declarations.iter().any(|document| document.routing.inbound.is_some());
     let groups = BTreeSet::from_iter(declarations.iter().map(group_key));
     let masses = groups.into_iter().filter_map(|(kind, outbound)| {
-        let belongs = |document: &&PackedManifest| {
+        let is_in_group = |document: &&PackedManifest| {
             group_key(document).0 == kind && (group_key(document).1 == outbound || !has_inbound)
         };
-        let leg = Vec::from_iter(declarations.iter().filter(belongs));
-        let mass = mass_of_leg(leg.iter().copied()).filter(|_| kind != DocumentKind::Plan)?;
-        Some(mass_by_bill(&leg).map_or(mass, |by_bill| by_bill.min(mass)))
+        let leg_documents = Vec::from_iter(declarations.iter().filter(is_in_group));
+        let mass = mass_of_leg(leg_documents.iter().copied()).filter(|_| kind != DocumentKind::Plan)?;
+        Some(mass_by_bill(&leg_documents).map_or(mass, |by_bill| by_bill.min(mass)))
     });
     if let Some(mass) = masses.max().filter(|mass| Some(*mass) != merged.declared_mass_g()) {
         merged.gross_mass_g = Some(mass);
@@ -102,23 +105,25 @@ pub(crate) fn merge_as_one_load(declarations: &[PackedManifest]) -> PackedManife
     merged
 }
 
+/// Returns the mass in grams that the documents of one leg (inbound or outbound) declare. A master bill and the house
+/// bills under it count once, with the larger of their totals. House bills under any other master bill are added.
 fn mass_of_leg<'a>(documents: impl Iterator<Item = &'a PackedManifest>) -> Option<u64> {
     let (houses, masters): (Vec<_>, Vec<_>) = documents.partition(|document| has_house_bill(document));
-    let declared = masters.iter().flat_map(|document| &document.routing.bills);
-    let declared = BTreeSet::from_iter(declared.flat_map(|bill| bill.number.spellings()));
-    let (covered, separate): (Vec<_>, Vec<_>) = houses.into_iter().partition(|house| {
+    let declared_masters = masters.iter().flat_map(|document| &document.routing.bills);
+    let declared_masters = BTreeSet::from_iter(declared_masters.flat_map(|bill| bill.number.spellings()));
+    let (covered_houses, separate_houses): (Vec<_>, Vec<_>) = houses.into_iter().partition(|house| {
         let master_bills = house.routing.bills.iter().filter(|bill| !bill.house);
         let mut master_bills = master_bills.flat_map(|bill| bill.number.spellings()).peekable();
-        master_bills.peek().is_none() || master_bills.any(|bill| declared.contains(&bill))
+        master_bills.peek().is_none() || master_bills.any(|bill| declared_masters.contains(&bill))
     });
     let sum = |group: &[&PackedManifest]| {
         group
             .iter()
             .try_fold(0_u64, |sum, document| sum.checked_add(document.declared_mass_g()?))
     };
-    let shared = match (sum(&masters), sum(&covered)) {
+    let overlapping_mass = match (sum(&masters), sum(&covered_houses)) {
         (None, Some(0)) | (Some(0), None) => None,
         (master, house) => master.max(house),
     };
-    shared?.checked_add(sum(&separate)?)
+    overlapping_mass?.checked_add(sum(&separate_houses)?)
 }

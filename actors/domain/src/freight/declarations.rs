@@ -1,7 +1,10 @@
 //! Merges the declarations for one container and detects contradictions between them.
 //!
-//! In a groupage container, each consignee's goods have their own declaration, identified by its reference. A
-//! declaration may also be resent, often with fewer details, because the sending system has only partial data.
+//! In a container that several consignees share (groupage), each consignee's goods have their own declaration,
+//! identified by its reference. A declaration may also be resent, often with fewer details, because the sending system
+//! has only partial data.
+//!
+//! A *plan* is a stowage plan, a discharge or loading list, or an arrival report. It has fewer details than a manifest.
 
 use std::collections::BTreeSet;
 
@@ -99,8 +102,8 @@ pub(crate) fn mass_difference(planned: u64, manifest: &Manifest) -> Option<Strin
 
 /// Describes how a customs declaration contradicts the carrier's manifests, if it does.
 ///
-/// Carriers often classify only the main goods, and imprecisely, so one shared HS chapter counts as agreement. Goods
-/// without a code match anything.
+/// Carriers often classify only the main goods, and imprecisely, so one shared Harmonised System (HS) chapter counts as
+/// agreement. Goods without a code match anything.
 pub(crate) fn declarant_differences(documents: &[PackedManifest]) -> Option<String> {
     let of_kind = |kind| {
         documents
@@ -109,14 +112,14 @@ pub(crate) fn declarant_differences(documents: &[PackedManifest]) -> Option<Stri
     };
     of_kind(DocumentKind::Declaration).find_map(|declaration| {
         let routing = &declaration.routing;
-        let covers = |other: &Routing| routing.bills.is_empty() || other.bills.is_empty() || routing.shares_bill(other);
+        let may_cover_same_goods = |other: &Routing| routing.bills.is_empty() || other.bills.is_empty() || routing.shares_bill(other);
         let manifests =
-            Vec::from_iter(of_kind(DocumentKind::CargoManifest).filter(|document| covers(&document.routing)));
-        let is_falsely_empty =
+            Vec::from_iter(of_kind(DocumentKind::CargoManifest).filter(|document| may_cover_same_goods(&document.routing)));
+        let only_first_is_empty =
             |document: &Manifest, other: &Manifest| document.empty && !other.empty && declares_goods(other);
         if manifests
             .iter()
-            .any(|document| is_falsely_empty(document, declaration) || is_falsely_empty(declaration, document))
+            .any(|document| only_first_is_empty(document, declaration) || only_first_is_empty(declaration, document))
         {
             return Some("the manifest and a declaration disagree on whether it is empty".to_owned());
         }
@@ -135,8 +138,8 @@ fn hs_chapters<'a>(manifests: &[&'a PackedManifest]) -> Option<BTreeSet<&'a str>
     chapters.filter(|chapters| !chapters.is_empty())
 }
 
-/// Returns whether an arrival report corrects a plan's full/empty status, mass or dangerous goods. Otherwise the plan
-/// is the more detailed document.
+/// Returns whether an arrival report corrects a plan's full/empty status, mass or dangerous goods. If it corrects
+/// nothing, the plan is preferred, because it has more details.
 pub(crate) fn corrects_plan(report: &Manifest, plan: &Manifest) -> bool {
     let is_known = |number| plan.goods.iter().any(|item| item.dangerous_goods == number);
     let masses = plan.declared_mass_g().zip(report.declared_mass_g());
@@ -222,20 +225,20 @@ pub(crate) fn has_unchanged_content(
     let known = index.and_then(|index| known.get(usize::try_from(index).ok()?));
     known.zip(new).is_some_and(|(known, new)| {
         let kind = DocumentKind::of(new);
-        let same = kind == DocumentKind::of(known) && known.same_cargo(new) && known.parties == new.parties;
+        let same_content = kind == DocumentKind::of(known) && known.same_cargo(new) && known.parties == new.parties;
         let same_consolidated_bills = known.routing.consolidated_bills().eq(new.routing.consolidated_bills());
-        kind != DocumentKind::Declaration && same && same_consolidated_bills && known.routing.same_route(&new.routing)
+        kind != DocumentKind::Declaration && same_content && same_consolidated_bills && known.routing.same_route(&new.routing)
     })
 }
 
 /// Returns whether two documents cover different consignments: their bills differ, or they are declarations with
 /// different parties.
 pub(crate) fn are_different_consignments(first: &Manifest, second: &Manifest) -> bool {
-    let has_own_bill = |first: &Manifest, second: &Manifest| {
+    let has_extra_bill = |first: &Manifest, second: &Manifest| {
         let known = BTreeSet::from_iter(second.routing.bills.iter().map(|bill| &bill.number));
         first.routing.bills.iter().any(|bill| !known.contains(&bill.number))
     };
-    let has_own_party = |first: &Manifest, second: &Manifest| {
+    let has_extra_party = |first: &Manifest, second: &Manifest| {
         let known = Vec::from_iter(second.parties.iter().map(|party| party.identity.sealed()));
         first
             .parties
@@ -243,9 +246,9 @@ pub(crate) fn are_different_consignments(first: &Manifest, second: &Manifest) ->
             .any(|party| !known.contains(&party.identity.sealed()))
     };
     let same_leg = first.routing.is_outbound() == second.routing.is_outbound();
-    let declarations = [first, second].map(DocumentKind::of) == [DocumentKind::Declaration; 2];
-    (same_leg && has_own_bill(first, second) && has_own_bill(second, first))
-        || (declarations && has_own_party(first, second) && has_own_party(second, first))
+    let both_are_declarations = [first, second].map(DocumentKind::of) == [DocumentKind::Declaration; 2];
+    (same_leg && has_extra_bill(first, second) && has_extra_bill(second, first))
+        || (both_are_declarations && has_extra_party(first, second) && has_extra_party(second, first))
 }
 
 /// Returns whether the manifest has no information about the cargo.
@@ -273,20 +276,21 @@ pub(crate) fn change_of_goods(new: &Manifest, old: &Manifest) -> Option<String> 
     }
     // Compare by commodity code only if the old version has one, and by description otherwise.
     let has_codes = old.goods.iter().any(|item| !item.commodity_code.is_empty());
-    let known: BTreeSet<String> = old.goods.iter().flat_map(description_words).collect();
+    let old_words: BTreeSet<String> = old.goods.iter().flat_map(description_words).collect();
     let mut compared_by_description = new
         .goods
         .iter()
         .filter(|item| !has_codes || item.commodity_code.is_empty());
     contradiction(new, old).or_else(|| {
-        let other = compared_by_description
-            .find(|item| !known.is_empty() && description_words(item).any(|word| !known.contains(&word)))?;
-        Some(format!("{:?}, which it did not before", other.description.as_str()))
+        let changed_item = compared_by_description
+            .find(|item| !old_words.is_empty() && description_words(item).any(|word| !old_words.contains(&word)))?;
+        Some(format!("{:?}, which it did not before", changed_item.description.as_str()))
     })
 }
 
 pub(crate) fn description_words(item: &GoodsItem) -> impl Iterator<Item = String> {
-    // Only ASCII is folded: Unicode tables differ between the compilers that build the replicas.
+    // Lowercase only ASCII letters. Replicas must compute the same result, but they may be built by compilers with
+    // different Unicode tables.
     let words = item
         .description
         .split(|c: char| c.is_ascii() && !c.is_ascii_alphanumeric());
@@ -296,10 +300,10 @@ pub(crate) fn description_words(item: &GoodsItem) -> impl Iterator<Item = String
 /// Describes how a later declaration contradicts the known goods. Returns `None` if it declares the same goods or a
 /// subset. Goods without a code match anything.
 pub(crate) fn contradiction(later: &Manifest, known: &Manifest) -> Option<String> {
-    let comparable = known.goods.iter().any(|item| !item.commodity_code.is_empty());
+    let has_codes = known.goods.iter().any(|item| !item.commodity_code.is_empty());
     match later.goods.is_empty() || lacks_cargo_info(known) {
         true => None,
-        false => goods_difference(later, known, comparable),
+        false => goods_difference(later, known, has_codes),
     }
 }
 
@@ -331,11 +335,11 @@ fn goods_difference(later: &Manifest, known: &Manifest, by_code: bool) -> Option
         codes.any(|other| code.starts_with(other) || other.starts_with(code))
     };
     let codes = later.goods.iter().map(|item| item.commodity_code.as_str());
-    let new: BTreeSet<&str> = codes
+    let new_codes: BTreeSet<&str> = codes
         .filter(|code| by_code && !code.is_empty() && !is_known(code))
         .collect();
-    if !new.is_empty() {
-        return Some(format!("goods of code {}", Vec::from_iter(new).join(", ")));
+    if !new_codes.is_empty() {
+        return Some(format!("goods of code {}", Vec::from_iter(new_codes).join(", ")));
     }
     let un_numbers = |manifest: &Manifest| -> BTreeSet<u16> {
         manifest.goods.iter().filter_map(|item| item.dangerous_goods).collect()

@@ -8,15 +8,15 @@ use crate::freight::manifest::Manifest;
 /// Prefix of a container list's `format`.
 pub const LIST_FORMAT_PREFIX: &str = "container-list/";
 
-/// Prefix of the `format` of every cargo manifest other than CUSCAR. Requires cluster version 6.
+/// Prefix of the `format` of every cargo manifest other than an EDIFACT CUSCAR message. Requires cluster version 6.
 ///
 /// Clients can name their formats freely, so the prefix includes the product name to avoid collisions in existing logs.
 pub const MANIFEST_FORMAT_PREFIX: &str = "portcullis-manifest/";
 /// Length of a message's sender and voyage tags, in hexadecimal digits.
 const TAG_DIGITS: usize = 6;
 
-/// The kind of a manifest's source document. Manifests of the same kind describe different goods, while manifests of
-/// different kinds may overlap.
+/// The kind of a manifest's source document. If a container has two manifests of the same kind, they describe different
+/// goods. Two manifests of different kinds may describe the same goods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DocumentKind {
     /// A stowage plan, a discharge or loading list, an arrival report, or a list row without goods. Only supplies
@@ -87,7 +87,8 @@ pub fn check_format(format: &str, cluster_version: u32) -> Result<(), Refusal> {
 /// containers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MessageReference<'a> {
-    /// A document number, or `EARLIER>OWN` for a replacement message. Later messages may refer to either number.
+    /// The document number. For a replacement message, this is the replaced number, `>` and the message's own number.
+    /// Later messages may refer to either number.
     numbers: &'a str,
     sender: &'a str,
     voyage: Option<&'a str>,

@@ -11,7 +11,7 @@ use crate::base::codec::{self, Canonical, CodecError, Reader};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::InvalidId;
 
-/// The longest id that customs data may carry (WCO Data Model: an..17).
+/// The longest id that customs data may carry (WCO Data Model: `an..17`, up to 17 alphanumeric characters).
 pub const EQUIPMENT_ID_MAX: usize = 17;
 
 /// The id of a container, trailer or swap body: 1 to 17 letters or digits, upper case.
@@ -102,8 +102,8 @@ impl EquipmentId {
             } => {
                 let mut findings = Vec::new();
                 if !categories.contains(&category) {
-                    let known: Vec<String> = categories.iter().map(char::to_string).collect();
-                    let (last, others) = known.split_last().expect("a standard has categories");
+                    let allowed_letters: Vec<String> = categories.iter().map(char::to_string).collect();
+                    let (last, others) = allowed_letters.split_last().expect("a standard has categories");
                     findings.push(Finding::new(
                         FindingCode::EquipmentCategory,
                         "equipment_id",
@@ -261,8 +261,8 @@ fn character_value(byte: u8) -> u32 {
     match byte {
         b'0'..=b'9' => u32::from(byte - b'0'),
         letter => {
-            let plain = u32::from(letter - b'A') + 10;
-            plain + (plain - 1) / 10
+            let value_without_skips = u32::from(letter - b'A') + 10;
+            value_without_skips + (value_without_skips - 1) / 10
         }
     }
 }

@@ -46,10 +46,10 @@ impl ExchangeRates {
             return Some(RATE_ONE);
         }
         let day = u32::try_from(at.0 / DAY_MS).ok()?;
-        let after = self
+        let first_later_index = self
             .rates
             .partition_point(|rate| (rate.currency.as_str(), rate.first_day) <= (currency, day));
-        let rate = self.rates[..after].last()?;
+        let rate = self.rates[..first_later_index].last()?;
         (rate.currency == currency && day <= rate.last_day).then_some(rate.per_base)
     }
 }

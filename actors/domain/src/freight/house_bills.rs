@@ -1,4 +1,7 @@
 //! Checks whether a container's house bills add up to its consolidated master bills.
+//!
+//! A consolidated master bill is a carrier's bill of lading that covers several consignments. Each consignment has a
+//! forwarder's house bill.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,7 +28,8 @@ impl Quantity {
     }
 
     /// Returns whether this total of house bills accounts for `master`. A master bill may count pallets where house
-    /// bills count cartons, so the package count alone decides only if a mass is unknown.
+    /// bills count cartons, so the masses are compared if both are known. The package counts then only set the
+    /// tolerance. If either mass is unknown, the package counts decide.
     fn covers(self, master: Self) -> bool {
         let has_all_packages = self.packages >= master.packages;
         if self.mass_g == 0 || master.mass_g == 0 {
@@ -74,16 +78,16 @@ fn record_max(by_bill: &mut QuantityByBill, bill: &BillNo, quantity: Quantity) {
 /// Returns whether a master bill appears only as a reference from its house bills, which leaves its parties and total
 /// unknown.
 fn is_master_absent(masters: &QuantityByBill, declarations: &[PackedManifest]) -> bool {
-    let mut described = BTreeSet::new();
+    let mut described_bills = BTreeSet::new();
     for document in declarations {
         let kind = DocumentKind::of(document);
         if document.is_consolidated() || matches!(kind, DocumentKind::CargoManifest | DocumentKind::List) {
-            described.extend(consignment_bills(document).into_iter().flat_map(BillNo::spellings));
+            described_bills.extend(consignment_bills(document).into_iter().flat_map(BillNo::spellings));
         }
     }
     !masters
         .keys()
-        .all(|master| master.spellings().any(|spelling| described.contains(&spelling)))
+        .all(|master| master.spellings().any(|spelling| described_bills.contains(&spelling)))
 }
 
 /// Returns whether a container has a consolidated bill whose house bills are missing or do not add up to it.
@@ -94,9 +98,9 @@ pub(crate) fn are_missing(declarations: &[PackedManifest]) -> bool {
     let mut masters = QuantityByBill::new();
     for document in declarations.iter().filter(|item| item.is_consolidated()) {
         if !document.empty && document.routing.direction != Some(Direction::RemainingOnBoard) {
-            let stated = quantities_by_bill(document);
+            let quantities = quantities_by_bill(document);
             for bill in document.routing.consolidated_bills() {
-                record_max(&mut masters, &bill, stated.get(&bill).copied().unwrap_or_default());
+                record_max(&mut masters, &bill, quantities.get(&bill).copied().unwrap_or_default());
             }
         }
     }
@@ -105,13 +109,13 @@ pub(crate) fn are_missing(declarations: &[PackedManifest]) -> bool {
     }
     let (mut houses, mut referenced_masters) = (QuantityByBill::new(), BTreeSet::new());
     for document in declarations.iter().filter(|item| declares_goods(item)) {
-        let (mut stated, document_houses) = (quantities_by_bill(document), house_bills(document));
-        stated.retain(|bill, _| document_houses.contains(bill));
+        let (mut quantities, document_houses) = (quantities_by_bill(document), house_bills(document));
+        quantities.retain(|bill, _| document_houses.contains(bill));
         let bills = BTreeSet::from_iter(document.routing.bills.iter().flat_map(|bill| bill.number.spellings()));
         let document_masters = Vec::from_iter(masters.keys().filter(|master| {
-            master.spellings().any(|item| bills.contains(&item)) && stated.keys().any(|house| house != *master)
+            master.spellings().any(|item| bills.contains(&item)) && quantities.keys().any(|house| house != *master)
         }));
-        for (bill, quantity) in stated.iter().filter(|_| !document_masters.is_empty()) {
+        for (bill, quantity) in quantities.iter().filter(|_| !document_masters.is_empty()) {
             record_max(&mut houses, bill, *quantity);
         }
         referenced_masters.extend(document_masters);
@@ -125,7 +129,8 @@ pub(crate) fn are_missing(declarations: &[PackedManifest]) -> bool {
 /// Returns the load's mass without double-counting bills that appear in several formats, or in the same document as
 /// their house bills.
 ///
-/// Returns `None` unless some document has a format of cluster version 6 and all goods have a bill and a mass.
+/// Returns `None` unless some document has one of the manifest formats that cluster version 6 introduced, and all goods
+/// have a bill and a mass.
 pub(super) fn mass_by_bill(documents: &[&PackedManifest]) -> Option<u64> {
     if !documents.iter().any(|manifest| manifest.has_manifest_format()) {
         return None;
@@ -136,15 +141,15 @@ pub(super) fn mass_by_bill(documents: &[&PackedManifest]) -> Option<u64> {
         if !has_masses || goods_bills(document).contains(&None) {
             return None;
         }
-        let (stated, document_houses) = (quantities_by_bill(document), house_bills(document));
-        for (bill, quantity) in &stated {
+        let (quantities, document_houses) = (quantities_by_bill(document), house_bills(document));
+        for (bill, quantity) in &quantities {
             record_max(&mut by_bill, bill, *quantity);
         }
         if !document_houses.is_empty() {
             let master_candidates = Vec::from_iter(document.routing.bills.iter().filter(|bill| !bill.house));
             let definite_masters = master_candidates
                 .iter()
-                .filter(|bill| master_candidates.len() == 1 || !stated.contains_key(&bill.number));
+                .filter(|bill| master_candidates.len() == 1 || !quantities.contains_key(&bill.number));
             masters.extend(definite_masters.map(|bill| bill.number.clone()));
             masters.extend(document.routing.consolidated_bills());
             houses.extend(document_houses.into_iter().cloned());
@@ -172,12 +177,12 @@ pub(crate) fn split_added(new: &PackedManifest, old: &Manifest) -> Option<(Manif
     if !new.has_manifest_format() {
         return None;
     }
-    let (before, now) = (consignment_bills(old), consignment_bills(new));
-    let added = &(&now - &before) & &house_bills(new);
-    if added.is_empty() || !before.is_subset(&now) {
+    let (old_bills, new_bills) = (consignment_bills(old), consignment_bills(new));
+    let added = &(&new_bills - &old_bills) & &house_bills(new);
+    if added.is_empty() || !old_bills.is_subset(&new_bills) {
         return None;
     }
-    without_consignments(new, &added).zip(without_consignments(new, &(&now - &added)))
+    without_consignments(new, &added).zip(without_consignments(new, &(&new_bills - &added)))
 }
 
 #[cfg(test)]

@@ -233,8 +233,9 @@ pub struct Manifest {
     pub routing: Routing,
 }
 
-/// Tag of the optional routing, which is encoded before the other fields. Without a routing, the encoding starts with 0
-/// or 1, as it did before cluster version 4.
+/// Tag of the optional routing, which is encoded before the other fields. Without a routing, the tag is omitted and the
+/// encoding is the same as before cluster version 4. It then starts with the `Option` tag of `document`, which is 0 or
+/// 1 and so cannot be mistaken for this tag.
 const ROUTING_TAG: u8 = 2;
 
 fn take_routing(from: &mut Reader<'_>) -> Result<Routing, CodecError> {
@@ -327,7 +328,7 @@ pub struct Announcement {
     pub equipment: EquipmentId,
     /// The terminal that handles the container.
     pub terminal: TerminalId,
-    /// Earliest call-up time. `None` means immediately.
+    /// The earliest time at which the container can be called to a scanning lane. `None` means immediately.
     pub ready_at: Option<Timestamp>,
     /// The departure cut-off, if known.
     pub due_at: Option<Timestamp>,

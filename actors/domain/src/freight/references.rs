@@ -1,4 +1,5 @@
-//! Extracts possible identifiers from any field of a document. Holds and watch lists are matched against all of them.
+//! Extracts possible identifiers from any field of a document. Every extracted identifier is checked against the holds
+//! and watch lists.
 
 use std::ops::RangeInclusive;
 

@@ -12,10 +12,11 @@ pub use crate::freight::references::{REFERENCES_MAX, references_in};
 pub const BILLS_MAX: usize = 1000;
 /// Maximum length of a bill number, vessel name, voyage number or port code, in bytes.
 pub const NAME_MAX: usize = 128;
-/// Marks a reference as a consolidated bill. [`search_key`] strips this character, so it cannot come from a sender or
-/// an earlier release.
+/// Marks a reference as a consolidated bill. [`search_key`] strips this character, so no reference from a sender or
+/// from an earlier Portcullis release can start with it.
 const CONSOLIDATED_PREFIX: char = '*';
-/// Calls without a voyage number are distinct if their arrivals are more than 14 days apart.
+/// Two port calls of a vessel that cannot be compared by voyage number are distinct if their arrivals are more than 14
+/// days apart.
 const SAME_CALL_WINDOW_MS: u64 = 14 * 24 * 3600 * 1000;
 
 /// Where a container's cargo goes, as seen from this port.
@@ -127,7 +128,7 @@ impl VesselCall {
         (!left.is_empty() && !right.is_empty()).then(|| left.contains(&right) || right.contains(&left))
     }
 
-    /// Returns whether both could be the same call, judging by the fields that both have.
+    /// Returns whether `self` and `other` could be the same call. A field is compared only if both have a value for it.
     pub(crate) fn is_compatible_with(&self, other: &Self) -> bool {
         let voyages = [self, other].map(Self::voyage_key);
         let same_voyage = match &voyages {
@@ -278,7 +279,8 @@ pub struct Details {
     pub references: Vec<Text>,
     /// Every IMO number, call sign and vessel name in the document, as written.
     pub vessels: Vec<Text>,
-    /// For each goods item, the bill of its consignment: the house bill if it has one. Empty unless there are several bills.
+    /// For each goods item, the bill of its consignment: the house bill if it has one. Empty unless there are several
+    /// bills.
     pub goods_bills: Vec<Option<BillNo>>,
     /// The time of the reported container move.
     pub moved_at: Option<Timestamp>,
@@ -286,8 +288,8 @@ pub struct Details {
 
 canonical!(struct Details { references, vessels, goods_bills, moved_at });
 
-/// Tag of the optional details, which are encoded before `full`. Since `full` is 0 or 1, a routing without details has
-/// the same encoding as in cluster version 4.
+/// Tag of the optional details, which are encoded before `full`. `full` is encoded as 0 or 1, so it cannot be mistaken
+/// for this tag. A routing without details omits the tag, and so has the same encoding as in cluster version 4.
 const DETAILS_TAG: u8 = 2;
 
 impl Canonical for Routing {

@@ -13,8 +13,8 @@ pub fn shipment_keys(manifest: &Manifest) -> Vec<String> {
     let bills = &manifest.routing.bills;
     if !bills.is_empty() {
         let has_house_bill = bills.iter().any(|bill| bill.house);
-        let narrowest = bills.iter().filter(|bill| bill.house == has_house_bill);
-        return narrowest.map(|bill| format!("bill {}", bill.number.as_str())).collect();
+        let most_specific_bills = bills.iter().filter(|bill| bill.house == has_house_bill);
+        return most_specific_bills.map(|bill| format!("bill {}", bill.number.as_str())).collect();
     }
     let Some(document) = manifest.document.as_ref().filter(|_| !manifest.empty) else {
         return Vec::new();
@@ -39,7 +39,7 @@ mod tests {
 
     const LIST: &str = "container-list/csv";
 
-    /// House bills begin with `H`.
+    /// Returns the shipment keys of a test manifest. Numbers in `bills` that begin with `H` become house bills.
     fn keys(format: &str, goods: &str, bills: &[&str]) -> Vec<String> {
         let mut manifest = Manifest {
             document: Some(Document {

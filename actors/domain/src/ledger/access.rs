@@ -82,6 +82,7 @@ impl Ledger {
                 let affected = open.filter(|open| !self.is_permitted_destination(open, terminal));
                 [Some(terminal), affected.map(|open| &open.terminal)]
             }
+            // A stop is an agency's hold on a container or bill of lading.
             ExternalBody::Visit(VisitCommand::PlaceStop { key, .. } | VisitCommand::LiftStop { key, .. })
             | ExternalBody::Targeting(TargetingCommand::Reject {
                 request: RequestKey::LiftStop(key),
@@ -117,7 +118,8 @@ impl Ledger {
                     .and_then(|open| open.review.task.terminal.as_ref()),
                 None,
             ],
-            // The handler checks each terminal, because the ledger does not retain the terminal of an ended visit.
+            // The ledger does not retain the terminal of an ended visit, so the request handler checks the terminal of
+            // each result instead.
             ExternalBody::Rollout(crate::log::command::RolloutCommand::RecordResults(_)) => [None, None],
             ExternalBody::ImageReview(_) => [None, None],
             ExternalBody::DefineLane(spec) => [Some(&spec.terminal), lane_terminal(spec.id)],
@@ -182,21 +184,21 @@ impl Ledger {
         terminals.into_iter().flatten().cloned().map(Scope::Terminal).collect()
     }
 
-    /// Returns whether a container is bound for the announcing terminal: it was rolled to another vessel, starts a
-    /// later visit, moves under a permit, or is discharged there.
-    fn is_bound_for_announcing_terminal(&self, open: &Inspection, announcement: &Announcement) -> bool {
+    /// Returns whether a container is bound for the announcing terminal: it was rebooked ("rolled") onto another
+    /// vessel, starts a later visit, moves under a permit, or is discharged there.
+    fn is_bound_for_announcing_terminal(&self, open_case: &Inspection, announcement: &Announcement) -> bool {
         let manifest = &announcement.manifest;
         let reports_arrival = manifest.routing().arrived.is_some() && DocumentKind::of(manifest) == DocumentKind::Plan;
         // Require a matching vessel call, so that a mistyped number cannot take over another terminal's container.
         let is_discharged = || {
-            self.is_first_discharge(open, manifest.routing.arrived)
-                && open.routing().same_call(&manifest.routing) == Some(true)
+            self.is_first_discharge(open_case, manifest.routing.arrived)
+                && open_case.routing().same_call(&manifest.routing) == Some(true)
         };
-        match self.match_announcement_to_visit(open, announcement) {
+        match self.match_announcement_to_visit(open_case, announcement) {
             VisitMatch::Later => true,
-            VisitMatch::Rolled => !open.was_physically_present(),
+            VisitMatch::Rolled => !open_case.was_physically_present(),
             VisitMatch::Same => {
-                reports_arrival && (self.is_permitted_destination(open, &announcement.terminal) || is_discharged())
+                reports_arrival && (self.is_permitted_destination(open_case, &announcement.terminal) || is_discharged())
             }
         }
     }
@@ -296,8 +298,8 @@ mod tests {
             grant_command(grant("system/tos-1", Role::System, Some("T1"))),
         )
         .unwrap();
-        let tos = "system/tos-1".parse().unwrap();
-        let is_allowed = |roles: &[Role], scope: Option<Scope>| ledger.grant_for(&tos, roles, scope.as_ref()).is_some();
+        let terminal_system = "system/tos-1".parse().unwrap();
+        let is_allowed = |roles: &[Role], scope: Option<Scope>| ledger.grant_for(&terminal_system, roles, scope.as_ref()).is_some();
         let terminal_scope = |terminal: &str| Some(Scope::Terminal(terminal.parse().unwrap()));
         assert!(is_allowed(&[Role::System], None) && is_allowed(&[Role::Viewer, Role::System], terminal_scope("T1")));
         assert!(!is_allowed(&[Role::System], terminal_scope("T2")) && !is_allowed(&[Role::System], Some(Scope::Port)));

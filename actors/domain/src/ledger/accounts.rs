@@ -8,7 +8,7 @@ use crate::base::id::Digest;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
-/// Same as the limit on grants.
+/// Maximum number of bound accounts. Equal to the maximum number of role grants.
 const ACCOUNTS_MAX: usize = 10_000;
 
 impl Ledger {
@@ -24,6 +24,7 @@ impl Ledger {
             .map(|(name, _)| name)
     }
 
+    /// Binds `account` to `name`, or removes the binding if `account` is `None`.
     pub(super) fn bind_account(
         &self,
         name: Name,

@@ -1,5 +1,8 @@
-//! Validates actor commands and turns them into events. Commands are fenced: only the holder of the current placement
-//! may propose one.
+//! Validates actor commands and turns them into events. Commands are fenced: each placement of an actor on a node has
+//! an epoch, and only commands with the current epoch are accepted.
+//!
+//! A *pass* is one drive of a container through a lane's sensors. *Fusion* actors combine the evidence into a verdict.
+//! Each `Rule` is a feature gate that a cluster version enables.
 
 use super::validation::invalid_field;
 use super::{CACHED_OUTCOMES_PER_ACTOR, Decision, Ledger, SequenceWindow};
@@ -27,6 +30,7 @@ impl Ledger {
     pub(super) fn fence(&mut self, command: &ActorCommand) -> Option<Outcome> {
         let refuse = |reason, field: &str, detail: String| Some(Outcome::Refused(Refusal::new(reason, field, detail)));
         let placement = self.placements.get(&command.key).copied();
+        // `mutant!(name, bug, normal)` evaluates to `normal`. Only mutation tests run the deliberate `bug`.
         let is_current = mutant!(
             OldEpochObeyed,
             placement.is_some(),
@@ -157,6 +161,7 @@ impl Ledger {
                 completes_pass,
             } => self.record_lane_evidence(key, *inspection, *pass, evidence, *completes_pass),
             ActorBody::Abort { inspection, cause } => self.abort(key, *inspection, *cause),
+            // Requests a rescan.
             ActorBody::LookAgain {
                 inspection,
                 policy,
@@ -181,6 +186,7 @@ impl Ledger {
         }
     }
 
+    /// Records the risk assessment of a container's manifest.
     fn profile(&self, key: &ActorKey, no: InspectionNo, evidence: &Evidence) -> Result<Decision, Refusal> {
         let case = self.require_inspection(no)?;
         require_actor(key, &ActorKey::Fusion(shard_of(no)))?;
@@ -271,9 +277,9 @@ impl Ledger {
         Ok(())
     }
 
-    /// Returns whether a pass on `lane` would skip a required X-ray scan that another enforcing lane can make
-    /// (invariant P15). Always false before cluster version 6, and on an observe-only lane, which must not stop
-    /// ordinary cargo.
+    /// Returns whether a pass on `lane` would let the container evade a required X-ray scan that another lane can make.
+    /// Observe-only lanes do not count as that other lane. Always false before cluster version 6. Also false if `lane`
+    /// itself is observe-only, because such a lane must not stop ordinary cargo.
     fn would_bypass_x_ray(&self, lane: &Lane, case: &Inspection) -> bool {
         let Some((_, policy)) = self.policy().filter(|_| self.is_rule_active(Rule::AllPassesCount)) else {
             return false;
@@ -290,6 +296,7 @@ impl Ledger {
             })
     }
 
+    /// Assigns a container to the lane at which it has arrived without being called up.
     fn claim(&self, key: &ActorKey, no: InspectionNo) -> Result<Decision, Refusal> {
         let (id, lane) = self.actor_lane(key)?;
         let case = self.require_inspection(no)?;
@@ -302,7 +309,8 @@ impl Ledger {
         )?;
         require_stage(case, !self.awaits_selection(case), "selected")?;
         self.check_lane_accepts(lane, case)?;
-        // Check the sensors, or a driver could turn a selected scan into a review by choosing a lane that lacks them.
+        // A container that was selected for a scan must use a lane with the required sensors. Otherwise its driver
+        // could choose a lane without them, and get an officer's review instead of the scan.
         let is_targeted = case.targeting.selection.as_ref().is_some_and(|selection| {
             let has_specific_ground = selection.grounds.iter().any(|ground| *ground != Ground::Everything);
             selection.draw.is_some()
@@ -342,7 +350,8 @@ impl Ledger {
                 ),
             ));
         }
-        if case.second_look.is_some() && self.is_observe_only(id) {
+        let is_rescan = case.second_look.is_some();
+        if is_rescan && self.is_observe_only(id) {
             return Err(Refusal::new(
                 RefusalReason::LaneUnable,
                 "lane",
@@ -369,12 +378,14 @@ impl Ledger {
         completes_pass: bool,
     ) -> Result<Decision, Refusal> {
         let (id, lane) = self.actor_lane(key)?;
-        let is_repeat = pass >= FIRST_SCAN_PASS && self.is_rule_active(Rule::ScansAreRecorded);
-        let recorded = match self.require_inspection(no) {
-            Err(_) if is_repeat => 0,
+        // Ordinary passes are numbered from 1. A repeat pass is stored as a scan, and scans have their own number
+        // range.
+        let is_repeat_pass = pass >= FIRST_SCAN_PASS && self.is_rule_active(Rule::ScansAreRecorded);
+        let recorded_count = match self.require_inspection(no) {
+            Err(_) if is_repeat_pass => 0,
             case => case?.evidence.len(),
         };
-        if recorded + evidence.len() > EVIDENCE_MAX {
+        if recorded_count + evidence.len() > EVIDENCE_MAX {
             return Err(Refusal::new(
                 RefusalReason::TooMany,
                 "evidence",
@@ -384,7 +395,7 @@ impl Ledger {
         for (index, item) in evidence.iter().enumerate() {
             self.check_evidence(lane, item, &evidence[..index])?;
         }
-        if is_repeat {
+        if is_repeat_pass {
             return self.record_repeat_pass(id, no, evidence);
         }
         let case = self.require_inspection(no)?;
@@ -427,8 +438,8 @@ impl Ledger {
             ));
         };
         let is_source = |kind: DeviceKind| match (kind, evidence.modality) {
-            // Evidence from an external algorithm refers to the imager's readings. The policy may have changed since
-            // the pass began.
+            // Evidence from an external algorithm refers to the imager's readings. Accept any algorithm, because the
+            // policy that lists the algorithms may have changed since the pass began.
             (DeviceKind::Sensor(Modality::Radiography | Modality::RadiographyAbove), Modality::Custom(_)) => true,
             _ => kind == DeviceKind::Sensor(evidence.modality),
         };
@@ -446,8 +457,8 @@ impl Ledger {
                 ),
             ));
         }
-        let last_used = self.device_marks.get(&range.device);
-        let replayed = last_used.is_some_and(|mark| (range.boot, range.first) <= (mark.boot, mark.sequence));
+        let last_used_reading = self.device_marks.get(&range.device);
+        let replayed = last_used_reading.is_some_and(|last| (range.boot, range.first) <= (last.boot, last.sequence));
         let duplicate = earlier
             .iter()
             .filter(|other| other.modality == evidence.modality)
@@ -502,11 +513,11 @@ impl Ledger {
         let scanned = (scanned && case.scan_to_reanalyse().is_none())
             || self.is_satisfied_by_scans(case)
             || self.is_evidence_overdue(case, self.now);
-        let again = mutant!(ConcludedTwice, case.stage == Stage::UnderReview, false);
+        let may_conclude_twice = mutant!(ConcludedTwice, case.stage == Stage::UnderReview, false);
         let rescan_abandoned = self.should_abandon_rescan(case, self.now);
         require_stage(
             case,
-            scanned || passes_exhausted || again || rescan_abandoned,
+            scanned || passes_exhausted || may_conclude_twice || rescan_abandoned,
             "scanned completely",
         )?;
         if self.has_record_in_inbox(no) {
@@ -525,11 +536,11 @@ impl Ledger {
             ));
         }
         let recomputed = self.verify_verdict(case, policy, verdict)?;
-        if let Some(again) = self.required_rescan(case, policy, &recomputed) {
+        if let Some(rescan) = self.required_rescan(case, policy, &recomputed) {
             return Err(Refusal::new(
                 RefusalReason::StalePlan,
                 "inspection",
-                format!("{no} has to be looked at again first, by {}", again.with.instrument()),
+                format!("{no} has to be looked at again first, by {}", rescan.with.instrument()),
             ));
         }
         let is_suspicious = self.is_rule_active(Rule::AllPassesCount) && case.is_flagged_by_sensors(&recomputed);
@@ -591,8 +602,8 @@ impl Ledger {
         Ok(recomputed)
     }
 
-    /// Computes the verdict from the recorded evidence at log time. The engine proposes this verdict, and the ledger
-    /// verifies it.
+    /// Computes the verdict from the recorded evidence at log time. A fusion actor proposes this verdict, and the
+    /// ledger verifies it.
     pub fn compute_verdict(&self, case: &Inspection, policy: &Policy) -> Verdict {
         self.verdict_with_drift(case, policy, &self.drift_charts.drifting())
     }

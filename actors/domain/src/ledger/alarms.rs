@@ -11,12 +11,13 @@ use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
 impl Ledger {
-    /// Returns whether `cause` requires raising the alarm: it is inactive, or active only for other causes. `cause` is
-    /// the alarm's detail text or a part of it.
+    /// Returns whether the alarm must be raised for `cause`, because the alarm is inactive or is active only for other
+    /// causes. `cause` is the alarm's detail text or a part of it.
     pub fn is_new_cause(&self, key: &AlarmKey, cause: &str) -> bool {
-        let renews = self.is_rule_active(Rule::AlarmsAreRenewed) && key.can_have_multiple_causes();
+        let may_add_cause = self.is_rule_active(Rule::AlarmsAreRenewed) && key.can_have_multiple_causes();
+        // An alarm is active until its condition has returned to normal.
         let active = self.alarms.get(key).filter(|alarm| alarm.returned_at.is_none());
-        active.is_none_or(|alarm| renews && !alarm.detail.contains(cause))
+        active.is_none_or(|alarm| may_add_cause && !alarm.detail.contains(cause))
     }
 
     pub(super) fn raise_or_renew_alarm(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, detail: String) {
@@ -26,8 +27,8 @@ impl Ledger {
         }
     }
 
-    /// Removes the alarm before cluster version 4, where raising an active alarm again would leave it shelved and with
-    /// its old text.
+    /// Removes the alarm if the cluster version is below 4. Call this before raising the alarm again: in those
+    /// versions, an alarm that is still active would stay shelved and keep its old text.
     pub(super) fn remove_alarm_before_v4(&mut self, key: &AlarmKey) {
         if !self.is_rule_active(Rule::AlarmsAreRenewed) {
             self.alarms.remove(key);

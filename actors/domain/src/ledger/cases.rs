@@ -15,8 +15,8 @@ use crate::screening::inspection::Inspection;
 pub(super) struct Cases {
     by_number: OrdMap<InspectionNo, Case>,
     by_equipment: OrdMap<EquipmentId, InspectionNo>,
-    /// Index by last change. Omits inspections that never changed, because their number already equals that of the
-    /// announcing command.
+    /// Index by last change. Omits inspections that never changed, because `by_number` already has them in that order:
+    /// an inspection's number is the number of the command that announced it.
     changed: OrdSet<(CommandNo, InspectionNo)>,
 }
 
@@ -149,7 +149,8 @@ impl Cases {
     }
 }
 
-/// Encodes the fields that [`Inspection`]'s own encoding omits, as (number, value) pairs for all non-default values.
+/// Encodes the fields that [`Inspection`]'s own encoding omits, one field at a time. Each `put_*` method writes an
+/// (inspection number, value) pair for every non-default value, and the matching `take_*` method reads the pairs back.
 impl Cases {
     pub(super) fn put_declarations(&self, out: &mut Vec<u8>) {
         self.put_extra_field(out, |case| &case.declarations);
@@ -281,6 +282,7 @@ impl Canonical for Cases {
                     why: format!("{} stands under the number {no}", inspection.no),
                 });
             }
+            // `mutant!` marks a deliberate bug that runs only in mutation tests.
             mutant!(OpenNotRebuilt, {
                 let announced_by = AnnouncingRequests::None;
                 let case = Case {

@@ -108,8 +108,8 @@ impl Ledger {
                     let name = principal.as_str().parse::<Name>();
                     name.is_ok_and(|name| self.grant_for(&name, OFFICER_ROLES, Some(&terminal)).is_some())
                 };
-                // Without TLS, names are unauthenticated and roles are not required, so check `to` only if `by` has the
-                // role.
+                // Without TLS, names are unauthenticated and roles are not required, so the assignee must have an
+                // officer role only if the caller has one.
                 if is_officer(by) && !is_officer(to) {
                     let detail = format!(
                         "{to} is no officer at {}; give a name such as person/ana",
@@ -158,8 +158,8 @@ impl Ledger {
         }
     }
 
-    /// Raises the radiation alarm for a stopped container, if it has one. Skips exercises, which must not trigger a
-    /// real emergency response.
+    /// Raises the radiation alarm for a stopped container, if it has one. Skips exercises (simulated containers), which
+    /// must not trigger a real emergency response.
     pub(super) fn raise_radiation_alarm(&mut self, position: LogPosition, no: InspectionNo) {
         let stopped = self.cases.get(no).filter(|case| {
             matches!(case.stage, Stage::UnderReview | Stage::Held | Stage::Observed) || case.suspicion() > Tier::Release
@@ -168,6 +168,8 @@ impl Ledger {
             stopped.filter(|case| self.is_rule_active(Rule::RadiationRaisesAlarm) && !case.is_exercise())
             && let Some(alarm) = case.radiation_alarm()
         {
+            // A notice links the container to a portal alarm that has no valid container number. A candidate notice was
+            // matched by number, and any other notice only by the time of passing.
             let detail = match case
                 .scans
                 .iter()
@@ -181,7 +183,8 @@ impl Ledger {
         }
     }
 
-    /// Requires another person to acknowledge the radiation alarm, so that an emergency ruling cannot clear it.
+    /// Bars the officer who made an emergency ruling from acknowledging the container's radiation alarm, so that one
+    /// person cannot clear that alarm alone.
     pub(super) fn require_radiation_alarm_acknowledgement(&mut self, no: InspectionNo, by: &Actor) {
         if let (Some(case), Actor::External { principal, .. }) = (self.cases.get(no), by) {
             self.bar_from_acknowledging(AlarmKey::Radiation(case.equipment.clone()), &[principal]);

@@ -11,6 +11,7 @@ use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
 impl Ledger {
     pub(super) fn decide_cluster(&self, command: &ClusterCommand) -> Result<Decision, Refusal> {
+        // `Found` founds (bootstraps) a new cluster.
         if let ClusterCommand::Found { cluster, policy } = command {
             if let Some(known) = self.cluster {
                 return Err(Refusal::new(
@@ -47,8 +48,8 @@ impl Ledger {
                     format!("this is not a backup of cluster {former} that nobody has gone on from"),
                 ));
             }
-            // No other command in this batch can have changed the log, because the ledger accepts none until it is
-            // restored.
+            // `self.log` is updated only after each batch of commands. It is still current here, because the ledger
+            // accepts no other command until it is restored.
             if (*size, *root) != (self.log.size(), self.log.root()) {
                 return Err(Refusal::new(
                     RefusalReason::InvalidArgument,
@@ -75,9 +76,9 @@ impl Ledger {
             ClusterCommand::ClearAlarm { alarm } => self.clear_alarm(alarm),
             ClusterCommand::Select {
                 inspection,
-                expect,
+                expect: expected,
                 inputs,
-            } => self.decide_selection(*inspection, *expect, inputs),
+            } => self.decide_selection(*inspection, *expected, inputs),
             ClusterCommand::SetDrawKey {
                 public,
                 secret,
@@ -89,6 +90,7 @@ impl Ledger {
                 endorsement,
                 replaces,
             } => self.set_log_key(*public, *secret, *endorsement, *replaces),
+            // Counts a partner's query against the quota for the data that is shared with that partner.
             ClusterCommand::ChargeShare {
                 share,
                 secret,
@@ -128,6 +130,7 @@ impl Ledger {
             }
             ClusterCommand::NoteBill { inspection, bill } => self.add_held_bill(*inspection, bill),
             ClusterCommand::SetZone { node, zone } => self.set_zone(*node, zone),
+            // `fate` is the containers' final outcome, such as released or seized.
             ClusterCommand::DeleteReadings {
                 fate,
                 rule,
@@ -136,6 +139,7 @@ impl Ledger {
                 inspections,
                 archived,
             } => self.delete_readings(*fate, *rule, (*from, *until), inspections, *archived),
+            // An incarnation is the unique id of a node's data directory.
             ClusterCommand::Enrol {
                 node,
                 incarnation,
@@ -155,7 +159,7 @@ impl Ledger {
             ClusterCommand::NodeUp {
                 node,
                 boot,
-                expect,
+                expect: expected,
                 capacity,
                 version,
             } => {
@@ -170,7 +174,7 @@ impl Ledger {
                     return Decision::no_change(Answer::Done);
                 }
                 let current_boot = known.map(|known| known.boot);
-                if current_boot != *expect || current_boot == Some(*boot) {
+                if current_boot != *expected || current_boot == Some(*boot) {
                     return Err(stale_boot_refusal(*node, current_boot, *boot));
                 }
                 Decision::event(Event::NodeUp {
@@ -200,16 +204,16 @@ impl Ledger {
             }
             ClusterCommand::Place {
                 key,
-                expect,
+                expect: expected,
                 node,
                 boot,
-            } => self.place_actor(key, *expect, *node, *boot, false),
+            } => self.place_actor(key, *expected, *node, *boot, false),
             ClusterCommand::HandOver {
                 key,
-                expect,
+                expect: expected,
                 node,
                 boot,
-            } => self.place_actor(key, *expect, *node, *boot, true),
+            } => self.place_actor(key, *expected, *node, *boot, true),
             ClusterCommand::ActivateVersion { version } => {
                 if *version == self.version {
                     return Decision::no_change(Answer::Done);
@@ -238,7 +242,7 @@ impl Ledger {
         expected_epoch: Epoch,
         node: NodeId,
         boot: BootId,
-        at_safe_point: bool,
+        only_if_idle: bool,
     ) -> Result<Decision, Refusal> {
         let is_placeable = match key {
             ActorKey::Lane(lane) => self.lanes.contains_key(lane),
@@ -269,7 +273,7 @@ impl Ledger {
             ));
         }
         let aborted = self.inspections_in_progress(key);
-        if at_safe_point && !aborted.is_empty() {
+        if only_if_idle && !aborted.is_empty() {
             return Err(Refusal::new(
                 RefusalReason::LaneBusy,
                 "key",

@@ -1,9 +1,9 @@
 //! A persistent map keyed by digests. The ledger uses it to track millions of requests.
 //!
 //! The map is a trie over the keys' nibbles, with sorted arrays as leaves. Digests are uniformly distributed, so the
-//! trie stays balanced. A lookup touches a few small nodes, whereas an ordered tree would search large ones. The shape
-//! depends only on the keys, not on the order of insertions and removals. Used as a set (`V = ()`), it takes about 21
-//! bytes per key in memory, against 31 for an ordered tree, and 16 in a snapshot.
+//! trie stays balanced. A lookup touches a few small nodes, whereas an ordered tree would search within large nodes.
+//! The shape depends only on the keys, not on the order of insertions and removals. Used as a set (`V = ()`), the map
+//! takes about 21 bytes per key in memory, where an ordered tree takes 31. In a snapshot it takes 16 bytes per key.
 
 use std::sync::Arc;
 

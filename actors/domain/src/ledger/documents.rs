@@ -1,10 +1,13 @@
 //! Applies document commands: merges a container's plans, manifests and declarations, and handles cancellations.
 //!
-//! Every change goes through the rules for amendments and withdrawals, so holds, draws and controls survive it
-//! (invariant P15).
+//! Every change is handled as an amendment or a withdrawal. A sender therefore cannot use a document to remove a
+//! container's hold, repeat its random sampling, or cancel a check that it was selected for.
+//!
+//! A *plan* is a stowage plan, a discharge or loading list, or an arrival report. Each `Rule` is a feature gate that a
+//! cluster version enables.
 
 use super::announcements::{
-    AnnouncementChange, check_exercise, differing_fields, document_reference, filter_unread_text_findings,
+    AnnouncementChange, check_exercise, ignored_field_changes, document_reference, filter_unread_text_findings,
     is_changeable, other_source_finding, references_match, unstored_declaration_finding,
 };
 use super::idempotency::Fingerprint;
@@ -55,15 +58,15 @@ impl Ledger {
                 equipment,
                 gate,
                 empty,
-                latest,
+                latest: left_no_later_than,
             }
             | DocumentCommand::GateOut {
                 equipment,
                 gate,
                 empty,
-                latest,
+                latest: left_no_later_than,
                 ..
-            } => self.gate_out(by, equipment, gate, empty, latest),
+            } => self.gate_out(by, equipment, gate, empty, left_no_later_than),
             DocumentCommand::CancelBills {
                 equipment,
                 reference,
@@ -72,8 +75,8 @@ impl Ledger {
             DocumentCommand::Refuse {
                 terminal,
                 document,
-                what,
-            } => self.report_refused_document(by, terminal, document, &what),
+                what: reason,
+            } => self.report_refused_document(by, terminal, document, &reason),
             // A report produces several events, so `apply_request` handles it.
             DocumentCommand::Report(_) => Decision::no_change(Answer::Done),
             DocumentCommand::Restow(equipment) => self.record_restow(by, equipment),
@@ -95,6 +98,8 @@ impl Ledger {
             return self.announce(source, announcement);
         };
         check_exercise(open, &announcement)?;
+        // From cluster version 5, every document is stored and reconciled with the container's other documents. The
+        // rest of this function handles earlier versions.
         if self.reconciles_reports() {
             return self.decide_additional_document(open, source, announcement, revision);
         }
@@ -130,9 +135,9 @@ impl Ledger {
             let less_detailed =
                 earlier.is_some_and(|index| lacks_cargo_info(manifest) && !lacks_cargo_info(&stored[index]));
             let less_detailed = less_detailed && !changes_empty_to_full(open, manifest);
-            let same = earlier
+            let is_repeat = earlier
                 .is_some_and(|index| stored[index].same_cargo(manifest) && !is_revision_of(&stored[index], manifest));
-            return Some(match has_manifest(open) || less_detailed || same {
+            return Some(match has_manifest(open) || less_detailed || is_repeat {
                 true => ManifestSlot::Ignored,
                 false => ManifestSlot::At(earlier),
             });
@@ -152,7 +157,7 @@ impl Ledger {
         Some(
             match same_kind().find(|index| self.is_same_consignment(&stored[*index], manifest)) {
                 Some(index) if stored[index].parties == manifest.clone().sealed().parties => ManifestSlot::Ignored,
-                same => ManifestSlot::At(same),
+                matching_index => ManifestSlot::At(matching_index),
             },
         )
     }
@@ -164,10 +169,10 @@ impl Ledger {
         announcement: Announcement,
         mut slot: ManifestSlot,
     ) -> Result<Decision, Refusal> {
-        let unchanged = differing_fields(open, &announcement, false);
+        let ignored_changes = ignored_field_changes(open, &announcement, false);
         let manifest = announcement.manifest.sealed();
         let stored = open.individual_declarations();
-        let findings = match DocumentKind::of(&manifest) {
+        let plan_difference = match DocumentKind::of(&manifest) {
             DocumentKind::Plan if has_manifest(open) => plan_differences(&manifest, &open.manifest),
             DocumentKind::Plan => None,
             _ if has_manifest(open) => None,
@@ -177,7 +182,7 @@ impl Ledger {
             changes_empty_to_full(open, &manifest).then(|| "an earlier document says empty, this one full".to_owned())
         };
         let mut findings = Vec::from_iter(
-            findings
+            plan_difference
                 .or_else(empty_to_full_detail)
                 .map(|detail| Finding::new(FindingCode::PlanDiffers, "manifest", detail)),
         );
@@ -186,7 +191,8 @@ impl Ledger {
         }
         if self.is_rule_active(Rule::ReleasesAreGated) {
             if let index @ Some(_) = rolled_manifest_index(open, &manifest) {
-                // Replace the old manifest, so that its later cancellation does not withdraw the container.
+                // The container was rebooked ("rolled") onto another voyage. Replace the old voyage's manifest, so that
+                // its later cancellation does not withdraw the container.
                 slot = ManifestSlot::At(index);
             } else if let ManifestSlot::At(Some(index)) = slot
                 && DocumentKind::of(&manifest) == DocumentKind::Plan
@@ -221,7 +227,7 @@ impl Ledger {
                     declaration: Some(manifest),
                     replaces: index.and_then(|index| u32::try_from(index).ok()),
                     document_findings: announcement.findings,
-                    unchanged,
+                    unchanged: ignored_changes,
                 };
                 self.change_announcement(open, change, findings)
             }
@@ -232,8 +238,8 @@ impl Ledger {
                 if self.is_rule_active(Rule::VisitsAreTracked) {
                     findings.extend(unstored_declaration_finding(open, &manifest));
                 }
-                let mut new = findings.iter().filter(|finding| !open.findings.contains(finding));
-                let contradicts = self.is_rule_active(Rule::ReleasesAreGated) && new.clone().any(needs_review);
+                let mut new_findings = findings.iter().filter(|finding| !open.findings.contains(finding));
+                let contradicts = self.is_rule_active(Rule::ReleasesAreGated) && new_findings.clone().any(needs_review);
                 let revokes = contradicts && self.is_revocable(open);
                 // The limit on findings must not drop a contradiction that blocks the release.
                 let has_room = open.findings.len() < FINDINGS_MAX
@@ -244,9 +250,9 @@ impl Ledger {
                     known: true,
                     stage: if revokes { Stage::UnderReview } else { open.stage },
                     findings: findings.clone(),
-                    unchanged,
+                    unchanged: ignored_changes,
                 };
-                if new.next().is_none() || !has_room {
+                if new_findings.next().is_none() || !has_room {
                     return Decision::no_change(answer);
                 }
                 let (inspection, equipment) = (open.no, open.equipment.clone());
@@ -285,6 +291,7 @@ impl Ledger {
         let Some(index) =
             index.filter(|index| DocumentKind::of(&stored[*index]) != DocumentKind::Plan || !has_manifest(case))
         else {
+            // Only cluster version 5 and later record that a plan was cancelled.
             let plan = index.filter(|_| self.reconciles_reports());
             let event =
                 plan.and_then(|index| self.new_findings_event(case, vec![cancelled_plan_finding(&stored[index])]));
@@ -322,12 +329,14 @@ impl Ledger {
         equipment: EquipmentId,
         gate: String,
         empty: bool,
-        latest: Option<Timestamp>,
+        left_no_later_than: Option<Timestamp>,
     ) -> Result<Decision, Refusal> {
         let open = self.open_inspection(&equipment);
-        // Reports come in batches, often hours after the gate has reported the departure, or after the next announcement.
-        let is_for_earlier_visit = open.is_none_or(|case| latest.is_some_and(|at| at < case.announced_at));
+        // Reports come in batches, often hours after the gate has reported the departure, or after the next
+        // announcement.
+        let is_for_earlier_visit = open.is_none_or(|case| left_no_later_than.is_some_and(|at| at < case.announced_at));
         if let inspection @ Some(_) = self.recent_departure(&equipment).filter(|_| is_for_earlier_visit) {
+            // `free` means that the container was cleared to leave.
             return Decision::no_change(Answer::Exit { inspection, free: true });
         }
         if open.is_none() && empty && !self.has_pending_controls(&equipment) {
@@ -344,7 +353,8 @@ impl Ledger {
         self.record_exit(by, equipment, gate)
     }
 
-    /// Returns whether controls are pending for a container that has no open inspection.
+    /// Returns whether a container without an open inspection is on hold, or may still need the checks of a withdrawn
+    /// visit.
     pub(super) fn has_pending_controls(&self, equipment: &EquipmentId) -> bool {
         self.hold_on(equipment).is_some() || self.was_withdrawn(equipment) || self.is_under_agency_hold(equipment)
     }
@@ -372,14 +382,14 @@ impl Ledger {
     }
 }
 
-/// Returns the finding for a plan cancelled after the manifest arrived. A cancelled plan alone does not keep a visit
-/// open.
+/// Returns the finding for a plan cancelled after the manifest arrived. The finding marks the plan, so that the visit
+/// can be withdrawn once all its other documents are cancelled too.
 fn cancelled_plan_finding(plan: &PackedManifest) -> Finding {
     let detail = format!("plan {} was cancelled", document_reference(plan).unwrap_or_default());
     Finding::new(FindingCode::ElementUnused, "plan", detail)
 }
 
-/// Returns the voyage tag of a cargo manifest.
+/// Returns the short hash of the voyage from a cargo manifest's reference.
 fn voyage_tag(manifest: &PackedManifest) -> Option<&str> {
     let reference = document_reference(manifest).filter(|_| DocumentKind::of(manifest) == DocumentKind::CargoManifest);
     MessageReference::parse(reference?)?.voyage()
@@ -400,8 +410,8 @@ pub(super) fn is_for_another_voyage(open: &Inspection, manifest: &PackedManifest
 fn same_voyage(left: &PackedManifest, right: &PackedManifest) -> Option<bool> {
     let same_tag = voyage_tag(left)? == voyage_tag(right)?;
     let formats = [left, right].map(|manifest| manifest.document.as_ref().map(|document| &document.format));
-    let mixed = formats[0] != formats[1] && (left.has_manifest_format() || right.has_manifest_format());
-    Some(same_tag || (mixed && left.routing.same_call(&right.routing) == Some(true)))
+    let formats_differ = formats[0] != formats[1] && (left.has_manifest_format() || right.has_manifest_format());
+    Some(same_tag || (formats_differ && left.routing.same_call(&right.routing) == Some(true)))
 }
 
 /// Detects a container rolled to another voyage, and returns the index of the old voyage's manifest with the same
@@ -409,10 +419,10 @@ fn same_voyage(left: &PackedManifest, right: &PackedManifest) -> Option<bool> {
 pub(super) fn rolled_manifest_index(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
     let unseen = is_changeable(open) && !open.was_physically_present() && open.adjudications.is_empty();
     voyage_tag(manifest).filter(|_| unseen || manifest.routing.is_outbound())?;
-    let is_same = |known: &PackedManifest| {
+    let is_old_booking = |known: &PackedManifest| {
         same_voyage(known, manifest) == Some(false) && is_same_leg(known, manifest) && known.same_cargo(manifest)
     };
-    open.individual_declarations().iter().position(is_same)
+    open.individual_declarations().iter().position(is_old_booking)
 }
 
 /// Distinguishes the inbound and outbound legs of a transhipment, which have different voyages.
@@ -441,7 +451,8 @@ fn unused_description_finding(open: &Inspection, new: &PackedManifest) -> Option
     unused.then(|| Finding::new(FindingCode::ElementUnused, "plan.description", detail))
 }
 
-/// Returns whether `new` declares a container full that was so far empty, and so needed no manifest.
+/// Returns whether `new` declares the container full although earlier documents declared it empty. An empty container
+/// needs no manifest.
 fn changes_empty_to_full(open: &Inspection, new: &PackedManifest) -> bool {
     open.manifest.empty && new.routing.full && !new.empty
 }
@@ -478,13 +489,13 @@ pub(super) fn is_revision_of(known: &PackedManifest, manifest: &PackedManifest) 
 /// Returns the index of the declaration with the same kind and reference.
 pub(super) fn earlier_version_index(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
     let kind = DocumentKind::of(manifest);
-    let same = |known: &PackedManifest| match (document_reference(known), document_reference(manifest)) {
+    let has_same_reference = |known: &PackedManifest| match (document_reference(known), document_reference(manifest)) {
         _ if kind == DocumentKind::CargoManifest => is_revision_of(known, manifest),
         (Some(known), Some(wanted)) if kind == DocumentKind::Declaration => references_match(known, wanted, true),
         (known, wanted) => known == wanted,
     };
     let mut known = open.individual_declarations().iter();
-    known.position(|known| DocumentKind::of(known) == kind && same(known))
+    known.position(|known| DocumentKind::of(known) == kind && has_same_reference(known))
 }
 
 /// Returns whether two documents have the same content and reference, even if their raw bytes differ.

@@ -1,4 +1,7 @@
 //! Updates and resets the cluster's drift charts.
+//!
+//! A drift chart is a statistical control chart. It raises an alarm when a device or the traffic deviates from the
+//! baseline in the active policy.
 
 use std::collections::BTreeSet;
 
@@ -40,18 +43,18 @@ impl Ledger {
         let (Some(policy), Some(baseline), Some(case)) = (policy, baseline, self.cases.get(no)) else {
             return Vec::new();
         };
-        // The baselines describe the active policy, so use its verdict even if a canary decided the case.
-        let assessed = case.rollout.assessment.is_some();
-        let active_result = assessed.then(|| (case.evidence_set(), self.compute_verdict(case, policy)));
+        // The baselines describe the active policy, so use its verdict even if a canary policy decided the case.
+        let was_assessed_by_canary = case.rollout.assessment.is_some();
+        let active_result = was_assessed_by_canary.then(|| (case.evidence_set(), self.compute_verdict(case, policy)));
         let (evidence, verdict) = active_result.as_ref().map_or((evidence, verdict), |active_result| {
             (&active_result.0[..], &active_result.1)
         });
-        // The charted hold rate covers only holds caused by evidence, so ignore holds that are due only to the random
-        // draw.
-        let evidence_only =
+        // The charted hold rate counts only the containers that were held because of evidence. Remove other reasons
+        // from the verdict, such as a check that is due to random sampling.
+        let may_have_controls =
             case.targeting.selection.is_some() || case.targeting.hold.is_some() || !case.image_reviews.is_empty();
-        let evidence_only = evidence_only.then(|| verdict.without_outstanding_controls());
-        let verdict = evidence_only.as_ref().unwrap_or(verdict);
+        let evidence_verdict = may_have_controls.then(|| verdict.without_outstanding_controls());
+        let verdict = evidence_verdict.as_ref().unwrap_or(verdict);
         let scan_lane = case
             .contributing_scans()
             .last()

@@ -1,5 +1,7 @@
 //! Drill commands and their preconditions: no open alarms, a quorum that survives losing a node, and a second person's
 //! approval if the port requires it.
+//!
+//! A drill injects faults into the running cluster for a limited time, to rehearse the response.
 
 use super::validation::check_reason;
 use super::{Decision, Ledger};
@@ -26,17 +28,19 @@ impl Ledger {
 
     /// Returns the reason why a drill cannot start now, or `None` if it can.
     pub fn drill_blocker(&self, now: Timestamp) -> Option<String> {
+        // `PortsPractise` is the feature gate for drills.
         if !self.is_rule_active(Rule::PortsPractise) {
             return Some("drills need cluster version 2 (`cluster upgrade`)".to_owned());
         }
         if let Some(drill) = self.drill(now) {
             return Some(format!("{:?} is under way, led by {}", drill.name, drill.by));
         }
+        // `returned_at` is the time at which the alarm's condition returned to normal.
         let is_open =
             |alarm: &Alarm| alarm.returned_at.is_none() && alarm.acknowledged.is_none() && !alarm.is_shelved(now);
-        // These alarms do not block a drill. Security alarms do not reduce fault tolerance, and a drill that forges
-        // detector readings raises one itself. Radiation, late, image review and overdue alarms concern cargo, and
-        // webhook alarms concern another system.
+        // The alarms listed below do not block a drill. Security alarms do not reduce fault tolerance, and a drill that
+        // forges detector readings raises one itself. Alarms about radiation, late information, image reviews and
+        // overdue containers concern the cargo rather than the cluster. Webhook alarms concern another system.
         let mut blocking = self.alarms.iter().filter(|(key, _)| {
             !matches!(
                 key,
@@ -74,7 +78,7 @@ impl Ledger {
         })
     }
 
-    /// Returns a person other than `leader` who has approved this plan, if any.
+    /// Returns a person other than the drill's `leader` who has approved this plan, if any.
     ///
     /// # Errors
     /// Fails if the port requires a second person's approval and there is none.
@@ -137,6 +141,7 @@ impl Ledger {
         }
     }
 
+    /// Logs a probe write, which shows that the cluster still accepts writes during the drill.
     pub(super) fn mark_drill(&self, mark: u64) -> Result<Decision, Refusal> {
         match self.drill(self.now) {
             None => Err(Refusal::new(RefusalReason::DrillNotNow, "", "no drill is under way")),
@@ -302,13 +307,13 @@ mod tests {
         let mut ledger = cluster(3);
         let now = ledger.now();
         submit(&mut ledger, now.0, begin()).unwrap();
-        let late = ExternalBody::EndDrill {
+        let end_first_drill = ExternalBody::EndDrill {
             drill: ledger.drill(now).map(|drill| drill.entry),
             verdict: DrillVerdict::Aborted,
             reason: "stopped".to_owned(),
         };
         submit(&mut ledger, now.0 + 60_000, begin()).unwrap();
-        submit(&mut ledger, now.0 + 60_000, late).unwrap();
+        submit(&mut ledger, now.0 + 60_000, end_first_drill).unwrap();
         assert!(ledger.drill(ledger.now()).is_some());
     }
 

@@ -1,7 +1,9 @@
 //! Applies events to the state. This cannot fail: the event was validated when it was decided.
 //!
-//! Each area of the event table has its own function, in a submodule or next to the state that it changes. Those functions end their
-//! match with `events_outside!` and never with a wildcard, so that an unhandled event is a compile error.
+//! Events are grouped into areas, such as `Lane` or `Policy`. The pattern `events_in!` matches an area's events, and
+//! `events_outside!` matches all others. Each area has its own function, in a submodule or next to the state that it
+//! changes. Those functions end their match with `events_outside!` and never with a wildcard, so that an unhandled
+//! event is a compile error.
 
 mod access;
 mod alarm;
@@ -24,7 +26,8 @@ use crate::screening::gate::Blocker;
 use crate::screening::inspection::{Inspection, Stage};
 
 impl Ledger {
-    /// Applies an event, and returns the drift alarms that it raises. The caller logs each of those as an event of its own.
+    /// Applies an event, and returns the drift alarms that it raises. The caller logs each of those as an event of its
+    /// own.
     pub(super) fn evolve(&mut self, entry: EntryNo, leaf: Leaf) -> Vec<DriftAlarm> {
         let Leaf {
             number,
@@ -33,6 +36,7 @@ impl Ledger {
             event,
         } = leaf;
         let position = LogPosition { entry, number, at };
+        // Candidates are the containers that a scan without a valid container number may show.
         let candidate_check = super::scans::CandidateCheck::for_event(&event);
         let may_add_recovery_checks = matches!(
             event,
@@ -86,12 +90,12 @@ impl Ledger {
 
     /// Applies an event to an open inspection.
     pub(super) fn apply_to_inspection(&mut self, position: LogPosition, no: InspectionNo, by: &Actor, event: Event) {
-        let measured = matches!(
+        let is_sensor_result = matches!(
             event,
             Event::Concluded { .. } | Event::Observed { .. } | Event::EvidenceAfterConclusion { .. }
         );
-        let ruled = matches!(event, Event::Adjudicated { .. } | Event::Ruled { .. });
-        let emergency =
+        let is_ruling = matches!(event, Event::Adjudicated { .. } | Event::Ruled { .. });
+        let is_emergency_ruling =
             matches!(event, Event::Ruled { first: None, .. }) && self.is_rule_active(Rule::ReleasesAreGated);
         self.record_clearance_change(position, no, &event);
         self.raise_if_late(position, no, &event);
@@ -100,27 +104,29 @@ impl Ledger {
         self.track_exit(no, &event);
         let may_void_permit = self.track_permit(no, &event);
         let may_add_bills = matches!(event, Event::Amended { .. } | Event::Moved { .. });
-        let (mut find, mut revoked, mut permit_superseded, reconciles) = (None, None, false, self.reconciles_reports());
+        let (mut case_with_find, mut hold_to_deliver, mut permit_superseded) = (None, None, false);
+        let blockers_cancel_permits = self.reconciles_reports();
         let is_hold = matches!(event, Event::HoldPlaced { .. } | Event::StopApplied { .. });
         self.cases.update(no, |case| {
             let is_cleared = |case: &Inspection| matches!(case.stage, Stage::Released | Stage::Observed);
             let (had_find, was_cleared) = (case.has_find(), is_cleared(case));
             let previous_blockers =
-                (reconciles && case.visit.permit.is_some()).then(|| Vec::from_iter(case.blocker_counts()));
+                (blockers_cancel_permits && case.visit.permit.is_some()).then(|| Vec::from_iter(case.blocker_counts()));
             case.apply_event_at(position, by, event);
-            find = ((!had_find || may_add_bills) && case.has_find()).then(|| (case.clone(), !had_find));
+            case_with_find = ((!had_find || may_add_bills) && case.has_find()).then(|| (case.clone(), !had_find));
             let is_routine = |blocker: Blocker| {
                 blocker.is_workflow_step() || matches!(blocker, Blocker::ImageReview | Blocker::Rescan)
             };
+            // A new reason to stop the container cancels its permit to move to another terminal.
             permit_superseded = previous_blockers.is_some_and(|previous_blockers| {
                 case.blocker_counts()
                     .any(|blocker_count| !is_routine(blocker_count.0) && !previous_blockers.contains(&blocker_count))
             });
             if (was_cleared || is_hold) && !is_cleared(case) && !case.is_exercise() {
-                revoked = Some((case.terminal.clone(), case.equipment.clone()));
+                hold_to_deliver = Some((case.terminal.clone(), case.equipment.clone()));
             }
         });
-        if let Some((terminal, equipment)) = revoked {
+        if let Some((terminal, equipment)) = hold_to_deliver {
             self.expect_delivery(position, &terminal, equipment);
         }
         if permit_superseded {
@@ -129,17 +135,17 @@ impl Ledger {
         if may_void_permit {
             self.cancel_permit_if_voided(no);
         }
-        if ruled {
+        if is_ruling {
             self.record_accepted_blockers(no);
         }
-        if let Some((case, is_new)) = find {
+        if let Some((case, is_new)) = case_with_find {
             self.register_find(position, &case, is_new);
         }
-        if measured {
+        if is_sensor_result {
             self.raise_radiation_alarm(position, no);
-        } else if emergency {
+        } else if is_emergency_ruling {
             self.require_radiation_alarm_acknowledgement(no, by);
-        } else if ruled {
+        } else if is_ruling {
             self.resolve_radiation_alarm(no);
         }
     }

@@ -1,5 +1,6 @@
-//! Previews the effect of a gate-out. A list of container numbers has no timestamps, so a person must distinguish
-//! duplicate reports from new exits.
+//! Previews the effect of reporting that a container has left through a gate. Exits can be reported as a plain list of
+//! container numbers. Such a list has no timestamps, so a person uses the preview to distinguish duplicate reports from
+//! new exits.
 
 use super::Ledger;
 use super::exits::is_exit_allowed;
@@ -27,7 +28,7 @@ impl Ledger {
         let has_ended_visit = self
             .ended_visits(equipment)
             .any(|visit| visit.terminal.as_ref().is_none_or(is_visible));
-        // An alarm is the only record of an exit without a visit.
+        // If a container left while it had no open visit, its exit alarm is the only record of that exit.
         let has_alarm = self.alarms.get(&AlarmKey::Exit(equipment.clone())).is_some();
         ExitPreview {
             inspection: open.map(|case| case.no),

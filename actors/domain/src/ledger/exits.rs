@@ -1,4 +1,7 @@
 //! Container exits: authorised departures, unreleased exits and duplicate reports.
+//!
+//! In an `Answer::Exit`, `free` means that the container was cleared to leave. Each `Rule` is a feature gate that a
+//! cluster version enables.
 
 use std::sync::Arc;
 
@@ -78,14 +81,15 @@ impl Departures {
 }
 
 /// Returns whether a container may leave. A seized container leaves with customs, which frees its number for another
-/// visit. A finished exercise may always end, because it has no physical container. An observed container is released
-/// by the port's other process.
+/// visit. A finished exercise (a simulated inspection) may always end, because it has no physical container. A
+/// container that was scanned on an observe-only lane is released by the port's existing process, outside Portcullis.
 pub(super) fn is_exit_allowed(ledger: &Ledger, case: &Inspection) -> bool {
     is_cleared(ledger, case) && (!ledger.is_frozen() || case.is_exercise() || ledger.left_before_restore(case))
 }
 
-/// Like `is_exit_allowed`, but ignores the freeze.
+/// Like `is_exit_allowed`, but ignores the freeze on releases that follows a restore from backup.
 pub(super) fn is_cleared(ledger: &Ledger, case: &Inspection) -> bool {
+    // `mutant!(name, bug, normal)` evaluates to `normal`. Only mutation tests run the deliberate `bug`.
     mutant!(
         LeavesUnreleased,
         true,
@@ -122,8 +126,8 @@ impl Ledger {
         case.adjudications.last().map(|ruling| ruling.by.clone())
     }
 
-    /// Authorizes the removal of a seized container. Requires a second officer, or one officer could seize any held
-    /// container and then let it leave.
+    /// Authorizes the removal of a seized container. Requires a second officer, because otherwise one officer could
+    /// seize any held container and then let it leave.
     pub(super) fn authorize_removal(
         &self,
         by: &Principal,
@@ -152,6 +156,7 @@ impl Ledger {
         if let Some(seizing_officer) = seizing_officer {
             self.check_two_people(seizing_officer, by)?;
         }
+        // A shared origin is a person or account that could have logged in under both names.
         if let Some(origin) = seizing_officer.and_then(|seizing_officer| self.shared_origin(seizing_officer, by)) {
             let detail =
                 format!("{origin} stands behind the seizure of {no}; another officer has to authorize its removal");
@@ -238,10 +243,11 @@ impl Ledger {
         Ok(Decision { event, response })
     }
 
-    /// Raises an alarm if a restowed container must not leave: a restow does not end the visit, but the container is on
-    /// board and will sail. The response does not reveal the alarm.
+    /// Handles a report that a container was restowed, which means put back on board its vessel. A restow does not end
+    /// the visit, but the container will sail, so this raises an alarm if it must not leave. The response does not
+    /// reveal the alarm.
     pub(super) fn record_restow(&self, by: &Principal, equipment: EquipmentId) -> Result<Decision, Refusal> {
-        let state = match self.open_inspection(&equipment).filter(|case| !case.is_exercise()) {
+        let blocked_reason = match self.open_inspection(&equipment).filter(|case| !case.is_exercise()) {
             Some(case) if is_exit_allowed(self, case) && !self.awaits_removal_order(case) => None,
             Some(case) if case.stage == Stage::UnderReview && self.release_blockers(case) == [Blocker::OtherPort] => {
                 None
@@ -251,7 +257,7 @@ impl Ledger {
                 .then(|| "it must not leave".to_owned()),
         };
         let detail =
-            state.map(|state| format!("{by} reported {equipment} as restowed or remaining on board, but {state}"));
+            blocked_reason.map(|reason| format!("{by} reported {equipment} as restowed or remaining on board, but {reason}"));
         let alarm = AlarmKey::Exit(equipment);
         match detail.filter(|detail| self.is_new_cause(&alarm, detail)) {
             Some(detail) => Decision::event(Event::AlarmRaised { alarm, detail }),
@@ -289,8 +295,8 @@ impl Ledger {
         if let Some(case) = case.filter(|case| self.is_limited_to_other_terminals(by, case)) {
             return self.record_exit_from_other_terminal(by, case, &gate);
         }
-        if let Some(moving) = case.filter(|_| by_land).and_then(|case| self.start_move(case, &gate)) {
-            return Ok(moving);
+        if let Some(permitted_move) = case.filter(|_| by_land).and_then(|case| self.start_move(case, &gate)) {
+            return Ok(permitted_move);
         }
         let inspection = case.map(|case| case.no);
         match (
@@ -307,9 +313,9 @@ impl Ledger {
                     Answer::Exit { inspection, free: true },
                 )
             }
-            (None, left @ Some(_)) if !(self.reconciles_reports() && self.has_pending_controls(&equipment)) => {
+            (None, departed @ Some(_)) if !(self.reconciles_reports() && self.has_pending_controls(&equipment)) => {
                 Decision::no_change(Answer::Exit {
-                    inspection: left,
+                    inspection: departed,
                     free: true,
                 })
             }
@@ -323,8 +329,8 @@ impl Ledger {
                     true => self.is_outside_port(case.no),
                     false => case.left_unreleased(),
                 };
-                // An existing alarm is not enough: it may concern another visit or another terminal's report, and the
-                // release gate needs the finding.
+                // Record the exit in the inspection even if an exit alarm exists. That alarm may concern another visit
+                // or another terminal's report, and only the inspection's own finding blocks its release.
                 let needs_recording =
                     self.is_rule_active(Rule::ReleasesAreGated) && case.is_some_and(|case| !is_recorded(case));
                 let cause = if case.is_some() {

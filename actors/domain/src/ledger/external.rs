@@ -39,14 +39,14 @@ impl Ledger {
                 inspection,
                 ruling,
                 reason,
-                facts,
+                facts: seen_facts_version,
                 alone: emergency,
                 salt,
             } => {
                 let request = RulingRequest {
                     ruling,
                     reason,
-                    seen_facts_version: facts,
+                    seen_facts_version,
                     emergency,
                     salt: Some(salt),
                 };
@@ -119,22 +119,22 @@ impl Ledger {
             ExternalBody::ActivatePolicy { policy } => self.activate_policy(policy),
             ExternalBody::AdoptPolicy { policy, reason } => self.adopt_policy(principal, policy, reason),
             ExternalBody::AddNode {
-                wanted,
-                above,
+                wanted: requested_id,
+                above: highest_known_id,
                 incarnation,
                 address,
             } => self.enrol(
-                self.node_id_for(wanted, above, incarnation, &address)?,
+                self.node_id_for(requested_id, highest_known_id, incarnation, &address)?,
                 incarnation,
                 &address,
             ),
             ExternalBody::AddStandby {
-                wanted,
-                above,
+                wanted: requested_id,
+                above: highest_known_id,
                 incarnation,
                 address,
             } => self.enrol_standby(
-                self.node_id_for(wanted, above, incarnation, &address)?,
+                self.node_id_for(requested_id, highest_known_id, incarnation, &address)?,
                 incarnation,
                 address,
             ),
@@ -176,11 +176,12 @@ impl Ledger {
         }
     }
 
-    /// Returns the node id bound to a data directory, or picks one if the directory is new.
+    /// Returns the node id bound to the data directory that `incarnation` identifies. A new directory gets the
+    /// `requested` id, or else an unused id greater than `highest_known_id`.
     fn node_id_for(
         &self,
         requested: Option<NodeId>,
-        above: NodeId,
+        highest_known_id: NodeId,
         incarnation: Incarnation,
         address: &str,
     ) -> Result<NodeId, Refusal> {
@@ -199,7 +200,7 @@ impl Ledger {
             return Ok(node);
         }
         let node = match requested {
-            None => self.next_unused_node_id(above),
+            None => self.next_unused_node_id(highest_known_id),
             Some(requested) => match self.roster.get(&requested) {
                 Some(enrolment) if enrolment.removed => return Err(node_removed_refusal(requested)),
                 Some(_) => return Err(node_id_used_refusal(requested)),
@@ -269,21 +270,21 @@ impl Ledger {
             if lane.spec.terminal != spec.terminal {
                 self.check_no_scanners(spec.id, "change the lane's terminal")?;
             }
-            let may_change = self.is_rule_active(Rule::LanesChange) && lane.spec.is_pass_compatible_with(&spec);
-            if lane.is_busy() && !may_change {
+            let may_change_while_busy = self.is_rule_active(Rule::LanesChange) && lane.spec.is_pass_compatible_with(&spec);
+            if lane.is_busy() && !may_change_while_busy {
                 return Err(lane_busy_refusal(spec.id, "define"));
             }
         }
-        for (other, lane) in self.lanes() {
-            let shared = spec
+        for (other_lane, lane) in self.lanes() {
+            let shared_device = spec
                 .devices
                 .iter()
                 .find(|device| lane.spec.device(&device.id).is_some());
-            if let Some(device) = shared.filter(|_| other != spec.id) {
+            if let Some(device) = shared_device.filter(|_| other_lane != spec.id) {
                 return Err(Refusal::new(
                     RefusalReason::InvalidArgument,
                     "lane.devices",
-                    format!("{} belongs to {other}", device.id),
+                    format!("{} belongs to {other_lane}", device.id),
                 ));
             }
         }

@@ -36,8 +36,11 @@ struct Outline {
     /// True if the manifest is definitely within all size limits. Otherwise it needs a full check.
     within_limits: bool,
     has_document: bool,
+    /// Whether the source document's format starts with [`MANIFEST_FORMAT_PREFIX`].
     has_manifest_format: bool,
+    /// Whether a bill of lading is marked as covering several house bills.
     consolidated: bool,
+    /// Whether the container is declared empty.
     empty: bool,
 }
 
@@ -58,15 +61,15 @@ impl Outline {
         let consolidated = routing.consolidated_bills().next().is_some();
         Option::<Document>::skip(&mut cursor)?;
         let start = offset(&cursor);
-        let goods = skip_list::<GoodsItem>(&mut cursor)?;
+        let goods_count = skip_list::<GoodsItem>(&mut cursor)?;
         Option::<u64>::skip(&mut cursor)?;
         Option::<u64>::skip(&mut cursor)?;
         Text::skip(&mut cursor)?;
         let empty = bool::take(&mut cursor)?;
         Text::skip(&mut cursor)?;
-        let seals = skip_list::<Text>(&mut cursor)?;
+        let seal_count = skip_list::<Text>(&mut cursor)?;
         let end = offset(&cursor);
-        let parties = skip_list::<Party>(&mut cursor)?;
+        let party_count = skip_list::<Party>(&mut cursor)?;
         reader.take(total_len - cursor.remaining(), "manifest")?;
         Ok(Self {
             cargo_offsets: (start, end),
@@ -75,9 +78,9 @@ impl Outline {
             consolidated,
             empty,
             within_limits: routing.check().is_ok()
-                && goods <= GOODS_ITEMS_MAX
-                && seals <= SEALS_MAX
-                && parties <= PARTIES_MAX
+                && goods_count <= GOODS_ITEMS_MAX
+                && seal_count <= SEALS_MAX
+                && party_count <= PARTIES_MAX
                 && cursor.max_text_len() <= TEXT_MAX,
         })
     }
@@ -107,7 +110,8 @@ impl PackedManifest {
         }
     }
 
-    /// Returns whether the manifest is valid only because goods descriptions are limited in characters, not bytes.
+    /// Returns whether the manifest is valid and has a goods description of more than [`TEXT_MAX`] bytes. Such a
+    /// description is allowed because its limit is counted in characters.
     pub(crate) fn has_long_description(&self) -> bool {
         !self.packed().outline.within_limits
             && self.check().is_ok()
@@ -218,6 +222,7 @@ impl Deref for PackedManifest {
 
 impl DerefMut for PackedManifest {
     fn deref_mut(&mut self) -> &mut Manifest {
+        // Force decoding before the bytes are discarded.
         let _: &Manifest = self;
         self.packed.take();
         Arc::make_mut(self.decoded.get_mut().expect("decoded by the deref above"))

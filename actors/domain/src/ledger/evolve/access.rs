@@ -18,6 +18,7 @@ impl Ledger {
                 }
             }
             Event::RoleRevoked { grant, .. } => {
+                // Before the grant disappears, record whether any officer logs in without a local account.
                 self.detect_non_local_officers();
                 let revoked: Vec<_> = self
                     .grants
@@ -32,8 +33,8 @@ impl Ledger {
                     self.sessions.end(&grant.name, None);
                 }
             }
-            Event::LoginLinkMade { link, name, ends, .. } => {
-                self.sessions.add_link(link, LoginLink { name, ends }, at);
+            Event::LoginLinkMade { link, name, ends: expires_at, .. } => {
+                self.sessions.add_link(link, LoginLink { name, ends: expires_at }, at);
                 if let Actor::External { principal, .. } = &actor {
                     self.record_link_creator(link, principal);
                 }
@@ -42,15 +43,15 @@ impl Ledger {
                 session,
                 name,
                 link,
-                ends,
+                ends: expires_at,
                 idle_ms,
             } => {
-                self.record_login_origins(&name, link, ends);
+                self.record_login_origins(&name, link, expires_at);
                 let new_session = Session {
                     name,
                     began: at,
                     by: actor,
-                    ends,
+                    ends: expires_at,
                     idle_ms,
                     used: at,
                 };

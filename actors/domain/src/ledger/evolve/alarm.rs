@@ -12,6 +12,7 @@ impl Ledger {
         let LogPosition { entry, at, .. } = position;
         match event {
             Event::DriftAlarmed { alarm } => {
+                // The ledger stores alarms only from cluster version 2.
                 if self.is_rule_active(Rule::AlarmsStand) {
                     let detail = format!("{} {} after {} containers", alarm.chart, alarm.trend, alarm.after);
                     self.raise_or_renew_alarm(AlarmKey::Drift(alarm.chart.clone()), entry, at, detail);
@@ -20,7 +21,8 @@ impl Ledger {
             }
             Event::ChartReset { chart, .. } => {
                 self.drift_charts.reset(&chart);
-                // The reset has a reason, so the alarm needs no acknowledgement.
+                // The operator already gave a reason for the reset, so remove the alarm without a separate
+                // acknowledgement.
                 self.alarms.remove(&AlarmKey::Drift(chart));
             }
             Event::AlarmRaised { alarm, detail } => self.raise_or_renew_alarm(alarm, entry, at, detail),

@@ -50,6 +50,7 @@ impl Ledger {
                     .roster
                     .get(&node)
                     .is_some_and(|member| !member.drained && !member.removed);
+                // The ledger stores alarms only from cluster version 2.
                 if self.is_rule_active(Rule::AlarmsStand) && is_unexpected {
                     let detail = format!("{node} does not answer and was not drained");
                     self.raise_or_renew_alarm(AlarmKey::Node(node), entry, at, detail);
@@ -72,6 +73,7 @@ impl Ledger {
                 self.placements.insert(key, placement);
             }
             Event::VersionActivated { version } => {
+                // Some features need initial state for the open inspections when a new version enables them.
                 let was_reconciling = self.reconciles_reports();
                 let was_tracking_releases = self.is_rule_active(Rule::ReleasesCoverOneLoad);
                 self.version = version;
@@ -108,7 +110,7 @@ impl Ledger {
             } => {
                 let enrolment = self.roster.entry(node).or_default();
                 (enrolment.incarnation, enrolment.address) = (Some(incarnation), address);
-                // A drained node would raise no alarm when it goes down.
+                // A standby must raise an alarm when it goes down, and drained nodes raise none.
                 enrolment.drained = false;
                 self.standbys.insert(node, entry);
             }

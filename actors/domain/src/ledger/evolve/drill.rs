@@ -9,7 +9,7 @@ impl Ledger {
     pub(super) fn evolve_drill(&mut self, position: LogPosition, actor: Actor, event: Event) {
         let LogPosition { entry, at, .. } = position;
         match event {
-            Event::DrillBegan { name, plan, ends, .. } => {
+            Event::DrillBegan { name, plan, ends: expires_at, .. } => {
                 if let Actor::External { principal, .. } = actor {
                     self.drills.begin(Drill {
                         name,
@@ -17,17 +17,18 @@ impl Ledger {
                         by: principal,
                         entry,
                         at,
-                        ends,
+                        ends: expires_at,
                     });
                 }
             }
             Event::DrillEnded { .. } => self.drills.begun = None,
-            Event::DrillApproved { name, plan, ends } => {
+            Event::DrillApproved { name, plan, ends: expires_at } => {
                 if let Actor::External { principal: by, .. } = actor {
-                    self.drills.approve(Approval { name, plan, by, ends }, at);
+                    self.drills.approve(Approval { name, plan, by, ends: expires_at }, at);
                 }
             }
             Event::DrillRulesSet { second_person, .. } => self.drills.second_person = second_person,
+            // A mark is a probe write that only tests whether the cluster accepts writes.
             Event::DrillMarked { .. } => {}
             events_outside!(Drill) => {}
         }

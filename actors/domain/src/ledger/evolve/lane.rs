@@ -16,7 +16,8 @@ impl Ledger {
                 let id = spec.id;
                 let previous = self.lanes.remove(&id);
                 if let Some(previous) = previous.as_ref().filter(|_| self.is_rule_active(Rule::LanesChange)) {
-                    // A changed device, such as one with a new key, restarts its sequence numbers.
+                    // A changed device, such as one with a new key, restarts its sequence numbers. Forget its mark,
+                    // which is the position of the last reading used.
                     for device in previous
                         .spec
                         .devices
@@ -61,7 +62,7 @@ impl Ledger {
                         self.device_marks.remove(&device.id);
                     }
                 }
-                // Retain the placement's epoch, in case a new lane reuses the number.
+                // Retain the placement's epoch, in case a new lane reuses the lane id.
                 if let Some(placement) = self.placements.get_mut(&ActorKey::Lane(lane)) {
                     placement.live = false;
                 }

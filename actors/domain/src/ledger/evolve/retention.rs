@@ -11,6 +11,7 @@ impl Ledger {
                 self.retention = Some((rules, Activation::at(position, actor, reason)));
             }
             Event::CopiesSet { copies, .. } => self.replication_factor = Some(copies),
+            // There is one cursor per `fate`, which is a container's final outcome, such as released or seized.
             Event::ReadingsDeleted { fate, until, .. } => {
                 self.deletion_cursors.insert(fate, until);
             }

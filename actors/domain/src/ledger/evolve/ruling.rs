@@ -31,6 +31,8 @@ impl Ledger {
                 ref reason,
                 ref first,
             } => {
+                // `first` is the first of two officers' rulings. It is `None` if one officer decided alone in an
+                // emergency.
                 match (first, &actor) {
                     (None, Actor::External { principal, .. }) => {
                         let overridden = self.format_overridden_blockers(inspection, ruling);

@@ -1,4 +1,5 @@
-//! Applies events about call-ups, passes, evidence and conclusions.
+//! Applies events about scanning: a container's assignment to a lane, its pass through the lane, the evidence and the
+//! conclusion.
 
 use crate::ledger::{DeviceMark, Ledger};
 use crate::log::event::{Actor, Event, events_outside};
@@ -9,7 +10,7 @@ use crate::sensing::evidence::Evidence;
 impl Ledger {
     /// Returns the drift alarms that a conclusion raises.
     pub(super) fn evolve_scan(&mut self, position: LogPosition, actor: Actor, event: Event) -> Vec<DriftAlarm> {
-        let mut raised = Vec::new();
+        let mut drift_alarms = Vec::new();
         match event {
             Event::Profiled { inspection, .. } | Event::Enqueued { inspection } => {
                 self.apply_to_inspection(position, inspection, &actor, event)
@@ -44,6 +45,7 @@ impl Ledger {
                 self.leave_lane(position, inspection);
                 self.apply_to_inspection(position, inspection, &actor, event);
             }
+            // The container leaves the lane to wait for a rescan.
             Event::SecondLookGranted { inspection, .. } => {
                 self.leave_lane(position, inspection);
                 self.apply_to_inspection(position, inspection, &actor, event);
@@ -60,8 +62,9 @@ impl Ledger {
                 ref verdict,
                 ..
             } => {
+                // Count the container if a canary policy should have assessed it but did not.
                 self.count_if_unassessed(inspection);
-                raised = self.update_drift_charts(position, inspection, evidence, verdict);
+                drift_alarms = self.update_drift_charts(position, inspection, evidence, verdict);
                 let case = self.cases.get(inspection).filter(|case| !case.is_before_pass());
                 let lane = case.and_then(|case| case.stage.lane());
                 self.leave_lane(position, inspection);
@@ -70,9 +73,10 @@ impl Ledger {
             }
             events_outside!(Scan) => {}
         }
-        raised
+        drift_alarms
     }
 
+    /// Records the last reading used from each device, so that replayed readings can be refused.
     pub(in crate::ledger) fn advance_device_marks(&mut self, evidence: &[Evidence]) {
         for range in evidence.iter().filter_map(|item| item.readings.as_ref()) {
             let mark = DeviceMark {

@@ -1,4 +1,6 @@
 //! Applies events about the announcement and departure of containers.
+//!
+//! Each `Rule` is a feature gate that a cluster version enables.
 
 use crate::base::finding::FindingCode;
 use crate::base::id::InspectionNo;
@@ -46,17 +48,17 @@ impl Ledger {
             | Event::Amended { inspection, .. } => {
                 if let Event::Amended {
                     declaration: None,
-                    replaces: Some(position),
+                    replaces: Some(declaration_index),
                     ..
                 } = event
                 {
-                    self.archive_documents(inspection, EndReason::Retracted, Some(position));
+                    self.archive_documents(inspection, EndReason::Retracted, Some(declaration_index));
                 }
                 self.apply_to_inspection(log_position, inspection, &actor, event);
                 self.recheck_agency_holds(inspection);
             }
             Event::Departed { inspection, equipment } => {
-                let is_real = self.cases.get(inspection).is_some_and(|case| !case.is_exercise());
+                let is_real_container = self.cases.get(inspection).is_some_and(|case| !case.is_exercise());
                 let seizing_officer = self.seizing_officer(inspection);
                 if let Some(detail) = self
                     .cases
@@ -65,13 +67,14 @@ impl Ledger {
                 {
                     self.raise_or_renew_alarm(AlarmKey::Late(equipment.clone()), entry, at, detail);
                 }
-                if is_real {
+                if is_real_container {
                     self.end_holds(&equipment);
                     self.raise_frozen_exit_alarm(log_position, &equipment);
                 }
                 self.archive_documents(inspection, EndReason::Left, None);
-                self.close_inspection(inspection, is_real);
-                if self.is_rule_active(Rule::AlarmsStand) && is_real {
+                self.close_inspection(inspection, is_real_container);
+                // The ledger stores alarms and recent departures only from cluster version 2.
+                if self.is_rule_active(Rule::AlarmsStand) && is_real_container {
                     let key = AlarmKey::Exit(equipment.clone());
                     match seizing_officer {
                         Some(seizing_officer) => {

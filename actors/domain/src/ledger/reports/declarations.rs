@@ -1,5 +1,8 @@
 //! Decides which plans, manifests, declarations and arrivals are stored as a visit's declarations. The rest are stored
 //! as reports.
+//!
+//! The declarations together form the container's manifest. Reports are only kept alongside them and compared with
+//! them. A *plan* is a stowage plan, a discharge or loading list, or an arrival report.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +18,7 @@ use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, FINDINGS_MAX};
 use crate::freight::routing::{ArrivalMode, Bill, BillNo, Direction};
-use crate::ledger::announcements::{AnnouncementChange, differing_fields, document_reference, other_source_finding};
+use crate::ledger::announcements::{AnnouncementChange, ignored_field_changes, document_reference, other_source_finding};
 use crate::ledger::documents::{
     ManifestSlot, earlier_version_index, is_copy, is_for_another_voyage, is_from_message, is_revision_of,
     omits_dangerous_goods, rolled_manifest_index, with_amended_response,
@@ -47,14 +50,14 @@ impl Ledger {
         }
         let equipment = announcement.equipment.clone();
         let mut report = Report::from_announcement(announcement);
-        let ended = self.ended_visit_of(&equipment, &report);
-        if let Some(visit) = ended.filter(|_| revision.is_some() || self.is_for_ended_visit(announcement)) {
+        let ended_visit = self.ended_visit_of(&equipment, &report);
+        if let Some(visit) = ended_visit.filter(|_| revision.is_some() || self.is_for_ended_visit(announcement)) {
             let revision = revision.unwrap_or(Revision::Original);
             report.content = report.content.sealed();
             return self.store_late_report(request, &visit, report, revision, &announcement.findings);
         }
-        let before = self.open_inspection(&equipment).cloned();
-        let outcome = match before
+        let case_before = self.open_inspection(&equipment).cloned();
+        let outcome = match case_before
             .as_ref()
             .filter(|open| self.is_unrelated_arrival(open, announcement))
         {
@@ -76,16 +79,16 @@ impl Ledger {
         let Outcome::Applied(applied) = &outcome else {
             return outcome;
         };
-        let events = match (applied.answer.announced(), before) {
+        let events = match (applied.answer.announced(), case_before) {
             (None, _) => {
                 report.content = report.content.sealed();
                 vec![reported_event(None, &equipment, report)]
             }
-            (Some((no, true)), Some(before)) => {
+            (Some((no, true)), Some(case_before)) => {
                 report.content = report.content.sealed();
-                let after = self.cases.get(no);
-                after
-                    .map(|after| self.unstored_document_events(&before, after, report))
+                let case_after = self.cases.get(no);
+                case_after
+                    .map(|case_after| self.unstored_document_events(&case_before, case_after, report))
                     .unwrap_or_default()
             }
             _ => Vec::new(),
@@ -94,9 +97,9 @@ impl Ledger {
         outcome
     }
 
-    /// Returns whether an arrival must not change an open visit's terminal or declarations. This applies if it predates
-    /// the last transfer, or if it is an empty return that either predates this visit or is reported before the visit's
-    /// exit.
+    /// Returns whether an arrival must not change an open visit's terminal or declarations. This applies if the arrival
+    /// predates the container's last transfer between terminals. It also applies to the return of the empty container,
+    /// if that return predates this visit or its report overtook the report of the visit's exit.
     pub(in crate::ledger) fn is_unrelated_arrival(&self, open: &Inspection, announcement: &Announcement) -> bool {
         let (report, terminal) = (Report::from_announcement(announcement), &announcement.terminal);
         let is_before_exit_report = || {
@@ -105,14 +108,14 @@ impl Ledger {
                 && !self.is_permitted_destination(open, terminal)
                 && self.match_announcement_to_visit(open, announcement) != VisitMatch::Later
         };
-        let is_return = || {
+        let is_empty_return = || {
             report.kind == ReportKind::GateIn
                 && self.needs_no_visit(announcement)
                 && (self.predates_visit(open, &report) || is_before_exit_report())
         };
         self.reconciles_reports()
             && !is_exercise(&announcement.findings)
-            && (is_stale_arrival(open, announcement) || is_return())
+            && (is_stale_arrival(open, announcement) || is_empty_return())
     }
 
     /// Returns the events that store a report for a document that did not become a declaration, or for the declaration
@@ -142,8 +145,8 @@ impl Ledger {
         });
         let is_stored = before.individual_declarations() != after.individual_declarations();
         let is_new = !is_stored && has_content(new) && !after.documents().any(|known| is_duplicate(new, known));
-        // For a declaration without routing details, rules see only the visit's route, so a differing route needs a
-        // report.
+        // If a declaration has no routing details, targeting rules see only the visit's route. If the declaration has a
+        // different route, store it as a report too, so that the rules see that route.
         let port = &new.routing.discharge_port;
         let is_route_hidden_from_rules =
             is_stored && !new.has_details() && !port.is_empty() && after.routing().discharge_port != *port;
@@ -164,18 +167,19 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         let (stored, mut new) = (open.individual_declarations(), announcement.manifest.clone().sealed());
         let earlier_index = earlier_version_index(open, &new).filter(|_| !is_plan(&new));
-        let revised = earlier_index.filter(|_| revision != Revision::Original);
-        if let Some(index) = revised {
+        let revised_index = earlier_index.filter(|_| revision != Revision::Original);
+        if let Some(index) = revised_index {
             new = apply_revision(&stored[index], new, revision);
             new.check()
                 .map_err(|error| invalid_field("announcement.manifest", &error))?;
         }
-        let rolled = rolled_manifest_index(open, &new);
-        let slot = match rolled.or(revised) {
+        let rebooked_index = rolled_manifest_index(open, &new);
+        let slot = match rebooked_index.or(revised_index) {
             index @ Some(_) => Some(ManifestSlot::At(index)),
             None => self.manifest_slot(open, &new),
         };
         let is_reannouncement = slot.is_none();
+        // `Some(Some(i))` replaces declaration `i`, `Some(None)` appends a declaration, and `None` stores none.
         let index = match slot {
             Some(ManifestSlot::At(Some(index)))
                 if is_copy(&stored[index], &new) || is_less_detailed(&new, &stored[index]) =>
@@ -190,13 +194,13 @@ impl Ledger {
             }
             Some(ManifestSlot::Ignored) | None => None,
         };
-        let mismatch = self.visit_mismatch(open, &announcement).filter(|_| rolled.is_none());
+        let mismatch = self.visit_mismatch(open, &announcement).filter(|_| rebooked_index.is_none());
         let mut findings =
             Vec::from_iter(other_source_finding(open, source).filter(|_| is_reannouncement || index.is_none()));
         findings.extend(self.findings_for_differences(Vec::from_iter(mismatch), false));
         if let Some(index) = index {
             let change = AnnouncementChange {
-                unchanged: differing_fields(open, &announcement, false),
+                unchanged: ignored_field_changes(open, &announcement, false),
                 amendment: Amendment::default(),
                 declaration: Some(new),
                 replaces: index.and_then(|index| u32::try_from(index).ok()),
@@ -233,7 +237,7 @@ impl Ledger {
                 _ => open.stage,
             },
             findings,
-            unchanged: differing_fields(open, &announcement, is_reannouncement && !is_known),
+            unchanged: ignored_field_changes(open, &announcement, is_reannouncement && !is_known),
         };
         Ok(Decision { event, response })
     }
@@ -252,14 +256,14 @@ impl Ledger {
             .routing
             .arrived
             .filter(|_| !self.is_permitted_destination(open, terminal))?;
-        let is_late = open
+        let is_from_previous_terminal = open
             .visit
             .transferred
             .as_ref()
             .is_some_and(|(_, origin)| origin == terminal);
         let import_became_export =
             (open.routing().direction, new.routing.direction) == (Some(Direction::Import), Some(Direction::Export));
-        let detail = if *terminal != open.terminal && open.was_physically_present() && !is_late {
+        let detail = if *terminal != open.terminal && open.was_physically_present() && !is_from_previous_terminal {
             format!("it arrived at {terminal} without a permit")
         } else if import_became_export && mode == ArrivalMode::GateIn && !new.empty && !open.left_unreleased() {
             "it is announced as an import, and came in by land as an export".to_owned()
@@ -282,7 +286,8 @@ impl Ledger {
             .find(|(_, item)| is_from_message(item, message_reference));
         let cancelled = BTreeSet::from_iter(bills);
         let is_cancelled = |bill: &Bill| bills.iter().any(|item| item.is_compatible_with(&bill.number));
-        // A master bill covers its house bills.
+        // Cancelling a master bill also cancels its house bills. If all master bills are cancelled, the whole message
+        // is.
         let found = found.filter(|(_, old)| {
             let mut masters = old.routing.bills.iter().filter(|bill| !bill.house).peekable();
             masters.peek().is_none() || !masters.all(is_cancelled)
@@ -344,9 +349,9 @@ pub(super) fn apply_revision(old: &PackedManifest, new: PackedManifest, revision
 
 /// Returns whether `new` is a plan that would only lose information by replacing `earlier`.
 fn is_less_detailed(new: &PackedManifest, earlier: &PackedManifest) -> bool {
-    let omits = omits_dangerous_goods(new, earlier) && !is_revision_of(earlier, new);
+    let loses_dangerous_goods = omits_dangerous_goods(new, earlier) && !is_revision_of(earlier, new);
     let only_confirms_arrival = new.routing.arrived.is_some() && !corrects_plan(new, earlier);
-    is_plan(new) && new.empty == earlier.empty && (omits || only_confirms_arrival)
+    is_plan(new) && new.empty == earlier.empty && (loses_dangerous_goods || only_confirms_arrival)
 }
 
 fn has_content(document: &PackedManifest) -> bool {
