@@ -1,10 +1,10 @@
-//! Checks that the two names in a four-eyes approval belong to different people (invariant P15).
+//! Checks that the two names in a four-eyes approval belong to different people.
 //!
 //! The creator of a login link can use it, and one account can be bound to two names in turn. The ledger therefore
 //! records the *origins* of each login: the link creator or account that could have performed it. Two names with a
 //! shared origin count as one person. Their agreement raises the same alarm as a ruling by a single officer, and
-//! neither can close that alarm. Origins outlive a logout. An unconfirmed account also has its sponsors as origins; see
-//! `users/confirmation.rs`.
+//! neither can close that alarm. Origins outlive a logout. An unconfirmed account also has its *sponsors* as origins,
+//! which are the administrators who set it up and so could be using it; see `users/confirmation.rs`.
 
 use imbl::OrdMap;
 
@@ -20,8 +20,8 @@ use crate::log::event::{Actor, Event, Leaf};
 use crate::log::transitions::LogPosition;
 use crate::screening::ruling::{Awaited, PENDING_RULING_TTL_MS};
 
-/// How long origins outlive their session. A ruling from that session can wait for a second officer and then for a
-/// third.
+/// How long origins outlive their session. This covers two waiting periods, because a ruling from that session can wait
+/// for a second officer and then for a third.
 const ORIGIN_RETENTION_MS: u64 = 2 * PENDING_RULING_TTL_MS;
 /// Marks an origin that is an account at the identity provider.
 const PROVIDER_PREFIX: &str = "account ";
@@ -35,7 +35,7 @@ pub(super) struct Origins {
     link_creators: OrdMap<Digest, Vec<String>>,
     /// Expiry time of each (name, origin) pair.
     logins: OrdMap<(String, String), Timestamp>,
-    /// The origins that may not close each alarm.
+    /// For each alarm, the origins that are barred from acknowledging or shelving it.
     involved: OrdMap<AlarmKey, Vec<String>>,
 }
 
@@ -132,8 +132,8 @@ impl Ledger {
 
     /// Refuses to let a person involved in an alarm acknowledge or shelve it.
     pub(super) fn check_uninvolved(&self, alarm: &AlarmKey, by: &Principal) -> Result<(), Refusal> {
-        // Root is exempt because it is the last resort. It invites the first administrator, so it is an origin of most
-        // unconfirmed accounts.
+        // Root may always respond, as a last resort. Root invites the first administrator and so is an origin of most
+        // unconfirmed accounts. Without this exemption, it would count as involved in all their alarms.
         if by.as_str() == ROOT && self.is_rule_active(Rule::AccountsAreLocal) {
             return Ok(());
         }
@@ -173,7 +173,7 @@ impl Ledger {
         }
     }
 
-    pub(super) fn record_login_origins(&mut self, name: &Name, link: Option<Digest>, ends: Timestamp) {
+    pub(super) fn record_login_origins(&mut self, name: &Name, link: Option<Digest>, session_end: Timestamp) {
         let origins = match link {
             Some(link) => self.origins.link_creators.remove(&link),
             None => self
@@ -182,7 +182,7 @@ impl Ledger {
                 .map(|id| vec![format!("{PROVIDER_PREFIX}{:.16}", id.to_string())]),
         };
         if let Some(origins) = origins {
-            self.add_login_origins(name, origins, ends);
+            self.add_login_origins(name, origins, session_end);
         }
     }
 
@@ -193,13 +193,13 @@ impl Ledger {
             .collect();
     }
 
-    /// Records the origins that can act under `name` until `ends`.
-    pub(super) fn add_login_origins(&mut self, name: &Name, origins: Vec<String>, ends: Timestamp) {
+    /// Records the origins that can act under `name` until `access_end`.
+    pub(super) fn add_login_origins(&mut self, name: &Name, origins: Vec<String>, access_end: Timestamp) {
         let logins = std::mem::take(&mut self.origins.logins).into_iter();
-        self.origins.logins = logins.filter(|(_, until)| self.now < *until).collect();
+        self.origins.logins = logins.filter(|(_, expires_at)| self.now < *expires_at).collect();
         for origin in origins {
-            let until = self.origins.logins.entry((name.to_string(), origin)).or_insert(ends);
-            *until = ends.plus_millis(ORIGIN_RETENTION_MS).max(*until);
+            let expires_at = self.origins.logins.entry((name.to_string(), origin)).or_insert(access_end);
+            *expires_at = access_end.plus_millis(ORIGIN_RETENTION_MS).max(*expires_at);
         }
     }
 

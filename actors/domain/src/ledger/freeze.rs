@@ -1,7 +1,9 @@
-//! The release freeze of a restored cluster (invariant P23).
+//! The freeze on releases after a restore from backup. Holds placed after the backup may be lost, so no container may
+//! leave until two officers confirm the recovery.
 //!
-//! Decisions continue during the freeze, so none has to be repeated afterwards. The freeze is an additional blocker in
-//! the release gate. Clients see a cleared container as under review, because 0.4.0 clients act on the stage.
+//! Decisions continue during the freeze, so no decision has to be repeated afterwards. The freeze is just one more
+//! condition that blocks a release. Clients see a cleared container as under review, because clients of version 0.4.0
+//! would let it leave on the basis of its stage alone.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -32,8 +34,8 @@ impl Ledger {
         self.former_cluster.is_some() || self.recovery().is_some_and(|recovery| recovery.ended.is_none())
     }
 
-    /// Returns whether `entry` must not be acted on as a release, because releases are frozen or it was written during
-    /// the last freeze.
+    /// Returns whether clients must ignore a release in log entry `entry`, because releases are frozen now or the entry
+    /// was written during the last freeze.
     pub fn is_frozen_at(&self, entry: EntryNo) -> bool {
         self.is_frozen()
             || self
@@ -150,7 +152,7 @@ impl Ledger {
         &mut self,
         cluster: ClusterId,
         former: ClusterId,
-        until: Timestamp,
+        restored_until: Timestamp,
         leaves: &mut Leaves,
     ) -> Outcome {
         let (size, root) = (self.log.size(), self.log.root());
@@ -163,7 +165,7 @@ impl Ledger {
         let outcome = self.apply_decision(Actor::Cluster, restored, leaves);
         if outcome.refusal().is_none() {
             let upgrade = self.finish_upgrade(Rule::RestoresFreeze.since());
-            for decision in [upgrade, Decision::event(Event::RecoveryStarted { former, size, until })] {
+            for decision in [upgrade, Decision::event(Event::RecoveryStarted { former, size, until: restored_until })] {
                 self.advance_command_number();
                 self.apply_decision(Actor::Cluster, decision, leaves);
             }
@@ -171,6 +173,8 @@ impl Ledger {
         outcome
     }
 
+    /// Starts the freeze and lists what may have been lost. `since` is the first log entry after the backup, and
+    /// `restored_until` is the time of the backup's last entry.
     pub(super) fn freeze(
         &mut self,
         position: LogPosition,
@@ -195,11 +199,11 @@ impl Ledger {
         let mut detected_losses = Vec::from_iter(terminals.into_iter().cloned().map(Lost::Gateway));
         detected_losses.extend(self.webhooks.by_name.keys().cloned().map(Lost::Webhook));
         detected_losses.extend(self.users_to_review());
-        let permitted = self
+        let cases_with_permit = self
             .cases
             .iter_from(InspectionNo(0))
             .filter(|case| has_unused_permit(case));
-        for case in Vec::from_iter(permitted.cloned()) {
+        for case in Vec::from_iter(cases_with_permit.cloned()) {
             self.queue_permit_cancellation(case.no);
             let description = format!(
                 "the permit to move {} is cancelled; issue it again after the confirmation",
@@ -207,8 +211,8 @@ impl Ledger {
             );
             detected_losses.push(Lost::Change(description));
         }
-        let earlier = self.recovery.take();
-        let unconfirmed = earlier.as_ref().filter(|recovery| recovery.ended.is_none());
+        let previous_recovery = self.recovery.take();
+        let unconfirmed = previous_recovery.as_ref().filter(|recovery| recovery.ended.is_none());
         let mut entries = unconfirmed.map(|recovery| recovery.entries.clone()).unwrap_or_default();
         let mut checks = unconfirmed.and_then(|recovery| recovery.checks.clone());
         if let Some(checks) = &mut checks {
@@ -226,7 +230,8 @@ impl Ledger {
             checks,
             reported: Vector::new(),
             confirmations: Vector::new(),
-            generation: (position.at.0 / 60_000).max(earlier.map_or(0, |recovery| recovery.generation) + 1),
+            // The minute of the restore, which forms the leading digits of this cluster's epochs.
+            generation: (position.at.0 / 60_000).max(previous_recovery.map_or(0, |recovery| recovery.generation) + 1),
         }));
         let detail = "the cluster was restored, and releases nothing until two officers confirm; see `recovery show`";
         let alarm = AlarmKey::Recovery(RecoveryAlarm::Frozen);

@@ -1,5 +1,9 @@
-//! Enforces the release gate (invariant P19) on rulings, handles emergency overrides, and raises alarms for information
-//! that arrives after a container has left.
+//! Enforces the release gate on rulings, handles emergency overrides, and raises alarms for information that arrives
+//! after a container has left.
+//!
+//! The *release gate* is not a physical gate. It is the check that no *blocker*, such as a hold or an outstanding
+//! examination, prevents a release. *Selection* decides which checks a container needs. Each `Rule` is a feature gate
+//! that a cluster version enables.
 
 use super::{Decision, Ledger};
 use crate::base::id::{CommandNo, InspectionNo, Principal};
@@ -24,7 +28,7 @@ impl Ledger {
         blockers
     }
 
-    /// Like `release_blockers`, but ignores the freeze.
+    /// Like `release_blockers`, but ignores the freeze on releases that follows a restore from backup.
     pub(super) fn case_blockers(&self, case: &Inspection) -> Vec<Blocker> {
         if case.stage == Stage::Released && self.reconciles_reports() && !case.is_exercise() {
             return self.blockers_since_release(case);
@@ -51,8 +55,8 @@ impl Ledger {
         blockers
     }
 
-    /// Returns whether customs allows the container to leave. Used by barriers, webhooks, CUSRES and the departure
-    /// check.
+    /// Returns whether customs allows the container to leave. Used by barriers, webhooks, EDIFACT customs responses
+    /// (CUSRES) and the departure check.
     pub fn may_leave(&self, case: &Inspection) -> bool {
         self.is_released(case) && !self.is_frozen()
     }
@@ -62,7 +66,8 @@ impl Ledger {
         case.stage == Stage::Released && self.case_blockers(case).is_empty()
     }
 
-    /// Returns the blockers that the container's release did not resolve. Empty unless a revocation was missed.
+    /// Returns the blockers that the container's release did not resolve. A new blocker should revoke the release, so
+    /// the result is empty unless the ledger failed to do that.
     fn blockers_since_release(&self, case: &Inspection) -> Vec<Blocker> {
         let accepted = self
             .reconciliation
@@ -101,8 +106,8 @@ impl Ledger {
         Some((case.no, self.release_blockers(case)))
     }
 
-    /// Returns whether selection is deferred until the container's goods are declared, so that it can be ranked by
-    /// them. A hold ends the wait.
+    /// Returns whether selection is deferred until the container's goods are declared, because its risk ranking depends
+    /// on the goods. A hold ends the wait.
     pub fn awaits_manifest(&self, case: &Inspection) -> bool {
         (self.may_defer_selection(case) && case.lacks_goods_declaration())
             || (self.awaits_selection(case) && self.awaits_announcement(case))
@@ -128,9 +133,10 @@ impl Ledger {
         case.is_unannounced() && case.targeting.selection.is_none() && self.hold_on(&case.equipment).is_none()
     }
 
-    /// Returns whether an export's selection is deferred until gate-in, so that no control is revealed while the load
-    /// can still be changed.
+    /// Returns whether an export's selection is deferred until gate-in, so that the exporter does not learn of a
+    /// planned check while the load can still be changed.
     pub fn awaits_arrival(&self, case: &Inspection) -> bool {
+        // `mutant!` marks a deliberate bug that runs only in mutation tests.
         mutant!(GateOverlooksArrival, return false);
         case.targeting.selection.is_none()
             && self.may_defer_selection(case)
@@ -160,6 +166,7 @@ impl Ledger {
             .release_blockers(case)
             .into_iter()
             .filter(|blocker| match blocker.on_release() {
+                // The release itself resolves these blockers, although `TakesTwo` needs a second officer.
                 OnRelease::Closes | OnRelease::TakesTwo => false,
                 OnRelease::EmergencyOnly => !emergency,
                 OnRelease::Refused => true,
@@ -254,7 +261,7 @@ impl Ledger {
                 .then_some("a contradicting document"),
             _ => None,
         };
-        let added = match event {
+        let added_declarations = match event {
             Event::Amended { declaration, .. } => declaration.as_slice(),
             _ => &[],
         };
@@ -262,7 +269,7 @@ impl Ledger {
             case.left_unreleased()
                 || (case.passes.0 == 0 && self.recent_departure_routing(&case.equipment).is_some())
                 || self.refers_to_ended_visit(&case.equipment, case.individual_declarations())
-                || self.refers_to_ended_visit(&case.equipment, added)
+                || self.refers_to_ended_visit(&case.equipment, added_declarations)
         };
         if let Some(cause) = cause.filter(|_| !case.is_exercise() && has_left()) {
             self.raise_late_alarm(position, no, &case.equipment.clone(), cause);

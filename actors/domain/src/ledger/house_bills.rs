@@ -1,5 +1,6 @@
-//! Defers selection of a consolidated container until its house bills arrive or the leader marks them overdue. Applies
-//! under every policy.
+//! Defers the choice of checks (the selection) for a consolidated container, which holds several consignments, until
+//! the house bill of lading for each has arrived. The wait also ends when the cluster's leader marks the bills as
+//! overdue. This applies under every policy.
 
 use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode};
@@ -26,8 +27,8 @@ impl Ledger {
             && self.hold_on(&case.equipment).is_none()
     }
 
-    /// Stops waiting for house bills. The container goes through its controls, and the release gate then requires an
-    /// officer's decision.
+    /// Stops waiting for house bills. The container goes through the checks that it is selected for, and its release
+    /// then requires an officer's decision.
     pub(super) fn expire_house_bills(&self, no: InspectionNo) -> Result<Decision, Refusal> {
         let case = self.require_inspection(no)?;
         if !self.awaits_house_bills(case) {

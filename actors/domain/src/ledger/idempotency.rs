@@ -1,8 +1,9 @@
 //! Idempotency of external requests: a retry receives the first response.
 //!
-//! The idempotency key is half of the SHA-256 of a request's source and id. The response to an announcement is pinned while its
-//! inspection is open. After that, and for every other request from the start, it is cached for [`RESPONSE_RETENTION_MS`]. Then only
-//! the key remains as a tombstone, so that a very late retry is refused instead of executed.
+//! The idempotency key is half of the SHA-256 of a request's source and id. The response to an announcement is pinned
+//! while its inspection is open. It expires [`RESPONSE_RETENTION_MS`] after the inspection closes. Any other response
+//! expires that long after its request. After expiry, only the key remains as a tombstone, so that a very late retry is
+//! refused instead of executed.
 
 use std::sync::Arc;
 
@@ -15,8 +16,8 @@ use crate::base::id::{CommandNo, Digest, EntryNo, InspectionNo, RequestId, Times
 use crate::log::command::{Command, CommandBody, ExternalBody, ExternalCommand};
 use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
 
-/// Maximum number of responses evicted per command. It exceeds the number that a command can add, so the cache shrinks,
-/// but is small enough to keep every command fast after an idle day.
+/// Maximum number of responses evicted per command. The limit exceeds the number that a command can add, so eviction
+/// keeps up. It is small enough that commands stay fast even if the whole cache has expired after an idle day.
 const EVICTIONS_MAX: usize = 64;
 
 /// A request's idempotency key.
@@ -124,8 +125,9 @@ impl Fingerprint {
         let mut bytes = Vec::with_capacity(512 * commands.len());
         let mut ends = Vec::with_capacity(2 * commands.len());
         for external in commands.iter().filter_map(as_external) {
-            if matches!(&external.body, ExternalBody::Document(step) if step.is_content_addressed()) {
+            if matches!(&external.body, ExternalBody::Document(command) if command.is_content_addressed()) {
                 put_document_key(&external.request, &mut bytes);
+                // The request id already identifies the content, so the body is hashed as empty.
                 ends.extend([bytes.len(); 2]);
                 continue;
             }
@@ -136,8 +138,8 @@ impl Fingerprint {
             ends.push(bytes.len());
         }
         let starts = std::iter::once(0).chain(ends.iter().copied());
-        let pieces: Vec<&[u8]> = starts.zip(&ends).map(|(start, end)| &bytes[start..*end]).collect();
-        let mut digests = hashing::sha256_batch(&[], &pieces).into_iter().map(truncate_digest);
+        let hash_inputs: Vec<&[u8]> = starts.zip(&ends).map(|(start, end)| &bytes[start..*end]).collect();
+        let mut digests = hashing::sha256_batch(&[], &hash_inputs).into_iter().map(truncate_digest);
         let mut next = || digests.next().expect("a request has two hashes");
         let mut next_fingerprint = |_| Self {
             key: next(),
@@ -162,6 +164,7 @@ impl Ledger {
     pub(super) fn cached_response(&self, fingerprint: Fingerprint, request: &RequestId) -> Option<Outcome> {
         if let Some(cached) = self.response_cache.get(&fingerprint.key) {
             return Some(
+                // `mutant!(name, bug, normal)` evaluates to `normal`. Only mutation tests run the deliberate `bug`.
                 match mutant!(BodiesNotCompared, true, cached.body == fingerprint.body) {
                     true => cached.outcome.outcome(),
                     false => Outcome::Refused(Refusal::new(
@@ -244,8 +247,8 @@ fn truncate_digest(Digest(digest): Digest) -> [u8; 16] {
     std::array::from_fn(|at| digest[at])
 }
 
-/// Encodes the body without parties: their salts differ between retries, and an unsalted hash of a name would outlive its
-/// erasure.
+/// Encodes a request body for comparison with its retries. Parties are omitted, because their names get a new salt on
+/// each retry. Hashing the names without a salt would leave a trace of them after they are erased.
 fn put_comparable(body: &ExternalBody, out: &mut Vec<u8>) {
     match body {
         ExternalBody::Announce(announcement) => announcement.put_without_parties(out),
@@ -273,8 +276,8 @@ fn put_comparable(body: &ExternalBody, out: &mut Vec<u8>) {
             inspection,
             ruling,
             reason,
-            facts,
-            alone,
+            facts: facts_version,
+            alone: emergency,
             salt: _,
         } => {
             let legacy_body = ExternalBody::Adjudicate {
@@ -283,9 +286,9 @@ fn put_comparable(body: &ExternalBody, out: &mut Vec<u8>) {
                 reason: reason.clone(),
             };
             legacy_body.put(out);
-            if facts.0 != 0 || *alone {
-                facts.put(out);
-                alone.put(out);
+            if facts_version.0 != 0 || *emergency {
+                facts_version.put(out);
+                emergency.put(out);
             }
         }
         ExternalBody::Targeting(command) => {

@@ -1,4 +1,7 @@
 //! Image review: the analysts' duty roster and their verdicts.
+//!
+//! A *reading* is one person's verdict on an image. A review has a first reading, may need a second, and goes to
+//! arbitration if the two disagree.
 
 mod allocation;
 mod evolve;
@@ -52,22 +55,23 @@ impl Ledger {
         match command {
             ImageReviewCommand::StartDuty { terminals } => self.start_duty(by, terminals),
             ImageReviewCommand::EndDuty { analyst } => self.end_duty(analyst, DutyEnd::SignedOff),
-            ImageReviewCommand::Read { review, report, lot } => {
+            ImageReviewCommand::Read { review, report, lot: random_draw } => {
                 let (open, round) = self.pending_review_round(review)?;
+                // `duty.held` lists the analyst's allocated reviews, starting with the current review.
                 let duty = self.duty(by).filter(|duty| duty.held.first() == Some(&review));
                 // Accept a verdict on a review that was reclaimed from this analyst, unless it has been reallocated.
-                let was_current = open.holder.is_none() && self.image_reviews.returned_by(by).first() == Some(&review);
-                if round == Round::Arbitration || (duty.is_none() && !was_current) {
+                let was_reclaimed = open.holder.is_none() && self.image_reviews.returned_by(by).first() == Some(&review);
+                if round == Round::Arbitration || (duty.is_none() && !was_reclaimed) {
                     let detail = format!(
                         "review {review} is not the current image of {by}; if it was taken back and you saw something in it, tell an officer"
                     );
                     return refuse(RefusalReason::Reserved, "review", detail);
                 }
-                let held_ms = duty.map_or(0, |duty| self.now.millis_since(duty.current_since));
-                self.record_reading(by, (open, round), report, held_ms, lot)
+                let reading_time_ms = duty.map_or(0, |duty| self.now.millis_since(duty.current_since));
+                self.record_reading(by, (open, round), report, reading_time_ms, random_draw)
             }
             ImageReviewCommand::Arbitrate { review, report } => match self.pending_review_round(review)? {
-                awaited @ (_, Round::Arbitration) => self.record_reading(by, awaited, report, 0, 0),
+                pending @ (_, Round::Arbitration) => self.record_reading(by, pending, report, 0, 0),
                 _ => {
                     let detail = format!("review {review} waits for an analyst, and has no disagreement to settle");
                     refuse(RefusalReason::WrongStage, "review", detail)
@@ -94,20 +98,20 @@ impl Ledger {
 
     fn end_duty(&self, analyst: Principal, cause: DutyEnd) -> Result<Decision, Refusal> {
         match self.duty(&analyst).map(|duty| duty.held.clone()) {
-            Some(returned) => Decision::event(Event::DutyEnded {
+            Some(unfinished_reviews) => Decision::event(Event::DutyEnded {
                 analyst,
                 cause,
-                returned,
+                returned: unfinished_reviews,
             }),
             None => Decision::no_change(Answer::Done),
         }
     }
 
     fn pending_review_round(&self, id: EntryNo) -> Result<(&OpenReview, Round), Refusal> {
-        let awaited = self
+        let pending = self
             .open_review(id)
             .and_then(|open| Some((open, open.review.pending_round()?)));
-        awaited.ok_or_else(|| {
+        pending.ok_or_else(|| {
             let detail = format!(
                 "there is no open review {id}; if it has ended and you saw something in its image, tell an officer"
             );
@@ -120,20 +124,20 @@ impl Ledger {
         by: &Principal,
         (open, round): (&OpenReview, Round),
         report: ImageReport,
-        held_ms: u64,
+        reading_time_ms: u64,
         random_draw: u32,
     ) -> Result<Decision, Refusal> {
         check_report(&report, &open.review.task)?;
         let review = open.review.id;
-        // One of the disagreeing readers may arbitrate, but only by referring the case to the officers or by accepting
-        // the other reader's "clear".
+        // One of the two analysts who disagree may arbitrate, but cannot clear the image alone. They may give a verdict
+        // that sends the case to the officers, or agree with the other analyst's `Clear` verdict.
         let is_cleared_by_other = |earlier: &ImageReading| {
             earlier.report.verdict == ImageVerdict::Clear && self.shared_origin(&earlier.by, by).is_none()
         };
-        let may_settle = round == Round::Arbitration
+        let may_arbitrate_own_dispute = round == Round::Arbitration
             && self.is_rule_active(Rule::OfficersConcede)
             && (report.verdict != ImageVerdict::Clear || open.review.all_readings().any(is_cleared_by_other));
-        if !may_settle && open.review.all_readings().any(|earlier| earlier.by == *by) {
+        if !may_arbitrate_own_dispute && open.review.all_readings().any(|earlier| earlier.by == *by) {
             let detail = format!("{by} has read the image of review {review} already; somebody else has to");
             return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
@@ -149,7 +153,7 @@ impl Ledger {
             at: self.now,
             round,
             report,
-            held_ms,
+            held_ms: reading_time_ms,
             undeclared: self
                 .cases
                 .get(open.inspection)
@@ -178,11 +182,11 @@ impl Ledger {
 
     pub(super) fn settlement_event(&self, open: &OpenReview, outcome: Option<ImageVerdict>) -> Event {
         let stage = self.cases.get(open.inspection).and_then(|case| {
-            let is_last = case.blocking_reviews().map(|review| review.id).eq([open.review.id]);
+            let is_last_blocking_review = case.blocking_reviews().map(|review| review.id).eq([open.review.id]);
             let is_replaced = outcome == Some(ImageVerdict::Unreadable) && case.is_reviewed_file_replaced(&open.review);
             let stage = match outcome > Some(ImageVerdict::Clear) && !is_replaced {
                 true => stage_after_scan(case, Tier::Review),
-                false if is_last && case.awaits_only_analyst() => Stage::Released,
+                false if is_last_blocking_review && case.awaits_only_analyst() => Stage::Released,
                 false => case.stage,
             };
             (stage != case.stage).then_some(stage)

@@ -1,4 +1,5 @@
-//! Derives each container's instruction, and tracks when the barrier of a lane needs a new order.
+//! Derives each container's instruction, such as to wait, go to a lane or leave, and tracks when the barrier of a lane
+//! needs a new order.
 
 use super::Ledger;
 use crate::base::id::{EntryNo, InspectionNo, LaneId, Timestamp};
@@ -16,7 +17,8 @@ impl Ledger {
     /// Returns `None` if the visit has ended, an observe-only lane defers to the port's own procedure, or the container
     /// is known only from a scan.
     pub fn instruction(&self, case: &Inspection, now: Timestamp) -> Option<Instruction> {
-        let to_lane = match case.second_look.is_some() || case.awaits_rescan() {
+        let needs_rescan = case.second_look.is_some() || case.awaits_rescan();
+        let to_lane = match needs_rescan {
             true => Instruction::ScanAgain,
             false => Instruction::GoToLane,
         };
@@ -52,15 +54,15 @@ impl Ledger {
         scheduled.any(|lane| lane.spec.terminal == case.terminal && self.lane_has_sensors(lane, &required_sensors))
     }
 
-    /// Returns the log entry that last released or stopped the container after its pass, provided that this is still
-    /// the lane's latest pass.
+    /// Returns the log entry that last released or stopped the container after its pass, provided that it is still the
+    /// last container to have passed through `lane`.
     pub fn clearance_change_at_barrier(&self, lane: LaneId, no: InspectionNo) -> Option<EntryNo> {
-        let (last, change) = self.scans.traffic.at_barrier.get(&lane)?;
-        change.filter(|_| *last == no)
+        let (last_inspection, change) = self.scans.traffic.at_barrier.get(&lane)?;
+        change.filter(|_| *last_inspection == no)
     }
 
-    /// Records that the container's live pass has a result, so it is now at the barrier. Does nothing if `lane` is
-    /// `None`.
+    /// Records that the container's pass through the lane has a result, so the container is now at the barrier. Does
+    /// nothing if `lane` is `None`.
     pub(super) fn record_at_barrier(&mut self, lane: Option<LaneId>, no: InspectionNo) {
         if let Some(lane) = lane.filter(|_| self.is_rule_active(Rule::BarriersFollowClearance)) {
             self.scans.traffic.at_barrier.insert(lane, (no, None));
@@ -90,7 +92,7 @@ impl Ledger {
             let barriers = &mut self.scans.traffic.at_barrier;
             let lanes = barriers
                 .iter()
-                .filter(|(_, (last, _))| *last == no)
+                .filter(|(_, (last_inspection, _))| *last_inspection == no)
                 .map(|(lane, _)| *lane);
             for lane in Vec::from_iter(lanes) {
                 barriers.insert(lane, (no, Some(position.entry)));

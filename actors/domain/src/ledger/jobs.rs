@@ -1,4 +1,4 @@
-//! Decides commands about jobs.
+//! Decides commands about the jobs that workers run: backups, test restores and training.
 
 use super::validation::refuse;
 use super::{Decision, Ledger};
@@ -20,7 +20,7 @@ impl Ledger {
     }
 
     pub(super) fn decide_job(&self, by: &Principal, change: JobChange) -> Result<Decision, Refusal> {
-        let is_logged = match &change {
+        let should_log = match &change {
             JobChange::Request(spec) => {
                 self.check_job_request(*spec)?;
                 true
@@ -39,7 +39,7 @@ impl Ledger {
             }
             JobChange::Schedule(nightly) => self.jobs.expects_nightly_backup() != *nightly,
         };
-        match is_logged {
+        match should_log {
             true => Decision::event(Event::JobChanged { change }),
             false => Decision::no_change(Answer::Done),
         }

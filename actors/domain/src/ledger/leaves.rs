@@ -1,4 +1,5 @@
-//! A buffer for the leaves that one batch of commands appends to the decision log.
+//! A buffer for the leaves that one batch of commands appends to the decision log. The log is a Merkle tree with one
+//! leaf per entry.
 
 use super::LogEntry;
 use crate::base::codec::Canonical;
@@ -47,9 +48,9 @@ impl Leaves {
         self.bytes.truncate(self.ends.last().copied().unwrap_or(0));
     }
 
-    /// Removes the leaves numbered `next` or higher.
-    pub(super) fn truncate(&mut self, next: EntryNo) {
-        while self.next_entry() > next {
+    /// Removes the leaves numbered `first_removed` or higher.
+    pub(super) fn truncate(&mut self, first_removed: EntryNo) {
+        while self.next_entry() > first_removed {
             self.pop();
         }
     }

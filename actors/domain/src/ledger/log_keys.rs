@@ -15,7 +15,7 @@ pub struct LogKey {
     pub cluster: ClusterId,
     /// The Ed25519 public key.
     pub public: [u8; 32],
-    /// The commitment to the record that contains the private key.
+    /// The hash that identifies the private key's record in the personal data store. The hash itself is not secret.
     pub secret: Digest,
     /// The previous key's signature over this key. Checked by verifiers, not by the ledger.
     pub endorsement: Option<[u8; 64]>,

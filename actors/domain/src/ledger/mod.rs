@@ -86,8 +86,8 @@ pub use targeting::{HOLDS_MAX, SELECTION_CARRY_OVER_MS};
 pub use upgrade::UpgradeBlocker;
 pub use visits::{AgencyHoldRecord, LiftRequest};
 
-/// Minimum time for which responses to external requests are cached, in milliseconds of log time. It starts at the
-/// response or, for an announcement, at the container's departure.
+/// Minimum time for which responses to external requests are cached, in milliseconds of log time. The period starts
+/// when the request is answered. For an announcement, it starts when the container departs.
 pub const RESPONSE_RETENTION_MS: u64 = 24 * 3600 * 1000;
 
 /// If log time is more than this many milliseconds ahead of the leader's clock, it came from a faulty clock and is
@@ -105,7 +105,8 @@ pub struct ApplyResult {
     pub outcome: Outcome,
     /// The command's log entry, if the state changed.
     pub entry: Option<LogEntry>,
-    /// The log entries that follow `entry`, such as drift alarms or one for each container that a hold stops.
+    /// The log entries that follow `entry`, which need not be alarms. Examples are a drift alarm, and an entry for each
+    /// container that a new hold stops.
     pub alarms: Vec<LogEntry>,
 }
 
@@ -169,7 +170,8 @@ struct SequenceWindow {
 canonical!(struct SequenceWindow { epoch, highest, outcomes });
 
 impl Ledger {
-    /// Applies one command. Total and deterministic: every replica gets the same outcome and the same leaf.
+    /// Applies one command. Every possible command has an outcome, and the function is deterministic: every replica
+    /// gets the same outcome and the same leaf.
     pub fn apply(&mut self, command: Command) -> ApplyResult {
         let (outcomes, leaves) = self.apply_all(vec![command]);
         let mut entries = leaves.entries();
@@ -188,12 +190,13 @@ impl Ledger {
         let mut leaves = Leaves::starting_at(EntryNo(self.log.size()), commands.len());
         let fingerprinted = commands.into_iter().zip(fingerprints);
         let outcomes = fingerprinted.map(|(command, fingerprint)| {
-            let before = self.command_no;
+            let previous_command_no = self.command_no;
             let outcome = self.decide_and_evolve(command, fingerprint, &mut leaves);
-            // Skip this assertion in mutation tests, where the simulation's own checks must detect the mutant.
+            // Skip this assertion in mutation tests, which inject a deliberate bug to test that the simulation's own
+            // checks detect it.
             if cfg!(debug_assertions) && !crate::mutation::is_any_active() {
                 assert_eq!(
-                    self.missed_revocation(before),
+                    self.missed_revocation(previous_command_no),
                     None,
                     "a new blocker did not revoke a release (P19)"
                 );
@@ -214,6 +217,7 @@ impl Ledger {
         leaves: &mut Leaves,
     ) -> Outcome {
         self.command_no = CommandNo(self.command_no.0 + 1);
+        // `mutant!(name, bug, normal)` evaluates to `normal`. Only mutation tests run the deliberate `bug`.
         self.now = mutant!(ClockGoesBack, command.at, self.next_log_time(command.at));
         self.evict_expired_responses();
         if let Err(refusal) = self.check_command_supported(&command.body) {
@@ -259,7 +263,8 @@ impl Ledger {
         }
     }
 
-    /// Returns the log time after a command with timestamp `at`.
+    /// Returns the log time after a command with timestamp `at`. Log time never goes back, except to correct a faulty
+    /// clock (`Rule::TimeComesBack`, from cluster version 2).
     fn next_log_time(&self, at: Timestamp) -> Timestamp {
         let is_too_far_ahead =
             self.is_rule_active(Rule::TimeComesBack) && self.now.millis_since(at) > LOG_TIME_RESET_THRESHOLD_MS;
@@ -396,7 +401,8 @@ impl Ledger {
         self.now = leaf.at;
         self.log.append(leaf_hash(&leaf.bytes()));
         let alarms = self.evolve(no, leaf);
-        // The log already contains the follow-up events. This call only dequeues the inspections that need none.
+        // Discard the result, because the log already contains the follow-up events. The call is needed for its side
+        // effect: it dequeues the inspections that need no follow-up event.
         self.next_follow_up_event();
         alarms
     }
@@ -454,9 +460,9 @@ mod tests {
             };
             times.iter().map(&mut apply_at).collect::<Vec<_>>()
         };
-        let far = 3 * LOG_TIME_RESET_THRESHOLD_MS;
-        let times = [far, far - 5, far - LOG_TIME_RESET_THRESHOLD_MS, 7, 6, 9];
-        assert_eq!(log_times(2, &times), [far, far, far, 7, 7, 9]);
-        assert_eq!(log_times(1, &times), [far; 6]);
+        let ahead = 3 * LOG_TIME_RESET_THRESHOLD_MS;
+        let times = [ahead, ahead - 5, ahead - LOG_TIME_RESET_THRESHOLD_MS, 7, 6, 9];
+        assert_eq!(log_times(2, &times), [ahead, ahead, ahead, 7, 7, 9]);
+        assert_eq!(log_times(1, &times), [ahead; 6]);
     }
 }

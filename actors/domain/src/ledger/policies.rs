@@ -1,7 +1,8 @@
 //! Stores policies and their models, and validates and records policy activations.
 //!
 //! An inspection is assessed under the policy that is active when its conclusion is applied, unless it is assigned to a
-//! canary. A conclusion proposed under another policy is refused, and the engine reassesses the inspection.
+//! canary policy, which is on trial with part of the traffic. A conclusion proposed under another policy is refused,
+//! and the engine reassesses the inspection.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -154,7 +155,8 @@ impl Ledger {
         Decision::event(Event::PolicyAdopted { policy, reason })
     }
 
-    /// Refuses a policy that the scheduled lanes of a terminal cannot serve, because its containers would wait for ever.
+    /// Refuses a policy that requires sensors which a terminal's scheduled lanes lack, because that terminal's
+    /// containers would wait for ever. A scheduled lane is one to which the scheduler assigns containers.
     pub(super) fn check_lanes_support(&self, policy: &Policy) -> Result<(), Refusal> {
         let always_required = policy
             .required
@@ -162,6 +164,7 @@ impl Ledger {
             .filter(|entry| !matches!(entry.scope, Scope::Commodity(_)));
         let always_required: BTreeSet<Modality> =
             always_required.map(|entry| policy.sensor_for(entry.modality)).collect();
+        // Passive sensors, such as a radiation portal, measure every container whether or not it is selected.
         if policy.selection.as_ref().is_some_and(|entry| !entry.passive.is_empty()) {
             self.check_sensors(policy, &[], "policy.selection.passive")?;
         }
@@ -217,7 +220,7 @@ impl Ledger {
             .map(|modality| policy.sensor_for(*modality))
             .collect();
         let mut lane_sensors = self.sensor_sets_by_terminal();
-        // For a terminal without scheduled lanes, check its drive-up lanes instead.
+        // For a terminal without scheduled lanes, check the lanes that trucks use without an assignment instead.
         let scheduled: BTreeSet<&TerminalId> = lane_sensors.keys().copied().collect();
         for lane in self
             .lanes
@@ -260,11 +263,11 @@ impl Ledger {
     /// Returns the distinct sensor sets of each terminal's scheduled lanes.
     fn sensor_sets_by_terminal(&self) -> BTreeMap<&TerminalId, BTreeSet<BTreeSet<Modality>>> {
         let mut by_terminal: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-        // Installed scanners need not declare their sensors, so a terminal with only such scanners does not constrain
-        // the policy.
+        // Scanners that deliver their scans as files need not declare their sensors, so a terminal with only such
+        // scanners does not constrain the policy.
         let scheduled = || self.lanes.values().filter(|lane| lane.spec.scheduled);
-        let live = scheduled().filter(|lane| !self.has_only_scanners(lane));
-        let terminals = BTreeSet::from_iter(live.map(|lane| &lane.spec.terminal));
+        let lanes_with_devices = scheduled().filter(|lane| !self.has_only_scanners(lane));
+        let terminals = BTreeSet::from_iter(lanes_with_devices.map(|lane| &lane.spec.terminal));
         for lane in scheduled().filter(|lane| terminals.contains(&lane.spec.terminal)) {
             let sensors = self.sensors_of(lane).into_iter().collect();
             by_terminal.entry(&lane.spec.terminal).or_default().insert(sensors);

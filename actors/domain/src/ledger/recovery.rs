@@ -1,5 +1,6 @@
-//! Tracks possible data loss after a restore. Reports add entries to the recovery list, holds resolve them, and two
-//! officers confirm the recovery.
+//! Tracks possible data loss after a restore from backup. Each reported loss, such as a missing hold, becomes a
+//! numbered entry in the recovery list. Officers resolve an entry, for example by placing a new hold, or accept it.
+//! Releases stay frozen until two officers confirm the recovery.
 
 mod checks;
 mod exits;
@@ -22,7 +23,7 @@ use crate::screening::inspection::Stage;
 use crate::screening::ruling::PENDING_RULING_TTL_MS;
 use crate::screening::visit::{Agency, StopKey, StopTarget};
 
-/// Maximum number of reporters recorded.
+/// Maximum number of callers that are recorded as having sent a loss report.
 const REPORTERS_MAX: usize = 1000;
 /// Maximum number of entries listed in a refusal or an alarm.
 const LISTED_ENTRIES_MAX: usize = 10;
@@ -38,9 +39,9 @@ impl Ledger {
         self.recovery().into_iter().flat_map(move |recovery| {
             (1..=u16::MAX).zip(&recovery.entries).map(move |(number, entry)| {
                 let state = match recovery.ended.and(recovery.confirmations.back()) {
-                    Some(second) if second.accepted.binary_search(&number).is_ok() => EntryState::Accepted,
-                    // The entry's hold was either in force at the confirmation, or placed automatically when it was
-                    // reported late.
+                    Some(confirmation) if confirmation.accepted.binary_search(&number).is_ok() => EntryState::Accepted,
+                    // After the confirmation, an entry about a container or bill counts as resolved. Either a hold was
+                    // in force at the confirmation, or the loss was reported later and a hold was placed automatically.
                     Some(_) if entry.lost.target().is_some() => EntryState::Resolved,
                     _ if self
                         .recovery_check(number)
@@ -162,18 +163,19 @@ impl Ledger {
             );
             return refuse(RefusalReason::ControlOutstanding, "accepted", detail);
         }
-        let first = self
+        let first_officer = self
             .recovery_confirmations()
             .next()
             .map(|confirmation| confirmation.by.clone());
-        if let Some(first) = &first {
-            self.check_two_people(first, by)?;
+        if let Some(first_officer) = &first_officer {
+            self.check_two_people(first_officer, by)?;
         }
-        if let Some(origin) = first.as_ref().and_then(|first| self.shared_origin(first, by)) {
+        // A shared origin is a person or account that could have logged in under both names.
+        if let Some(origin) = first_officer.as_ref().and_then(|first_officer| self.shared_origin(first_officer, by)) {
             let detail = format!("{origin} has confirmed the recovery already; another officer has to confirm it too");
             return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
-        let answer = if first.is_some() {
+        let answer = if first_officer.is_some() {
             Answer::Done
         } else {
             Answer::AwaitsOfficer
@@ -182,7 +184,7 @@ impl Ledger {
             Event::RecoveryConfirmed {
                 reason,
                 accepted,
-                first,
+                first: first_officer,
             },
             answer,
         )
@@ -191,7 +193,7 @@ impl Ledger {
     /// Atomically applies a recovery command and all the holds that it places. These are always customs holds, even if
     /// the lost hold belonged to another agency.
     pub(super) fn apply_recovery(&mut self, request: &mut RequestContext<'_>, command: RecoveryCommand) -> Outcome {
-        let mut to_hold = Vec::new();
+        let mut losses_to_hold = Vec::new();
         if let RecoveryCommand::PlaceHolds(numbers) = &command {
             let numbers = BTreeSet::from_iter(numbers);
             let selected = self
@@ -200,7 +202,7 @@ impl Ledger {
                     true => entry.lost.target().is_some() && !self.is_explained_by_image_review(&entry.lost),
                     false => numbers.contains(number),
                 });
-            to_hold.extend(selected.map(|(number, entry, _)| self.loss_to_hold(number, entry)));
+            losses_to_hold.extend(selected.map(|(number, entry, _)| self.loss_to_hold(number, entry)));
         }
         let decision = self.decide_recovery(request.principal, command);
         if let Ok(Decision {
@@ -209,14 +211,14 @@ impl Ledger {
         }) = &decision
             && !self.is_frozen()
         {
-            to_hold.clone_from(lost);
+            losses_to_hold.clone_from(lost);
         }
-        let (before, next) = (self.clone(), request.leaves.next_entry());
+        let (ledger_before, first_new_entry) = (self.clone(), request.leaves.next_entry());
         let mut applied = match self.apply_decision(request.by.clone(), decision, request.leaves) {
             Outcome::Applied(applied) => applied,
             refused @ Outcome::Refused(_) => return refused,
         };
-        for lost in to_hold {
+        for lost in losses_to_hold {
             let Some(target) = lost.target().filter(|_| !self.is_loss_resolved(&lost)) else {
                 continue;
             };
@@ -228,8 +230,8 @@ impl Ledger {
             match self.apply_request(request, ExternalBody::Visit(hold)) {
                 Outcome::Applied(placed) => applied.entry = applied.entry.or(placed.entry),
                 refused @ Outcome::Refused(_) => {
-                    *self = before;
-                    request.leaves.truncate(next);
+                    *self = ledger_before;
+                    request.leaves.truncate(first_new_entry);
                     return refused;
                 }
             }
@@ -249,24 +251,24 @@ impl Ledger {
                     checks.caught_up.insert(scanner, position.at);
                 }
             }
-            (Event::RecoveryReported { lost, completes }, Some((recovery, by))) => {
-                recovery.reported.extend(completes);
+            (Event::RecoveryReported { lost, completes: completed_terminal }, Some((recovery, by))) => {
+                recovery.reported.extend(completed_terminal);
                 if is_new_reporter(recovery, &by) {
                     recovery.reporters.push_back(by.clone());
                 }
-                let before = recovery.entries.len();
+                let previous_count = recovery.entries.len();
                 recovery.entries.extend(lost.iter().map(|lost| Entry {
                     lost: lost.clone(),
                     by: Some(by.clone()),
                 }));
                 let is_late = recovery.ended.is_some();
-                let missed = (before + 1..)
+                let late_entries = (previous_count + 1..)
                     .zip(&lost)
                     .filter(|(_, lost)| is_late && !self.is_loss_resolved(lost));
-                let missed = join_truncated(missed.map(|(number, _)| number.to_string()));
-                if !missed.is_empty() {
+                let late_entries = join_truncated(late_entries.map(|(number, _)| number.to_string()));
+                if !late_entries.is_empty() {
                     let detail = format!(
-                        "{by} reported losses after the confirmation: entries {missed} of `recovery show`. Their containers are on hold now; check that they have not left"
+                        "{by} reported losses after the confirmation: entries {late_entries} of `recovery show`. Their containers are on hold now; check that they have not left"
                     );
                     self.raise_or_renew_alarm(
                         AlarmKey::Recovery(RecoveryAlarm::LateReport),
@@ -280,11 +282,11 @@ impl Ledger {
                 Event::RecoveryConfirmed {
                     reason,
                     accepted,
-                    first,
+                    first: first_officer,
                 },
                 Some((recovery, by)),
             ) => {
-                if first.is_none() {
+                if first_officer.is_none() {
                     recovery.confirmations.clear();
                 }
                 recovery.confirmations.push_back(Confirmation {
@@ -293,7 +295,7 @@ impl Ledger {
                     reason,
                     accepted,
                 });
-                if first.is_some() {
+                if first_officer.is_some() {
                     recovery.ended = Some(position.entry);
                     self.unfreeze(position);
                     self.settle_exits(position);
@@ -303,7 +305,8 @@ impl Ledger {
                 self.unlogged_release_changes.remove(&inspection);
                 self.apply_to_inspection(position, inspection, actor, event);
             }
-            // Only a request to a restored cluster produces these.
+            // The two recovery events cannot reach this arm, because only an external request to a restored cluster
+            // produces them.
             (Event::RecoveryReported { .. } | Event::RecoveryConfirmed { .. }, None)
             | (events_outside!(Recovery), _) => {}
         }
@@ -324,11 +327,11 @@ fn decide_loss_report(
             format!("a recovery lists at most {ENTRIES_MAX} entries; stop further containers with `hold place`");
         return refuse(RefusalReason::TooMany, "containers", detail);
     }
-    let completes =
+    let completed_terminal =
         terminal.filter(|item| known.contains(&Lost::Gateway(item.clone())) && !recovery.reported.contains(item));
-    match lost.is_empty() && completes.is_none() && !is_new_reporter(recovery, by) {
+    match lost.is_empty() && completed_terminal.is_none() && !is_new_reporter(recovery, by) {
         true => Decision::no_change(Answer::Done),
-        false => Decision::event(Event::RecoveryReported { lost, completes }),
+        false => Decision::event(Event::RecoveryReported { lost, completes: completed_terminal }),
     }
 }
 

@@ -1,5 +1,5 @@
-//! Rejects pending four-eyes approval requests. A rejection leaves all controls in place, so requesters may reject
-//! their own requests.
+//! Rejects pending four-eyes approval requests. A rejection leaves every hold and required check in place, so
+//! requesters may reject their own requests.
 
 use std::sync::Arc;
 
@@ -22,12 +22,13 @@ impl Ledger {
         check_reason(&reason)?;
         let (agency, pending) = match &request {
             RequestKey::Action(action) => {
-                let found = self.approval_requests().find(|(item, _)| *item == action);
+                let matching = self.approval_requests().find(|(item, _)| *item == action);
                 (
                     Agency::Customs,
-                    found.map(|(_, item)| (&item.by, Some(&item.equipment))),
+                    matching.map(|(_, item)| (&item.by, Some(&item.equipment))),
                 )
             }
+            // A stop is an agency's hold on a container or bill of lading.
             RequestKey::LiftStop(key) => {
                 let equipment = match &key.target {
                     StopTarget::Container(equipment) => Some(equipment),
@@ -36,12 +37,12 @@ impl Ledger {
                 (key.agency, self.lift_request(key).map(|item| (&item.by, equipment)))
             }
             RequestKey::Withdrawal(cause) => {
-                let found = self.withdrawal_requests().find(|(item, _)| *item == cause);
-                (Agency::Customs, found.map(|(_, item)| (&item.by, None)))
+                let matching = self.withdrawal_requests().find(|(item, _)| *item == cause);
+                (Agency::Customs, matching.map(|(_, item)| (&item.by, None)))
             }
             RequestKey::Recovery => {
-                let found = self.recovery_confirmations().next().filter(|_| self.is_frozen());
-                (Agency::Customs, found.map(|item| (&item.by, None)))
+                let matching = self.recovery_confirmations().next().filter(|_| self.is_frozen());
+                (Agency::Customs, matching.map(|item| (&item.by, None)))
             }
         };
         self.check_agency(by, agency)?;

@@ -1,5 +1,5 @@
-//! Verifies a decision log by replay (invariant P8): converts each event back to its command, decides it again, and
-//! compares the result.
+//! Verifies a decision log by replay: converts each event back to its command, decides it again, and compares the
+//! result.
 //!
 //! Replay uses the ledger's own decision code, so each entry is checked against the cluster version that was active
 //! when it was written.
@@ -24,8 +24,9 @@ use crate::sensing::model::Model;
 
 pub use excerpt::CaseReplay;
 
-/// A leaf whose random draw, if any, has been verified against its proof. This is the slowest check and is stateless,
-/// so callers can run it in parallel.
+/// A log entry (a leaf of the Merkle tree) whose random draw, if any, has been verified against its proof. The draw
+/// decides whether a container is sampled at random. Verifying it is the slowest check and is stateless, so callers can
+/// run it in parallel.
 #[derive(Debug, Clone)]
 pub struct DrawVerifiedLeaf(Leaf);
 
@@ -113,6 +114,7 @@ impl Ledger {
             return Err("the first log entry must bootstrap the cluster".to_owned());
         }
         match &leaf.event {
+            // These events are valid only as follow-ups of an earlier entry, which the caller has already ruled out.
             Event::DriftAlarmed { .. } | Event::CanaryRolledBack { .. } => Err(NO_CAUSE_ERROR.to_owned()),
             Event::StopApplied { .. }
             | Event::StopRemoved { .. }
@@ -169,7 +171,7 @@ impl Ledger {
                 } = leaf.actor
                     && self.is_rule_active(Rule::AllPassesCount)
                 {
-                    // An excerpt need not have the lane's definition.
+                    // `CaseReplay` sees only an excerpt of the log, which may lack the lane's definition.
                     let terminal = self.lane(id).map_or(&announcement.terminal, |lane| &lane.spec.terminal);
                     return compare_with_logged(
                         self.open_unannounced_visit(id, Ok(terminal), announcement.equipment.clone()),
@@ -226,7 +228,7 @@ impl Ledger {
                     false => Err("it ends a visit that has more than clean scans".to_owned()),
                 };
             }
-            // An excerpt does not include the recovery that settled this exit.
+            // The recovery after a restore closed this visit. An excerpt of the log does not include that recovery.
             Event::VisitClosed {
                 inspection,
                 closure: Closure::LeftEarly,
@@ -317,7 +319,8 @@ impl Ledger {
                     "the log has no pending sealed ruling of {by} that this one opens"
                 ));
             }
-            // Any placeholder ruling makes the rules require a second officer's entry.
+            // A first ruling is pending, but this entry does not reveal it. Store a placeholder, so that deciding the
+            // command again still takes the first officer into account. The placeholder's content does not matter.
             (Some(Awaited::Second { by, .. }), None) => {
                 self.first_ruling(by, crate::screening::inspection::Ruling::Hold, String::new(), [0; 16])
             }

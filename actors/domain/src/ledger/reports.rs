@@ -1,5 +1,6 @@
-//! Records and reconciles reports (invariant P22): every report is first stored with its visit, then compared with the
-//! visit's existing data.
+//! Records and reconciles reports. A *report* is one document's data about one container, and a *visit* is one stay of
+//! that container in the port. No report is discarded: each is first stored with its visit, then compared with the
+//! visit's existing data. The policy's *table of differences* sets the response to each kind of discrepancy.
 //!
 //! This module requires cluster version 5.
 
@@ -67,6 +68,7 @@ pub(super) struct RequestContext<'a> {
 }
 
 impl Ledger {
+    /// Returns whether the cluster is at version 5 or later, which enables this module.
     pub(super) fn reconciles_reports(&self) -> bool {
         self.is_rule_active(Rule::ReportsAreReconciled)
     }
@@ -76,12 +78,12 @@ impl Ledger {
         if !self.reconciles_reports() {
             return self.apply_without_reconciling(request, body);
         }
-        let first = self
+        let permit_or_reopening = self
             .standing_permit_event_for_request(request.principal, &body)
             .or_else(|| self.reopen_for_hold(&body));
-        let preceding = Vec::from_iter(first.into_iter().chain(self.observation_end_events(&body)));
-        let undo = (!preceding.is_empty()).then(|| (self.clone(), request.leaves.next_entry()));
-        for event in preceding {
+        let preceding_events = Vec::from_iter(permit_or_reopening.into_iter().chain(self.observation_end_events(&body)));
+        let savepoint = (!preceding_events.is_empty()).then(|| (self.clone(), request.leaves.next_entry()));
+        for event in preceding_events {
             self.log_before(request, event);
         }
         let outcome = match body {
@@ -103,9 +105,9 @@ impl Ledger {
             }
             body => self.apply_without_reconciling(request, body),
         };
-        if let (Outcome::Refused(_), Some((before, next))) = (&outcome, undo) {
-            *self = before;
-            request.leaves.truncate(next);
+        if let (Outcome::Refused(_), Some((ledger_before, first_new_entry))) = (&outcome, savepoint) {
+            *self = ledger_before;
+            request.leaves.truncate(first_new_entry);
         }
         outcome
     }
@@ -169,18 +171,18 @@ impl Ledger {
     }
 
     /// Converts differences to findings according to the policy's table of differences, with blocking findings first.
-    /// `late` means that the goods were already assessed.
-    pub(super) fn findings_for_differences(&self, differences: Vec<Discrepancy>, late: bool) -> Vec<Finding> {
+    /// `is_late` means that the goods were already assessed.
+    pub(super) fn findings_for_differences(&self, differences: Vec<Discrepancy>, is_late: bool) -> Vec<Finding> {
         let (mut blocking, mut notes) = (Vec::new(), Vec::new());
         for Discrepancy {
-            kind, observed, detail, ..
+            kind, observed: is_from_plan_or_terminal, detail, ..
         } in differences
         {
             let is_blocking = self.response_to_difference(kind) == Response::Stop;
             if !is_blocking || kind.default_response() != Response::Stop {
                 notes.push(Finding::new(kind.code(), kind.as_str(), &detail));
             }
-            let code = match (observed, late) {
+            let code = match (is_from_plan_or_terminal, is_late) {
                 (true, _) => FindingCode::PlanDiffers,
                 (false, true) => FindingCode::GoodsLate,
                 (false, false) => FindingCode::GoodsDiffer,
@@ -207,8 +209,9 @@ impl Ledger {
                 .all(|difference| self.response_to_difference(difference.kind) != Response::Stop)
     }
 
-    /// Returns the findings for a document's unread text. A finding that an officer already reviewed for another
-    /// document is tagged with this document's digest, so that it counts as new.
+    /// Returns the findings for text in a document that the parser did not read, and that was therefore not screened. A
+    /// finding that an officer already reviewed for another document is tagged with this document's digest, so that it
+    /// counts as new.
     pub(super) fn unread_text_findings(
         &self,
         case: &Inspection,
@@ -217,8 +220,8 @@ impl Ledger {
     ) -> Vec<Finding> {
         let digest = |manifest: &PackedManifest| manifest.document.as_ref().map(|document| document.digest);
         let make_distinct = |finding: Finding| {
-            let was_read = self.reconciles_reports() && self.is_revocable(case) && case.findings.contains(&finding);
-            match document.filter(|_| was_read).and_then(digest) {
+            let was_reviewed = self.reconciles_reports() && self.is_revocable(case) && case.findings.contains(&finding);
+            match document.filter(|_| was_reviewed).and_then(digest) {
                 Some(new) if case.documents().all(|manifest| digest(manifest) != Some(new)) => {
                     let detail = format!("in document {:.12}: {}", new.to_string(), finding.detail);
                     Finding::new(finding.code, finding.field, detail)

@@ -17,25 +17,26 @@ impl Ledger {
     /// Returns `None` if the container was already rescanned, the policy requires no rescan, or no open lane at its
     /// terminal has the required sensor.
     pub fn required_rescan(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Option<RescanPolicy> {
-        // No rescan follows a canary assessment, which comes after the last pass, or a pass on an observe-only lane,
-        // which cannot redirect containers.
-        let last_pass = case.rollout.assessment.is_some() || self.is_conclusion_advisory(case);
-        let has_passed = || matches!(case.stage, Stage::InPass { .. }) || self.may_rescan_after_scans(case);
-        if last_pass || case.second_look.is_some() || !has_passed() {
+        // A rescan is impossible in two cases. A canary policy assesses a container only after its final pass, and an
+        // observe-only lane cannot redirect containers.
+        let is_final_pass = case.rollout.assessment.is_some() || self.is_conclusion_advisory(case);
+        let was_scanned = || matches!(case.stage, Stage::InPass { .. }) || self.may_rescan_after_scans(case);
+        if is_final_pass || case.second_look.is_some() || !was_scanned() {
             return None;
         }
         let evidence = case.evidence_at(&case.evidence_set());
         let drifting = self.drift_charts.drifting();
         // A pending image review must not suppress the rescan.
         let only_awaits_analyst = verdict.is_held_only_by_gate() && !case.needs_officer_ignoring_image_review();
-        let unblocked = only_awaits_analyst.then(|| verdict.without_outstanding_controls());
-        let verdict = unblocked.as_ref().unwrap_or(verdict);
+        let evidence_verdict = only_awaits_analyst.then(|| verdict.without_outstanding_controls());
+        let verdict = evidence_verdict.as_ref().unwrap_or(verdict);
         let rescan = recommend_rescan(policy, &case.as_fusion_case(&evidence, self.now, &drifting), verdict)?;
-        self.has_lane_for_rescan(case, rescan.with).then_some(rescan)
+        let rescan_sensor = rescan.with;
+        self.has_lane_for_rescan(case, rescan_sensor).then_some(rescan)
     }
 
-    /// Whether a container is eligible for a rescan because its scans replaced its first pass. Suspicious scans are
-    /// excluded: they need an officer whatever a rescan shows.
+    /// Whether a container is eligible for a rescan although it has made no pass through a lane, because recorded scans
+    /// took the place of that pass. Suspicious scans are excluded: they need an officer whatever a rescan shows.
     pub(super) fn may_rescan_after_scans(&self, case: &Inspection) -> bool {
         self.is_rule_active(Rule::AllPassesCount)
             && case.suspicion() == Tier::Release
@@ -62,7 +63,7 @@ impl Ledger {
                 && lane.spec.scheduled
                 && lane.spec.terminal == case.terminal
                 && self.lane_has_sensors(lane, &[sensor])
- // An exercise has no truck that an installed scanner could measure.
+ // An exercise is simulated, so it has no truck that an installed scanner could measure.
  && (!case.is_exercise() || lane.spec.modalities().contains(&sensor))
         })
     }

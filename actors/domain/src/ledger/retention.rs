@@ -1,4 +1,6 @@
 //! Retention rules for raw readings, and validation of the commands that delete them.
+//!
+//! The retention period depends on a container's *fate*, which is its final outcome, such as released or seized.
 
 use super::validation::check_reason;
 use super::{Activation, Decision, Ledger};
@@ -17,8 +19,8 @@ impl Ledger {
         )
     }
 
-    /// Returns the deletion cursor for `fate`. Inspections with this fate that were closed before this entry have had
-    /// their readings deleted.
+    /// Returns the deletion cursor for `fate`. Inspections with this fate that were closed before the returned log
+    /// entry have had their readings deleted.
     pub fn deletion_cursor(&self, fate: Fate) -> EntryNo {
         self.deletion_cursors.get(&fate).copied().unwrap_or(EntryNo(0))
     }
@@ -31,14 +33,14 @@ impl Ledger {
     pub(super) fn set_retention(
         &self,
         rules: Retention,
-        replaces: Option<Retention>,
+        expected_rules: Option<Retention>,
         reason: String,
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         if let Some((field, detail)) = rules.invalid_field() {
             return Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
         }
-        if replaces.is_some_and(|expected| expected != self.retention().0) {
+        if expected_rules.is_some_and(|expected| expected != self.retention().0) {
             return Err(Refusal::new(
                 RefusalReason::StalePlan,
                 "replaces",

@@ -1,4 +1,7 @@
 //! State, queries and command dispatch for phased policy rollouts.
+//!
+//! A candidate policy is tried in a *run*. In a *shadow* run, its verdicts are only compared with those of the active
+//! policy. In a *canary* run, it decides a fraction of the containers.
 
 mod canary;
 mod evolve;
@@ -85,8 +88,10 @@ pub struct Run {
     pub cursor: EntryNo,
     /// Aggregated comparison results.
     pub tally: Tally,
+    /// Detects when the canary's hold rate leaves the allowed band.
     hold_rate_test: BandTest,
-    /// The number of consecutive canary containers, up to the latest, that were concluded without an assessment.
+    /// How many of the canary's most recent containers in a row were concluded without the candidate policy assessing
+    /// them.
     consecutive_unassessed: u32,
 }
 

@@ -30,18 +30,18 @@ impl Ledger {
                 .any(|(other, record)| record.up && !self.is_excluded_from_placement(other))
     }
 
-    /// Returns the id and roster entry of the node whose data directory has this incarnation.
+    /// Returns the id and roster entry of the node whose data directory has the unique id `incarnation`.
     pub fn node_by_incarnation(&self, incarnation: Incarnation) -> Option<(NodeId, &Enrolment)> {
         self.roster()
             .find(|(_, enrolment)| enrolment.incarnation == Some(incarnation))
     }
 
-    /// Returns the next node id that is greater than `above` and than every id ever used.
-    pub(super) fn next_unused_node_id(&self, above: NodeId) -> NodeId {
-        let highest = |last: Option<&NodeId>| last.map_or(0, |node| node.0);
-        let enrolled = highest(self.roster.get_max().map(|(node, _)| node));
-        let seen = highest(self.nodes.get_max().map(|(node, _)| node));
-        NodeId(enrolled.max(seen).max(above.0).saturating_add(1))
+    /// Returns the next node id that is greater than `highest_known_id` and than every id ever used.
+    pub(super) fn next_unused_node_id(&self, highest_known_id: NodeId) -> NodeId {
+        let id_or_zero = |last: Option<&NodeId>| last.map_or(0, |node| node.0);
+        let max_enrolled = id_or_zero(self.roster.get_max().map(|(node, _)| node));
+        let max_seen = id_or_zero(self.nodes.get_max().map(|(node, _)| node));
+        NodeId(max_enrolled.max(max_seen).max(highest_known_id.0).saturating_add(1))
     }
 }
 

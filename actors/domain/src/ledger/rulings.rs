@@ -1,4 +1,7 @@
 //! Validates officers' rulings, including four-eyes approval, and case reservations.
+//!
+//! If a ruling needs two officers, the first officer's ruling is *sealed*: the log holds only its salted hash until the
+//! second officer has ruled. If the two disagree, a third officer decides, or one of the two concedes.
 
 use super::validation::check_reason;
 use super::{Decision, Ledger};
@@ -123,6 +126,7 @@ impl Ledger {
 
     fn check_stage_allows_ruling(&self, inspection: &Inspection, ruling: Ruling) -> Result<(), Refusal> {
         let may_be_held_again = self.is_rule_active(Rule::DeclarationsAreJudged);
+        // `mutant!` marks a deliberate bug that runs only in mutation tests.
         mutant!(
             GateOverlooksSeizure,
             if inspection.stage == Stage::Seized {
@@ -166,17 +170,18 @@ impl Ledger {
     /// Whether the active policy requires a second officer for `ruling`.
     fn policy_requires_two_officers(&self, inspection: &Inspection, ruling: Ruling) -> bool {
         let concluded = inspection.conclusion.as_ref().map(|conclusion| conclusion.verdict.tier);
-        // Selection for examination always counts as the `Exam` tier. The other channels map to a tier only if there is
-        // no conclusion.
-        let selected = inspection.targeting.channel().and_then(|channel| match channel {
+        // The policy requires two officers for certain pairs of tier (the system's recommendation) and ruling. A
+        // selection for examination always counts as the `Exam` tier. A selection for any other kind of check (channel)
+        // counts as a tier only if there is no conclusion.
+        let selected_tier = inspection.targeting.channel().and_then(|channel| match channel {
             Channel::Examination => Some(Tier::Exam),
             _ if concluded.is_some() => None,
             Channel::DocumentCheck | Channel::Scan => Some(Tier::Review),
             Channel::Release => Some(Tier::Release),
         });
         let four_eyes_rules = self.policy().map_or(&[][..], |(_, policy)| &policy.two_officers);
-        let suspected = Some(inspection.suspicion()).filter(|tier| *tier > Tier::Release);
-        let mut tiers = concluded.into_iter().chain(selected).chain(suspected);
+        let suspected_tier = Some(inspection.suspicion()).filter(|tier| *tier > Tier::Release);
+        let mut tiers = concluded.into_iter().chain(selected_tier).chain(suspected_tier);
         self.is_rule_active(Rule::OfficersConfirm)
             && tiers.any(|concluded| four_eyes_rules.contains(&FourEyesRule { concluded, ruling }))
     }
@@ -191,6 +196,7 @@ impl Ledger {
         FirstRuling { adjudication, salt }
     }
 
+    /// Reserves a case for one officer. A `duration_ms` of 0 ends that officer's reservation.
     pub(super) fn reserve_case(&self, by: &Principal, no: InspectionNo, duration_ms: u64) -> Result<Decision, Refusal> {
         let inspection = self.require_inspection(no)?;
         let equipment = inspection.equipment.clone();
@@ -228,7 +234,8 @@ impl Ledger {
         let (Some((no, first)), Outcome::Applied(_)) = (first, outcome) else {
             return;
         };
-        match self.cases.get(no).and_then(|case| case.attention.awaited.as_ref()) {
+        let pending_ruling = self.cases.get(no).and_then(|case| case.attention.awaited.as_ref());
+        match pending_ruling {
             Some(Awaited::Second { seal, .. }) if *seal == first.seal(no) => {
                 drop(self.sealed_rulings.insert(no, first))
             }

@@ -14,8 +14,8 @@ use crate::log::command::{AllocationCommand, ClusterCommand};
 use crate::log::event::Event;
 use crate::screening::image_review::{ASSIGNED_REVIEWS_MAX, Duty, DutyEnd, ImageSource};
 
-/// Each review is drawn from this many oldest reviews, so that analysts cannot choose their next image by timing a
-/// verdict.
+/// An analyst's next review is drawn at random from a pool of the oldest waiting reviews, so that analysts cannot
+/// choose their next image by timing a verdict.
 const DRAW_POOL_SIZE: usize = 8;
 /// A review whose visit has ended expires 30 days after it was opened.
 const REVIEW_EXPIRY_MS: u64 = 30 * 24 * 3600 * 1000;
@@ -36,13 +36,14 @@ impl Ledger {
         );
         active.sort_by_cached_key(|(analyst, _)| Digest::of(&to_bytes(&(seed, (*analyst).clone()))));
         let mut taken = BTreeSet::new();
-        let mut planned = BTreeMap::<&Principal, EntryNo>::new();
-        // Allocate in rounds, so that no analyst gets a second image while another has none.
+        let mut last_allocated = BTreeMap::<&Principal, EntryNo>::new();
+        // Allocate in rounds, so that no analyst gets a second image while another has none. `duty.held` lists the
+        // reviews that an analyst already has.
         for slot in 0..ASSIGNED_REVIEWS_MAX {
             for &(analyst, duty) in active.iter().filter(|(_, duty)| duty.held.len() <= slot) {
-                let previous = planned.get(&analyst).or(duty.held.last()).copied();
+                let previous = last_allocated.get(&analyst).or(duty.held.last()).copied();
                 if let Some(review) = self.draw_review(analyst, duty, previous, &taken, seed) {
-                    planned.insert(analyst, review);
+                    last_allocated.insert(analyst, review);
                     taken.insert(review);
                     plan.push(AllocationCommand::Allocate {
                         review,
@@ -51,12 +52,12 @@ impl Ledger {
                 }
             }
         }
-        let ended = self
+        let from_ended_visits = self
             .image_reviews
             .from_ended_visits
             .iter()
             .filter_map(|id| self.open_review(*id));
-        let expired = ended.take_while(|open| has_expired(open, now)).take(EXPIRIES_MAX);
+        let expired = from_ended_visits.take_while(|open| has_expired(open, now)).take(EXPIRIES_MAX);
         plan.extend(expired.map(|open| AllocationCommand::Expire(open.review.id)));
         plan.into_iter().map(ClusterCommand::Allocation).collect()
     }
@@ -69,7 +70,8 @@ impl Ledger {
         taken: &BTreeSet<EntryNo>,
         seed: [u8; 32],
     ) -> Option<EntryNo> {
-        // Reallocate the analyst's returned reviews first, so that signing off and on again cannot skip an image.
+        // Start with the reviews that the analyst left unfinished when their last duty ended, so that signing off and
+        // on again cannot skip an image.
         let mut returned = self.image_reviews.returned_by(analyst).iter().copied();
         if let resumed @ Some(_) = returned.find(|id| !taken.contains(id) && self.may_take_review(analyst, duty, *id)) {
             return resumed;
@@ -79,13 +81,13 @@ impl Ledger {
             && let ImageSource::Scan(scan) = open.review.task.source
         {
             let others = self.inspections_with_scan(scan).filter(|no| *no != open.inspection);
-            let neighbour = others
+            let same_image_review = others
                 .flat_map(|no| self.image_reviews.reviews_of(no))
                 .filter(|other| other.review.task.source == open.review.task.source)
                 .map(|other| other.review.id)
                 .find(|id| !taken.contains(id) && self.may_take_review(analyst, duty, *id));
-            if neighbour.is_some() {
-                return neighbour;
+            if same_image_review.is_some() {
+                return same_image_review;
             }
         }
         let mut oldest = Vec::new();
@@ -102,35 +104,36 @@ impl Ledger {
         }
         // Waiting containers take priority over those that have left.
         oldest.sort_unstable();
-        let (first_ended, _) = *oldest.first()?;
-        let drawn = oldest
+        let (only_ended_visits, _) = *oldest.first()?;
+        let pool = oldest
             .into_iter()
             .take(DRAW_POOL_SIZE)
-            .filter(|(ended, _)| *ended == first_ended);
-        drawn
+            .filter(|(ended, _)| *ended == only_ended_visits);
+        pool
             .map(|(_, id)| id)
             .min_by_key(|id| Digest::of(&to_bytes(&(seed, *id))))
     }
 
-    /// Returns whether `analyst` may take reviews from `queue`. An analyst who could be the first reader under another
-    /// name is eligible only if no independent analyst is on duty.
+    /// Returns whether `analyst` may take reviews from `queue`. A second reading needs a different person. An analyst
+    /// who could have made the first reading under another login is therefore eligible only if no independent analyst
+    /// is on duty.
     fn may_serve_queue(&self, analyst: &Principal, duty: &Duty, queue: &QueueKey) -> bool {
-        let covers = |duty: &Duty| {
+        let covers_terminal = |duty: &Duty| {
             duty.terminals.is_empty()
                 || queue
                     .terminal
                     .as_ref()
                     .is_some_and(|terminal| duty.terminals.contains(terminal))
         };
-        let may_read_after = |first: &Principal| {
-            let is_independent = |other: &Principal| self.shared_origin(first, other).is_none();
+        let may_read_after = |first_reader: &Principal| {
+            let is_independent = |other: &Principal| self.shared_origin(first_reader, other).is_none();
             let has_independent = || {
                 self.analysts_on_duty()
-                    .any(|(other, duty)| covers(duty) && is_independent(other))
+                    .any(|(other, duty)| covers_terminal(duty) && is_independent(other))
             };
-            first != analyst && (is_independent(analyst) || !has_independent())
+            first_reader != analyst && (is_independent(analyst) || !has_independent())
         };
-        covers(duty) && queue.first_reader.as_ref().is_none_or(may_read_after)
+        covers_terminal(duty) && queue.first_reader.as_ref().is_none_or(may_read_after)
     }
 
     fn may_take_review(&self, analyst: &Principal, duty: &Duty, id: EntryNo) -> bool {

@@ -14,13 +14,13 @@ impl Ledger {
     pub(in crate::ledger) fn evolve_image_review(&mut self, position: LogPosition, actor: &Actor, event: Event) {
         match event {
             Event::DutyStarted { analyst, terminals } => {
-                let new = Duty {
+                let new_duty = Duty {
                     terminals: Vec::new(),
                     since: position.at,
                     held: Vec::new(),
                     current_since: position.at,
                 };
-                self.image_reviews.duties.entry(analyst).or_insert(new).terminals = terminals;
+                self.image_reviews.duties.entry(analyst).or_insert(new_duty).terminals = terminals;
             }
             Event::DutyEnded { analyst, returned, .. } => self.sign_off(position, analyst, returned),
             Event::ImageAllocated { review, analyst } => {
@@ -39,15 +39,15 @@ impl Ledger {
                 ..
             } => {
                 self.image_reviews.to_open.pop_front();
-                if let ReviewGround::Reassigned(from) = task.ground {
+                if let ReviewGround::Reassigned(source_inspection) = task.ground {
                     let same_image = self
                         .image_reviews
-                        .reviews_of(from)
+                        .reviews_of(source_inspection)
                         .filter(|open| open.review.task.image == task.image);
                     for id in Vec::from_iter(same_image.map(|open| open.review.id)) {
                         self.image_reviews.update(id, |open| open.cancellable = true);
                     }
-                    self.recheck_reviews(from);
+                    self.recheck_reviews(source_inspection);
                 }
                 let case = self.cases.get(inspection);
                 self.image_reviews.insert(OpenReview {
@@ -89,15 +89,15 @@ impl Ledger {
         }
     }
 
-    fn sign_off(&mut self, position: LogPosition, analyst: Principal, returned: Vec<EntryNo>) {
+    fn sign_off(&mut self, position: LogPosition, analyst: Principal, unfinished_reviews: Vec<EntryNo>) {
         self.image_reviews.duties.remove(&analyst);
-        for id in &returned {
+        for id in &unfinished_reviews {
             self.image_reviews.deallocate(*id, position.at);
         }
-        let all = std::mem::take(&mut self.image_reviews.returned)
+        let unfinished_by_analyst = std::mem::take(&mut self.image_reviews.returned)
             .into_iter()
-            .chain([(analyst, returned)]);
-        self.image_reviews.returned = all
+            .chain([(analyst, unfinished_reviews)]);
+        self.image_reviews.returned = unfinished_by_analyst
             .filter(|(_, ids)| ids.iter().any(|id| self.open_review(*id).is_some()))
             .collect();
     }
@@ -127,7 +127,8 @@ impl Ledger {
             }
             _ => {}
         }
-        // Overruling an analyst requires two people (invariant P15).
+        // Overruling an analyst's objection requires two different people: the analyst who cleared the image, and the
+        // senior officer who arbitrated.
         if let [first, second, senior] = Vec::from_iter(open.review.all_readings())[..]
             && outcome == Some(ImageVerdict::Clear)
         {
@@ -138,6 +139,7 @@ impl Ledger {
             };
             self.raise_if_same_person(position, equipment, &agreeing.by, &senior.by);
         }
+        // Clearing an image also requires two people if a restore from backup may have lost an earlier verdict on it.
         if let [first, second] = &open.review.readings[..]
             && outcome == Some(ImageVerdict::Clear)
             && self.may_have_lost_verdict(open)

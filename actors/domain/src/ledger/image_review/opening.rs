@@ -1,5 +1,8 @@
 //! Determines which images need a review. The ledger opens and settles reviews automatically, before applying the next
 //! command.
+//!
+//! A review's *ground* is the reason for it. The ground `DriveOn` means that the container is already released and its
+//! truck need not wait for the verdict.
 
 use std::sync::Arc;
 
@@ -97,6 +100,7 @@ impl Ledger {
     }
 
     fn next_review_task(&self, case: &Inspection) -> Option<Arc<ReviewTask>> {
+        // `mutant!` marks a deliberate bug that runs only in mutation tests.
         mutant!(ImageNotReviewed, return None);
         self.configured_review_policy()
             .filter(|_| !case.is_disclosed_exercise() && case.stage != Stage::Seized)?;
@@ -115,9 +119,9 @@ impl Ledger {
                     .and(Some(ReviewGround::DriveOn))?,
                 None => self.review_reason(Some(case), &image)?,
                 Some(last) => {
-                    let cleared_without_goods = last.outcome == Some(ImageVerdict::Clear)
+                    let cleared_before_declaration = last.outcome == Some(ImageVerdict::Clear)
                         && last.all_readings().all(|record| record.undeclared);
-                    (cleared_without_goods && !is_cleared && !case.lacks_goods_declaration())
+                    (cleared_before_declaration && !is_cleared && !case.lacks_goods_declaration())
                         .then_some(ReviewGround::Declared)?
                 }
             };
@@ -129,11 +133,11 @@ impl Ledger {
     /// on the image's scan, or if a restore may have lost its verdict.
     fn stays_released_during_review(&self, case: &Inspection, image: &Image) -> bool {
         let is_supplementary = matches!(image.source, ImageSource::Scan(id) if case.scan(id).is_some_and(|scan| !case.conclusion_uses_scan(scan)));
-        let by_policy = self.configured_review_policy().is_some_and(|section| section.drive_on);
-        let by_examination = self.is_rule_active(Rule::ExaminationsStand) && case.is_released_after_examination();
+        let allowed_by_policy = self.configured_review_policy().is_some_and(|section| section.drive_on);
+        let was_examined = self.is_rule_active(Rule::ExaminationsStand) && case.is_released_after_examination();
         case.stage == Stage::Released
             && is_supplementary
-            && (by_policy || by_examination)
+            && (allowed_by_policy || was_examined)
             && !self.is_resubmitted(case, image.source)
     }
 
@@ -141,6 +145,7 @@ impl Ledger {
     /// ended.
     fn review_reason(&self, case: Option<&Inspection>, image: &Image) -> Option<ReviewGround> {
         let (review_policy, (_, policy)) = (self.configured_review_policy()?, self.policy()?);
+        // `share_ppm` is the fraction of images to sample at random, and `CERTAIN_PPM` is 100 %.
         if review_policy.share_ppm >= CERTAIN_PPM {
             return Some(ReviewGround::All);
         }
@@ -157,7 +162,7 @@ impl Ledger {
                 Some(conclusion) => conclusion.verdict.scores,
                 None => self.compute_verdict(case, policy).scores,
             });
-            // The fused scores do not reflect an image until it is in the evidence set.
+            // The fused scores combine the inspection's evidence. Use them only if this image is part of that evidence.
             let is_in_evidence = |case: &Inspection| {
                 let evidence_views = xray_views(case.evidence_at(&case.evidence_set()));
                 image.views.iter().any(|view| evidence_views.contains(view))
@@ -170,7 +175,8 @@ impl Ledger {
                 return Some(ReviewGround::Score);
             }
         }
-        // The former cluster's random draw was lost and may have led to a verdict, so always review the image.
+        // This scan was resubmitted after a restore from backup. The former cluster may have sampled it and received a
+        // verdict that is now lost, so always review the image.
         if review_policy.share_ppm > 0 && case.is_some_and(|case| self.is_resubmitted(case, image.source)) {
             return Some(ReviewGround::Random);
         }
@@ -204,7 +210,7 @@ impl Ledger {
         if is_known || image.views.is_empty() {
             return;
         }
-        let earlier = self
+        let earlier_review = self
             .inspections_with_scan(scan.id)
             .filter(|other| *other != no)
             .find_map(|other| {
@@ -217,11 +223,11 @@ impl Ledger {
             });
         // The ledger does not retain an ended visit's verdicts, so its image is reviewed again.
         let mut others = self.scans.visits_of(scan.id).into_iter().map(|(other, _)| other);
-        let ended = others.find(|other| self.cases.get(*other).is_none() && self.scans.has_image(scan, *other));
-        let (ground, inherited) = match earlier {
+        let ended_visit = others.find(|other| self.cases.get(*other).is_none() && self.scans.has_image(scan, *other));
+        let (ground, inherited) = match earlier_review {
             Some((from, review)) => (Some(ReviewGround::Reassigned(from)), inherited_readings(review)),
-            None if ended.is_some() && self.configured_review_policy().is_some() => {
-                (ended.map(ReviewGround::Reassigned), Vec::new())
+            None if ended_visit.is_some() && self.configured_review_policy().is_some() => {
+                (ended_visit.map(ReviewGround::Reassigned), Vec::new())
             }
             None if case.is_none() => (self.review_reason(None, &image), Vec::new()),
             None => return,
@@ -232,11 +238,12 @@ impl Ledger {
             }
             Origin::Lane(lane) => self.lane(*lane).map(|lane| &lane.spec.terminal),
         });
-        let due = ground.map(|ground| (no, equipment.clone(), review_task(terminal, image, ground, inherited)));
-        self.image_reviews.to_open.extend(due);
+        let review_to_open = ground.map(|ground| (no, equipment.clone(), review_task(terminal, image, ground, inherited)));
+        self.image_reviews.to_open.extend(review_to_open);
     }
 
-    /// Propagates a suspicious verdict to all containers in a scan whose container order is unknown.
+    /// Extends a suspicious verdict to the other containers in the same scan, if the scan does not record which
+    /// container is which.
     pub(super) fn propagate_suspicion(&mut self, position: LogPosition, open: &OpenReview) {
         let ReviewTask {
             source,
@@ -280,10 +287,10 @@ impl Ledger {
 }
 
 fn is_rescan_of_reviewed_image(case: &Inspection, image: &Image) -> bool {
-    let order = case.visit.lane_work.rescan_order;
-    let replaces = |review: &ImageReview| image.entry > review.id && case.shows_defective_image(review);
-    (order.is_some_and(|(ordered, _)| image.entry > ordered) && !case.image_reviews.is_empty())
-        || (case.is_undecided() && case.image_reviews.iter().any(replaces))
+    let rescan_order = case.visit.lane_work.rescan_order;
+    let replaces_defective_image = |review: &ImageReview| image.entry > review.id && case.shows_defective_image(review);
+    (rescan_order.is_some_and(|(order_entry, _)| image.entry > order_entry) && !case.image_reviews.is_empty())
+        || (case.is_undecided() && case.image_reviews.iter().any(replaces_defective_image))
 }
 
 fn is_cancelled(review: &ImageReview) -> bool {

@@ -23,8 +23,9 @@ pub struct OpenReview {
     pub holder: Option<Principal>,
     /// Whether the visit has ended, so that no container is waiting for the review.
     pub ended: bool,
-    /// Whether to cancel the review when its visit ends or its scan is detached. Set for exercises, when another review
-    /// takes over the image, and when a recovery settles the container's exit.
+    /// Whether to cancel the review when its visit ends or its scan is detached. It is set in three cases: the
+    /// inspection is a simulated exercise, another review has taken over the image, or the recovery after a restore has
+    /// accepted that the container already left.
     pub(super) cancellable: bool,
 }
 
@@ -60,14 +61,15 @@ pub(in crate::ledger) struct ImageReviewState {
     pub(super) duties: OrdMap<Principal, Duty>,
     /// The reviews allocated to each analyst when their duty ended.
     pub(super) returned: OrdMap<Principal, Vec<EntryNo>>,
-    // Derived from `open`.
+    // The next four fields are indexes derived from `open`.
     pub(super) queues: OrdMap<QueueKey, OrdSet<EntryNo>>,
     pub(super) from_ended_visits: OrdSet<EntryNo>,
     disputed: OrdSet<EntryNo>,
     by_inspection: OrdSet<(InspectionNo, EntryNo)>,
     /// Inspections that may need a review opened or settled. Empty between commands.
     pub(super) to_recheck: OrdSet<InspectionNo>,
-    /// Reviews to open that cannot be derived from their own inspection. Empty between commands.
+    /// Reviews to open that a recheck of their inspection would not find, for example because the image came from
+    /// another inspection. Empty between commands.
     pub(super) to_open: Vector<(InspectionNo, EquipmentId, Arc<ReviewTask>)>,
 }
 
@@ -203,17 +205,17 @@ impl Ledger {
 
     /// Counts the open reviews by state.
     pub fn review_backlog(&self) -> ReviewBacklog {
-        let waiting = |second: bool| {
+        let count_waiting = |for_second_reader: bool| {
             let queues = self
                 .image_reviews
                 .queues
                 .iter()
-                .filter(|(queue, _)| queue.first_reader.is_some() == second);
+                .filter(|(queue, _)| queue.first_reader.is_some() == for_second_reader);
             queues.map(|(_, ids)| ids.len()).sum::<usize>()
         };
         ReviewBacklog {
-            first: waiting(false),
-            second: waiting(true),
+            first: count_waiting(false),
+            second: count_waiting(true),
             allocated: self.analysts_on_duty().map(|(_, duty)| duty.held.len()).sum(),
             disputed: self.image_reviews.disputed.len(),
             oldest: self.open_reviews().next().map(|open| open.review.opened_at),

@@ -1,5 +1,6 @@
-//! Recovery entries that the ledger adds automatically, for scanner gateways and for image verdicts that may have been
-//! lost.
+//! After a restore from backup, the recovery list has an entry for everything that may have been lost. *Checks* are the
+//! entries that the ledger adds by itself. This module adds them for scanner gateways, which must resend their scans,
+//! and for image verdicts that may have been lost.
 
 use std::sync::Arc;
 
@@ -11,13 +12,13 @@ use crate::log::event::Event;
 use crate::screening::image_review::{ImageReview, ImageSource};
 use crate::screening::inspection::{Inspection, Stage};
 
-/// Maximum number of checks, chosen so that entry numbers fit in 16 bits together with the reported entries. Beyond the
-/// limit, images still need two readings, and each exit raises its own alarm.
+/// Maximum number of checks, chosen so that all checks and reported entries can be numbered with a `u16`. Reaching the
+/// limit is safe: an image without a check still needs two analysts, and an exit without a check raises its own alarm.
 const CHECKS_MAX: usize = 20_000;
 
 impl Ledger {
-    /// Returns the latest recovery and its checks, or `None` unless its freeze was active under cluster version 6 or
-    /// later.
+    /// Returns the latest recovery and its checks. Returns `None` if there is no recovery, or if it ended before
+    /// cluster version 6 introduced checks.
     pub(super) fn recovery_with_checks(&self) -> Option<(&Recovery, &Checks)> {
         let recovery = self.recovery()?;
         Some((recovery, recovery.checks.as_ref()?))
@@ -155,8 +156,8 @@ impl Ledger {
         };
         review.id < recovery.since
             || match review.task.source {
-                // A live lane cannot resubmit scans, so this pass may repeat a pass that was lost along with its
-                // verdict.
+                // Unlike a scanner's gateway, a lane cannot resend its data. If the container was announced before the
+                // restore, it may have had an earlier pass that was lost along with its verdict.
                 ImageSource::Pass(_) => case.announced_at < recovery.at,
                 source @ ImageSource::Scan(_) => self.is_resubmitted(case, source),
             }
@@ -172,7 +173,7 @@ impl Ledger {
             let confirmed_at = recovery
                 .ended
                 .and(recovery.confirmations.back())
-                .map(|second| second.at);
+                .map(|confirmation| confirmation.at);
             let caught_up_at = recorded
                 .scan
                 .origin
@@ -184,12 +185,13 @@ impl Ledger {
     }
 
     /// Returns whether an image review is the only known reason why a terminal reported this container as under review.
-    /// Terminals do not receive reasons, so officers must accept such an entry or hold it explicitly by number.
+    /// Terminals are not told why a container is under review, so there may have been another reason. Officers must
+    /// therefore accept such an entry, or place its hold by naming the entry's number.
     pub fn is_explained_by_image_review(&self, lost: &Lost) -> bool {
         let (Lost::Review(equipment), Some(recovery)) = (lost, self.recovery()) else {
             return false;
         };
-        // Ignore new live passes, which do not show what the sensors found in a lost pass.
+        // Ignore lane passes made after the restore, because they do not show what the sensors found in a lost pass.
         let is_original =
             |review: &ImageReview| review.id < recovery.since || matches!(review.task.source, ImageSource::Scan(_));
         self.open_inspection(equipment).is_some_and(|case| {

@@ -1,5 +1,8 @@
 //! Handles containers that left after the backup, under a release that the restore lost. Confirming the recovery closes
 //! all their visits.
+//!
+//! Each such exit gets a *check*, which is an entry in the list that officers confirm. To *settle* an exit is to close
+//! its visit at that confirmation.
 
 use std::collections::BTreeSet;
 
@@ -57,6 +60,7 @@ impl Ledger {
         !matches!(case.stage, Stage::Held | Stage::Seized)
             && self.hold_on(&case.equipment).is_none()
             && case.suspicion() == Tier::Release
+            // No ruling is waiting for another officer.
             && case.attention.awaited.is_none()
             && case
                 .adjudications
@@ -105,11 +109,11 @@ impl Ledger {
             return false;
         };
         let check = exit_check(no, &case.equipment);
-        let is_first = !case.left_unreleased() || (self.has_recovery_check(&check) && self.is_outside_port(no));
+        let is_first_exit = !case.left_unreleased() || (self.has_recovery_check(&check) && self.is_outside_port(no));
         let Some(description) = self.describe_lost_exit(by, &case) else {
             return false;
         };
-        if !is_first
+        if !is_first_exit
             || gate.starts_with(UNREPORTED_GATE_PREFIX)
             || !self.has_no_suspicion(&case)
             || matches_any_target(&case, &self.reported_stops())
@@ -134,8 +138,9 @@ impl Ledger {
         if let Some(at) = report.and_then(|last| last.report.moved_at()) {
             return self.is_in_lost_period(at).then_some(DATED_EXIT_DESCRIPTION);
         }
-        // People enter past exits, whereas gate systems report in real time. Without access control, names have no
-        // `person/` or `system/` prefix.
+        // The report has no time. A person may be entering an exit from before the restore, whereas a gate system
+        // reports exits as they happen. The prefix `person/` or `system/` distinguishes the two, but names have no
+        // prefix if access control is off.
         let may_be_past = match principal.as_str().split_once('/') {
             Some((kind, _)) => kind == "person",
             None => !case.scans.is_empty(),
@@ -168,9 +173,9 @@ impl Ledger {
         }
     }
 
-    /// Returns whether the container could have left only after this image was cleared. With the drive-on setting or on
-    /// an observe-only lane, trucks leave before the verdict. An ended visit does not record whether either applied, so
-    /// its image is reviewed if that is possible.
+    /// Returns whether the container could have left only after this image was cleared. Trucks leave before the verdict
+    /// in two cases: the policy's `drive_on` setting allows it, or the lane is observe-only. An ended visit does not
+    /// record whether one of these cases applied. If one could have, this returns false, so that the image is reviewed.
     fn exit_implies_verdict(&self, open: &OpenReview) -> bool {
         let case = self.cases.get(open.inspection);
         let may_drive_on = open.review.task.ground == ReviewGround::DriveOn
@@ -216,8 +221,8 @@ impl Ledger {
         let Some((_, checks)) = self.recovery_with_checks() else {
             return;
         };
-        let (listed, stopped) = (checks.by_number.clone(), self.reported_stops());
-        for (_, check) in listed {
+        let (all_checks, stopped) = (checks.by_number.clone(), self.reported_stops());
+        for (_, check) in all_checks {
             let Check::Exit { inspection, equipment } = check else {
                 continue;
             };
@@ -231,11 +236,11 @@ impl Ledger {
                 self.raise_or_renew_alarm(AlarmKey::Exit(equipment), position.entry, position.at, detail);
                 continue;
             }
-            let cleared = self
+            let implicitly_cleared = self
                 .image_reviews
                 .reviews_of(inspection)
                 .filter(|open| self.exit_implies_verdict(open));
-            for review in Vec::from_iter(cleared.map(|open| open.review.id)) {
+            for review in Vec::from_iter(implicitly_cleared.map(|open| open.review.id)) {
                 self.image_reviews.cancel_with_visit(inspection, review);
             }
             if let Some(checks) = self.recovery_checks_mut() {

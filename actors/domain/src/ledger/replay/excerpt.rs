@@ -1,6 +1,8 @@
-//! Verifies a single case by replaying its entries and the relevant configuration entries.
+//! Verifies a single case by replaying its entries and the relevant configuration entries. Together, these entries are
+//! called an *excerpt* of the log.
 //!
-//! The scan budget, drift charts and canary share depend on other containers, so their logged values are trusted.
+//! The scan budget, the drift alarms and the choice of containers for a canary policy depend on other containers, so
+//! their logged values are trusted.
 
 use super::{DrawVerifiedLeaf, compare_with_logged, describe_refusal};
 use crate::base::id::{Digest, EntryNo, InspectionNo};
@@ -37,8 +39,8 @@ impl CaseReplay {
         }
         (ledger.command_no, ledger.now) = (leaf.number, leaf.at);
         ledger.check_in_excerpt(&leaf)?;
-        // These events are included only for the gateways' keys. Applying them would define a lane without its other
-        // scanners.
+        // The excerpt includes scanner definitions only because they contain the keys of the scanners' gateways. Do not
+        // apply them: that would define a lane without its other scanners.
         if !matches!(
             leaf.event,
             Event::ScannerDefined { .. } | Event::ScannerInstalled { .. }
@@ -131,6 +133,7 @@ impl Ledger {
                     false => Err("its verdict or stage does not follow from the image readings".to_owned()),
                 }
             }
+            // A rescan was granted on the basis of this verdict.
             Event::SecondLookGranted {
                 inspection, verdict, ..
             } => self.check_verdict(*inspection, None, verdict),
@@ -178,7 +181,8 @@ impl Ledger {
         }
     }
 
-    /// Checks an officer's referral, which may only add a control to the cluster's selection.
+    /// Checks an officer's referral, which may only add a scan or an examination to the checks that the cluster
+    /// selected.
     fn check_referral(&self, case: &Inspection, selection: &Selection, stage: Stage) -> Result<(), String> {
         let referred = selection
             .grounds
@@ -195,17 +199,17 @@ impl Ledger {
         }
     }
 
-    /// Checks a selection by the cluster. Draw rates are verified separately, by the invariant checks in
+    /// Checks a selection by the cluster. Random sampling rates are verified separately, by the invariant checks in
     /// [`crate::audit`].
     fn check_selection(&self, case: &Inspection, selection: &Selection) -> Result<(), String> {
         let Some((_, policy)) = self.policy().filter(|(digest, _)| *digest == selection.policy) else {
             return Err("no entry before it puts its policy into effect".to_owned());
         };
-        let earlier = case.targeting.selection.as_ref();
+        let earlier_selection = case.targeting.selection.as_ref();
         let new_draw = selection
             .draw
             .as_ref()
-            .filter(|draw| earlier.is_none() && draw.visit >= case.no);
+            .filter(|draw| earlier_selection.is_none() && draw.visit >= case.no);
         if new_draw
             .is_some_and(|draw| draw.visit != case.no || self.draw_key().is_none_or(|key| key.public != draw.key))
         {
@@ -215,14 +219,14 @@ impl Ledger {
         for (no, rule) in self.rules() {
             let ground = Ground::Rule(no);
             let matches = rule.is_active(self.now) && matches!(rule.spec.condition.evaluate(case), Evaluation::Match);
-            if has_ground(&ground) != matches && earlier.is_none_or(|previous| !previous.grounds.contains(&ground)) {
+            if has_ground(&ground) != matches && earlier_selection.is_none_or(|previous| !previous.grounds.contains(&ground)) {
                 return Err(format!("{no} gives another result for this manifest than the log has"));
             }
         }
         let Some(selection_policy) = policy
             .selection
             .as_ref()
-            .filter(|_| earlier.is_none() && selection.draw.is_some())
+            .filter(|_| earlier_selection.is_none() && selection.draw.is_some())
         else {
             return Ok(());
         };

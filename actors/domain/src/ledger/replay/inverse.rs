@@ -28,7 +28,7 @@ impl Ledger {
     /// Fails if the leaf's actor cannot produce this kind of event.
     pub(super) fn decide_again(&self, leaf: &Leaf) -> Result<Option<DecisionResult>, String> {
         let event = &leaf.event;
-        let decided = if let Some(body) = self.actor_command(event, &leaf.actor) {
+        let decision = if let Some(body) = self.actor_command(event, &leaf.actor) {
             match &leaf.actor {
                 Actor::Placed { key, epoch } => Some(self.decide_actor(&ActorCommand {
                     key: key.clone(),
@@ -68,7 +68,7 @@ impl Ledger {
             return Ok(None);
         };
         let wrong_actor = || format!("{} cannot write a {} entry", leaf.actor, event.kind());
-        decided.map(Some).ok_or_else(wrong_actor)
+        decision.map(Some).ok_or_else(wrong_actor)
     }
 
     fn rederive_selection(&self, no: InspectionNo, selection: &Selection) -> DecisionResult {
@@ -174,6 +174,7 @@ impl Ledger {
             Event::EvidenceCompleted { inspection, .. } => ActorBody::CompleteRescan { inspection },
             Event::LaneAdvised { inspection, lane, .. } => ActorBody::Advise { inspection, lane },
             Event::Aborted { inspection, cause, .. } => ActorBody::Abort { inspection, cause },
+            // `LookAgain` requests a rescan, and this event grants it.
             Event::SecondLookGranted {
                 inspection,
                 ref verdict,
@@ -214,6 +215,7 @@ impl Ledger {
                 folder_readable: true,
                 delivered_until: Some(self.now),
             },
+            // `Found` founds (bootstraps) the cluster.
             Event::Founded { cluster, ref policy } => ClusterCommand::Found {
                 cluster,
                 policy: Arc::clone(policy),
@@ -284,6 +286,7 @@ fn external_command(event: &Event) -> Option<ExternalBody> {
         inspection: *inspection,
         ruling,
         reason: reason.clone(),
+        // 0 skips the check that the officer saw the latest version of the case.
         facts: CommandNo(0),
         alone: emergency,
         salt: [0; 16],
@@ -305,9 +308,9 @@ fn external_command(event: &Event) -> Option<ExternalBody> {
             inspection,
             ruling,
             reason,
-            first,
+            first: first_ruling,
             ..
-        } => decide(inspection, *ruling, reason, first.is_none()),
+        } => decide(inspection, *ruling, reason, first_ruling.is_none()),
         Event::Departed { equipment, .. } => ExternalBody::ReportDeparture {
             equipment: equipment.clone(),
         },
@@ -363,13 +366,13 @@ fn external_command(event: &Event) -> Option<ExternalBody> {
         &Event::ImageRead {
             review,
             ref reading,
-            lot,
+            lot: random_draw,
             ..
         } => {
             let report = reading.report.clone();
             ExternalBody::ImageReview(match reading.round {
                 Round::Arbitration => ImageReviewCommand::Arbitrate { review, report },
-                Round::First | Round::Second => ImageReviewCommand::Read { review, report, lot },
+                Round::First | Round::Second => ImageReviewCommand::Read { review, report, lot: random_draw },
             })
         }
         Event::RequestRejected { request, reason, .. } => ExternalBody::Targeting(TargetingCommand::Reject {
@@ -379,8 +382,8 @@ fn external_command(event: &Event) -> Option<ExternalBody> {
         Event::UserChanged { name, change } => {
             ExternalBody::User(Box::new(UserCommand::new(name.clone(), change.clone())))
         }
-        Event::RecoveryReported { lost, completes } => ExternalBody::Recovery(RecoveryCommand::Report {
-            terminal: completes.clone(),
+        Event::RecoveryReported { lost, completes: completed_terminal } => ExternalBody::Recovery(RecoveryCommand::Report {
+            terminal: completed_terminal.clone(),
             lost: lost.clone(),
             complete: true,
         }),
@@ -507,12 +510,12 @@ fn targeting_command(event: &Event) -> Option<TargetingCommand> {
     Some(match event {
         Event::Selected {
             inspection,
-            added,
+            added: added_controls,
             reason,
             ..
         } => TargetingCommand::Refer {
             inspection: *inspection,
-            channel: if added.scan {
+            channel: if added_controls.scan {
                 Channel::Scan
             } else {
                 Channel::Examination

@@ -1,4 +1,5 @@
-//! Operations on a whole vessel call: discharge, a move to another terminal, and cancellation.
+//! Operations on all containers of a vessel call, which is one stay of a vessel in the port: discharge, a move to
+//! another terminal, and cancellation.
 
 use imbl::OrdMap;
 
@@ -22,7 +23,8 @@ pub(super) type DischargedCalls = OrdMap<(TerminalId, String), Vec<(VesselCall, 
 const VESSELS_MAX: usize = 64;
 
 impl Ledger {
-    /// Returns whether a container has not been seen and is either reported missing or on a vessel whose discharge was
+    /// Returns whether a container is shortlanded: it was expected from a vessel, but did not arrive. This is the case
+    /// if it has not been seen in the port, and either it was reported missing or its vessel's discharge was already
     /// reported.
     pub fn is_shortlanded(&self, case: &Inspection) -> bool {
         let is_missing = || {
@@ -65,6 +67,7 @@ impl Ledger {
         let calls = discharged.entry((terminal, call.voyage_key())).or_default();
         calls.insert(0, (call, now));
         calls.truncate(VESSELS_MAX);
+        // Prune old calls only occasionally, because pruning rebuilds the map.
         if discharged.len().is_multiple_of(VESSELS_MAX) {
             let all = std::mem::take(discharged).into_iter();
             *discharged = all
@@ -73,13 +76,13 @@ impl Ledger {
         }
     }
 
-    /// Moves or withdraws the containers still expected for a call. Each keeps its holds, draws and controls (invariant
-    /// P15).
+    /// Moves or withdraws the containers still expected for a call. Each container keeps any hold, its random sampling
+    /// result and the checks that it was selected for.
     pub(super) fn change_call(&mut self, request: &mut RequestContext<'_>, change: &CallChange) -> Outcome {
         let CallChange {
             call,
             terminal,
-            to,
+            to: new_terminal,
             reason,
         } = change;
         if let Err(refusal) = check_reason(reason) {
@@ -94,15 +97,15 @@ impl Ledger {
         let case_events = at_terminal.filter_map(|case| {
             let routing = case.routing();
             let is_inbound_call = routing.inbound.as_ref().is_some_and(is_target_call);
-            (is_inbound_call || routing.outbound.as_ref().is_some_and(is_target_call)).then(|| match to {
+            (is_inbound_call || routing.outbound.as_ref().is_some_and(is_target_call)).then(|| match new_terminal {
                 // A transhipment arrives at its inbound vessel's terminal, even if its outbound call changes.
                 _ if case.was_physically_present() || (!is_inbound_call && routing.inbound.is_some()) => None,
-                Some(to) => Some(self.terminal_change_event(case, to)),
+                Some(new_terminal) => Some(self.terminal_change_event(case, new_terminal)),
                 None => self.withdraw(case.equipment.clone(), reason.clone()).ok()?.event,
             })
         });
         let events = Vec::from_iter(case_events);
-        if events.is_empty() || to.as_ref() == Some(terminal) {
+        if events.is_empty() || new_terminal.as_ref() == Some(terminal) {
             let detail = match events.is_empty() {
                 true => format!("{call} has no open inspection at {terminal}; see `vessel ls`"),
                 false => format!("{call} is at {terminal} already"),

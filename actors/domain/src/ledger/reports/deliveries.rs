@@ -43,6 +43,8 @@ impl Ledger {
         pending.is_none_or(|queue| queue.front().is_some_and(|first| first.entry.0 < log_size))
     }
 
+    /// Confirms that the terminal has received the holds in the first `log_size` log entries. `None` retires the
+    /// terminal's gateway, so that its deliveries are no longer tracked.
     pub(in crate::ledger) fn confirm_delivery(
         &self,
         terminal: TerminalId,
@@ -100,9 +102,10 @@ impl Ledger {
     pub(crate) fn delivery_alarms(&self, now: Timestamp) -> impl Iterator<Item = (AlarmKey, String)> {
         self.reconciliation.deliveries.iter().filter_map(move |(terminal, pending)| {
             pending.front().filter(|first| now.millis_since(first.at) > DELIVERY_TIMEOUT_MS)?;
-            let first = Vec::from_iter(pending.iter().take(5).map(|delivery| delivery.equipment.as_str())).join(", ");
+            let oldest = pending.iter().take(5).map(|delivery| delivery.equipment.as_str());
+            let oldest_containers = Vec::from_iter(oldest).join(", ");
             let detail = format!(
-                "{terminal} has not been told of holds and revoked releases ({}, beginning with {first}); call the terminal, and check its EDI gateway",
+                "{terminal} has not been told of holds and revoked releases ({}, beginning with {oldest_containers}); call the terminal, and check its EDI gateway",
                 pending.len()
             );
             Some((AlarmKey::Undelivered(terminal.clone()), detail))

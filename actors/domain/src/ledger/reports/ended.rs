@@ -56,19 +56,20 @@ impl EndedVisit {
 }
 
 impl Ledger {
-    /// Finds the ended visit that a document or arrival refers to. Matches by event time, or else by call, bill or
-    /// reference, in which case a matching open visit takes precedence.
+    /// Finds the ended visit that a document or arrival refers to. The time of the reported move decides if it is
+    /// conclusive. Otherwise the report is matched by vessel call, bill or document reference, and a matching open
+    /// visit takes precedence.
     pub(super) fn ended_visit_of(&self, equipment: &EquipmentId, report: &Report) -> Option<EndedVisit> {
         let new = &report.content;
         let matches_open_visit = || {
             let open = self.open_inspection(equipment);
             open.is_some_and(|case| refers_to_visit(new, &case.routing(), case.accepted_documents()))
         };
-        // An empty return falls between two laden visits and belongs to neither.
-        let is_return = report.kind == ReportKind::GateIn && is_plausibly_empty(new);
+        // The return of an empty container falls between two laden visits and belongs to neither.
+        let is_empty_return = report.kind == ReportKind::GateIn && is_plausibly_empty(new);
         let mut visits = self
             .ended_visits(equipment)
-            .filter(|visit| !is_return || visit.declarations.iter().all(|declaration| declaration.empty));
+            .filter(|visit| !is_empty_return || visit.declarations.iter().all(|declaration| declaration.empty));
         visits.find(|visit| {
             visit.includes_move(report.moved_at()).unwrap_or_else(|| {
                 // A container that left by land may come back for the same call.
@@ -106,6 +107,7 @@ impl Ledger {
         let answer = match report.kind.is_exit() {
             true => Answer::Exit {
                 inspection: Some(inspection),
+                // The container was cleared to leave.
                 free: true,
             },
             false => Answer::Announced {
@@ -141,8 +143,8 @@ impl Ledger {
         outcome
     }
 
-    /// Returns the reason why a late report would have stopped its container, if any. The leader screens it against the
-    /// watch lists separately.
+    /// Returns the reason why a late report would have stopped its container, if any. The cluster's leader screens the
+    /// report against the watch lists separately.
     fn late_stop_reason(
         &self,
         visit: &EndedVisit,
@@ -185,6 +187,7 @@ impl Ledger {
         {
             return Some(format!("a contradicting document ({})", finding.detail));
         }
+        // Rebuild a temporary inspection, to see which holds and targeting rules match only once the report is added.
         let position = LogPosition {
             entry: EntryNo(0),
             number: self.command_no,
@@ -194,7 +197,7 @@ impl Ledger {
         let mut case =
             Inspection::from_announcement(position, visit.inspection, source.clone(), announcement, Vec::new());
         (case.declarations, case.reports) = (declarations.clone(), visit.reports.clone());
-        let (bills, rules) = (case.possible_bills(), self.matching_rules(&case));
+        let (bills_before, rules_before) = (case.possible_bills(), self.matching_rules(&case));
         case.reports.push(RecordedReport {
             report: report.clone().into(),
             source: source.clone(),
@@ -204,7 +207,7 @@ impl Ledger {
         case.manifest.gross_mass_g = merge_as_one_load(declarations).declared_mass_g();
         if let Some(key) = case
             .possible_bills()
-            .difference(&bills)
+            .difference(&bills_before)
             .find_map(|bill| self.holds_on_bill(bill).next())
         {
             return Some(format!("a document that falls under the {key}"));
@@ -212,7 +215,7 @@ impl Ledger {
         let rule = self
             .matching_rules(&case)
             .into_iter()
-            .find(|rule| !rules.contains(rule))?;
+            .find(|rule| !rules_before.contains(rule))?;
         Some(format!("a document that matches {rule}"))
     }
 
@@ -274,7 +277,8 @@ fn is_same_document(old: &PackedManifest, new: &PackedManifest) -> bool {
     document_reference(new).is_some_and(|wanted| document_reference(old) == Some(wanted) || is_revision_of(old, new))
 }
 
-/// Returns whether a document refers to a visit: by voyage or, unless their calls differ, by bill or reference.
+/// Returns whether a document refers to a visit. A shared voyage is enough. A shared bill or document reference also
+/// counts, unless the document and the visit have different vessel calls.
 fn refers_to_visit<'a>(
     new: &PackedManifest,
     routing: &Routing,

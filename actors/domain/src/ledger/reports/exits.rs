@@ -1,4 +1,5 @@
-//! Reports that cannot open a visit: gate-outs, loadings, changes of status, moves in other ports, and refused documents.
+//! Reports that cannot open a visit: gate-outs, loadings, changes of status, moves in other ports, and refused
+//! documents.
 
 use std::sync::Arc;
 
@@ -65,16 +66,17 @@ impl Ledger {
                         self.comparison_context(&case)
                             .compare_report(&report.content, None, request.source.as_str());
                 } else if report.kind == ReportKind::Refused {
-                    let version =
+                    let earlier_version =
                         earlier_version_index(&case, &report.content).map(|at| &case.individual_declarations()[at]);
                     differences =
                         self.comparison_context(&case)
-                            .compare_report(&report.content, version, "a refused document");
+                            .compare_report(&report.content, earlier_version, "a refused document");
                     differences.push(Discrepancy::observed(
                         Difference::Refused,
                         format!("a document was refused at {}: {}", self.command_no, report.remark),
                     ));
                 }
+                // `Elsewhere` is a move in another port, and `report.remark` names that port.
                 if report.kind == ReportKind::Elsewhere
                     && case.routing().loading_port != report.remark
                     && case.was_physically_present()
@@ -133,8 +135,8 @@ impl Ledger {
             .cloned()
     }
 
-    /// Logs a report and its findings. The findings are attributed to the cluster, so that the sender does not become a
-    /// source of the visit.
+    /// Logs a report and its findings. The findings are attributed to the cluster, so that the sender is not recorded
+    /// as one of the systems that announced the container.
     pub(super) fn log_report(
         &mut self,
         request: &mut RequestContext<'_>,
@@ -162,27 +164,27 @@ impl Ledger {
             collector,
             findings,
         } = command;
-        let (by, latest) = (
+        let (by, left_no_later_than) = (
             request.principal,
             report.moved_at().map(|at| at.plus_millis(TIME_ZONE_MARGIN_MS)),
         );
-        let ended = self
+        let ended_visit = self
             .ended_visits(&equipment)
             .find(|visit| self.is_exit_of(visit, &report));
-        if let Some(event) = self.lapse_if_left(&equipment, latest).filter(|_| ended.is_none()) {
+        if let Some(event) = self.lapse_if_left(&equipment, left_no_later_than).filter(|_| ended_visit.is_none()) {
             self.log_before(request, event);
         }
-        let open = self
+        let open_visit = self
             .non_simulated_visit(&equipment)
-            .filter(|case| ended.is_none() && !self.predates_visit(case, &report));
+            .filter(|case| ended_visit.is_none() && !self.predates_visit(case, &report));
         if let Some(mut event) = self.collected_event(by, &equipment, &collector) {
-            if let (Event::Collected { inspection, .. }, None) = (&mut event, &open) {
-                *inspection = ended.as_ref().map(|visit| visit.inspection);
+            if let (Event::Collected { inspection, .. }, None) = (&mut event, &open_visit) {
+                *inspection = ended_visit.as_ref().map(|visit| visit.inspection);
             }
             self.log_before(request, event);
         }
         let gate = report.remark.clone();
-        let decision = match (ended, open) {
+        let decision = match (ended_visit, open_visit) {
             (Some(visit), _) => return self.store_late_report(request, &visit, report, Revision::Original, &findings),
             (None, None) => {
                 let decision = self.decide_exit_without_visit(&equipment, &report);
@@ -251,10 +253,10 @@ impl Ledger {
         let is_old = report
             .moved_at()
             .is_some_and(|at| case.announced_at.millis_since(at) > TIME_ZONE_MARGIN_MS);
-        let is_booked = case.routing().direction == Some(Direction::Export) && report.kind != ReportKind::Loading;
+        let is_export_booking = case.routing().direction == Some(Direction::Export) && report.kind != ReportKind::Loading;
         is_plausibly_empty(&report.content)
             && !case.manifest.empty
-            && (is_old || (is_booked && !case.was_physically_present()))
+            && (is_old || (is_export_booking && !case.was_physically_present()))
             && !self.has_pending_controls(&case.equipment)
     }
 
@@ -306,6 +308,7 @@ impl Ledger {
             event,
             response: Answer::Exit {
                 inspection: None,
+                // The container was not cleared to leave.
                 free: false,
             },
         })
@@ -330,7 +333,7 @@ impl Ledger {
             .last()
             .map(|record| record.at)
             .or(case.conclusion.as_ref().map(|record| record.at));
-        let is_early = |(left_at, decided_at): (Timestamp, Timestamp)| {
+        let left_before_decision = |(left_at, decided_at): (Timestamp, Timestamp)| {
             left_at > case.announced_at
                 && decided_at.millis_since(left_at) > SAME_MOVE_TOLERANCE_MS
                 && !self.is_in_lost_period(left_at)
@@ -339,13 +342,14 @@ impl Ledger {
             && !is_permitted
             && !case.left_unreleased()
             && case.visit.transferred.is_none()
-            && report.moved_at().zip(decided_at).is_some_and(is_early)
+            && report.moved_at().zip(decided_at).is_some_and(left_before_decision)
         {
             differences.push(Discrepancy::observed(
                 Difference::Visit,
                 "it left before it was released",
             ));
         }
+        // A shortlanded container is one that supposedly never came off its vessel.
         if self.is_shortlanded(case) {
             differences.push(
                 match case
@@ -365,17 +369,18 @@ impl Ledger {
         findings.extend(self.unread_text_findings(case, Some(&report.content), document_findings));
         let rules_before = self.matching_rules(case);
         self.log_report(request, case, report, findings);
-        // No selection follows an exit, so the rules are applied here.
+        // Targeting rules normally run when a container's checks are selected. That never happens after an exit, so
+        // evaluate the rules here.
         let rules_after = self
             .cases
             .get(case.no)
             .map(|case| self.matching_rules(case))
             .unwrap_or_default();
-        let selected = Vec::from_iter(case.targeting.selection.iter().flat_map(|record| record.rules()));
+        let applied_rules = Vec::from_iter(case.targeting.selection.iter().flat_map(|record| record.rules()));
         let (equipment, no) = (&case.equipment, case.no);
         if let Some(rule) = rules_after
             .into_iter()
-            .find(|rule| !rules_before.contains(rule) && !selected.contains(rule))
+            .find(|rule| !rules_before.contains(rule) && !applied_rules.contains(rule))
         {
             let detail = format!("the report of the exit of {equipment} matches {rule}; see {no}");
             self.log_before(
@@ -428,8 +433,8 @@ pub(super) fn land_exit_difference(routing: &Routing, report: &Report) -> Option
 fn is_same_move(known: &RecordedReport, new: &Report, now: Option<Timestamp>) -> bool {
     let old = &known.report;
     let seals = |report: &Report| Vec::from_iter(report.content.seals.iter().map(|seal| search_key(seal)));
-    let (before, after) = (seals(old), seals(new));
-    let is_resealed = !before.is_empty() && !after.is_empty() && !after.iter().any(|seal| before.contains(seal));
+    let (old_seals, new_seals) = (seals(old), seals(new));
+    let is_resealed = !old_seals.is_empty() && !new_seals.is_empty() && !new_seals.iter().any(|seal| old_seals.contains(seal));
     let same_time = match old.moved_at().zip(new.moved_at()) {
         Some((old_time, new_time)) => old_time.0.abs_diff(new_time.0) <= SAME_MOVE_TOLERANCE_MS,
         None => now.is_some_and(|now| {

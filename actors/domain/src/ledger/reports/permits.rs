@@ -1,5 +1,8 @@
 //! Standing permits between two terminals, and the automatic cancellation of permits when a new reason to stop the
 //! container arises.
+//!
+//! A permit lets one container move to another terminal without a release. A standing permit issues such permits
+//! automatically.
 
 use imbl::{OrdMap, OrdSet};
 
@@ -122,7 +125,7 @@ impl Ledger {
     ) -> Option<(&TerminalId, &StandingPermit)> {
         let mut permits = self.standing_permits();
         let ((_, to), permit) =
-            permits.find(|((from, candidate), _)| *from == case.terminal && to.is_none_or(|to| to == candidate))?;
+            permits.find(|((from, destination), _)| *from == case.terminal && to.is_none_or(|to| to == destination))?;
         let leaves_by_sea = matches!(
             case.routing().direction,
             Some(Direction::Transhipment | Direction::Export)
@@ -130,7 +133,7 @@ impl Ledger {
         let is_routine = self
             .release_blockers(case)
             .iter()
-            .all(|candidate| matches!(candidate, Blocker::Screening | Blocker::Scan | Blocker::ImageReview));
+            .all(|blocker| matches!(blocker, Blocker::Screening | Blocker::Scan | Blocker::ImageReview));
         (leaves_by_sea
             && case.was_physically_present()
             && is_routine
@@ -161,6 +164,7 @@ impl Ledger {
     /// Applies `standing_permit_event` to a gate report. Also handles gate-ins, which may be reported before the
     /// matching gate-out.
     pub(super) fn standing_permit_event_for_request(&self, by: &Principal, body: &ExternalBody) -> Option<Event> {
+        // Return early if there are no standing permits.
         self.standing_permits().next()?;
         let (equipment, to) = match body {
             ExternalBody::RecordExit { equipment, .. }
@@ -189,8 +193,8 @@ impl Ledger {
         self.reconciliation.permits.to_cancel.insert(no);
     }
 
-    /// Returns whether `event` may void a permit without the terminals being notified. Must be called before the event
-    /// is applied.
+    /// Returns whether `event` may void a permit without the terminals being notified. Also removes the inspection from
+    /// `voided` once its cancellation is logged. Must be called before the event is applied.
     pub(in crate::ledger) fn track_permit(&mut self, no: InspectionNo, event: &Event) -> bool {
         if let Event::PermitCancelled { .. } = event {
             self.reconciliation.permits.voided.remove(&no);

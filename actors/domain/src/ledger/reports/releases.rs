@@ -1,5 +1,8 @@
 //! Tracks each open visit's load and exits, so that a release covers only one load and one exit. Applies from cluster
 //! version 6.
+//!
+//! A visit's *baseline* is the declared load that later documents are compared with. An *early exit* is an exit without
+//! a release.
 
 use std::sync::Arc;
 
@@ -26,7 +29,8 @@ pub(in crate::ledger) struct Releases {
     /// Baselines equal to [`Baseline::UNCHANGED`] are omitted.
     baselines: OrdMap<InspectionNo, Arc<Baseline>>,
     early_exits: OrdMap<InspectionNo, EarlyExit>,
-    /// The inspections with an early exit that may have been released. Empty between commands.
+    /// The inspections that have an early exit and have just changed, so they may now be released. Empty between
+    /// commands.
     to_recheck: OrdSet<InspectionNo>,
 }
 
@@ -64,7 +68,8 @@ impl Ledger {
             .then(|| stored.map_or(Baseline::UNCHANGED, Arc::as_ref))
     }
 
-    /// Returns when the open visit's early exit was reported, if it has one. That exit consumes any later release.
+    /// Returns when the open visit's early exit was reported, if it has one. A later release then applies to that exit,
+    /// and does not allow the container to leave again.
     pub(in crate::ledger) fn early_exit_at(&self, no: InspectionNo) -> Option<Timestamp> {
         self.reconciliation.releases.early_exits.get(&no).map(|exit| exit.at)
     }

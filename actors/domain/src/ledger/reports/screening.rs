@@ -1,5 +1,7 @@
 //! Screening helpers that nodes run outside the state machine, because the ledger cannot read personal data or watch
 //! lists.
+//!
+//! *Routine text* is a document's incidental text, such as carrier names, contacts and handling instructions.
 
 use std::ops::Range;
 
@@ -15,8 +17,8 @@ use crate::screening::visit::StopTarget;
 
 /// Maximum length of a carrier or terminal code, such as a SCAC or a UN/LOCODE.
 const CODE_LEN_MAX: usize = 5;
-/// The previous leader's progress is unknown, so a new leader rescreens this period around each watch-list import and
-/// before its own term.
+/// A new leader does not know how far its predecessor got with screening. It therefore rescreens the departures within
+/// this margin of each watch-list import, and within this margin before it became leader.
 const RESCREEN_MARGIN_MS: u64 = 3600 * 1000;
 /// Older watch-list imports do not trigger rescreening.
 const IMPORT_AGE_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
@@ -50,8 +52,8 @@ impl Ledger {
         }))
     }
 
-    /// Returns the parties of the ended visit that a request refers to. The request must reuse their commitments, or a
-    /// duplicate document would appear to have different parties.
+    /// Returns the parties of the ended visit that a request refers to. The request must reuse the salted hashes of
+    /// their names, because otherwise a duplicate document would appear to have different parties.
     pub fn parties_of_ended_visit(&self, body: &ExternalBody) -> Vec<Party> {
         let visit = match body {
             _ if !self.reconciles_reports() => None,
@@ -81,20 +83,21 @@ impl Ledger {
 }
 
 fn periods_around_imports(mut imports: Vec<Timestamp>, now: Timestamp) -> Vec<Range<Timestamp>> {
-    let before = |at: Timestamp| Timestamp(at.0.saturating_sub(RESCREEN_MARGIN_MS));
+    let period_start = |at: Timestamp| Timestamp(at.0.saturating_sub(RESCREEN_MARGIN_MS));
     imports.retain(|at| *at < now && now.millis_since(*at) <= IMPORT_AGE_MAX_MS);
     imports.sort_unstable();
-    let around = imports
+    let import_periods = imports
         .into_iter()
-        .map(|at| before(at)..at.plus_millis(RESCREEN_MARGIN_MS));
-    around
-        .chain(std::iter::once(before(now)..Timestamp(u64::MAX)))
+        .map(|at| period_start(at)..at.plus_millis(RESCREEN_MARGIN_MS));
+    import_periods
+        .chain(std::iter::once(period_start(now)..Timestamp(u64::MAX)))
         .collect()
 }
 
 impl PartyRole {
-    /// Returns the party role under which to store routine text for matching against later watch lists and holds. Only
-    /// names and text that contains a reference are stored, and never under a trader's role.
+    /// Returns the party role under which to store routine text for matching against later watch lists and holds.
+    /// Returns `None` unless the text is a name or contains a reference number. The role is `Carrier` or `Other`, never
+    /// that of a trader.
     pub fn for_routine_text(role: Option<Self>, value: &str) -> Option<Self> {
         let is_code = value.len() <= CODE_LEN_MAX && !value.contains(' ');
         let should_store = (role.is_some() && !is_code) || !references_in(value).is_empty();

@@ -1,4 +1,5 @@
-//! Withdraws a mistaken find or watch list. A single four-eyes approval removes it from every container that it
+//! Withdraws a mistaken *cause* for stopping containers. A cause is a watch list, or a find in one container that stops
+//! the others on its bill of lading. A single four-eyes approval removes the cause from every container that it
 //! stopped.
 
 use std::sync::Arc;
@@ -52,7 +53,7 @@ impl Ledger {
         let is_in_force = match &cause {
             Cause::List(name) => self
                 .check_unshared(name)
-                .map(|()| self.watch_lists().any(|requested| requested.list.name == *name))?,
+                .map(|()| self.watch_lists().any(|import| import.list.name == *name))?,
             Cause::Find(no) if self.cases.get(*no).is_some_and(|case| case.has_find()) => {
                 let detail =
                     format!("{no} still has its find; correct the examination record or reverse the seizure first");
@@ -61,8 +62,8 @@ impl Ledger {
             Cause::Find(no) => self.agency_holds.has_find_of(*no),
             Cause::Scan(_) => false,
         };
-        let stopped = self.inspections_stopped_by(&cause).count() as u64;
-        if !is_in_force && stopped == 0 {
+        let stopped_count = self.inspections_stopped_by(&cause).count() as u64;
+        if !is_in_force && stopped_count == 0 {
             return refuse(
                 RefusalReason::InvalidArgument,
                 "cause",
@@ -77,18 +78,19 @@ impl Ledger {
             );
         };
         self.check_two_people(&request.by, by)?;
+        // A shared origin is a person or account that could have logged in under both names.
         if let Some(origin) = self.shared_origin(&request.by, by) {
             let detail = format!("{origin} made the request to withdraw {cause}; another officer has to approve it");
             return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
-        let (first, answer) = (
+        let (requester, answer) = (
             request.by.clone(),
             Answer::Containers {
-                changed: stopped,
+                changed: stopped_count,
                 unchanged: 0,
             },
         );
-        Decision::with_response(Event::CauseWithdrawn { cause, first, reason }, answer)
+        Decision::with_response(Event::CauseWithdrawn { cause, first: requester, reason }, answer)
     }
 
     pub(super) fn request_withdrawal(&mut self, actor: &Actor, cause: Cause, reason: String, ends: Timestamp) {
@@ -158,15 +160,15 @@ impl Ledger {
             .as_ref()
             .filter(|_| matches!(cause, Cause::List(_)));
         let controls = selection.and_then(|selection| self.controls_without_withdrawn(case, selection));
-        let mut after = case.clone();
-        after.remove_cause(&cause, controls.clone());
+        let mut updated_case = case.clone();
+        updated_case.remove_cause(&cause, controls.clone());
         let (targeting, is_selected) = (
-            &after.targeting,
+            &updated_case.targeting,
             case.stage != Stage::Announced && !self.awaits_selection(case),
         );
         let stage = match &targeting.selection {
             // Keep the stage if another find on the container's bills replaces the withdrawn one.
-            _ if self.related_find_event_for(&after).is_some()
+            _ if self.related_find_event_for(&updated_case).is_some()
                 || !is_selected
                 || case.pending_ruling(self.now).is_some() =>
             {
@@ -176,16 +178,16 @@ impl Ledger {
                 let inspected =
                     case.passes.0 > 0 || !case.adjudications.is_empty() || targeting.examination_has_finds().is_some();
                 let held = targeting.examination_due || targeting.is_on_hold();
-                Some(self.stage_for_controls(&after, selection.needs_lane(), targeting.review_due || inspected, held))
+                Some(self.stage_for_controls(&updated_case, selection.needs_lane(), targeting.review_due || inspected, held))
             }
             _ => {
                 let (blockers, approved) = (
-                    Vec::from_iter(after.blocker_counts()),
+                    Vec::from_iter(updated_case.blocker_counts()),
                     self.has_valid_release_approval(case),
                 );
                 match blockers[..] {
                     [(Blocker::ImageReview, _)] if approved && case.stage == Stage::Held => Some(Stage::UnderReview),
-                    _ => (self.release_blockers(&after) == [Blocker::Decision] && approved).then_some(Stage::Released),
+                    _ => (self.release_blockers(&updated_case) == [Blocker::Decision] && approved).then_some(Stage::Released),
                 }
             }
         };
@@ -198,23 +200,24 @@ impl Ledger {
         })
     }
 
-    /// Returns the controls that the remaining grounds require, or `None` if one of those grounds may also require the
-    /// document check.
+    /// Returns the checks (controls) that the container still needs without its hits on withdrawn lists. These exclude
+    /// the document check. Returns `None` if another reason (ground) for its selection may also require the document
+    /// check.
     fn controls_without_withdrawn(&self, case: &Inspection, selection: &Selection) -> Option<Controls> {
-        let mut scan = case.stage.lane().is_some()
+        let mut needs_scan = case.stage.lane().is_some()
             || case.conclusion.is_some()
             || self.documents_or_budget_require_scan(case, selection);
         for ground in &selection.grounds {
             match ground {
                 Ground::List(hit) if self.is_withdrawn(&Cause::List(hit.list.clone())) => {}
                 Ground::NotChecked(_) => {}
-                Ground::Everything | Ground::Budget | Ground::Random(_) | Ground::Risk(Channel::Scan) => scan = true,
+                Ground::Everything | Ground::Budget | Ground::Random(_) | Ground::Risk(Channel::Scan) => needs_scan = true,
                 _ => return None,
             }
         }
         Some(Controls {
             review: false,
-            scan: scan && selection.controls.scan,
+            scan: needs_scan && selection.controls.scan,
             ..selection.controls.clone()
         })
     }

@@ -1,9 +1,9 @@
 //! Selects the containers that a canary policy decides, and determines when to roll the canary back.
 //!
-//! Lanes measure and interpret under the active policy. A container selected for the canary is then *assessed*: its
-//! readings are reinterpreted with the candidate's models, which gives the ledger both verdicts. The active policy
-//! still decides if it holds the container as a nuclear threat or finds evidence missing (invariant P7). It also
-//! decides if the container was not assessed.
+//! Lanes always measure a container and interpret its readings under the active policy. A container selected for the
+//! canary is then *assessed*: its readings are reinterpreted with the candidate's models, which gives the ledger a
+//! verdict from each policy. The active policy still decides if it holds the container as a nuclear threat or finds
+//! evidence missing, so that the system fails closed. It also decides if the container was not assessed.
 
 use crate::base::id::{Digest, EntryNo, InspectionNo, LaneId, PassNo};
 use crate::base::refusal::{Refusal, RefusalReason};
@@ -29,8 +29,8 @@ impl Ledger {
         let assessment = case.rollout.assessment.as_ref();
         run.canary
             .as_ref()
-            .is_some_and(|value| value.selects_on_lanes(run.started.entry, case, &self.measuring_lanes_if_ready(case)))
-            && assessment.is_none_or(|value| value.run != run.started.entry)
+            .is_some_and(|canary| canary.selects_on_lanes(run.started.entry, case, &self.measuring_lanes_if_ready(case)))
+            && assessment.is_none_or(|assessed| assessed.run != run.started.entry)
             && self
                 .required_rescan(case, active, &self.compute_verdict(case, active))
                 .is_none()
@@ -42,7 +42,8 @@ impl Ledger {
         if case.pass_complete && !self.is_satisfied_by_scans(case) {
             Vec::from_iter(case.stage.lane())
         } else if self.is_rule_active(Rule::ScannersBelongToLanes) && self.is_satisfied_by_scans(case) {
-            // The stored readings of a shared image can show the whole trailer, which a replay would compare with one manifest.
+            // Skip a scan of several containers. Its stored readings can show the whole trailer, and reinterpreting
+            // them would compare that whole load with one container's manifest.
             if case.contributing_scans().any(|attached| attached.scan.containers > 1) {
                 return Vec::new();
             }
@@ -66,6 +67,7 @@ impl Ledger {
         let candidate = self.policies.get(&run.policy)?;
         let proposed = self.compute_verdict(&case.with_evidence_for_policy(run.policy), candidate);
         let active_overrules = case.active_overrides_canary(active, &self.compute_verdict(case, active), &proposed);
+        // `mutant!(name, bug, normal)` evaluates to `normal`. Only mutation tests run the deliberate `bug`.
         Some(match mutant!(CanaryLowersNuclear, false, active_overrules) {
             true => (digest, active),
             false => (run.policy, candidate),
@@ -105,8 +107,8 @@ impl Ledger {
         })
     }
 
-    /// Returns the event that must be logged next to end the canary, if its hold rate has left the band or it keeps
-    /// failing to assess containers.
+    /// Returns the event that must be logged next to end the canary, if its hold rate has left the allowed range or it
+    /// keeps failing to assess containers.
     pub fn rollback_due(&self) -> Option<Event> {
         let run = self.rollout.running()?;
         if run.consecutive_unassessed >= MAX_CONSECUTIVE_UNASSESSED {
@@ -127,7 +129,8 @@ impl Ledger {
 }
 
 /// Validates reinterpreted evidence. A candidate's models may weigh the same readings differently, but must not change
-/// their origin or age, or drop a finding about their authenticity (invariant P7).
+/// their origin or age, or drop a finding about their authenticity. Otherwise stale or forged evidence could lead to a
+/// release.
 fn check_reinterpreted(case: &Inspection, item: &Evidence, earlier_items: &[Evidence]) -> Result<(), Refusal> {
     item.check().map_err(|error| invalid_field("evidence", &error))?;
     let refuse = |detail| Err(Refusal::new(RefusalReason::InvalidArgument, "evidence", detail));

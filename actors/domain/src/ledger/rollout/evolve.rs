@@ -34,6 +34,7 @@ impl Ledger {
                 let Actor::External { principal, .. } = &actor else {
                     return;
                 };
+                // The origins are all identities that could have acted under the approver's name.
                 let origins = self.origins_of(principal);
                 if let Some(candidate) = self.rollout.candidates.get_mut(&policy) {
                     candidate
@@ -47,8 +48,9 @@ impl Ledger {
                 }
             }
             Event::RolloutRequirementsSet { requirements, reason } => {
-                let before = std::mem::replace(&mut self.rollout.requirements, requirements);
-                if requirements.is_weaker_than(&before) {
+                let old_requirements = std::mem::replace(&mut self.rollout.requirements, requirements);
+                // Messages and alarms call the requirements for activating a policy "checkpoints".
+                if requirements.is_weaker_than(&old_requirements) {
                     let action = format!("lowered the checkpoints for new policies, because {reason}");
                     self.raise_alarm_for_action(
                         AlarmKey::Rollout(RolloutAlarm::Checkpoints),
@@ -168,6 +170,8 @@ impl Ledger {
         }
     }
 
+    /// Ends a canary whose hold rate has left the allowed band. `side` says whether the rate is above or below the
+    /// band.
     fn roll_back(&mut self, position: LogPosition, policy: Digest, side: Side, (held, containers): (u64, u64)) {
         let Some(canary) = self.rollout.running().and_then(|run| run.canary.as_ref()) else {
             return;

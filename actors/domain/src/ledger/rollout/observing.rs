@@ -1,4 +1,5 @@
-//! Observe-only lanes, whose conclusions are advisory.
+//! Observe-only lanes, whose conclusions are advisory. All other lanes are *enforcing*, and their conclusions are
+//! binding.
 
 use crate::base::id::{InspectionNo, LaneId};
 use crate::base::refusal::Refusal;
@@ -51,20 +52,21 @@ impl Ledger {
 
     /// Whether the conclusion for a container is only advisory.
     ///
-    /// A hold, an unmet release condition or a rescan is binding on any lane, or a driver could evade it by choosing
-    /// the lane (invariant P15). An unread image is not binding, because it can be reviewed later.
+    /// A hold, an unmet release condition or a rescan is binding on any lane. Otherwise a driver could evade it by
+    /// choosing an observe-only lane. An unread image is not binding, because it can be reviewed later.
     pub(in crate::ledger) fn is_conclusion_advisory(&self, case: &Inspection) -> bool {
         let targeting = &case.targeting;
         let binding = targeting.hold.is_some() || targeting.review_due || targeting.examination_due;
         let binding =
             binding || (self.is_rule_active(Rule::ReleasesAreGated) && case.needs_officer_ignoring_image_review());
-        if self.rollout.observing.is_empty() || binding || case.second_look.is_some() {
+        let has_rescan = case.second_look.is_some();
+        if self.rollout.observing.is_empty() || binding || has_rescan {
             return false;
         }
         let pass_lane = case.stage.lane().filter(|_| !case.is_before_pass());
         if self.is_rule_active(Rule::ScannersBelongToLanes) {
-            // One enforcing lane makes the conclusion binding, or a driver could evade it by also passing an
-            // observe-only lane.
+            // One enforcing lane makes the conclusion binding. Otherwise a driver could evade that conclusion by also
+            // passing an observe-only lane.
             let mut lanes = case
                 .scans
                 .iter()
@@ -88,14 +90,14 @@ impl Ledger {
     }
 
     /// Returns the observed containers that go under review if `lane` starts enforcing, because no other process would
-    /// decide them afterwards. These are the containers that the lane scanned, or all in its terminal if it is the last
-    /// observe-only lane there.
+    /// decide them afterwards. These are the containers that the lane scanned, or all observed containers at its
+    /// terminal if no other observe-only lane remains there.
     pub fn inspections_to_review_if_enforcing(&self, lane: LaneId) -> Vec<&Inspection> {
         let applies = self.is_rule_active(Rule::EnforcementEndsObservation) && self.is_observe_only(lane);
         let Some(spec) = self.lane(lane).filter(|_| applies).map(|record| &record.spec) else {
             return Vec::new();
         };
-        let is_last = self
+        let is_last_observing_lane = self
             .lanes()
             .all(|(id, other)| id == lane || other.spec.terminal != spec.terminal || !self.is_observe_only(id));
         let was_scanned = |case: &Inspection| {
@@ -110,7 +112,7 @@ impl Ledger {
         self.inspections_from(InspectionNo(0))
             .map(|case| &**case)
             .filter(|case| case.stage == Stage::Observed && !case.is_exercise())
-            .filter(|case| (is_last && case.terminal == spec.terminal) || was_scanned(case))
+            .filter(|case| (is_last_observing_lane && case.terminal == spec.terminal) || was_scanned(case))
             .collect()
     }
 
@@ -153,8 +155,8 @@ impl Ledger {
         };
         // A hold from the time when the lane still enforced stays binding.
         let observed_at_conclusion = |lane: LaneId| {
-            let both = self.rollout.observing.get(&lane).zip(case.conclusion.as_ref());
-            both.is_some_and(|(since, conclusion)| *since < conclusion.entry)
+            let since_and_conclusion = self.rollout.observing.get(&lane).zip(case.conclusion.as_ref());
+            since_and_conclusion.is_some_and(|(since, conclusion)| *since < conclusion.entry)
         };
         let was_pass_observed = || {
             let pass_evidence = case.evidence.iter().filter(|item| item.pass < FIRST_SCAN_PASS);
@@ -170,6 +172,7 @@ impl Ledger {
             && (case.passes.0 == 0 || (case.passes.0 == 1 && case.pass_complete && was_pass_observed()))
             && (!case.left_unreleased() || self.is_duplicate_exit(case.no))
             && case.adjudications.is_empty()
+            // No ruling is waiting for another officer.
             && case.attention.awaited.is_none()
             && (case.pass_complete || case.usable_scans().next().is_some())
             && !case.image_reviews.iter().any(|item| item.is_adverse())

@@ -1,5 +1,7 @@
 //! Candidate policies, and the promotion criteria that they must meet before deciding any container. See
 //! [`UnmetCriterion`].
+//!
+//! A candidate runs *in shadow* when its verdicts are only compared with those of the active policy.
 
 use std::fmt;
 use std::sync::Arc;
@@ -74,8 +76,10 @@ impl Ledger {
     ) -> Vec<UnmetCriterion> {
         let (required, candidate) = (self.rollout.requirements, self.rollout.candidates.get(policy));
         let remaining_ms = required.shadow_ms.saturating_sub(self.rollout.shadow_ms(policy, now));
-        let compared = candidate.map_or(0, |progress| progress.shadow_containers);
-        let containers = required.shadow_containers.saturating_sub(compared);
+        let compared_containers = candidate.map_or(0, |progress| progress.shadow_containers);
+        let remaining_containers = required.shadow_containers.saturating_sub(compared_containers);
+        // A name's origins are all identities that could have acted under it. An approval counts only if the approver
+        // shares no origin with the caller.
         let caller_origins = by.map(|by| self.origins_of(by)).unwrap_or_default();
         let mut approvals = candidate.iter().flat_map(|progress| &progress.approvals);
         let approved = approvals.any(|(_, origins)| !origins.iter().any(|origin| caller_origins.contains(origin)));
@@ -84,11 +88,11 @@ impl Ledger {
             required.fairness_containers,
             candidate.and_then(|progress| progress.fairness),
         );
-        let (checked, disparities) = check.map_or((0, 0), |progress| (progress.containers, progress.disparities));
+        let (checked, disparities) = check.map_or((0, 0), |check| (check.containers, check.disparities));
         [
             (required.evaluation && !evaluated, UnmetCriterion::Evaluation),
             (remaining_ms > 0, UnmetCriterion::ShadowTime(remaining_ms)),
-            (containers > 0, UnmetCriterion::ShadowContainers(containers)),
+            (remaining_containers > 0, UnmetCriterion::ShadowContainers(remaining_containers)),
             (required.second_approver && !approved, UnmetCriterion::SecondApprover),
             (checked < min_containers, UnmetCriterion::FairnessCheck(min_containers)),
             (
@@ -212,6 +216,7 @@ impl Ledger {
 }
 
 fn check_evaluation(evaluation: &Evaluation) -> Result<(), Refusal> {
+    // `honest` is the number of compliant containers tested, and `held` is how many of them the policy held.
     let (field, detail) = if evaluation.honest == 0 {
         ("honest", "an evaluation needs at least one honest container")
     } else if evaluation.held > evaluation.honest {

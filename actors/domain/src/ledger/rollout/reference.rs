@@ -1,5 +1,5 @@
-//! Validates reference results. They are stored only in the log, one entry each, so that a case's record mentions no
-//! other container.
+//! Validates reference results, which are the outcomes of the port's existing process during a pilot. They are stored
+//! only in the log, one entry each, so that a case's record mentions no other container.
 
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::ledger::validation::refuse;
@@ -16,7 +16,8 @@ pub(super) fn result_event(result: &ReferenceResult) -> Event {
 }
 
 impl Ledger {
-    /// Validates all results, and returns the event of the last. [`Self::events_before_rollout`] supplies the others.
+    /// Validates all results, and returns the event for the last result. [`Self::events_before_rollout`] supplies the
+    /// events for the other results.
     pub(super) fn record_reference_results(&self, results: &[ReferenceResult]) -> Result<Decision, Refusal> {
         let Some(last) = results.last().filter(|_| results.len() <= REFERENCE_RESULTS_MAX) else {
             let detail = format!("send 1 to {REFERENCE_RESULTS_MAX} results at a time");

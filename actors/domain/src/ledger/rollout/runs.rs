@@ -1,4 +1,7 @@
 //! Starts and stops shadow and canary runs, and records shadow comparisons.
+//!
+//! A shadow run only compares a candidate policy's verdicts with those of the active policy. In a canary run, the
+//! candidate decides a fraction of the containers, as long as its hold rate stays within a band.
 
 use super::Run;
 use crate::base::id::{Digest, EntryNo, Principal};
@@ -75,9 +78,9 @@ impl Ledger {
         }
     }
 
-    /// Returns the run that started at entry `started`. Fails if that run is no longer active.
-    pub(super) fn active_run(&self, started: EntryNo) -> Result<&Run, Refusal> {
-        let run = self.rollout.running().filter(|run| run.started.entry == started);
+    /// Returns the run that started at entry `start_entry`. Fails if that run is no longer active.
+    pub(super) fn active_run(&self, start_entry: EntryNo) -> Result<&Run, Refusal> {
+        let run = self.rollout.running().filter(|run| run.started.entry == start_entry);
         run.ok_or_else(|| Refusal::new(RefusalReason::StalePlan, "run", "this run has ended"))
     }
 
