@@ -9,8 +9,8 @@ use crate::limits::BYTES_MAX;
 const REJECTION_MARKER: &str = "UNB+UNOC:3'REJ+";
 const REASON_BYTES_MAX: usize = 300;
 
-/// A fault that only the gateway can detect. It is submitted as a rejected file, so that 0.5.0 nodes also raise an
-/// alarm.
+/// A fault that only the gateway can detect. The gateway submits it in the format of a rejected file, so that nodes
+/// still running version 0.5.0 also raise an alarm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum GatewayFault {
@@ -29,8 +29,8 @@ impl GatewayFault {
         }
     }
 
-    /// Builds the file to submit. The cluster raises one alarm per `occurrence`, listing the containers found in
-    /// `content`.
+    /// Builds the file that reports this fault to the cluster. The cluster raises one alarm for each distinct
+    /// `occurrence` number, and lists in it the containers found in `content`.
     pub fn to_rejected_file(self, occurrence: u64, content: &[u8]) -> Vec<u8> {
         mark_rejected(content, &format!("{}: #{occurrence}", self.code()))
     }
@@ -50,7 +50,7 @@ impl GatewayFault {
 pub fn mark_rejected(bytes: &[u8], reason: &str) -> Vec<u8> {
     let text = text_file::decode(bytes);
     let content = text.as_ref().map_or(bytes, |text| text.as_bytes());
-    let mut marked = format!("{REJECTION_MARKER}{}'\n", printable(reason.as_bytes())).into_bytes();
+    let mut marked = format!("{REJECTION_MARKER}{}'\n", sanitise_reason(reason.as_bytes())).into_bytes();
     marked.extend_from_slice(content.get(..BYTES_MAX - marked.len()).unwrap_or(content));
     marked
 }
@@ -61,10 +61,10 @@ pub(crate) fn reason(bytes: &[u8]) -> Option<String> {
         .strip_prefix(REJECTION_MARKER.as_bytes())?
         .split(|byte| *byte == b'\'')
         .next()
-        .map(printable)
+        .map(sanitise_reason)
 }
 
-fn printable(reason: &[u8]) -> String {
+fn sanitise_reason(reason: &[u8]) -> String {
     let kept = reason
         .iter()
         .filter(|byte| matches!(byte, b' '..=b'~') && !matches!(byte, b'\'' | b'?'));

@@ -103,14 +103,14 @@ impl<'a> InterchangeWriter<'a> {
     fn begin(envelope: &'a OutgoingEnvelope) -> Self {
         let charset = envelope.syntax.charset();
         let writer = Writer::with_una(Vec::new(), ServiceStringAdvice::default()).expect(WRITE_CANNOT_FAIL);
-        let mut segments = Self {
+        let mut interchange = Self {
             envelope,
             writer: writer.with_charset(charset),
             message_count: 0,
         };
         let (sender, recipient, timestamp) = (&envelope.sender, &envelope.recipient, format_timestamp(envelope.at_ms));
         let version = if envelope.syntax == Syntax::Unoc { "3" } else { "2" };
-        segments.add(
+        interchange.add(
             "UNB",
             &[
                 &[charset.syntax_identifier(), version],
@@ -134,17 +134,17 @@ impl<'a> InterchangeWriter<'a> {
                 &[if envelope.test { "1" } else { "" }],
             ],
         );
-        segments
+        interchange
     }
 
     /// Adds a segment, omitting trailing empty components and elements.
     fn add(&mut self, tag: &str, elements: &[&[&str]]) {
         let sanitise_element = |components: &&[&str]| {
-            let used = components
+            let trimmed_len = components
                 .iter()
                 .rposition(|value| !value.is_empty())
                 .map_or(0, |last| last + 1);
-            components[..used]
+            components[..trimmed_len]
                 .iter()
                 .map(|value| self.envelope.syntax.sanitise(value))
                 .collect()
@@ -169,11 +169,11 @@ impl<'a> InterchangeWriter<'a> {
     /// Adds UNH, the segments written by `body`, and UNT. `body` receives a unique document number.
     fn add_message(&mut self, identifier: &[&str], body: impl FnOnce(&mut Self, &str)) {
         self.message_count += 1;
-        let (reference, before) = (self.message_count.to_string(), self.writer.segment_count());
+        let (reference, segments_before) = (self.message_count.to_string(), self.writer.segment_count());
         self.add("UNH", &[&[&reference], identifier]);
-        let number = format!("{}{:06}", self.envelope.reference, self.message_count);
-        body(self, &number);
-        let count = self.writer.segment_count() - before + 1;
+        let document_number = format!("{}{:06}", self.envelope.reference, self.message_count);
+        body(self, &document_number);
+        let count = self.writer.segment_count() - segments_before + 1;
         self.add("UNT", &[&[&count.to_string()], &[&reference]]);
     }
 

@@ -3,9 +3,9 @@
 //!
 //! `cargo run --release -p portcullis-learning --example container_cost -- [containers] [seed]`
 //!
-//! `--evidence` instead prints a digest of the readings and their weights, one line per container and modality, so that
-//! two versions can be compared with `diff`. It also raises the threat rate. `--blocks` uses block cargo in X-ray
-//! images. Runs on one thread, without a cluster.
+//! `--evidence` instead prints a digest of the readings and the resulting weights of evidence, one line per container
+//! and modality, so that two versions can be compared with `diff`. It also raises the threat rate. `--blocks` draws the
+//! cargo in X-ray images as simple blocks. The example runs on one thread, without a cluster.
 #![allow(clippy::print_stdout, reason = "the example prints its results")]
 
 use std::fmt::Write as _;
@@ -18,8 +18,8 @@ use portcullis_domain::id::{Digest, InvalidId, SampleNo};
 use portcullis_domain::reading::ReadingContent;
 use portcullis_simulator::{CargoModel, PortOptions, PortPlan, ReadingSource, SensorSet, Visit};
 
-/// Containers per timing measurement. Balances the CPU clock's resolution of a few milliseconds against the two
-/// megabytes of readings per container.
+/// Containers per timing measurement. A batch must take long enough for the CPU clock, whose resolution is a few
+/// milliseconds. It must also stay small, because the readings of each container take two megabytes.
 const BATCH_SIZE: usize = 10;
 /// Threats per thousand containers for each family, used with `--evidence`.
 const EVIDENCE_THREAT_PERMILLE: [u32; 6] = [70, 40, 40, 60, 60, 70];
@@ -56,7 +56,7 @@ fn print_cost(source: ReadingSource, plan: &PortPlan) {
         modalities.for_each(|modality| _ = interpret(&source.readings(*modality, first).collect(), *modality, first));
     }
     let milliseconds = |time: Duration| time.as_secs_f64() * 1e3 / plan.visits().len().max(1) as f64;
-    let row = |name: &str, [simulated, interpreted]: [Duration; 2]| {
+    let print_row = |name: &str, [simulated, interpreted]: [Duration; 2]| {
         let (simulated, interpreted) = (milliseconds(simulated), milliseconds(interpreted));
         let sum = simulated + interpreted;
         println!("{name:<14}{simulated:>12.2}{interpreted:>12.2}{sum:>12.2}");
@@ -69,30 +69,30 @@ fn print_cost(source: ReadingSource, plan: &PortPlan) {
     for modality in SensorSet::Full.modalities().iter().copied() {
         let mut spent = [Duration::ZERO; 2];
         for visits in plan.visits().chunks(BATCH_SIZE) {
-            let before = cpu_time();
+            let started_at = cpu_time();
             let batch: Vec<Readings> = visits
                 .iter()
                 .map(|visit| source.readings(modality, visit).collect())
                 .collect();
-            let between = cpu_time();
+            let simulated_at = cpu_time();
             for (readings, visit) in batch.iter().zip(visits) {
                 interpret(readings, modality, visit);
             }
-            let after = cpu_time();
-            spent[0] += between.saturating_sub(before);
-            spent[1] += after.saturating_sub(between);
+            let interpreted_at = cpu_time();
+            spent[0] += simulated_at.saturating_sub(started_at);
+            spent[1] += interpreted_at.saturating_sub(simulated_at);
         }
-        row(modality.as_str(), spent);
+        print_row(modality.as_str(), spent);
         total = [total[0] + spent[0], total[1] + spent[1]];
     }
-    row("all", total);
+    print_row("all", total);
 }
 
 /// Returns this thread's CPU time on Linux. Falls back to wall-clock time where that is unavailable.
 fn cpu_time() -> Duration {
     thread_local!(static START: Instant = Instant::now());
-    let scheduled = fs::read_to_string("/proc/thread-self/schedstat").ok();
-    let nanoseconds = scheduled.and_then(|text| text.split(' ').next()?.parse().ok());
+    let schedstat = fs::read_to_string("/proc/thread-self/schedstat").ok();
+    let nanoseconds = schedstat.and_then(|text| text.split(' ').next()?.parse().ok());
     nanoseconds.map_or_else(|| START.with(Instant::elapsed), Duration::from_nanos)
 }
 
@@ -103,19 +103,19 @@ fn interpret(readings: &Readings, modality: Modality, visit: &Visit) -> Trajecto
     };
     let mut interpreter = Interpreter::new(modality);
     let mut trajectory = Trajectory::default();
-    let mut last = SampleNo(0);
+    let mut last_sample = SampleNo(0);
     for (sample, content) in readings {
         if content.precedes_pass() {
             interpreter.push_background(content);
             continue;
         }
-        last = *sample;
+        last_sample = *sample;
         if let Some(next) = interpreter.push(content, declared) {
-            trajectory.record(last, next, Ability::Clear);
+            trajectory.record(last_sample, next, Ability::Clear);
         }
     }
     if let Some(final_result) = interpreter.finish(declared) {
-        trajectory.record(last, final_result, Ability::Clear);
+        trajectory.record(last_sample, final_result, Ability::Clear);
     }
     trajectory
 }

@@ -1,5 +1,6 @@
-//! Evaluates a site-trained image model on compliant scans from the simulated port. Uses four-fold cross-validation,
-//! threat shapes held out from training, and swapped HS headings.
+//! Evaluates a site-trained image model on compliant scans from the simulated port, with four-fold cross-validation.
+//! Detection is tested by inserting ("projecting") synthetic threats whose shapes were not used in training. The check
+//! against the declared goods is tested by swapping the declared HS heading for a wrong one.
 //!
 //! `cargo run --release -p portcullis-learning --example site_images -- SCANS jpeg|raw [DIR]`
 //!
@@ -30,8 +31,8 @@ type BoxError = Box<dyn Error>;
 
 const SEED: u64 = 44;
 const FOLDS: usize = 4;
-/// Target total number of projected objects, and the maximum per scan.
-const PROJECTION_COUNTS: (usize, usize) = (1_000, 8);
+const TOTAL_PROJECTIONS_TARGET: usize = 1_000;
+const PROJECTIONS_PER_SCAN_MAX: usize = 8;
 const JPEG_QUALITY: u8 = 75;
 
 /// Out-of-fold results for all scans.
@@ -42,16 +43,16 @@ struct Results {
     /// For each projected object: its shape, the weight of evidence, and whether the first reported anomaly overlaps
     /// it.
     threats: Vec<(Shape, i32, bool)>,
-    /// Whether each scan produced a goods mismatch with its true heading. The next field is the same for a wrong
-    /// heading.
+    /// For each scan, whether a goods mismatch was reported when its true HS heading was declared.
     true_heading_mismatches: Vec<bool>,
+    /// For each scan, whether a goods mismatch was reported when a wrong HS heading was declared.
     swapped_heading_mismatches: Vec<bool>,
-    labels: String,
+    labels_csv_rows: String,
 }
 
 fn main() -> Result<(), BoxError> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let (count, jpeg, folder) = match arguments.as_slice() {
+    let (count, use_jpeg, folder) = match arguments.as_slice() {
         [count, form, folder @ ..] if folder.len() < 2 && (form == "jpeg" || form == "raw") => {
             (count.parse()?, form == "jpeg", folder.first().map(Path::new))
         }
@@ -63,7 +64,7 @@ fn main() -> Result<(), BoxError> {
     let visits: Vec<(usize, &Visit)> = plan.visits().iter().enumerate().collect();
     let mut examples = Vec::new();
     for (index, visit) in &visits {
-        let (strips, training_size) = (simulate_scan(visit, jpeg)?, visits.len() * (FOLDS - 1) / FOLDS);
+        let (strips, training_size) = (simulate_scan(visit, use_jpeg)?, visits.len() * (FOLDS - 1) / FOLDS);
         examples.push(Examples::from_compliant_scan(
             &strips,
             &visit.announcement.manifest,
@@ -74,19 +75,19 @@ fn main() -> Result<(), BoxError> {
     }
     let mut results = Results::default();
     for fold in 0..FOLDS {
-        let others = examples.iter().enumerate().filter(|(index, _)| index % FOLDS != fold);
+        let training_examples = examples.iter().enumerate().filter(|(index, _)| index % FOLDS != fold);
         let model = train(
-            &others.map(|(_, example)| example).collect::<Vec<_>>(),
+            &training_examples.map(|(_, example)| example).collect::<Vec<_>>(),
             "simulated",
             SEED,
             &|_, _| (),
         )?;
         let (headings, scorer) = (model.hs_headings(), ImageScoring::Learned(Arc::new(model)));
         for (index, visit) in visits.iter().filter(|(index, _)| index % FOLDS == fold) {
-            let (strips, manifest) = (simulate_scan(visit, jpeg)?, &visit.announcement.manifest);
+            let (strips, manifest) = (simulate_scan(visit, use_jpeg)?, &visit.announcement.manifest);
             results.add_compliant(&strips, manifest, &scorer, &headings, *index);
             results.export_scan(folder, &format!("{index}"), &strips, manifest, "none")?;
-            let per_scan = (PROJECTION_COUNTS.0 / visits.len()).clamp(1, PROJECTION_COUNTS.1);
+            let per_scan = (TOTAL_PROJECTIONS_TARGET / visits.len()).clamp(1, PROJECTIONS_PER_SCAN_MAX);
             for number in index * per_scan..(index + 1) * per_scan {
                 let shape = Shape::TESTING[number % Shape::TESTING.len()];
                 let projected = project(&strips, manifest, shape, number as u64).ok_or("no container")?;
@@ -107,7 +108,7 @@ fn main() -> Result<(), BoxError> {
     }
     if let Some(folder) = folder {
         let header = "file,kind,class,size_type,column_um,row_um,row_first,row_end\n";
-        std::fs::write(folder.join("labels.csv"), format!("{header}{}", results.labels))?;
+        std::fs::write(folder.join("labels.csv"), format!("{header}{}", results.labels_csv_rows))?;
     }
     results.print();
     Ok(())
@@ -132,8 +133,8 @@ impl Results {
         };
         self.true_heading_mismatches
             .push(has_finding(&result, FindingCode::GoodsMismatch));
-        let others: Vec<&u16> = headings.iter().filter(|other| **other != declared).collect();
-        if let Some(other) = others.get(index / FOLDS % others.len().max(1)) {
+        let wrong_headings: Vec<&u16> = headings.iter().filter(|other| **other != declared).collect();
+        if let Some(other) = wrong_headings.get(index / FOLDS % wrong_headings.len().max(1)) {
             let mut swapped = manifest.clone();
             swapped
                 .goods
@@ -158,18 +159,18 @@ impl Results {
         let outline = load_interpreter(strips, &ImageScoring::Rules)
             .outline(manifest)
             .ok_or("no container")?;
-        let ([a, b, c, d], first) = (outline.boxes[0], &strips[0]);
-        let (rows, columns) = (first.height as usize, transmissions(strips));
-        let mut bytes = format!("P5 {} {rows} 65535\n", columns.len() / rows).into_bytes();
-        for transmission in (0..rows).flat_map(|row| columns.iter().skip(row).step_by(rows)) {
+        let ([top_left, top_right, bottom_right, bottom_left], first) = (outline.boxes[0], &strips[0]);
+        let (rows, pixels_by_column) = (first.height as usize, transmissions(strips));
+        let mut bytes = format!("P5 {} {rows} 65535\n", pixels_by_column.len() / rows).into_bytes();
+        for transmission in (0..rows).flat_map(|row| pixels_by_column.iter().skip(row).step_by(rows)) {
             bytes.extend(((transmission * f64::from(TRANSMISSION_FULL)).round() as u16).to_be_bytes());
         }
         std::fs::create_dir_all(folder)?;
         std::fs::write(folder.join(format!("{name}.pgm")), bytes)?;
-        let (size, top, bottom) = (&manifest.size_type, a.1.min(b.1), c.1.max(d.1));
+        let (size, top, bottom) = (&manifest.size_type, top_left.1.min(top_right.1), bottom_right.1.max(bottom_left.1));
         let (column_um, row_um) = (first.column_um, first.row_um);
         Ok(writeln!(
-            self.labels,
+            self.labels_csv_rows,
             "{name}.pgm,image,{class},{size},{column_um},{row_um},{top},{bottom}"
         )?)
     }
@@ -221,7 +222,7 @@ impl Results {
     }
 }
 
-fn simulate_scan(visit: &Visit, jpeg: bool) -> Result<Vec<ImageStrip>, BoxError> {
+fn simulate_scan(visit: &Visit, use_jpeg: bool) -> Result<Vec<ImageStrip>, BoxError> {
     let source = ReadingSource::new(SEED, SensorSet::Full).with_condition(ScanCondition::Plain);
     let strips = source
         .readings(Modality::Radiography, visit)
@@ -230,13 +231,13 @@ fn simulate_scan(visit: &Visit, jpeg: bool) -> Result<Vec<ImageStrip>, BoxError>
             _ => None,
         });
     let strips: Vec<ImageStrip> = strips.collect();
-    let Some(first) = strips.first().filter(|_| jpeg) else {
+    let Some(first) = strips.first().filter(|_| use_jpeg) else {
         return Ok(strips);
     };
-    let (rows, columns) = (first.height, transmissions(&strips));
-    let grey = |column: u32, row: u32| Luma([(255.0 * columns[(column * rows + row) as usize]).round() as u8]);
+    let (rows, pixels_by_column) = (first.height, transmissions(&strips));
+    let grey = |column: u32, row: u32| Luma([(255.0 * pixels_by_column[(column * rows + row) as usize]).round() as u8]);
     let mut bytes = Vec::new();
-    let picture = GrayImage::from_fn(columns.len() as u32 / rows, rows, grey);
+    let picture = GrayImage::from_fn(pixels_by_column.len() as u32 / rows, rows, grey);
     JpegEncoder::new_with_quality(&mut bytes, JPEG_QUALITY).encode_image(&picture)?;
     Ok(Scan::read(&bytes)?.strips(&Geometry {
         column_um: Some(first.column_um),

@@ -61,7 +61,7 @@ impl Estimate {
     }
 }
 
-/// Returns the proportion at which the probability of at most `hits` in `trials` is 2.5 %.
+/// Returns the hit probability at which there is a 2.5 % chance of observing `hits` or fewer hits in `trials` trials.
 fn exact_upper_bound(hits: u64, trials: u64) -> f64 {
     if hits == trials {
         return 1.0;
@@ -127,19 +127,20 @@ pub(crate) struct ErrorRates {
     pub(crate) missed: Proportion,
     pub(crate) false_review: Proportion,
     pub(crate) false_exam: Proportion,
+    /// Positive predictive value: the fraction of held containers that carry a threat.
     pub(crate) ppv: Proportion,
 }
 
 impl ErrorRates {
-    pub(crate) fn add(&mut self, content: Option<ThreatFamily>, weight: f64, tier: Tier) {
-        if content.is_some() {
+    pub(crate) fn add(&mut self, threat: Option<ThreatFamily>, weight: f64, tier: Tier) {
+        if threat.is_some() {
             self.missed.add(tier == Tier::Release, weight);
         } else {
             self.false_review.add(tier == Tier::Review, weight);
             self.false_exam.add(tier == Tier::Exam, weight);
         }
         if tier != Tier::Release {
-            self.ppv.add(content.is_some(), weight);
+            self.ppv.add(threat.is_some(), weight);
         }
     }
 }

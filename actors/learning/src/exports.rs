@@ -1,5 +1,5 @@
-//! Trains the part of the shipped image model that handles 8-bit scanner exports. It is a site model trained across
-//! many simulated sites.
+//! Trains the part of the shipped image model that handles 8-bit images exported by scanners. It is trained in the same
+//! way as the model for a single site, but on scans from many simulated sites.
 //!
 //! Each training scan has its own load, scanner, grey scale and JPEG quality, and goes through the normal file reader.
 //! Objects are projected into it as in [`site_images`]. No real scans are used for training.
@@ -20,7 +20,7 @@ const JPEG_QUALITY_RANGE: (f64, f64) = (65.0, 95.0);
 /// the log-likelihood ratio to set the operating point. It was tuned on real scans (docs/measurements.md).
 const LOG_RATIO_SCALE: f64 = 1.7;
 /// Cap on likelihood ratios, because simulated scans cannot justify higher ones.
-const RATIO_MAX: u32 = 200;
+const LIKELIHOOD_RATIO_MAX: u32 = 200;
 
 /// Trains on `scans` simulated exports. `progress` receives the number of completed scans and the total.
 ///
@@ -46,13 +46,14 @@ pub fn train(scans: u32, seed: u64, progress: &dyn Fn(u64, u64)) -> Result<Image
         .map_err(SiteError::Model)
 }
 
-/// Generalises a site model by removing its goods model and its ranking against the site's scans.
+/// Makes a site model usable at any site. Removes the two parts that compare an image with the training scans: the
+/// check against the declared goods, and the rank of the image's score among compliant scans.
 fn generalise(site: &SiteModelParts) -> SiteModelParts {
     let [slope, offset] =
         [site.calibration.slope, site.calibration.offset].map(|value| LOG_RATIO_SCALE * f64::from(value) / 1_000.0);
     SiteModelParts {
         calibration: LinearMap::new(slope, offset),
-        ratio_max: site.ratio_max.min(RATIO_MAX),
+        ratio_max: site.ratio_max.min(LIKELIHOOD_RATIO_MAX),
         // Low enough that the likelihood ratio always takes precedence over the rank.
         ranking: LinearMap::new(0.0, -1_000.0),
         goods: None,

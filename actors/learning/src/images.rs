@@ -1,7 +1,7 @@
 //! Trains models that score X-ray images, from labelled images.
 //!
-//! The side view is scored first. The top view's trees are trained with the side view's log-odds as their margin, so
-//! they capture only additional evidence and the two weights can be summed.
+//! The side view is scored first. Boosting for the top view starts from the side view's log-odds. The top view's trees
+//! therefore capture only additional evidence, and the weights of evidence of the two views can be summed.
 //!
 //! Each concealment method gets its own boosted trees, trained on images with that method against compliant images. A
 //! quarter of the images is held out to select the tree count and fit the calibration. The final trees are then trained
@@ -28,17 +28,19 @@ use crate::concealment::ConcealmentKind;
 
 /// Every n-th image is held out for validation.
 const VALIDATION_STRIDE: usize = 4;
-/// Strides at which the declared mass and the commodity codes are removed. They are coprime with each other and with
-/// [`VALIDATION_STRIDE`].
+/// The declared mass is removed from every n-th image. The three strides are pairwise coprime, so that they select
+/// images independently of each other.
 const DROP_MASS_STRIDE: usize = 5;
+/// The commodity codes are removed from every n-th image.
 const DROP_CODES_STRIDE: usize = 7;
-/// Minimum number of images needed to train a concealment method. Untrained families fall back to rules.
+/// Minimum number of images needed to train a concealment method. A threat family without any trained method is scored
+/// by the built-in rules.
 const IMAGES_MIN: usize = 40;
 /// HS chapters with fewer images get no statistics of their own.
 const CHAPTER_IMAGES_MIN: usize = 3;
-/// Weight of the all-goods prior in each HS chapter's statistics, in images.
+/// Each HS chapter's statistics are smoothed towards those of all goods, which count as this many extra images.
 const PRIOR_WEIGHT: f64 = 8.0;
-/// Lower bound on a trait's standard deviation, in thousandths.
+/// Lower bound on the standard deviation of a trait (a statistic of the load, such as its log density), in thousandths.
 const STD_DEV_MIN: f64 = 10.0;
 
 /// A container's image features and ground-truth label.
@@ -78,8 +80,8 @@ pub enum ImagesError {
 /// # Errors
 /// Fails if there are too few images or the resulting model is invalid.
 pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result<ImageModel, ImagesError> {
-    let raw = images.iter().filter(|image| !image.side.is_8_bit_export());
-    let images: &[Image] = &raw.enumerate().map(with_fields_missing).collect::<Vec<_>>();
+    let full_depth_images = images.iter().filter(|image| !image.side.is_8_bit_export());
+    let images: &[Image] = &full_depth_images.enumerate().map(with_fields_missing).collect::<Vec<_>>();
     let mut method_weights: BTreeMap<ConcealmentKind, f64> = BTreeMap::new();
     for (image, method) in images.iter().filter_map(|image| Some((image, image.hiding?))) {
         *method_weights.entry(method).or_default() += image.weight;
@@ -115,7 +117,7 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
         GoodsBaselines::from_images(&side_views),
         GoodsBaselines::from_images(&top_views),
     );
-    let (mut side, mut above) = (Vec::new(), Vec::new());
+    let (mut side_methods, mut top_methods) = (Vec::new(), Vec::new());
     for (done, method) in trainable.into_iter().enumerate() {
         let params = BoostingParams {
             seed,
@@ -150,7 +152,7 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
             bias,
             trees,
         };
-        side.push(concealment(
+        side_methods.push(concealment(
             bias + (MILLI_DECIBANS_PER_NAT * libm::log(share / odds)).round() as i32,
             trees,
         ));
@@ -170,19 +172,20 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
         if with_top_view.iter().filter(|view| view.concealment.is_some()).count() >= IMAGES_MIN {
             let (tuning, boosted) = tune_and_fit(&with_top_view, &top_baselines, &params);
             let (bias, trees) = boosted.quantise(tuning.calibration);
-            above.push(concealment(bias, trees));
+            top_methods.push(concealment(bias, trees));
         }
         progress(done as u64 + 1, total);
     }
     ImageModel::new(ImageModelParts {
         name: format!("{} images of simulated lanes, seed {seed}", images.len()),
         side: ViewParameters {
+            // The typical appearance of compliant goods.
             customary: side_baselines.all,
-            ways: side,
+            ways: side_methods,
         },
         above: ViewParameters {
             customary: top_baselines.all,
-            ways: above,
+            ways: top_methods,
         },
     })
     .map(|model| {
@@ -266,7 +269,7 @@ fn select_by_index<'a>(views: &[LabelledImage<'a>], predicate: impl Fn(usize) ->
     let numbered = views.iter().copied().enumerate();
     numbered
         .filter(|(index, _)| predicate(*index))
-        .map(|(_, views)| views)
+        .map(|(_, view)| view)
         .collect()
 }
 
@@ -301,21 +304,21 @@ fn out_of_fold_log_odds(
     params: &BoostingParams,
     tuning: Tuning,
 ) -> Vec<f64> {
-    let mut odds = vec![0.0; images.len()];
+    let mut log_odds = vec![0.0; images.len()];
     for half in 0..2 {
         let training = FeatureTable::from_images(&select_by_index(images, |index| index % 2 != half), &baselines.all);
         let boosted = fit(training.rows(), tuning.trees, params, |_, _| true);
         let held_out = FeatureTable::from_images(&select_by_index(images, |index| index % 2 == half), &baselines.all);
-        for (row, odds) in odds.iter_mut().skip(half).step_by(2).enumerate() {
+        for (row, log_odds) in log_odds.iter_mut().skip(half).step_by(2).enumerate() {
             let trees = boosted
                 .trees
                 .iter()
                 .map(|tree| BoostedTrees::tree_value(tree, &held_out.matrix, row));
             let Calibration { slope, offset } = tuning.calibration;
-            *odds = offset + slope * (boosted.base + trees.sum::<f64>());
+            *log_odds = offset + slope * (boosted.base + trees.sum::<f64>());
         }
     }
-    odds
+    log_odds
 }
 
 /// A feature matrix with labels.
@@ -362,6 +365,7 @@ fn goods_baseline(images: &[LabelledImage<'_>]) -> GoodsBaseline {
         .collect();
     let all_traits: Vec<[f64; LOAD_TRAIT_COUNT]> = traits.iter().map(|(_, traits)| *traits).collect();
     let empty_prior = TraitStats {
+        // `middle` is each trait's mean and `spread` its standard deviation, both in thousandths.
         middle: [0; LOAD_TRAIT_COUNT],
         spread: [1_000; LOAD_TRAIT_COUNT],
         images: 0,

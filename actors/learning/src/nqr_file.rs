@@ -1,4 +1,5 @@
-//! Reads and writes NQR readings as JSON Lines. Each line holds the `nqr` field of the API's `ReadingBody`.
+//! Reads and writes nuclear quadrupole resonance (NQR) readings as JSON Lines. Each line holds the `nqr` field of the
+//! API's `ReadingBody`.
 
 use portcullis_domain::reading::{Iq, NqrWaveform};
 use portcullis_domain::text_file::{self, TextDecodeError};
@@ -64,13 +65,13 @@ pub fn read(file: &[u8]) -> Result<Vec<NqrWaveform>, NqrFileError> {
         return Err(NqrFileError::Count(count));
     }
     lines()
-        .map(|(text, line)| waveform(text).map_err(|reason| NqrFileError::Line { line, why: reason }))
+        .map(|(text, line)| parse_waveform(text).map_err(|reason| NqrFileError::Line { line, why: reason }))
         .collect()
 }
 
 /// Serialises readings as JSON Lines.
 pub fn write(readings: &[NqrWaveform]) -> String {
-    let numbers = |samples: &[Iq]| samples.iter().flat_map(|sample| [sample.i, sample.q]).collect();
+    let interleave_iq = |samples: &[Iq]| samples.iter().flat_map(|sample| [sample.i, sample.q]).collect();
     let line = |reading: &NqrWaveform| {
         let nqr = Waveform {
             carrier_hz: reading.carrier_hz,
@@ -83,15 +84,15 @@ pub fn write(readings: &[NqrWaveform]) -> String {
             quality_factor: reading.quality_factor,
             quality_factor_empty: reading.quality_factor_empty,
             picovolts_per_mole: reading.picovolts_per_mole,
-            echo_train: numbers(&reading.echo_train),
-            reference: numbers(&reading.reference),
+            echo_train: interleave_iq(&reading.echo_train),
+            reference: interleave_iq(&reading.reference),
         };
         serde_json::to_string(&Body { nqr }).expect("integers are valid JSON") + "\n"
     };
     readings.iter().map(line).collect()
 }
 
-fn waveform(text: &str) -> Result<NqrWaveform, String> {
+fn parse_waveform(text: &str) -> Result<NqrWaveform, String> {
     let Body { nqr } =
         serde_json::from_str(text).map_err(|error| error.to_string().replace("at line 1 column", "at column"))?;
     let samples = |field: &str, numbers: &[i32]| match numbers.as_chunks::<2>() {
@@ -124,13 +125,13 @@ mod tests {
     fn readings_round_trip_and_errors_include_the_line_number() {
         let readings = Package::default().readings(1, "carton");
         assert_eq!(read(write(&readings).as_bytes()).unwrap(), readings);
-        let good = write(&readings[..1]);
+        let valid_line = write(&readings[..1]);
         for (from, to, expected_field) in [
             ("goods_temperature_mk", "temperature", "`temperature`"),
             ("\"echo_train\":[", "\"echo_train\":[1,", "`echo_train`"),
             ("\"nqr\"", "\"weighing\"", "`nqr`"),
         ] {
-            let error = read(format!("{good}\n{}", good.replace(from, to)).as_bytes()).unwrap_err();
+            let error = read(format!("{valid_line}\n{}", valid_line.replace(from, to)).as_bytes()).unwrap_err();
             let error = error.to_string();
             assert!(
                 error.starts_with("line 3: ") && error.contains(expected_field),

@@ -7,8 +7,8 @@
 //! 3. Shipments are split into folds, and one classifier is trained with each fold held out. The model is the mean of
 //!    these classifiers, calibrated on the held-out scores. For 8-bit exports with few shipments, the shipped
 //!    classifier is averaged in.
-//! 4. Cargo signatures become the references for the goods match (`goods`). Images of reefer units, floors and end
-//!    walls become the references for those structures.
+//! 4. A summary of each load's appearance is stored, to check later scans against their declared goods (`goods`).
+//!    Images of reefer units, floors and end walls are stored for comparison with the same parts in later scans.
 
 mod examples;
 mod goods;
@@ -31,13 +31,20 @@ const FOLDS: usize = 4;
 /// Real threats are deliberately concealed, so their visibility rate is assumed to be this fraction of the rate for
 /// projected objects.
 const REAL_VISIBILITY_FACTOR: f64 = 0.8;
-/// Cap on likelihood ratios: `(allowance per compliant shipment, absolute maximum)`.
-const LIKELIHOOD_RATIO_CAP: (usize, usize) = (4, 1_000);
-/// `(weight of the general classifier in the score, maximum shipments for blending)`. The shipment limit ensures that
-/// both sets of trees fit in one model.
-pub(crate) const GENERAL_BLEND: (f64, usize) = (0.6, 200);
-/// For a Gumbel-distributed maximum, in standard deviations: `(90th percentile - mean, mean - median)`.
-const GUMBEL_OFFSETS: (f64, f64) = (1.3, 0.16);
+/// Likelihood ratios are capped at this value times the number of shipments with compliant scans.
+const LIKELIHOOD_RATIO_MAX_PER_SHIPMENT: usize = 4;
+/// The cap on likelihood ratios, however many shipments there are.
+const LIKELIHOOD_RATIO_MAX: usize = 1_000;
+/// Weight of the general (shipped) classifier when it is blended with the site's classifier.
+const GENERAL_BLEND_WEIGHT: f64 = 0.6;
+/// The general classifier is blended in only up to this many shipments. More shipments give the site's classifier more
+/// trees, and the trees of both classifiers must fit in one model.
+pub(crate) const GENERAL_BLEND_SHIPMENTS_MAX: usize = 200;
+/// Distance from the mean up to the 90th percentile of a Gumbel distribution, in standard deviations. An image's score
+/// is the maximum over its regions, so it is modelled with this distribution.
+const GUMBEL_MEAN_TO_P90: f64 = 1.3;
+/// Distance from the median up to the mean of a Gumbel distribution, in standard deviations.
+const GUMBEL_MEDIAN_TO_MEAN: f64 = 0.16;
 
 /// An error extracting examples from a scan or training a site model.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -102,9 +109,9 @@ pub(crate) fn train_blended(
     let rows = mining::select_rows(examples, seed)?;
     let steps = folds as u64 + 2;
     progress(1, steps);
-    let site_weight = if general.is_some() { 1.0 - GENERAL_BLEND.0 } else { 1.0 };
+    let site_weight = if general.is_some() { 1.0 - GENERAL_BLEND_WEIGHT } else { 1.0 };
     let general = general
-        .map(|general| scaled(general, GENERAL_BLEND.0))
+        .map(|general| scaled(general, GENERAL_BLEND_WEIGHT))
         .unwrap_or_default();
     let (mut classifier, mut scores) = (general.clone(), Scores::default());
     for fold in 0..folds {
@@ -132,7 +139,8 @@ pub(crate) fn train_blended(
     let parts = SiteModelParts {
         classifier,
         calibration: fit_likelihood_ratio(&scores.compliant, &scores.threats, 1.0),
-        ratio_max: (LIKELIHOOD_RATIO_CAP.0 * shipments.len()).min(LIKELIHOOD_RATIO_CAP.1) as u32,
+        ratio_max: (LIKELIHOOD_RATIO_MAX_PER_SHIPMENT * shipments.len()).min(LIKELIHOOD_RATIO_MAX) as u32,
+        // The share of hidden objects that are expected to be visible in a scan, in thousandths.
         shown: (1_000.0 * REAL_VISIBILITY_FACTOR * scores.threats.len() as f64 / scores.objects.max(1) as f64) as u16,
         ranking: scores.ranking_line(),
         goods: goods::train(examples),
@@ -140,10 +148,10 @@ pub(crate) fn train_blended(
     progress(steps, steps);
     let model = ImageModel::new_site_model(name, parts, examples.iter().map(|scan| &scan.conditions))
         .map_err(SiteError::Model)?;
-    let pictures = examples
+    let structure_pictures = examples
         .iter()
         .flat_map(|scan| scan.structures.iter().map(|picture| (scan.shipment, picture)));
-    Ok(model.with_structures(&Vec::from_iter(pictures)))
+    Ok(model.with_structures(&Vec::from_iter(structure_pictures)))
 }
 
 fn scaled(classifier: &Classifier, factor: f64) -> Classifier {
@@ -183,18 +191,18 @@ struct Scores {
 
 impl Scores {
     fn add(&mut self, classifier: &Classifier, examples: &Examples) {
-        let best = |candidates: &Vec<Candidate>| {
+        let highest_score = |candidates: &Vec<Candidate>| {
             candidates
                 .iter()
                 .map(|candidate| classifier.score(candidate))
                 .reduce(f64::max)
         };
-        let compliant = examples.negatives.first().and_then(best);
-        self.compliant.extend(compliant);
+        let compliant_score = examples.negatives.first().and_then(highest_score);
+        self.compliant.extend(compliant_score);
         let find = Some(&examples.find_candidates).filter(|find| examples.confirmed && !find.is_empty());
-        let visible = examples.objects.iter().chain(find).filter_map(best);
+        let visible = examples.objects.iter().chain(find).filter_map(highest_score);
         self.threats
-            .extend(visible.map(|score| score.max(compliant.unwrap_or(score))));
+            .extend(visible.map(|score| score.max(compliant_score.unwrap_or(score))));
         self.objects += examples.objects.len() + usize::from(find.is_some());
     }
 
@@ -205,8 +213,8 @@ impl Scores {
         let mean = self.compliant.iter().sum::<f64>() / count;
         let squares: f64 = self.compliant.iter().map(|score| (score - mean) * (score - mean)).sum();
         let deviation = (squares / (count - 1.0)).sqrt().max(0.1);
-        let slope = 1.0 / ((GUMBEL_OFFSETS.0 + GUMBEL_OFFSETS.1) * deviation);
-        LinearMap::new(slope, -slope * (mean - GUMBEL_OFFSETS.1 * deviation))
+        let slope = 1.0 / ((GUMBEL_MEAN_TO_P90 + GUMBEL_MEDIAN_TO_MEAN) * deviation);
+        LinearMap::new(slope, -slope * (mean - GUMBEL_MEDIAN_TO_MEAN * deviation))
     }
 }
 

@@ -47,11 +47,11 @@ impl ServiceChars {
         if text.chars().nth(3) == Some(Self::LEVEL_B.element) {
             return Self::LEVEL_B;
         }
-        let unterminated = text.split_once(is_line_break).is_some_and(|(first, rest)| {
+        let has_line_break_terminators = text.split_once(is_line_break).is_some_and(|(first, rest)| {
             let rest = rest.trim_start();
             !first.contains('\'') && ["UNG+", "UNH+", "BGM+"].iter().any(|tag| rest.starts_with(tag))
         });
-        if !unterminated {
+        if !has_line_break_terminators {
             return Self::LEVEL_A;
         }
         notes.add_finding(
@@ -75,6 +75,8 @@ impl ServiceChars {
             })
         };
         let (component, element, _decimal, release, fifth) = (next()?, next()?, next()?, next()?, next()?);
+        // The fifth character should be the repetition separator or a space. If the sender left it out, the fifth
+        // character is already the terminator.
         let (repetition, terminator) = if fifth == '\'' && rest.as_str().trim_start().starts_with("UN") {
             notes.add_finding(
                 FindingCode::ValueSpelling,
@@ -89,9 +91,9 @@ impl ServiceChars {
                 if terminator == '\r' { '\n' } else { terminator },
             )
         };
-        let used = [component, element, release, terminator];
-        let distinct = (1..used.len()).all(|index| !used[..index].contains(&used[index]));
-        if !distinct || used.iter().any(|c| c.is_alphanumeric()) || [component, element, terminator].contains(&' ') {
+        let special_chars = [component, element, release, terminator];
+        let distinct = (1..special_chars.len()).all(|index| !special_chars[..index].contains(&special_chars[index]));
+        if !distinct || special_chars.iter().any(|c| c.is_alphanumeric()) || [component, element, terminator].contains(&' ') {
             return Err(ReadError::Syntax {
                 segment: 0,
                 why: "UNA must name different separators that are no letters, digits or spaces".to_owned(),
@@ -159,11 +161,12 @@ fn syntax_identifiers(bytes: &[u8]) -> impl Iterator<Item = &str> {
     words.filter(|word| word.starts_with("UNO") || *word == "KECA")
 }
 
-/// Decodes a file to text. Valid UTF-8 overrides the character set in UNB, because other encodings are rarely valid
-/// UTF-8.
+/// Decodes a file to text. A file that is valid UTF-8 is read as UTF-8 whichever character set its UNB declares,
+/// because text in other encodings is rarely valid UTF-8.
 pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, str>, ReadError> {
     let detected = DetectedEncoding::detect(bytes);
-    if detected.mark > 0 {
+    let has_byte_order_mark = detected.mark > 0;
+    if has_byte_order_mark {
         notes.add_finding(
             FindingCode::ByteOrderMark,
             "UNB",
@@ -176,12 +179,12 @@ pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, s
         let japanese = encoding_rs::ISO_2022_JP.decode_without_bom_handling_and_without_replacement(bytes);
         return japanese.ok_or_else(|| ReadError::Encoding("of UNOX, only ISO-2022-JP is read".to_owned()));
     }
-    let not_unicode = match text_file::decode(bytes) {
+    let unicode_error = match text_file::decode(bytes) {
         Ok(text) => return Ok(text),
         Err(error) => ReadError::Encoding(format!("byte {} is not valid Unicode", error.offset)),
     };
-    if detected.mark > 0 || !matches!(detected.form, UnicodeForm::Utf8) {
-        return Err(not_unicode);
+    if has_byte_order_mark || !matches!(detected.form, UnicodeForm::Utf8) {
+        return Err(unicode_error);
     }
     let is_western = |identifier: &str| matches!(identifier, "" | "UNOA" | "UNOB" | "UNOC");
     if syntax_identifiers(bytes).any(|other| other != identifier && !(is_western(other) && is_western(identifier))) {
@@ -189,11 +192,11 @@ pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, s
             "its interchanges have different character sets".to_owned(),
         ));
     }
-    // Senders that declare ISO 8859-1 usually use Windows-1252, which includes all its letters.
-    let western = || encoding_rs::WINDOWS_1252.decode_without_bom_handling(bytes).0;
+    // Senders that declare ISO 8859-1 usually use Windows-1252, which includes all letters of ISO 8859-1.
+    let decode_as_windows_1252 = || encoding_rs::WINDOWS_1252.decode_without_bom_handling(bytes).0;
     match (identifier, Charset::from_syntax_identifier(identifier)) {
-        ("UNOW" | "UNOY", _) => Err(not_unicode),
-        ("UNOC", _) => Ok(western()),
+        ("UNOW" | "UNOY", _) => Err(unicode_error),
+        ("UNOC", _) => Ok(decode_as_windows_1252()),
         ("UNOL", _) => Ok(encoding_rs::ISO_8859_15.decode_without_bom_handling(bytes).0),
         ("KECA", _) => encoding_rs::EUC_KR
             .decode_without_bom_handling_and_without_replacement(bytes)
@@ -207,12 +210,12 @@ pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, s
                 "character set {identifier} is unknown; the file was read as Windows-1252, which may garble names"
             );
             notes.add_finding(FindingCode::TextUnread, "character set", detail);
-            Ok(western())
+            Ok(decode_as_windows_1252())
         }
         _ => {
             let detail = "the file has characters outside its character set; they were read as Windows-1252";
             notes.add_finding(FindingCode::ValueSpelling, "character set", detail);
-            Ok(western())
+            Ok(decode_as_windows_1252())
         }
     }
 }
@@ -232,7 +235,7 @@ pub(super) fn normalise(text: &str, notes: &mut Notes) -> Result<String, ReadErr
             return Ok(out);
         }
         match rest.strip_prefix("UNA") {
-            Some(advice) => (service, rest) = ServiceChars::parse_una(advice, notes)?,
+            Some(after_una_tag) => (service, rest) = ServiceChars::parse_una(after_una_tag, notes)?,
             None => rest = copy_segment(rest, service, &mut out, notes),
         }
     }
@@ -251,13 +254,13 @@ fn copy_segment<'a>(text: &'a str, service: ServiceChars, out: &mut String, note
     while let Some(c) = chars.next() {
         let rest = chars.as_str();
         if service.ends_segment(c) {
-            let is_apostrophe = c == '\''
+            let is_literal_apostrophe = c == '\''
                 && out
                     .get(start..start + 3)
                     .is_some_and(|tag| FREE_TEXT_TAGS.contains(&tag))
                 && !rest.starts_with(is_line_break)
                 && !service.begins_segment(rest);
-            if !is_apostrophe {
+            if !is_literal_apostrophe {
                 out.push('\'');
                 return rest;
             }

@@ -1,4 +1,5 @@
-//! Classifies the unread content of a segment. Everything is reported unless a rule in this module exempts it.
+//! Decides how relevant to screening the parts of a segment are that the message reader did not use. All unread content
+//! is reported as a finding, unless a rule in this module exempts it.
 
 use portcullis_documents::unread::{Relevance, is_phrase, is_prose, words};
 
@@ -7,7 +8,8 @@ use super::segment::{ComponentUsage, Segment};
 
 /// Segments with locations, telephone numbers and section separators.
 const IRRELEVANT_TAGS: [&str; 3] = ["LOC", "COM", "UNS"];
-/// Segments whose remaining codes, references and numbers do not affect screening. Words in them are still reported.
+/// Segments whose unread codes, references and numbers do not affect screening. Unread prose in these segments is still
+/// reported.
 const ADMINISTRATIVE_TAGS: [&str; 33] = [
     "BGM", "CNI", "CNT", "COD", "CPI", "CTA", "CUX", "DAM", "DGS", "DIM", "DOC", "DTM", "EQA", "EQD", "EQN", "FTX",
     "GDS", "GEI", "GID", "GIS", "HAN", "NAD", "PAC", "PCI", "QTY", "RFF", "RNG", "SEL", "SGP", "TDT", "TMD", "TMP",
@@ -56,7 +58,7 @@ fn component_relevance(tag: &str, position: (usize, usize), text: &str, usage: C
         ("RFF", (0, 1..=4)) | ("BGM" | "CNI" | "DOC" | "EQA" | "NAD" | "CTA" | "TDT", (1, 0)) | ("TDT", (4 | 5, 0)) => {
             relevance_if(is_phrase(text), Relevance::Text)
         }
-        // A single word in place of a date is collected separately for screening.
+        // Only a phrase in place of a date is reported here. A single word is collected separately for screening.
         ("DTM", _) => relevance_if(is_phrase(text), Relevance::Text),
         ("FTX", (3, _)) => relevance_if(words(text).next().is_some(), Relevance::Text),
         _ if is_prose(text) => Relevance::Text,

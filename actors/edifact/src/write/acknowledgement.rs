@@ -10,7 +10,7 @@ const ERRORS_MAX: usize = 999;
 /// Maximum number of free-text remarks in an APERAK header.
 const REMARKS_MAX: usize = 9;
 
-/// The reason for rejecting an interchange. Each variant maps to a code in list 0085.
+/// The reason for rejecting an interchange. Each variant maps to a syntax error code in EDIFACT code list 0085.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SyntaxFault {
     /// The interchange is truncated.
@@ -83,7 +83,8 @@ impl From<&ReadError> for SyntaxFault {
 /// Writes a CONTRL that accepts or rejects an interchange. `received` is that interchange's header and must have a
 /// reference.
 pub fn contrl(envelope: &OutgoingEnvelope, received: &Envelope, fault: Option<SyntaxFault>) -> Vec<u8> {
-    let (action, code) = match fault {
+    // Action 7 acknowledges the interchange, and action 4 rejects it.
+    let (action, error_code) = match fault {
         None => ("7", ""),
         Some(SyntaxFault::OtherRecipient) => ("4", "7"),
         Some(SyntaxFault::Truncated) => ("4", "13"),
@@ -99,9 +100,9 @@ pub fn contrl(envelope: &OutgoingEnvelope, received: &Envelope, fault: Option<Sy
         Syntax::Unoa | Syntax::Unob => ["CONTRL", "2", "2", "UN"],
     };
     let (sender, recipient) = (&received.sender, &received.recipient);
-    let mut segments = InterchangeWriter::begin(envelope);
-    segments.add_message(&identifier, |segments, _| {
-        segments.add(
+    let mut writer = InterchangeWriter::begin(envelope);
+    writer.add_message(&identifier, |writer, _| {
+        writer.add(
             "UCI",
             &[
                 &[&truncate(&received.reference, 14)],
@@ -116,42 +117,43 @@ pub fn contrl(envelope: &OutgoingEnvelope, received: &Envelope, fault: Option<Sy
                     &truncate(&recipient.routing, 14),
                 ],
                 &[action],
-                &[code],
+                &[error_code],
             ],
         );
     });
-    segments.finish()
+    writer.finish()
 }
 
 /// Writes an interchange with one APERAK D.00B message per acknowledgement.
 pub fn aperak(envelope: &OutgoingEnvelope, acknowledgements: &[Acknowledgement]) -> Vec<u8> {
-    let mut segments = InterchangeWriter::begin(envelope);
+    let mut writer = InterchangeWriter::begin(envelope);
     for ack in acknowledgements {
-        // Code list 1001: acknowledgement, acknowledgement with errors, application error.
-        let (name, response) = match ack.verdict {
+        // In EDIFACT code list 1001, 312 is an acknowledgement, 294 an acknowledgement with errors, and 313 an
+        // application error.
+        let (document_code, response) = match ack.verdict {
             Verdict::Accepted => ("312", "AP"),
             Verdict::Partly => ("294", "CA"),
             Verdict::Rejected => ("313", "RE"),
         };
         let unlisted = ack.errors.len().saturating_sub(ERRORS_MAX);
         let unlisted = (unlisted > 0).then(|| format!("{unlisted} more errors are not listed"));
-        segments.add_message(&["APERAK", "D", "00B", "UN"], |segments, number| {
-            segments.add("BGM", &[&[name], &[number], &["9"], &[response]]);
-            segments.add("DTM", &[&["137", &format_timestamp(envelope.at_ms), "203"]]);
+        writer.add_message(&["APERAK", "D", "00B", "UN"], |writer, document_number| {
+            writer.add("BGM", &[&[document_code], &[document_number], &["9"], &[response]]);
+            writer.add("DTM", &[&["137", &format_timestamp(envelope.at_ms), "203"]]);
             for remark in unlisted.iter().chain(&ack.remarks).take(REMARKS_MAX) {
-                segments.add_text("AAI", remark);
+                writer.add_text("AAI", remark);
             }
             if !ack.reference.is_empty() {
-                segments.add("RFF", &[&["ACW", &truncate(&ack.reference, 70)]]);
+                writer.add("RFF", &[&["ACW", &truncate(&ack.reference, 70)]]);
             }
             for error in ack.errors.iter().take(ERRORS_MAX) {
-                segments.add("ERC", &[&["REFUSED"]]);
-                segments.add_text("AAO", &error.reason);
+                writer.add("ERC", &[&["REFUSED"]]);
+                writer.add_text("AAO", &error.reason);
                 if !error.container.is_empty() {
-                    segments.add("RFF", &[&["EQ", &truncate(&error.container, 35)]]);
+                    writer.add("RFF", &[&["EQ", &truncate(&error.container, 35)]]);
                 }
             }
         });
     }
-    segments.finish()
+    writer.finish()
 }

@@ -1,4 +1,5 @@
-//! Writes holds and releases as CUSRES D.96B. Reports have no reason field, so reasons cannot leak to a terminal.
+//! Writes holds and releases as CUSRES (customs response) D.96B messages. A status report has no field for the reason
+//! of a hold, so reasons cannot leak to a terminal.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -29,7 +30,8 @@ pub enum Status {
     Withdrawn,
 }
 
-/// The content of GIS: a processing indicator, optionally with its code list and agency, as in `4` or `819:120:143`.
+/// A status as written in the GIS segment: a processing indicator code, optionally followed by its code list and
+/// agency, as in `4` or `819:120:143`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StatusCode(String);
 
@@ -42,7 +44,7 @@ pub struct CodeTable(BTreeMap<Status, StatusCode>);
 pub struct CusresProfile {
     /// The document name code of BGM.
     pub document_code: String,
-    /// The association assigned code of UNH; may be empty.
+    /// The "association assigned code" in the message header (UNH). May be empty.
     pub association_code: String,
     /// The qualifier of the RFF that repeats the container number, for systems that ignore EQD.
     pub container_qualifier: String,
@@ -157,8 +159,8 @@ impl Default for CusresProfile {
     }
 }
 
-/// Writes an interchange with one message per report. GIS and EQD repeat independently, so a combined message could not
-/// link each status to its container.
+/// Writes an interchange with one message per report. CUSRES lists status segments (GIS) separately from container
+/// segments (EQD), so a message with several containers could not show which status belongs to which container.
 pub fn cusres(envelope: &OutgoingEnvelope, profile: &CusresProfile, reports: &[StatusReport]) -> Vec<u8> {
     cusres_with_instructions(envelope, profile, reports.iter().map(|report| (report, "")))
 }
@@ -169,22 +171,22 @@ pub fn cusres_with_instructions<'a>(
     profile: &CusresProfile,
     reports: impl IntoIterator<Item = (&'a StatusReport, &'a str)>,
 ) -> Vec<u8> {
-    let mut segments = InterchangeWriter::begin(envelope);
+    let mut writer = InterchangeWriter::begin(envelope);
     let association = truncate(&profile.association_code, 6);
     for (report, instruction) in reports {
-        segments.add_message(&["CUSRES", "D", "96B", "UN", &association], |segments, number| {
+        writer.add_message(&["CUSRES", "D", "96B", "UN", &association], |writer, document_number| {
             let code: Vec<&str> = report.code.0.split(':').collect();
             let container = report.equipment.as_str();
-            segments.add("BGM", &[&[&truncate(&profile.document_code, 3)], &[number], &["9"]]);
-            segments.add("DTM", &[&["137", &format_timestamp(envelope.at_ms), "203"]]);
+            writer.add("BGM", &[&[&truncate(&profile.document_code, 3)], &[document_number], &["9"]]);
+            writer.add("DTM", &[&["137", &format_timestamp(envelope.at_ms), "203"]]);
             if !instruction.is_empty() {
-                segments.add("FTX", &[&["HAN"], &[""], &[""], &[&truncate(instruction, 70)]]);
+                writer.add("FTX", &[&["HAN"], &[""], &[""], &[&truncate(instruction, 70)]]);
             }
-            segments.add("GIS", &[&code]);
-            segments.add("EQD", &[&["CN"], &[container]]);
-            segments.add("RFF", &[&[&truncate(&profile.container_qualifier, 3), container]]);
-            segments.add("RFF", &[&["ZZZ", &format!("INSP-{}", report.inspection)]]);
+            writer.add("GIS", &[&code]);
+            writer.add("EQD", &[&["CN"], &[container]]);
+            writer.add("RFF", &[&[&truncate(&profile.container_qualifier, 3), container]]);
+            writer.add("RFF", &[&["ZZZ", &format!("INSP-{}", report.inspection)]]);
         });
     }
-    segments.finish()
+    writer.finish()
 }

@@ -67,11 +67,11 @@ fn contrl_quotes_the_interchange_and_accepts_or_rejects_it() {
         reference: "A+1".to_owned(),
         ..Envelope::default()
     };
-    let test = OutgoingEnvelope {
+    let test_envelope = OutgoingEnvelope {
         test: true,
         ..outgoing(Syntax::Unoc)
     };
-    let rejected = contrl(&test, &received, Some(SyntaxFault::Truncated));
+    let rejected = contrl(&test_envelope, &received, Some(SyntaxFault::Truncated));
     assert_eq!(
         String::from_utf8_lossy(&rejected),
         "UNA:+.? 'UNB+UNOC:3+CUSTOMS+NORTH+260301:1200+42++++++1'\
@@ -79,7 +79,7 @@ fn contrl_quotes_the_interchange_and_accepts_or_rejects_it() {
     );
     assert_eq!(read_receipt(&rejected), Some(Receipt { rejected: true }));
     assert_eq!(
-        read_receipt(&contrl(&test, &received, None)),
+        read_receipt(&contrl(&test_envelope, &received, None)),
         Some(Receipt { rejected: false })
     );
 }
@@ -112,9 +112,9 @@ fn contrl_echoes_routing_addresses_and_reports_wrong_recipient() {
 #[test]
 fn text_is_converted_to_the_character_set() {
     let written = |syntax| aperak(&outgoing(syntax), &rejection("Café\n中'"));
-    let has = |bytes: Vec<u8>, part: &[u8]| bytes.windows(part.len()).any(|window| window == part);
-    assert!(has(written(Syntax::Unoa), b"FTX+AAO+++CAF. .?''"));
-    assert!(has(written(Syntax::Unoc), b"FTX+AAO+++Caf\xe9 .?''"));
+    let contains_bytes = |bytes: Vec<u8>, part: &[u8]| bytes.windows(part.len()).any(|window| window == part);
+    assert!(contains_bytes(written(Syntax::Unoa), b"FTX+AAO+++CAF. .?''"));
+    assert!(contains_bytes(written(Syntax::Unoc), b"FTX+AAO+++Caf\xe9 .?''"));
 }
 
 proptest! {

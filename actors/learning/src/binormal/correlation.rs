@@ -1,4 +1,5 @@
-//! Sensors with correlated errors: their joint d', and the error rates of a sum that assumes independence.
+//! Models sensors with correlated errors. Computes their joint sensitivity index d', and the error rates that result
+//! from summing their evidence as if they were independent.
 
 use portcullis_detectors::linear_algebra::Cholesky;
 
@@ -27,13 +28,13 @@ impl Correlation {
     pub fn new(rows: Vec<Vec<f64>>) -> Result<Self, NotPositiveDefinite> {
         let size = rows.len();
         for (i, row) in rows.iter().enumerate() {
-            let mirrored = |(j, value): (usize, &f64)| rows.get(j).and_then(|other| other.get(i)) == Some(value);
-            if row.len() != size || row.get(i) != Some(&1.0) || !row.iter().enumerate().all(mirrored) {
+            let is_symmetric = |(j, value): (usize, &f64)| rows.get(j).and_then(|other| other.get(i)) == Some(value);
+            if row.len() != size || row.get(i) != Some(&1.0) || !row.iter().enumerate().all(is_symmetric) {
                 return Err(NotPositiveDefinite { row: i });
             }
         }
         let lower = rows.iter().enumerate().map(|(i, row)| row[..=i].to_vec()).collect();
-        // Below this pivot the inverse is rounding noise.
+        // With a pivot below 1e-9, the matrix is so close to singular that its inverse would be rounding noise.
         let factor = Cholesky::with_min_pivot(lower, 1e-9).map_err(|row| NotPositiveDefinite { row })?;
         Ok(Self { rows, factor })
     }
@@ -135,7 +136,7 @@ impl Correlation {
 mod tests {
     use super::*;
 
-    const SENSORS: [f64; 4] = [2.84, 1.1, 1.0, 1.0];
+    const SENSOR_D_PRIMES: [f64; 4] = [2.84, 1.1, 1.0, 1.0];
 
     #[test]
     fn naive_sum_rates_match_published_values() {
@@ -155,7 +156,7 @@ mod tests {
         ];
         for (target_rate, cells) in rows {
             for (rho, (false_positive, claimed, real)) in [0.1, 0.3, 0.5].into_iter().zip(cells) {
-                let sum = Correlation::uniform(4, rho).unwrap().naive_sum(&SENSORS, target_rate);
+                let sum = Correlation::uniform(4, rho).unwrap().naive_sum(&SENSOR_D_PRIMES, target_rate);
                 assert_eq!(
                     format!("{:.1}", 100.0 * sum.false_positive),
                     false_positive,
@@ -173,7 +174,7 @@ mod tests {
 
     #[test]
     fn four_weakly_correlated_sensors_have_joint_d_prime_near_three() {
-        let joint = Correlation::uniform(4, 0.1).unwrap().joint_d_prime(&SENSORS);
+        let joint = Correlation::uniform(4, 0.1).unwrap().joint_d_prime(&SENSOR_D_PRIMES);
         assert_eq!(format!("{joint:.2}"), "3.08");
     }
 

@@ -1,7 +1,8 @@
 //! Theoretical sensor performance under the equal-variance binormal model.
 //!
-//! A sensor's score is normal with standard deviation 1; a threat moves its mean by d' (in standard deviations). Then
-//! Pd = Phi(d' - z(1 - FP)). Everything here is a pure function; probabilities lie between 0 and 1.
+//! A sensor's score is normal with standard deviation 1; a threat moves its mean by d' (in standard deviations). At a
+//! false positive rate FP, the probability of detection is then Pd = Phi(d' - z(1 - FP)), where Phi is the standard
+//! normal CDF and z is its inverse. Everything here is a pure function; probabilities lie between 0 and 1.
 
 mod correlation;
 mod measurement_value;

@@ -78,14 +78,14 @@ mod tests {
                 ["0.978", "0.70", "0.89", "0.94"],
             ),
         ];
-        for (d, expected, [area, at_1, at_5, at_10]) in rows {
+        for (d, expected, [area, pd_at_1_percent, pd_at_5_percent, pd_at_10_percent]) in rows {
             assert_rounds_to(d, expected);
             assert_rounds_to(auc(d), area);
-            assert_rounds_to(pd(d, 0.01), at_1);
-            assert_rounds_to(pd(d, 0.05), at_5);
-            assert_rounds_to(pd(d, 0.10), at_10);
+            assert_rounds_to(pd(d, 0.01), pd_at_1_percent);
+            assert_rounds_to(pd(d, 0.05), pd_at_5_percent);
+            assert_rounds_to(pd(d, 0.10), pd_at_10_percent);
         }
-        // Combining the unrounded X-ray d' of 2.836 with the manifest gives 3.04.
+        // Combining the unrounded X-ray d' of 2.836 with the manifest's d' of 1.1 gives 3.04.
         assert_rounds_to(joint(&[d_prime(0.90, 0.06), 1.1]), "3.04");
     }
 
@@ -95,15 +95,15 @@ mod tests {
         assert_rounds_to(100.0 * ppv(0.95, 0.10, 0.001), "0.94");
         assert_rounds_to(100.0 * ppv(0.95, 0.10, 0.01), "8.8");
         // The reference values were computed from the rounded d'.
-        let target = 2.93;
-        for (fp, detected, rare, common) in [
+        let target_d_prime = 2.93;
+        for (fp, detected, ppv_if_rare, ppv_if_common) in [
             (0.01, "0.73", "0.07", "0.42"),
             (0.005, "0.64", "0.11", "0.56"),
             (0.001, "0.44", "0.30", "0.82"),
         ] {
-            assert_rounds_to(pd(target, fp), detected);
-            assert_rounds_to(ppv(pd(target, fp), fp, 0.001), rare);
-            assert_rounds_to(ppv(pd(target, fp), fp, 0.01), common);
+            assert_rounds_to(pd(target_d_prime, fp), detected);
+            assert_rounds_to(ppv(pd(target_d_prime, fp), fp, 0.001), ppv_if_rare);
+            assert_rounds_to(ppv(pd(target_d_prime, fp), fp, 0.01), ppv_if_common);
         }
     }
 

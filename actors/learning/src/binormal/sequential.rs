@@ -37,10 +37,10 @@ impl SequentialTest {
     /// Returns the mean number of measurements by Wald's identity, ignoring the final overshoot of the bound.
     pub fn mean_measurements(&self) -> MeanMeasurements {
         let (lower, upper) = self.bounds();
-        let step = self.d_prime * self.d_prime / 2.0;
+        let mean_evidence_per_measurement = self.d_prime * self.d_prime / 2.0;
         MeanMeasurements {
-            clear: -(self.alpha * upper + (1.0 - self.alpha) * lower) / step,
-            threat: ((1.0 - self.beta) * upper + self.beta * lower) / step,
+            clear: -(self.alpha * upper + (1.0 - self.alpha) * lower) / mean_evidence_per_measurement,
+            threat: ((1.0 - self.beta) * upper + self.beta * lower) / mean_evidence_per_measurement,
         }
     }
 
@@ -59,10 +59,10 @@ impl SequentialTest {
             let mut rng = SeededRng::new(seed, stream);
             let (mut measurements, mut alarms) = (0_u64, 0_u64);
             for _ in 0..containers {
-                let shared = rng.normal() * libm::sqrt(rho);
+                let shared_noise = rng.normal() * libm::sqrt(rho);
                 let mut sum = 0.0;
                 for _ in 0..max_measurements {
-                    let score = mean + shared + rng.normal() * libm::sqrt(1.0 - rho);
+                    let score = mean + shared_noise + rng.normal() * libm::sqrt(1.0 - rho);
                     sum += self.d_prime * score - self.d_prime * self.d_prime / 2.0;
                     measurements += 1;
                     if sum <= lower || sum >= upper {

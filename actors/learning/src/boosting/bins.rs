@@ -15,20 +15,20 @@ impl BinEdges {
         let mut edges = Vec::new();
         let value_changes = sorted.windows(2).filter(|pair| pair.first() != pair.last()).count();
         // Give each distinct value its own bin if there are enough bins. Otherwise use equal-frequency bins.
-        let per_bin = if value_changes < MAX_BINS {
+        let min_rows_per_bin = if value_changes < MAX_BINS {
             1
         } else {
             sorted.len().div_ceil(MAX_BINS - 1)
         };
-        let mut filled = 0;
+        let mut rows_in_bin = 0;
         for pair in sorted.windows(2) {
             let &[low, high] = pair else { continue };
-            filled += 1;
-            if low != high && filled >= per_bin {
+            rows_in_bin += 1;
+            if low != high && rows_in_bin >= min_rows_per_bin {
                 // Cut at the midpoint, so that an unseen value is binned with its nearer neighbour.
                 let middle = i64::from(low) + (i64::from(high) - i64::from(low)) / 2;
                 edges.push(if low == i32::MIN { low } else { middle as i32 });
-                filled = 0;
+                rows_in_bin = 0;
             }
         }
         edges.truncate(MAX_BINS - 1);

@@ -22,6 +22,7 @@ impl Calibration {
         let mut fitted = Self::IDENTITY;
         for _ in 0..50 {
             let mut gradient = [fitted.slope - 1.0, 0.0];
+            // The distinct entries of the symmetric 2 x 2 matrix: slope-slope, slope-offset and offset-offset.
             let mut hessian = [1.0, 0.0, 1e-6];
             for (((score, margin), outcome), sample_weight) in
                 scores.iter().zip(margins).zip(outcomes).zip(sample_weights)

@@ -76,15 +76,16 @@ pub(super) fn grow(
             break;
         };
         let leaf = leaves.swap_remove(index);
-        let Some(cut) = &leaf.best_split else { break };
+        let Some(best) = &leaf.best_split else { break };
         let (left, right) = (nodes.len(), nodes.len() + 1);
-        nodes[leaf.node].split = Some((cut.feature, data.edges[cut.feature].threshold(cut.bin), left, right));
-        let column = &data.bins[cut.feature];
+        nodes[leaf.node].split = Some((best.feature, data.edges[best.feature].threshold(best.bin), left, right));
+        let column = &data.bins[best.feature];
         let (left_rows, right_rows): (Vec<u32>, Vec<u32>) = leaf
             .rows
             .iter()
-            .partition(|row| usize::from(column[**row as usize]) <= cut.bin);
-        let right_sums = [leaf.sums[0] - cut.left[0], leaf.sums[1] - cut.left[1]];
+            .partition(|row| usize::from(column[**row as usize]) <= best.bin);
+        let right_sums = [leaf.sums[0] - best.left[0], leaf.sums[1] - best.left[1]];
+        // Build histograms only for the smaller child. Subtracting them from the parent's gives the larger child's.
         let small_is_left = left_rows.len() <= right_rows.len();
         let small = histograms(
             data,
@@ -101,7 +102,7 @@ pub(super) fn grow(
         }
         let (left_histograms, right_histograms) = if small_is_left { (small, large) } else { (large, small) };
         for (node, rows, sums, histograms) in [
-            (left, left_rows, cut.left, left_histograms),
+            (left, left_rows, best.left, left_histograms),
             (right, right_rows, right_sums, right_histograms),
         ] {
             nodes.push(UnscaledNode {
@@ -129,7 +130,7 @@ fn sum_gradients(gradients: &[GradientPair], rows: &[u32]) -> GradientPair {
     })
 }
 
-/// The Newton step -G / (H + l2).
+/// Returns the Newton step: the negated sum of gradients, divided by the sum of hessians plus the L2 penalty.
 fn leaf_value(sums: GradientPair, limits: Limits) -> f64 {
     -sums[0] / (sums[1] + limits.l2)
 }

@@ -84,33 +84,32 @@ pub(crate) fn tune_weighted(
     progress: &dyn Fn(u64),
 ) -> Tuning {
     let mut scores = vec![0.0; validation.outcomes.len()];
-    let mut best = (f64::INFINITY, 0, scores.clone());
+    let (mut best_loss, mut best_tree_count, mut best_scores) = (f64::INFINITY, 0, scores.clone());
     let mut done = 0;
-    let boosted = fit(training, params.trees, params, |base, tree| {
+    let boosted = fit(training, params.trees, params, |intercept, tree| {
         for (row, score) in scores.iter_mut().enumerate() {
             *score += BoostedTrees::tree_value(tree, validation.matrix, row);
         }
         done += 1;
-        let loss = loss(&scores, base, validation);
-        if loss < best.0 {
-            best = (loss, done, scores.clone());
+        let loss = loss(&scores, intercept, validation);
+        if loss < best_loss {
+            (best_loss, best_tree_count, best_scores) = (loss, done, scores.clone());
         }
         progress(done as u64);
-        done < best.1 + params.early_stopping_rounds
+        done < best_tree_count + params.early_stopping_rounds
     });
-    let (_, trees, best_scores) = best;
-    let raw: Vec<f64> = best_scores.iter().map(|score| score + boosted.base).collect();
+    let uncalibrated_scores: Vec<f64> = best_scores.iter().map(|score| score + boosted.base).collect();
     Tuning {
-        trees,
-        calibration: Calibration::fit(&raw, validation.margins, validation.outcomes, sample_weights),
+        trees: best_tree_count,
+        calibration: Calibration::fit(&uncalibrated_scores, validation.margins, validation.outcomes, sample_weights),
     }
 }
 
 /// Returns the weighted mean logistic loss.
-fn loss(scores: &[f64], base: f64, rows: LabelledRows<'_>) -> f64 {
+fn loss(scores: &[f64], intercept: f64, rows: LabelledRows<'_>) -> f64 {
     let mut sum = 0.0;
     let mut total_weight = 0.0;
-    let prior = rows.margins.iter().map(|margin| margin + base);
+    let prior = rows.margins.iter().map(|margin| margin + intercept);
     for (((score, prior), outcome), weight) in scores.iter().zip(prior).zip(rows.outcomes).zip(rows.weights) {
         let signed = if *outcome { score + prior } else { -(score + prior) };
         sum += weight * libm::log1p(libm::exp(-signed));
@@ -139,8 +138,8 @@ pub(crate) struct ScaledNode {
 }
 
 impl BoostedTrees {
-    /// Returns the bias and trees in integer milli-decibans. The calibration is folded into the values, so it needs no
-    /// separate term.
+    /// Returns the bias and trees in integer milli-decibans (10,000 times log10 of the odds). The calibration is
+    /// applied to these values, so the model does not need to store it separately.
     pub(crate) fn quantise(&self, calibration: Calibration) -> (i32, Vec<Tree>) {
         let scale = calibration.slope * MILLI_DECIBANS_PER_NAT;
         let mut bias = self.base * scale + calibration.offset * MILLI_DECIBANS_PER_NAT;
@@ -171,7 +170,6 @@ impl BoostedTrees {
 }
 
 /// Fits up to `trees` trees. Calls `on_tree` with the intercept and each new tree, and stops early if it returns false.
-///
 pub(crate) fn fit(
     rows: LabelledRows<'_>,
     trees: usize,
@@ -244,8 +242,8 @@ pub(crate) fn fit(
     boosted
 }
 
-/// Returns the offset to the margins at which the predicted positive rate equals the observed rate. The observed rate
-/// is smoothed with a pseudo-count of 0.5 per class.
+/// Returns the constant that must be added to every row's prior log-odds so that the predicted positive rate equals the
+/// observed rate. The observed rate is smoothed with a pseudo-count of 0.5 per class.
 fn fit_intercept(rows: LabelledRows<'_>) -> f64 {
     let weighted = || rows.outcomes.iter().zip(rows.weights);
     let positive: f64 = weighted()
@@ -253,21 +251,21 @@ fn fit_intercept(rows: LabelledRows<'_>) -> f64 {
         .map(|(_, weight)| weight)
         .sum();
     let total_weight: f64 = rows.weights.iter().sum();
-    let share = (positive + 0.5) / (total_weight + 1.0);
-    let mut base = libm::log(share / (1.0 - share));
+    let observed_rate = (positive + 0.5) / (total_weight + 1.0);
+    let mut intercept = libm::log(observed_rate / (1.0 - observed_rate));
     if rows.margins.iter().all(|margin| *margin == 0.0) {
-        return base;
+        return intercept;
     }
     for _ in 0..50 {
         let (mut expected, mut curvature) = (0.0, 1e-6);
         for (margin, weight) in rows.margins.iter().zip(rows.weights) {
-            let probability = 1.0 / (1.0 + libm::exp(-(margin + base)));
+            let probability = 1.0 / (1.0 + libm::exp(-(margin + intercept)));
             expected += weight * probability;
             curvature += weight * probability * (1.0 - probability);
         }
-        base += ((share * total_weight - expected) / curvature).clamp(-1.0, 1.0);
+        intercept += ((observed_rate * total_weight - expected) / curvature).clamp(-1.0, 1.0);
     }
-    base
+    intercept
 }
 
 fn to_node(node: &ScaledNode, root: f64, scale: f64) -> Node {

@@ -11,7 +11,7 @@ use super::survey::DatasetMember;
 use super::{Options, SCANS_MIN, SHIPMENTS_MIN, TRAINING_MAX, percent};
 use crate::Estimate;
 
-/// Number of real finds needed for a useful bound on the miss rate.
+/// Number of scans with real contraband ("finds") needed for a useful bound on the miss rate.
 const RECOMMENDED_FINDS: usize = 30;
 /// Number of threat-free portal passes needed to show a false positive rate below 1 %.
 const RECOMMENDED_PASSES: usize = 400;
@@ -40,14 +40,14 @@ pub(super) fn baseline_caveats(base: &Policy, models: &LearnedModels, options: &
             base.name
         ));
     }
-    for old in algorithm::configured_in(base).map(|entry| entry.model) {
+    for base_algorithm in algorithm::configured_in(base).map(|entry| entry.model) {
         if options
             .algorithm
             .as_ref()
-            .is_some_and(|new| new.name == old.name && new.version != old.version)
+            .is_some_and(|new| new.name == base_algorithm.name && new.version != base_algorithm.version)
         {
             caveats.push(format!(
-                "The rates of {} leave out {old}, which this run replaces.",
+                "The rates of {} leave out {base_algorithm}, which this run replaces.",
                 base.name
             ));
         }
@@ -58,10 +58,11 @@ pub(super) fn baseline_caveats(base: &Policy, models: &LearnedModels, options: &
 fn caveats(report: &Report, policy: &Policy, members: &[DatasetMember<'_>], options: &Options) -> Vec<String> {
     let (data, mut caveats) = (&report.data, Vec::new());
     if report.image_model.is_none() {
+        let compliant_scans = data.honest_scans;
         caveats.push(format!(
             "No image model was trained: that needs {SCANS_MIN} compliant scans of {SHIPMENTS_MIN} shipments, and the data has {} of {}. \
              The policy keeps the image model and thresholds of its base, so the hold rate is measured, not set to {}.",
-            data.honest_scans,
+            compliant_scans,
             data.shipments,
             percent(options.hold_rate)
         ));
@@ -81,9 +82,9 @@ fn caveats(report: &Report, policy: &Policy, members: &[DatasetMember<'_>], opti
         Modality::Radiography => member.has_scan,
         _ => member.evidence.iter().any(|item| item.modality == modality),
     };
-    let rescan = policy.look_again.map(|rule| rule.with);
+    let rescan_modality = policy.look_again.map(|rescan_policy| rescan_policy.with);
     let affects_scores = |item: &Modality| {
-        policy.coefficient_permille(*item) > 0 && (*item != Modality::RadiographyAbove || rescan == Some(*item))
+        policy.coefficient_permille(*item) > 0 && (*item != Modality::RadiographyAbove || rescan_modality == Some(*item))
     };
     let unmeasured = policy.modalities().filter(affects_scores);
     let unmeasured = unmeasured.filter(|item| !members.iter().any(|member| has_source(member, *item)));
@@ -95,10 +96,10 @@ fn caveats(report: &Report, policy: &Policy, members: &[DatasetMember<'_>], opti
         ));
     }
     let scans = || members.iter().filter(|item| item.has_scan);
-    let is_per_container_key = |key: &String| key.starts_with("container ") || key.starts_with("scan ");
+    let is_container_or_scan_key = |key: &String| key.starts_with("container ") || key.starts_with("scan ");
     let laden = scans().map(|item| item.container).filter(|item| !item.manifest.empty);
     let ungrouped = laden
-        .filter(|item| item.shipment_keys.iter().all(is_per_container_key))
+        .filter(|item| item.shipment_keys.iter().all(is_container_or_scan_key))
         .count();
     if report.image_model.is_some() && ungrouped > 0 {
         caveats.push(format!(
@@ -125,15 +126,15 @@ fn caveats(report: &Report, policy: &Policy, members: &[DatasetMember<'_>], opti
              threat was projected into those parts."
         )),
     }
-    let unpaired = scans().filter(|item| !item.has_pass).count();
-    if report.image_model.is_some() && data.honest_passes > 0 && unpaired > 0 {
+    let no_pass = scans().filter(|item| !item.has_pass).count();
+    if report.image_model.is_some() && data.honest_passes > 0 && no_pass > 0 {
         caveats.push(format!(
-            "{unpaired} scans have no portal pass of the same name, so the portal's holds come on top of their hold rate."
+            "{no_pass} scans have no portal pass of the same name, so the portal's holds come on top of their hold rate."
         ));
     }
-    let undeclared =
+    let scans_without_mass =
         scans().filter(|item| !item.container.manifest.empty && item.container.manifest.declared_mass_g().is_none());
-    match undeclared.count() {
+    match scans_without_mass.count() {
         0 => {}
         count => caveats.push(format!(
             "{count} scans have no declared mass. On a lane the mass in the image is compared with it, which can add holds."

@@ -21,7 +21,8 @@ pub(super) fn draft(containers: &[Container], options: &Options) -> (Policy, Vec
     if let Some(model) = &options.algorithm {
         external::add_to_policy(&mut policy, model);
     }
-    if options.release_unseen {
+    let is_image_optional = options.release_unseen;
+    if is_image_optional {
         policy
             .required
             .retain(|requirement| requirement.modality != Modality::Radiography);
@@ -38,10 +39,11 @@ pub(super) fn drop_simulated_manifest_models(
     models: &LearnedModels,
     changes: &mut Vec<String>,
 ) -> LearnedModels {
-    let (mut models, count) = (models.clone(), policy.manifest_models.len());
-    let families = models.manifests.remove_simulated();
-    policy.manifest_models.retain(|entry| !families.contains(&entry.family));
-    if policy.manifest_models.len() < count {
+    let (mut models, original_model_count) = (models.clone(), policy.manifest_models.len());
+    let removed_families = models.manifests.remove_simulated();
+    policy.manifest_models.retain(|entry| !removed_families.contains(&entry.family));
+    if policy.manifest_models.len() < original_model_count {
+        // `watch` holds the expected values for drift monitoring. Those for manifests came from the removed models.
         if let Some(drift_baseline) = &mut policy.watch {
             drift_baseline
                 .weights
@@ -80,6 +82,7 @@ fn adapt_to_sources(sources: &BTreeSet<Modality>, policy: &mut Policy, changes: 
         ));
     }
     policy.required.retain(stays_required);
+    // Turn off rescans (`look_again`) and drift monitoring (`watch`).
     (policy.look_again, policy.watch) = (None, None);
     changes.push("No rescans and no drift charts: those of the shipped policy are for simulated lanes.".to_owned());
     if sources.contains(&Modality::Radiography) && policy.image_review.is_none() {
@@ -94,8 +97,8 @@ fn adapt_to_sources(sources: &BTreeSet<Modality>, policy: &mut Policy, changes: 
     }
 }
 
-/// Prepares the policy for a newly trained image model: resets its coefficient, requires an image unless
-/// `release_unseen` is set, and removes stale drift charts.
+/// Prepares the policy for a newly trained image model. Resets the X-ray coefficient, requires an X-ray image unless
+/// the options make it optional, and removes the drift charts whose expected values depend on the previous model.
 pub(super) fn prepare_for_new_model(policy: &mut Policy, options: &Options, changes: &mut Vec<String>) {
     let modality = Modality::Radiography;
     set_coefficient(policy, modality, 1_000);
@@ -104,7 +107,8 @@ pub(super) fn prepare_for_new_model(policy: &mut Policy, options: &Options, chan
     }
     if let Some(drift_baseline) = &mut policy.watch {
         drift_baseline.weights.retain(|chart| chart.modality != modality);
-        drift_baseline.shares.clear();
+        let outcome_rate_charts = &mut drift_baseline.shares;
+        outcome_rate_charts.clear();
         changes.push(
             "The drift charts of the X-ray scanner and of the shares are removed: their baselines no longer hold."
                 .to_owned(),

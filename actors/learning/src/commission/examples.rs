@@ -1,4 +1,5 @@
-//! Selects example scans for the report: false positives, detected and missed projected threats, and real finds.
+//! Selects example scans for the report: false positives, real finds, and scans with an inserted ("projected")
+//! synthetic threat that was detected or missed.
 
 use portcullis_domain::explanation::ImageRegion;
 use portcullis_domain::finding::FindingCode;
@@ -9,25 +10,25 @@ use super::metrics::{TrialMetrics, describe_reason};
 use super::picture::Picture;
 use super::report::Example;
 use super::scoring::Trial;
-use super::thresholds::{ALWAYS_HELD, LevelScorer};
+use super::thresholds::{ALWAYS_HELD, HoldScorer};
 use super::trials::Projection;
 use crate::projection::{Shape, project};
 
-/// Applies separately to false positives and to real finds.
+/// The report shows at most this many false positives, and at most this many real finds.
 const EXAMPLES_PER_KIND_MAX: usize = 4;
 const ANOMALY_BOXES_MAX: usize = 3;
 
-/// Selects the examples. For each threat shape, picks the median detection and the median miss, to avoid
-/// cherry-picking.
+/// Selects the examples. To avoid cherry-picking, each threat shape is shown by the detected threat with the median
+/// score and by the missed threat with the median score.
 pub(super) fn choose(run: &RunContext<'_>, metrics: &TrialMetrics<'_>) -> Vec<Example> {
-    let levels = LevelScorer::new(metrics.untuned, metrics.now);
+    let hold_scorer = HoldScorer::new(metrics.untuned, metrics.now);
     let is_held = |trial: &Trial<'_>| trial.is_held(metrics.policy, metrics.now);
     let mut chosen: Vec<(&Trial<'_>, Option<&Projection<'_>>)> = Vec::new();
     for (shape, held) in Shape::TESTING.iter().flat_map(|shape| [(shape, true), (shape, false)]) {
         let is_match = |item: &&Projection<'_>| item.shape.name() == shape.name() && is_held(&item.trial) == held;
         let mut candidates: Vec<&Projection<'_>> = metrics.projections().filter(is_match).collect();
-        candidates.retain(|item| levels.level(&item.trial) != ALWAYS_HELD);
-        candidates.sort_by_cached_key(|item| levels.level(&item.trial));
+        candidates.retain(|item| hold_scorer.score(&item.trial) != ALWAYS_HELD);
+        candidates.sort_by_cached_key(|item| hold_scorer.score(&item.trial));
         chosen.extend(
             candidates
                 .get(candidates.len() / 2)

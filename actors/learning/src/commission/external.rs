@@ -1,4 +1,5 @@
-//! Adds an external algorithm to the policy as a sensor kind, and calibrates its scores into weights of evidence.
+//! Adds an external image algorithm to the policy as if it were another kind of sensor, and calibrates its scores into
+//! weights of evidence.
 
 use std::sync::OnceLock;
 
@@ -24,19 +25,19 @@ const BINS_MAX: usize = 16;
 /// server.
 pub(super) struct RetryingScorer<'a> {
     scorer: &'a dyn Scorer,
-    failed: OnceLock<Failure>,
+    permanent_failure: OnceLock<Failure>,
 }
 
 impl<'a> RetryingScorer<'a> {
     pub(super) fn new(scorer: &'a dyn Scorer) -> Self {
         Self {
             scorer,
-            failed: OnceLock::new(),
+            permanent_failure: OnceLock::new(),
         }
     }
 
     pub(super) fn failure(&self) -> Option<&Failure> {
-        self.failed.get()
+        self.permanent_failure.get()
     }
 }
 
@@ -49,7 +50,7 @@ impl Scorer for RetryingScorer<'_> {
             .scorer
             .score(model, input)
             .or_else(|_| self.scorer.score(model, input));
-        scored.inspect_err(|failure| _ = self.failed.set(failure.clone()))
+        scored.inspect_err(|failure| _ = self.permanent_failure.set(failure.clone()))
     }
 }
 
@@ -105,7 +106,8 @@ pub(super) fn score_of(trial: &Trial<'_>, name: CustomName) -> Option<Score> {
     evidence.find(|item| item.modality == Modality::Custom(name))?.score
 }
 
-/// Scores a scan with each training shape projected into it. These shapes are not used for testing.
+/// Inserts each synthetic training shape into the scan in turn, and returns the algorithm's score for each. These
+/// shapes are not used for testing.
 pub(super) fn calibration_scores(
     run: &RunContext<'_>,
     member: &DatasetMember<'_>,
@@ -123,9 +125,9 @@ pub(super) fn calibration_scores(
     (100..).zip(Shape::TRAINING).filter_map(score).collect()
 }
 
-/// Returns the policy's calibration, with negative weights clamped to zero. It is measured on objects in the load only,
-/// so a low score must not cancel evidence from another sensor, or from the built-in model about a floor, wall or
-/// reefer unit.
+/// Returns the mapping from scores to weights for the policy, with negative weights clamped to zero. The mapping is
+/// measured only on objects hidden in the load. A low score must therefore not cancel evidence from another sensor, or
+/// the built-in model's evidence about a floor, wall or reefer unit.
 pub(super) fn non_negative_calibration(compliant: &[Score], threats: &[Score]) -> Vec<ScorePoint> {
     let mut points = calibration(compliant, threats);
     points.iter_mut().for_each(|point| point.weight = point.weight.max(0));
@@ -140,10 +142,10 @@ fn calibration(compliant: &[Score], threats: &[Score]) -> Vec<ScorePoint> {
     labelled.sort_unstable();
     // Smooth both classes by the equivalent of half a compliant scan, so that a bin with only one class has a finite
     // weight.
-    let prior = 0.5 / compliant.len().max(1) as f64;
-    let ratio = |bin: &[(Score, bool)]| {
+    let smoothing = 0.5 / compliant.len().max(1) as f64;
+    let likelihood_ratio = |bin: &[(Score, bool)]| {
         let threat_count = bin.iter().filter(|(_, threat)| *threat).count();
-        let share = |count: usize, class: &[Score]| count as f64 / class.len().max(1) as f64 + prior;
+        let share = |count: usize, class: &[Score]| count as f64 / class.len().max(1) as f64 + smoothing;
         share(threat_count, threats) / share(bin.len() - threat_count, compliant)
     };
     let size = labelled.len().div_ceil(BINS_MAX).max(BIN_SIZE_MIN);
@@ -155,7 +157,7 @@ fn calibration(compliant: &[Score], threats: &[Score]) -> Vec<ScorePoint> {
         let mut bin = start..labelled.partition_point(|(score, _)| *score <= last);
         start = bin.end;
         while let Some(previous) =
-            bins.pop_if(|previous| ratio(&labelled[previous.clone()]) >= ratio(&labelled[bin.clone()]))
+            bins.pop_if(|previous| likelihood_ratio(&labelled[previous.clone()]) >= likelihood_ratio(&labelled[bin.clone()]))
         {
             bin.start = previous.start;
         }
@@ -171,7 +173,7 @@ fn calibration(compliant: &[Score], threats: &[Score]) -> Vec<ScorePoint> {
     }
     let point = |bin: std::ops::Range<usize>| ScorePoint {
         score: labelled[bin.start.midpoint(bin.end)].0,
-        weight: (10_000.0 * libm::log10(ratio(&labelled[bin]))).round() as i32,
+        weight: (10_000.0 * libm::log10(likelihood_ratio(&labelled[bin]))).round() as i32,
     };
     bins.into_iter().map(point).collect()
 }

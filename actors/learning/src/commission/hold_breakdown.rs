@@ -1,4 +1,5 @@
-//! Breaks down the hold rate by kind of scan. The traffic mix varies, and some kinds are held regardless of thresholds.
+//! Breaks down the hold rate by kind of scan. This matters because the mix of kinds varies with the traffic, and some
+//! kinds are held regardless of thresholds.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +17,7 @@ enum ScanKind {
     CutOff,
     Opaque,
     Unusable,
-    Paired,
+    TwoContainers,
     Laden,
     Empty,
 }
@@ -27,7 +28,7 @@ impl ScanKind {
             Self::CutOff => "cut-off",
             Self::Opaque => "opaque",
             Self::Unusable => "unusable",
-            Self::Paired => "paired",
+            Self::TwoContainers => "paired",
             Self::Laden => "other laden",
             Self::Empty => "other empty",
         }
@@ -40,7 +41,7 @@ pub(super) fn by_scan_kind(metrics: &TrialMetrics<'_>) -> Vec<ScanKindHolds> {
     let outcomes =
         Vec::from_iter(trials.map(|trial| (trial.member, kind_of(trial), trial.is_held(metrics.policy, metrics.now))));
     let kinds = BTreeSet::from_iter(outcomes.iter().map(|(_, kind, _)| *kind));
-    let part = |kind: ScanKind| {
+    let holds_for_kind = |kind: ScanKind| {
         Some(ScanKindHolds {
             kind: kind.as_str(),
             scans: outcomes.iter().filter(|(_, scan_kind, _)| *scan_kind == kind).count(),
@@ -51,7 +52,7 @@ pub(super) fn by_scan_kind(metrics: &TrialMetrics<'_>) -> Vec<ScanKindHolds> {
             )?,
         })
     };
-    kinds.into_iter().filter_map(part).collect()
+    kinds.into_iter().filter_map(holds_for_kind).collect()
 }
 
 fn kind_of(trial: &Trial<'_>) -> ScanKind {
@@ -67,7 +68,7 @@ fn kind_of(trial: &Trial<'_>) -> ScanKind {
         true if trial.has_finding(FindingCode::ColumnsMissing) => ScanKind::CutOff,
         true if trial.has_finding(FindingCode::NotPenetrated) => ScanKind::Opaque,
         true => ScanKind::Unusable,
-        false if container.paired || shows_two_containers(&trial.evidence) => ScanKind::Paired,
+        false if container.paired || shows_two_containers(&trial.evidence) => ScanKind::TwoContainers,
         false if container.manifest.empty => ScanKind::Empty,
         false => ScanKind::Laden,
     }

@@ -1,8 +1,8 @@
 //! Source injection: adds the counts of a simulated point source to a threat-free radiation portal pass.
 //!
-//! For spectrometers, the spectrum is the interpreter's own nuclide template, so the results are optimistic. For
-//! plastic panels, it is a sum of flat Compton continua. Counts have Poisson noise; dead time and pile-up are not
-//! modelled.
+//! For spectrometers, the injected spectrum is the same template that is later used to identify the nuclide, so the
+//! results are optimistic. For plastic scintillator panels, it is a sum of flat Compton continua. Counts have Poisson
+//! noise; dead time and pile-up are not modelled.
 
 use portcullis_detectors::radiation::spectral::response::Detector;
 use portcullis_detectors::radiation::spectral::templates::{Shielding, Template};
@@ -38,8 +38,8 @@ pub(super) fn inject(
         })
         .collect();
     let seconds = |us: u64| us as f64 / 1e6;
-    let length_s: f64 = samples.iter().map(|sample| seconds(sample.real_time_us)).sum();
-    let (mut counts, mut gamma_s) = (0.0, 0.0);
+    let pass_duration_s: f64 = samples.iter().map(|sample| seconds(sample.real_time_us)).sum();
+    let (mut counts, mut gamma_detector_seconds) = (0.0, 0.0);
     for sample in &samples {
         for detector in sample
             .detectors
@@ -47,11 +47,11 @@ pub(super) fn inject(
             .filter(|panel| panel.kind == RadiationKind::Gamma)
         {
             counts += detector.counts as f64;
-            gamma_s += seconds(sample.real_time_us);
+            gamma_detector_seconds += seconds(sample.real_time_us);
         }
     }
-    let peak_cps = strength * counts / f64::max(gamma_s, 1e-6);
-    let closest_approach_s = length_s * (1.0 + rng.unit()) / 3.0;
+    let peak_cps = strength * counts / f64::max(gamma_detector_seconds, 1e-6);
+    let closest_approach_s = pass_duration_s * (1.0 + rng.unit()) / 3.0;
     // The rate falls with the square of the distance: a Lorentzian in time, whose integral is an arc tangent.
     let cumulative_counts =
         |at_s: f64| peak_cps * HALF_WIDTH_S * libm::atan((at_s - closest_approach_s) / HALF_WIDTH_S);
@@ -77,7 +77,7 @@ pub(super) fn inject(
 
 fn add_counts(detector: &mut DetectorCounts, nuclide: &str, expected: f64, rng: &mut SeededRng) {
     let energy_cdf = response_cdf(detector, nuclide);
-    let mut draw = |share: f64| rng.poisson(expected * share.max(0.0)) as u64;
+    let mut sample_counts = |share: f64| rng.poisson(expected * share.max(0.0)) as u64;
     let mut added = None;
     if let Some(spectrum) = &mut detector.spectrum {
         let edges: Vec<f64> = (0..=spectrum.counts.len())
@@ -92,7 +92,7 @@ fn add_counts(detector: &mut DetectorCounts, nuclide: &str, expected: f64, rng: 
             .max(1.0);
         for (counts, edges) in spectrum.counts.iter_mut().zip(edges.windows(2)) {
             // Without an energy calibration, distribute the counts in proportion to the background.
-            let extra = draw(if calibrated {
+            let extra = sample_counts(if calibrated {
                 edges[1] - edges[0]
             } else {
                 f64::from(*counts) / total
@@ -107,18 +107,18 @@ fn add_counts(detector: &mut DetectorCounts, nuclide: &str, expected: f64, rng: 
         .map(|entry| entry.counts as f64)
         .sum::<f64>()
         .max(1.0);
-    let mut in_windows = None;
+    let mut added_to_windows = None;
     for window in &mut detector.windows {
         let background_share = window.counts as f64 / total;
-        let extra = draw(
+        let extra = sample_counts(
             window
                 .range_kev
                 .map_or(background_share, |(low, high)| energy_cdf(high) - energy_cdf(low)),
         );
         window.counts = window.counts.saturating_add(extra);
-        *in_windows.get_or_insert(0) += extra;
+        *added_to_windows.get_or_insert(0) += extra;
     }
-    let added = added.or(in_windows).unwrap_or_else(|| draw(1.0));
+    let added = added.or(added_to_windows).unwrap_or_else(|| sample_counts(1.0));
     detector.counts = detector.counts.saturating_add(added);
 }
 
@@ -167,8 +167,8 @@ fn response_cdf(detector: &DetectorCounts, nuclide: &str) -> Box<dyn Fn(f64) -> 
         0 => 0.0,
         upper if upper == edges.len() => 1.0,
         upper => {
-            let within = (kev - edges[upper - 1]) / (edges[upper] - edges[upper - 1]);
-            cumulative[upper - 1] + within * template.shape[upper - 1]
+            let fraction_of_bin = (kev - edges[upper - 1]) / (edges[upper] - edges[upper - 1]);
+            cumulative[upper - 1] + fraction_of_bin * template.shape[upper - 1]
         }
     })
 }

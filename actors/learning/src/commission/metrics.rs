@@ -15,7 +15,7 @@ use super::report::{
     AlgorithmReport, Curve, GoodsMatch, GroupRate, HoldRates, HoldReasonCount, LoadRates, ThresholdChange,
 };
 use super::scoring::Trial;
-use super::thresholds::{ALWAYS_HELD, LevelScorer, hold_budget, sorted_descending, threshold_for_count};
+use super::thresholds::{ALWAYS_HELD, HoldScorer, hold_budget, sorted_descending, threshold_for_count};
 use super::training::TrainedModels;
 use super::trials::{Projection, ScanTrials};
 use super::{draft, external};
@@ -25,7 +25,7 @@ use crate::recorded::Rate;
 /// Evaluates a run's trials under a policy.
 pub(super) struct TrialMetrics<'a> {
     pub(super) policy: &'a Policy,
-    /// The same policy before the thresholds for object families were tuned.
+    /// The same policy before its thresholds for hidden objects (narcotics, explosives, weapons, people) were tuned.
     pub(super) untuned: &'a Policy,
     pub(super) scans: &'a [ScanTrials<'a>],
     pub(super) target_hold_rate: f64,
@@ -72,21 +72,23 @@ impl<'a> TrialMetrics<'a> {
         let outcome = |trial: &'a Trial<'a>| {
             let verdict = trial.verdict(self.policy, self.now);
             let held = verdict.tier != Tier::Release;
+            // `Reason::Found` means that a finding forces the hold, regardless of the scores.
             let is_detection = |reason: &Reason| matches!(reason, Reason::Score { .. } | Reason::Found { .. });
             (trial.member, held, held && verdict.reasons.iter().any(is_detection))
         };
         let outcomes: Vec<_> = trials.map(outcome).collect();
-        let share = |predicate: fn(bool, bool) -> bool| {
+        let rate_where = |predicate: fn(bool, bool) -> bool| {
             hit_rate(
                 outcomes
                     .iter()
-                    .map(|&(member, held, found)| (member, predicate(held, found))),
+                    .map(|&(member, held, detected)| (member, predicate(held, detected))),
             )
         };
         Some(HoldRates {
-            held: share(|held, _| held)?,
-            found: share(|_, found| found)?,
-            not_seen: share(|held, found| held && !found)?,
+            held: rate_where(|held, _| held)?,
+            found: rate_where(|_, detected| detected)?,
+            // Held only because a sensor had no clear view.
+            not_seen: rate_where(|held, detected| held && !detected)?,
         })
     }
 
@@ -114,15 +116,15 @@ impl<'a> TrialMetrics<'a> {
     }
 
     pub(super) fn curves_by_shape(&self) -> Vec<Curve> {
-        let levels = LevelScorer::new(self.untuned, self.now);
-        let compliant: Vec<i32> = self.compliant().map(|item| levels.level(&item.unmodified)).collect();
+        let hold_scorer = HoldScorer::new(self.untuned, self.now);
+        let compliant: Vec<i32> = self.compliant().map(|item| hold_scorer.score(&item.unmodified)).collect();
         let curve_for = |shape: Option<Shape>| {
             let matches_shape = |item: &&Projection<'_>| shape.is_none_or(|shape| shape.name() == item.shape.name());
             let trials = || self.projections().filter(matches_shape).map(|item| &item.trial);
             Some(Curve {
                 name: shape.map_or("all shapes", |shape| shape.name()).to_owned(),
                 held: self.measured_hold_rate(trials())?,
-                points: roc_curve(&compliant, &Vec::from_iter(trials().map(|trial| levels.level(trial)))),
+                points: roc_curve(&compliant, &Vec::from_iter(trials().map(|trial| hold_scorer.score(trial)))),
             })
         };
         [None]
@@ -151,7 +153,8 @@ impl<'a> TrialMetrics<'a> {
             .collect()
     }
 
-    /// Measures the check of images against declared goods. Returns `None` if the model has no trained HS headings.
+    /// Measures how well the model notices images that do not match the declared goods. Returns `None` if the model was
+    /// not trained on any HS heading.
     pub(super) fn goods_match(&self, trained: &TrainedModels) -> Option<GoodsMatch> {
         let is_checked = |trial: &&Trial<'_>| {
             let mut findings = trial
@@ -162,44 +165,45 @@ impl<'a> TrialMetrics<'a> {
             !trial.has_finding(FindingCode::ModelAbstained)
                 && !findings.any(|item| item.code == FindingCode::InputNotWeighed && item.field == "commodity_code")
         };
-        let mismatches = |trials: Vec<&'a Trial<'a>>| {
+        let mismatch_rate = |trials: Vec<&'a Trial<'a>>| {
             hit_rate(
                 trials
                     .into_iter()
                     .map(|trial| (trial.member, trial.has_finding(FindingCode::GoodsMismatch))),
             )
         };
-        let declared = || {
+        let with_declared_heading = || {
             let trials = self.compliant().map(|item| &item.unmodified);
             trials.filter(|trial| declared_heading(&trial.member.container.manifest).is_some())
         };
-        let swapped = || self.compliant().filter_map(|item| item.swapped_heading.as_ref());
+        let with_wrong_heading = || self.compliant().filter_map(|item| item.with_wrong_hs_heading.as_ref());
         let headings = trained.model.hs_headings();
         (!headings.is_empty()).then(|| GoodsMatch {
             headings: headings.iter().map(|heading| format!("{heading:04}")).collect(),
-            checked: hit_rate(declared().map(|trial| (trial.member, is_checked(&trial)))),
-            false_positives: mismatches(declared().filter(is_checked).collect()),
-            swaps_noticed: mismatches(swapped().collect()),
-            swaps_held: self.measured_hold_rate(swapped()),
+            checked: hit_rate(with_declared_heading().map(|trial| (trial.member, is_checked(&trial)))),
+            false_positives: mismatch_rate(with_declared_heading().filter(is_checked).collect()),
+            swaps_noticed: mismatch_rate(with_wrong_heading().collect()),
+            swaps_held: self.measured_hold_rate(with_wrong_heading()),
         })
     }
 
-    /// Compares detection on the same trials between fold models trained on half of their scans and on all of them.
+    /// Shows whether more training data helps. Returns two detection rates on the same trials: for the cross-validation
+    /// models trained on half of their scans, and for those trained on all of their scans.
     pub(super) fn learning_curve(&self, trained: &TrainedModels) -> Vec<GroupRate> {
-        let levels = LevelScorer::new(&self.built_in_only(), self.now);
+        let hold_scorer = HoldScorer::new(&self.policy_without_image_algorithms(), self.now);
         let pairs = self
             .compliant()
-            .filter_map(|item| Some([item.half_data.as_ref()?, &item.unmodified]));
+            .filter_map(|item| Some([item.with_half_training_set.as_ref()?, &item.unmodified]));
         let compliant: Vec<[&Trial<'_>; 2]> = pairs.collect();
         let pairs = self
             .projections()
-            .filter_map(|item| Some([item.half_data.as_ref()?, &item.trial]));
+            .filter_map(|item| Some([item.with_half_training_set.as_ref()?, &item.trial]));
         let threats: Vec<[&Trial<'_>; 2]> = pairs.collect();
         let scans = trained.scans_per_fold_model();
-        let point = |(side, scans): (usize, usize)| {
+        let point = |(pair_index, scans): (usize, usize)| {
             let [compliant, threats] =
-                [&compliant, &threats].map(|pairs| Vec::from_iter(pairs.iter().map(|pair| pair[side])));
-            let curve = self.detection_curve("", &compliant, &threats, &|trial| levels.level(trial))?;
+                [&compliant, &threats].map(|pairs| Vec::from_iter(pairs.iter().map(|pair| pair[pair_index])));
+            let curve = self.detection_curve("", &compliant, &threats, &|trial| hold_scorer.score(trial))?;
             GroupRate::from_rate(&format!("{scans} scans"), Some(curve.held))
         };
         [scans.div_ceil(2), scans]
@@ -213,9 +217,9 @@ impl<'a> TrialMetrics<'a> {
         let name = external::kind_name(self.policy, model);
         let compliant: Vec<&Trial<'_>> = self.compliant().map(|item| &item.unmodified).collect();
         let threats: Vec<&Trial<'_>> = self.projections().map(|item| &item.trial).collect();
-        let (built_in, both) = (
-            LevelScorer::new(&self.built_in_only(), self.now),
-            LevelScorer::new(self.untuned, self.now),
+        let (built_in, combined) = (
+            HoldScorer::new(&self.policy_without_image_algorithms(), self.now),
+            HoldScorer::new(self.untuned, self.now),
         );
         // Use ranks, because raw scores may not fit in an `i32` weight.
         let mut scores = Vec::from_iter(
@@ -225,14 +229,14 @@ impl<'a> TrialMetrics<'a> {
                 .map(|trial| external::score_of(trial, name)),
         );
         scores.sort_unstable();
-        let rank = |trial: &Trial<'_>| match built_in.level(trial) {
+        let rank = |trial: &Trial<'_>| match built_in.score(trial) {
             ALWAYS_HELD => ALWAYS_HELD,
             _ => i32::try_from(scores.partition_point(|other| *other < external::score_of(trial, name))).unwrap_or(0),
         };
         let curves = [
-            self.detection_curve("built-in model", &compliant, &threats, &|trial| built_in.level(trial)),
+            self.detection_curve("built-in model", &compliant, &threats, &|trial| built_in.score(trial)),
             self.detection_curve(&model.name, &compliant, &threats, &rank),
-            self.detection_curve("both", &compliant, &threats, &|trial| both.level(trial)),
+            self.detection_curve("both", &compliant, &threats, &|trial| combined.score(trial)),
         ];
         let kind = self.policy.sensor_kind(Modality::Custom(name));
         let points = kind.into_iter().flat_map(|kind| &kind.calibration);
@@ -246,7 +250,7 @@ impl<'a> TrialMetrics<'a> {
         }
     }
 
-    fn built_in_only(&self) -> Policy {
+    fn policy_without_image_algorithms(&self) -> Policy {
         let mut policy = self.untuned.clone();
         for kind in self
             .untuned
@@ -267,20 +271,20 @@ impl<'a> TrialMetrics<'a> {
         name: &str,
         compliant: &[&Trial<'_>],
         threats: &[&Trial<'_>],
-        level: &dyn Fn(&Trial<'_>) -> i32,
+        hold_score: &dyn Fn(&Trial<'_>) -> i32,
     ) -> Option<Curve> {
-        let compliant = sorted_descending(compliant.iter().map(|trial| level(trial)).collect());
-        let levels: Vec<i32> = threats.iter().map(|trial| level(trial)).collect();
+        let compliant = sorted_descending(compliant.iter().map(|trial| hold_score(trial)).collect());
+        let threat_scores: Vec<i32> = threats.iter().map(|trial| hold_score(trial)).collect();
         let threshold = threshold_for_count(&compliant, hold_budget(compliant.len(), self.target_hold_rate));
         Some(Curve {
             name: name.to_owned(),
             held: hit_rate(
                 threats
                     .iter()
-                    .zip(&levels)
-                    .map(|(trial, level)| (trial.member, *level >= threshold)),
+                    .zip(&threat_scores)
+                    .map(|(trial, score)| (trial.member, *score >= threshold)),
             )?,
-            points: roc_curve(&compliant, &levels),
+            points: roc_curve(&compliant, &threat_scores),
         })
     }
 }

@@ -1,9 +1,9 @@
 //! Commissioning: trains an image model and calibrates a policy for one site from its own recordings.
 //!
-//! Each step has a module: read all inputs once (`survey`), train on compliant scans with projected threats
-//! (`training`), score each scan with a model that was not trained on its shipment (`trials`), set thresholds for the
-//! target hold rate (`thresholds`), and measure the result (`metrics`, `portal`, `baseline`). Raw readings are reloaded
-//! on demand, so only evidence accumulates in memory.
+//! Each step has a module: read all inputs once (`survey`), train on compliant scans into which synthetic threats are
+//! inserted, or "projected" (`training`), score each scan with a model that was not trained on its shipment (`trials`),
+//! set thresholds for the target hold rate (`thresholds`), and measure the result (`metrics`, `portal`, `baseline`).
+//! Raw readings are reloaded on demand, so only evidence accumulates in memory.
 
 mod advice;
 mod baseline;
@@ -47,11 +47,12 @@ use scoring::Trial;
 pub use shipments::assign_shipment_ids;
 pub use source::{Container, FolderSource, Source};
 use survey::DatasetMember;
-use thresholds::LevelScorer;
+use thresholds::HoldScorer;
 use training::TrainedModels;
 use trials::ScanTrials;
 
-/// Minimum number of compliant scans for training a model. Allows for some unusable scans among the recommended 30.
+/// Minimum number of compliant scans for training a model. Sites are advised to supply 30. This minimum is lower,
+/// because some of those scans may be unusable.
 pub const SCANS_MIN: usize = 20;
 /// Minimum number of distinct shipments among the compliant scans.
 pub const SHIPMENTS_MIN: usize = 8;
@@ -59,8 +60,8 @@ pub const SHIPMENTS_MIN: usize = 8;
 pub const TRAINING_MAX: usize = 1_000;
 /// Minimum number of compliant portal passes for a report without an image model.
 pub const PASSES_MIN: usize = 20;
-/// A hold rate misses the target if they differ by more than this factor and the target is outside the confidence
-/// interval.
+/// The measured hold rate misses the target if it is off by more than this factor, and the target also lies outside the
+/// confidence interval of the measured rate.
 const HOLD_RATE_TOLERANCE_FACTOR: f64 = 2.0;
 
 /// Progress callback. Receives the step's name, the number of completed items and the total.
@@ -69,7 +70,7 @@ pub type Progress<'a> = &'a dyn Fn(&'static str, u64, u64);
 /// The base policy, which supplies all settings that are not trained.
 #[derive(Debug, Clone)]
 pub enum BasePolicy {
-    /// The shipped policy, which is restricted to the sources in the data.
+    /// The policy shipped with Portcullis. Commissioning restricts it to the evidence sources that occur in the data.
     BuiltIn(Policy),
     /// The site's own policy, whose requirements are preserved.
     Own(Policy),
@@ -86,7 +87,7 @@ pub struct Options {
     pub base: BasePolicy,
     /// An external algorithm for X-ray images, to calibrate and add.
     pub algorithm: Option<Model>,
-    /// Do not require an X-ray image. External algorithms stay required.
+    /// Allows a container to be released without a conclusive X-ray image. External algorithms stay required.
     pub release_unseen: bool,
     /// Use fewer training examples and tests.
     pub quick: bool,
@@ -156,8 +157,9 @@ pub enum CommissionError {
 struct RunContext<'a> {
     source: &'a dyn Source,
     options: &'a Options,
-    /// The policy before training.
-    draft: &'a Policy,
+    /// The policy under which evidence is computed. This is the untrained draft, except when the base policy is
+    /// measured for comparison.
+    policy: &'a Policy,
     /// The base policy's models.
     models: &'a LearnedModels,
     scorer: Option<&'a dyn Scorer>,
@@ -197,7 +199,7 @@ pub fn commission(
     let run = RunContext {
         source,
         options,
-        draft: &draft,
+        policy: &draft,
         models: &kept_models,
         scorer: retrying.as_ref().map(|retrying| retrying as &dyn Scorer),
     };
@@ -231,7 +233,7 @@ pub fn commission(
     if trained.is_some() {
         let (BasePolicy::BuiltIn(base) | BasePolicy::Own(base)) = &options.base;
         let base_run = RunContext {
-            draft: base,
+            policy: base,
             models,
             ..run
         };
@@ -264,14 +266,15 @@ fn can_train(data: &DataSummary, options: &Options) -> Result<bool, CommissionEr
     Ok(enough)
 }
 
-/// Returns the policy with the new model, both before and after tuning the thresholds for object families.
+/// Returns two policies that use the new model: first without, then with tuned thresholds for the threat families that
+/// appear as hidden objects in an image.
 fn calibrate_policy(
     run: &RunContext<'_>,
     trained: &TrainedModels,
     results: &[ScanTrials<'_>],
     changes: &mut Vec<String>,
 ) -> (Policy, Policy) {
-    let (options, mut untuned) = (run.options, run.draft.clone());
+    let (options, mut untuned) = (run.options, run.policy.clone());
     let compliant = results.iter().map(|scan| &scan.unmodified);
     let compliant: Vec<&Trial<'_>> = compliant
         .filter(|trial| trial.member.container.is_compliant())
@@ -283,17 +286,17 @@ fn calibrate_policy(
         .as_ref()
         .map(|model| external::kind_name(&untuned, model))
     {
-        let scores = Vec::from_iter(compliant.iter().filter_map(|trial| external::score_of(trial, name)));
-        let threats = Vec::from_iter(results.iter().flat_map(|scan| &scan.calibration).copied());
+        let compliant_scores = Vec::from_iter(compliant.iter().filter_map(|trial| external::score_of(trial, name)));
+        let threat_scores = Vec::from_iter(results.iter().flat_map(|scan| &scan.calibration_scores).copied());
         for kind in untuned.sensor_kinds.iter_mut().filter(|kind| kind.name == name) {
-            kind.calibration = external::non_negative_calibration(&scores, &threats);
+            kind.calibration = external::non_negative_calibration(&compliant_scores, &threat_scores);
         }
     }
     thresholds::limit_undeclared(&mut untuned, &compliant, options.hold_rate, options.now);
-    let levels = LevelScorer::new(&untuned, options.now);
-    let levels: Vec<i32> = compliant.iter().map(|trial| levels.level(trial)).collect();
+    let hold_scorer = HoldScorer::new(&untuned, options.now);
+    let hold_scores: Vec<i32> = compliant.iter().map(|trial| hold_scorer.score(trial)).collect();
     let mut policy = untuned.clone();
-    thresholds::set_object_thresholds(&mut policy, &levels, options.hold_rate);
+    thresholds::set_object_thresholds(&mut policy, &hold_scores, options.hold_rate);
     (untuned, policy)
 }
 
@@ -379,8 +382,8 @@ fn checked_hold_rate(
     was_tuned: bool,
 ) -> Result<Option<Rate>, CommissionError> {
     let requested = evaluation.target_hold_rate;
-    // Use the unclustered interval. The reported one widens when there are few shipments, and could hide a missed
-    // target.
+    // Compute the confidence interval as if all containers were independent. The interval in the report widens when
+    // there are few shipments, and could hide a missed target.
     let misses_target = |rate: &Rate| {
         let share = Estimate::exact(rate.count, rate.of);
         (share.value > requested * HOLD_RATE_TOLERANCE_FACTOR && share.low > requested)

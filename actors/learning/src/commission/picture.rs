@@ -44,10 +44,10 @@ impl Picture {
             for (x, column) in (strip.first_column as usize..).zip(columns) {
                 for (y, raw) in column.iter().enumerate() {
                     let references = energy.references.as_ref();
-                    let levels = references.and_then(|levels| levels.dark.get(y).zip(levels.air.get(y)));
-                    pixels[y * width as usize + x] = levels.map_or(*raw, |(dark, air)| {
-                        let share = f32::from(raw.saturating_sub(*dark)) / f32::from(air.saturating_sub(*dark).max(1));
-                        (share * f32::from(TRANSMISSION_FULL)) as u16
+                    let dark_and_air = references.and_then(|levels| levels.dark.get(y).zip(levels.air.get(y)));
+                    pixels[y * width as usize + x] = dark_and_air.map_or(*raw, |(dark, air)| {
+                        let transmission = f32::from(raw.saturating_sub(*dark)) / f32::from(air.saturating_sub(*dark).max(1));
+                        (transmission * f32::from(TRANSMISSION_FULL)) as u16
                     });
                 }
             }
@@ -68,7 +68,7 @@ impl Picture {
 
     pub(super) fn thumbnail(&self) -> Thumbnail {
         Thumbnail(
-            self.scaled(THUMBNAIL_SIZE.0, THUMBNAIL_SIZE.1, |share| share)
+            self.scaled(THUMBNAIL_SIZE.0, THUMBNAIL_SIZE.1, |transmission| transmission)
                 .into_raw(),
         )
     }
@@ -84,11 +84,11 @@ impl Picture {
         )
     }
 
-    /// Encodes a JPEG of the given size. `curve` maps transmission to grey level.
-    pub(super) fn jpeg(&self, width: u32, height: u32, curve: fn(f32) -> f32) -> Vec<u8> {
+    /// Encodes a JPEG of the given size. `tone_curve` maps transmission to grey level.
+    pub(super) fn jpeg(&self, width: u32, height: u32, tone_curve: fn(f32) -> f32) -> Vec<u8> {
         let mut bytes = Vec::new();
         JpegEncoder::new_with_quality(&mut bytes, 85)
-            .encode_image(&self.scaled(width, height, curve))
+            .encode_image(&self.scaled(width, height, tone_curve))
             .expect("a small grey image fits into a JPEG in memory");
         bytes
     }
@@ -100,9 +100,9 @@ impl Picture {
         Some(bytes)
     }
 
-    fn scaled(&self, width: u32, height: u32, curve: fn(f32) -> f32) -> GrayImage {
+    fn scaled(&self, width: u32, height: u32, tone_curve: fn(f32) -> f32) -> GrayImage {
         let small = imageops::resize(&self.pixels, width, height, imageops::FilterType::Triangle);
-        let grey = |x, y| curve(f32::from(small.get_pixel(x, y).0[0]) / f32::from(TRANSMISSION_FULL)) * 255.0;
+        let grey = |x, y| tone_curve(f32::from(small.get_pixel(x, y).0[0]) / f32::from(TRANSMISSION_FULL)) * 255.0;
         GrayImage::from_fn(width, height, |x, y| Luma([grey(x, y).round() as u8]))
     }
 }

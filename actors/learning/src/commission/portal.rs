@@ -1,5 +1,5 @@
-//! Evaluates the radiation portal under the policy, on compliant passes with and without injected sources. Does not
-//! change thresholds.
+//! Evaluates the radiation portal under the policy. Uses the recorded passes of compliant containers, both unchanged
+//! and with the counts of a simulated radioactive source added ("injected"). Does not change thresholds.
 
 use std::collections::BTreeMap;
 
@@ -73,7 +73,7 @@ pub(super) fn measure(
         .iter()
         .flat_map(|nuclide| STRENGTHS.map(|strength| (*nuclide, strength)))
         .collect();
-    let try_sources = |member: &&DatasetMember<'_>| {
+    let is_held_with_each_source = |member: &&DatasetMember<'_>| {
         let pass = run.reread(member, Modality::Radiation)?;
         let mut rng = SeededRng::new(run.options.seed, 1 + member.source_index as u64);
         let held = sources.iter().map(|(nuclide, strength)| {
@@ -87,13 +87,13 @@ pub(super) fn measure(
         Ok(held.collect::<Vec<bool>>())
     };
     let results: Result<Vec<Vec<bool>>, CommissionError> =
-        parallel::map(&released, &try_sources, progress).into_iter().collect();
+        parallel::map(&released, &is_held_with_each_source, progress).into_iter().collect();
     let results = results?;
-    let injected = sources.iter().enumerate().filter_map(|(nth, (nuclide, strength))| {
+    let injected = sources.iter().enumerate().filter_map(|(index, (nuclide, strength))| {
         Some(InjectionResult {
             nuclide: (*nuclide).to_owned(),
             strength: *strength,
-            held: hit_rate(released.iter().zip(&results).map(|(member, held)| (*member, held[nth])))?,
+            held: hit_rate(released.iter().zip(&results).map(|(member, held)| (*member, held[index])))?,
         })
     });
     let by_portal = portals.into_iter().filter(|_| has_multiple_portals);

@@ -36,23 +36,23 @@ fn clustered_rate(count: u64, total: u64, shipments: u64) -> Rate {
 }
 
 /// Returns the detection rate at each achievable hold rate (a ROC curve).
-pub(super) fn roc_curve(compliant: &[i32], threats: &[i32]) -> Vec<Point> {
-    let (compliant, threats) = (
-        sorted_descending(compliant.to_vec()),
-        sorted_descending(threats.to_vec()),
+pub(super) fn roc_curve(compliant_scores: &[i32], threat_scores: &[i32]) -> Vec<Point> {
+    let (compliant_scores, threat_scores) = (
+        sorted_descending(compliant_scores.to_vec()),
+        sorted_descending(threat_scores.to_vec()),
     );
-    let share_above = |levels: &[i32], level: i32| {
-        let held = levels.partition_point(|other| *other > level || *other == ALWAYS_HELD);
-        held as f64 / levels.len().max(1) as f64
+    let share_held_above = |scores: &[i32], score: i32| {
+        let held = scores.partition_point(|other| *other > score || *other == ALWAYS_HELD);
+        held as f64 / scores.len().max(1) as f64
     };
-    let point = |level: &i32| Point {
-        hold_rate: share_above(&compliant, *level),
-        detection: share_above(&threats, *level),
+    let point = |score: &i32| Point {
+        hold_rate: share_held_above(&compliant_scores, *score),
+        detection: share_held_above(&threat_scores, *score),
     };
-    let releasable = &compliant[compliant.partition_point(|level| *level == ALWAYS_HELD)..];
+    let releasable = &compliant_scores[compliant_scores.partition_point(|score| *score == ALWAYS_HELD)..];
     let mut points: Vec<Point> = releasable
         .iter()
-        .step_by(compliant.len().div_ceil(CURVE_POINTS_MAX).max(1))
+        .step_by(compliant_scores.len().div_ceil(CURVE_POINTS_MAX).max(1))
         .map(point)
         .collect();
     points.push(Point {

@@ -28,11 +28,12 @@ pub struct Report {
     pub hold_rate: Rate,
     /// Hold counts by reason. A container may appear under several reasons.
     pub hold_reasons: Vec<HoldReasonCount>,
-    /// The fraction of projected threats that are held.
+    /// The fraction of projected threats (synthetic objects inserted into real scans) that are held.
     pub detection: Option<Rate>,
     /// Separate hold and detection rates for laden and empty containers, where the data includes them.
     pub by_load: Vec<LoadRates>,
-    /// The hold rate by kind of scan. The counts sum to that of `hold_rate`. Empty unless a model was trained.
+    /// The hold rate by kind of scan. The numbers of holds add up to `hold_rate.count`. Empty unless a model was
+    /// trained.
     pub hold_parts: Vec<ScanKindHolds>,
     /// The base policy's results on the same scans and projections, if a model was trained.
     pub baseline: Option<Baseline>,
@@ -104,7 +105,7 @@ pub struct LoadRates {
     pub threats: Option<HoldRates>,
 }
 
-/// Hold rates by cause. The counts of `found` and `not_seen` sum to that of `held`.
+/// Hold rates by cause. Every hold in `held` is counted in exactly one of `found` and `not_seen`.
 #[derive(Debug, Clone, Copy, Serialize)]
 #[non_exhaustive]
 pub struct HoldRates {
@@ -220,11 +221,11 @@ pub struct Point {
 pub struct GoodsMatch {
     /// The HS headings that the model was trained on.
     pub headings: Vec<String>,
-    /// The fraction of compliant single-heading scans that could be checked.
+    /// Among compliant scans that declare a single HS heading, the fraction that could be checked.
     pub checked: Option<Rate>,
     /// The fraction of checked compliant scans that were reported as a mismatch.
     pub false_positives: Option<Rate>,
-    /// The fraction of scans with a swapped heading that were reported as a mismatch.
+    /// Among scans whose declared heading was swapped for a wrong one, the fraction reported as a mismatch.
     pub swaps_noticed: Option<Rate>,
     /// The fraction of scans with a swapped heading that the policy holds.
     pub swaps_held: Option<Rate>,
@@ -266,7 +267,7 @@ pub struct AlgorithmReport {
     pub curves: Vec<Curve>,
 }
 
-/// A family's thresholds above its prior, in decibans.
+/// One threat family's thresholds before and after commissioning, in decibans above the family's prior odds.
 #[derive(Debug, Clone, Serialize)]
 pub struct ThresholdChange {
     /// The threat family.
@@ -329,7 +330,7 @@ impl DataSummary {
     pub(super) fn count_members(&mut self, members: &[DatasetMember<'_>]) {
         let compliant = || members.iter().filter(|member| member.container.is_compliant());
         let scans = || compliant().filter(|member| member.has_scan);
-        let is_declared =
+        let has_manifest_evidence =
             |member: &&DatasetMember<'_>| member.evidence.iter().any(|evidence| !evidence.modality.is_measured());
         self.containers = members.len();
         self.honest_scans = scans().count();
@@ -341,7 +342,7 @@ impl DataSummary {
             .count();
         self.read_as_suspicious = members.iter().filter(|member| member.container.is_suspicious()).count();
         self.read_as_unreadable = members.len() - compliant().count() - self.finds - self.read_as_suspicious;
-        self.declared = members.iter().filter(is_declared).count();
+        self.declared = members.iter().filter(has_manifest_evidence).count();
     }
 }
 

@@ -20,9 +20,11 @@ use crate::parallel;
 /// Maximum number of containers in a sample.
 pub const CONTAINERS_MAX: u32 = 20_000;
 /// Number of distinct HS headings at the site.
-const HEADINGS: usize = 5;
-/// Width and height of the scanner's pixels, in micrometres.
-const PIXEL_UM: (u32, u32) = (18_000, 15_000);
+const HS_HEADING_COUNT: usize = 5;
+/// Width of the scanner's pixels, in micrometres.
+const PIXEL_WIDTH_UM: u32 = 18_000;
+/// Height of the scanner's pixels, in micrometres.
+const PIXEL_HEIGHT_UM: u32 = 15_000;
 /// Grey values are transmission raised to this power, as in images exported for display.
 const GAMMA: f32 = 0.5;
 /// Number of containers generated per port plan.
@@ -80,17 +82,17 @@ fn visits(count: usize, seed: u64) -> Vec<Visit> {
         .iter()
         .filter_map(single_heading)
     {
-        if site_headings.len() < HEADINGS {
+        if site_headings.len() < HS_HEADING_COUNT {
             site_headings.insert(heading);
         }
     }
-    let mut numbers = BTreeSet::new();
+    let mut used_container_numbers = BTreeSet::new();
     let plans =
         (0..).map(|batch: u64| PortPlan::new(seed.rotate_left(20) ^ batch, CONTAINERS_PER_PLAN, options.clone()));
     plans
         .flat_map(|plan| plan.visits().to_vec())
         .filter(|visit| single_heading(visit).is_some_and(|heading| site_headings.contains(&heading)))
-        .filter(|visit| visit.equipment.findings().is_empty() && numbers.insert(visit.equipment.clone()))
+        .filter(|visit| visit.equipment.findings().is_empty() && used_container_numbers.insert(visit.equipment.clone()))
         .take(count)
         .collect()
 }
@@ -99,7 +101,7 @@ fn scan_jpeg(readings: &[ReadingContent]) -> Option<Vec<u8>> {
     let strips = strips_of(readings);
     let (picture, first) = (Picture::from_strips(&strips)?, strips.first()?);
     let (width, height) = picture.size();
-    let (width, height) = (width * first.column_um / PIXEL_UM.0, height * first.row_um / PIXEL_UM.1);
+    let (width, height) = (width * first.column_um / PIXEL_WIDTH_UM, height * first.row_um / PIXEL_HEIGHT_UM);
     Some(picture.jpeg(width, height, |transmission| libm::powf(transmission, GAMMA)))
 }
 

@@ -1,5 +1,5 @@
-//! Computes evidence and verdicts the same way as a lane. Evidence is trimmed so that thousands of containers fit in
-//! memory.
+//! Computes evidence and verdicts in the same way as a live screening lane. Only the final step of each piece of
+//! evidence is kept, so that thousands of containers fit in memory.
 
 use portcullis_detectors::radiography::ImageScoring;
 use portcullis_detectors::{DeclaredContainer, LearnedModels};
@@ -20,7 +20,7 @@ use crate::screening::{self, ScreeningInput};
 #[derive(Debug, Clone)]
 pub(super) struct Trial<'a> {
     pub(super) member: &'a DatasetMember<'a>,
-    /// Overrides the member's evidence for the same modalities.
+    /// Evidence computed for this trial. It replaces any evidence of the same modality in `member.evidence`.
     pub(super) evidence: Vec<Evidence>,
     /// The sensor under test.
     pub(super) sensor: Modality,
@@ -29,9 +29,9 @@ pub(super) struct Trial<'a> {
 impl Trial<'_> {
     /// Evaluates all of the container's evidence. Ignores the policy's requirements for sources without readings.
     pub(super) fn verdict(&self, policy: &Policy, now: Timestamp) -> Verdict {
-        let replaced = |other: &&Evidence| self.evidence.iter().any(|own| own.modality == other.modality);
-        let others = self.member.evidence.iter().filter(|other| !replaced(other));
-        let evidence: Vec<&Evidence> = others.chain(&self.evidence).collect();
+        let is_overridden = |other: &&Evidence| self.evidence.iter().any(|own| own.modality == other.modality);
+        let inherited = self.member.evidence.iter().filter(|other| !is_overridden(other));
+        let evidence: Vec<&Evidence> = inherited.chain(&self.evidence).collect();
         let is_available = |modality| modality == self.sensor || evidence.iter().any(|item| item.modality == modality);
         screening::fuse_evidence(policy, &self.member.container.manifest, &evidence, &is_available, now).1
     }
@@ -65,7 +65,7 @@ pub(super) fn portal_evidence(
     readings: Vec<ReadingContent>,
 ) -> Vec<Evidence> {
     let input = screening_input(&container.manifest, Modality::Radiation, readings);
-    let evidence = screening::collect_evidence(run.draft, run.models, None, &input, run.options.now);
+    let evidence = screening::collect_evidence(run.policy, run.models, None, &input, run.options.now);
     evidence.into_iter().map(keep_last_step).collect()
 }
 
@@ -83,7 +83,7 @@ pub(super) fn scan_evidence(
     };
     let input = screening_input(manifest, Modality::Radiography, readings);
     let scorer = run.scorer.filter(|_| run_algorithms);
-    let mut evidence = screening::collect_evidence(run.draft, &models, scorer, &input, run.options.now);
+    let mut evidence = screening::collect_evidence(run.policy, &models, scorer, &input, run.options.now);
     evidence.retain(|item| run_algorithms || item.modality == Modality::Radiography);
     evidence.into_iter().map(keep_last_step).collect()
 }

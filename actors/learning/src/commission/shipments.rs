@@ -8,7 +8,7 @@ use super::picture::{Picture, Thumbnail};
 use super::source::Source;
 use crate::noise::SeededRng;
 
-/// Maximum number of similarly bright thumbnails to compare each thumbnail with.
+/// Each thumbnail is compared with at most this many others of similar total brightness.
 const NEIGHBOURS_MAX: usize = 2_000;
 
 /// A union-find structure over container indices, with one set per shipment.
@@ -19,12 +19,12 @@ impl Shipments {
     /// Groups containers that share a key.
     pub(super) fn by_keys<'a>(keys: impl ExactSizeIterator<Item = &'a [String]>) -> Self {
         let mut shipments = Self((0..keys.len()).collect());
-        let mut first = BTreeMap::new();
+        let mut first_container_by_key = BTreeMap::new();
         for (index, key) in keys
             .enumerate()
             .flat_map(|(index, keys)| keys.iter().map(move |key| (index, key)))
         {
-            shipments.join(index, *first.entry(key).or_insert(index));
+            shipments.join(index, *first_container_by_key.entry(key).or_insert(index));
         }
         shipments
     }
@@ -39,9 +39,9 @@ impl Shipments {
         sorted.sort_by_key(|(sum, index, _)| (*sum, *index));
         let mut pairs = Vec::new();
         for (position, (sum, index, thumbnail)) in sorted.iter().enumerate() {
-            let near = sorted[..position].iter().rev().take(NEIGHBOURS_MAX);
-            let mut near = near.take_while(|(other, ..)| sum - other <= Thumbnail::SUM_TOLERANCE);
-            if let Some((_, other, _)) = near.find(|(.., other)| thumbnail.is_similar_to(other)) {
+            let neighbours = sorted[..position].iter().rev().take(NEIGHBOURS_MAX);
+            let mut neighbours = neighbours.take_while(|(other, ..)| sum - other <= Thumbnail::SUM_TOLERANCE);
+            if let Some((_, other, _)) = neighbours.find(|(.., other)| thumbnail.is_similar_to(other)) {
                 self.join(*index, *other);
                 pairs.push((*index.max(other), *index.min(other)));
             }
@@ -108,18 +108,18 @@ impl Split {
         } else {
             max_scans
         };
-        let mut sizes = vec![0; folds];
+        let mut fold_sizes = vec![0; folds];
         let mut split = Self {
             training: Vec::new(),
             folds: BTreeMap::new(),
         };
         for (shipment, containers) in shuffled(shipments.into_iter().collect(), seed) {
             let remaining = max_scans - split.training.len();
-            let Some(fold) = (0..folds).min_by_key(|fold| sizes[*fold]).filter(|_| remaining > 0) else {
+            let Some(fold) = (0..folds).min_by_key(|fold| fold_sizes[*fold]).filter(|_| remaining > 0) else {
                 break;
             };
             let taken = &containers[..containers.len().min(remaining).min(max_per_shipment.max(1))];
-            sizes[fold] += taken.len();
+            fold_sizes[fold] += taken.len();
             split.training.extend(taken.iter().map(|container| (*container, fold)));
             split.folds.insert(shipment, fold);
         }

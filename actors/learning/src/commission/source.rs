@@ -28,12 +28,12 @@ const CLASSES_WITHOUT_OBJECT: [&str; 6] = [
 pub struct Container {
     /// The display name.
     pub name: String,
-    /// The ground-truth label: [`COMPLIANT`], or any other word for a find. [`SUSPICIOUS`] and [`UNREADABLE`] mean that
-    /// the content is unknown.
+    /// The ground-truth label. [`COMPLIANT`] means no threat. [`SUSPICIOUS`] and [`UNREADABLE`] mean that the content
+    /// is unknown. Any other word names what was found in the container.
     pub class: String,
     /// Whether the scan shows a hidden object.
     pub hides_object: bool,
-    /// Whether [`Source::marks`] returns regions for the find or suspicion.
+    /// Whether the location of the found or suspected object is marked in the scan. See [`Source::marks`].
     pub marked: bool,
     /// The declared contents.
     pub manifest: Manifest,
@@ -43,7 +43,7 @@ pub struct Container {
     pub scan: Option<String>,
     /// Whether the container was scanned together with another one.
     pub paired: bool,
-    /// The name of the portal pass, if any.
+    /// The name of the radiation portal's recording of this container (its "portal pass"), if any.
     pub pass: Option<String>,
     /// The portal that recorded the pass; may be empty.
     pub portal: String,
@@ -123,7 +123,7 @@ impl FolderSource {
         let folder = RecordingSet::read(directory)?;
         Ok(Self {
             directory: directory.to_owned(),
-            containers: folder.visits.iter().map(container).collect(),
+            containers: folder.visits.iter().map(container_from_visit).collect(),
             folder,
         })
     }
@@ -176,7 +176,7 @@ fn shows_object(scan: &Label) -> bool {
     is_find(&scan.class) && !(scan.marks.is_empty() && CLASSES_WITHOUT_OBJECT.contains(&scan.class.as_str()))
 }
 
-fn container(visit: &Visit) -> Container {
+fn container_from_visit(visit: &Visit) -> Container {
     Container {
         name: visit
             .labels()
@@ -190,6 +190,7 @@ fn container(visit: &Visit) -> Container {
         declared: visit.declared.clone(),
         scan: visit.scan.as_ref().map(|label| label.file.clone()),
         pass: visit.pass.as_ref().map(|label| label.file.clone()),
+        // A label's `set` is the name of the detector that recorded the file.
         portal: visit.pass.as_ref().map(|label| label.set.clone()).unwrap_or_default(),
         paired: false,
         recorded: Vec::new(),

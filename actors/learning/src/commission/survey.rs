@@ -1,5 +1,5 @@
-//! The first pass over the input: finds unreadable and duplicate files, and computes the evidence of every source
-//! except the X-ray scanner.
+//! Reads all input files once, before training. Finds unreadable and duplicate files, and computes the evidence of
+//! every source except the X-ray scanner.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -124,24 +124,25 @@ fn fingerprint(pass: &[ReadingContent]) -> u64 {
     hasher.finish()
 }
 
-/// Keeps one of each set of identical scans or passes, preferring a find, then a suspicious copy, then a compliant one.
-/// Two compliant containers on one trailer are both kept, because a lane would hold both for their shared image.
+/// Keeps one of each set of identical scans or portal passes. Prefers the copy labelled as a find, then a suspicious
+/// copy, then a compliant one. Two compliant containers on one trailer share an image but are both kept, because in
+/// production an alarm on that image would hold both.
 fn drop_duplicates(
     containers: &[Container],
     summaries: &mut [FileSummary],
     shipments: &mut Shipments,
 ) -> Vec<DuplicateFile> {
-    let mut order: Vec<usize> = (0..containers.len()).collect();
-    order.sort_by_key(|index| {
+    let mut preference_order: Vec<usize> = (0..containers.len()).collect();
+    preference_order.sort_by_key(|index| {
         (
             !containers[*index].has_confirmed_find(),
             containers[*index].is_compliant(),
         )
     });
-    let (mut first, mut duplicates) = (BTreeMap::new(), Vec::new());
-    let mut is_copy = |hash: u64, index: usize, file: &Option<String>| {
+    let (mut original_by_hash, mut duplicates) = (BTreeMap::new(), Vec::new());
+    let mut record_if_duplicate = |hash: u64, index: usize, file: &Option<String>| {
         let file = file.clone().unwrap_or_default();
-        let (original, original_file) = first.entry(hash).or_insert_with(|| (index, file.clone())).clone();
+        let (original, original_file) = original_by_hash.entry(hash).or_insert_with(|| (index, file.clone())).clone();
         let is_pair = [index, original]
             .iter()
             .all(|item| containers[*item].paired && containers[*item].is_compliant());
@@ -160,17 +161,17 @@ fn drop_duplicates(
             .enumerate()
             .filter_map(|(index, item)| Some((index, item.scan.as_ref()?.0))),
     );
-    for index in order {
+    for index in preference_order {
         summaries[index]
             .scan
-            .take_if(|(hash, _)| is_copy(*hash, index, &containers[index].scan));
+            .take_if(|(hash, _)| record_if_duplicate(*hash, index, &containers[index].scan));
         summaries[index]
             .pass
-            .take_if(|(hash, _)| is_copy(*hash, index, &containers[index].pass));
+            .take_if(|(hash, _)| record_if_duplicate(*hash, index, &containers[index].pass));
     }
     // The retained scan also represents its duplicates, so merge their shipments.
     for (index, hash) in hashes {
-        shipments.join(index, first[&hash].0);
+        shipments.join(index, original_by_hash[&hash].0);
     }
     duplicates
 }

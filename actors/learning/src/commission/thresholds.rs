@@ -1,7 +1,8 @@
 //! Tunes thresholds to a target hold rate, using the scores of compliant containers.
 //!
-//! An image's narcotics weight is the detector's score for any hidden object, so the narcotics threshold controls the
-//! hold rate. Other families' thresholds are only ever raised, and the nuclear thresholds never change.
+//! The image model reports its score for any kind of hidden object as evidence of narcotics, so the narcotics threshold
+//! controls the hold rate. The thresholds of other threat families are only ever raised, and the nuclear thresholds
+//! never change.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::id::Timestamp;
@@ -9,62 +10,64 @@ use portcullis_domain::policy::{FamilyRule, ODDS_LIMIT, Policy, Tier};
 
 use super::scoring::Trial;
 
-/// Threat families that appear as hidden objects. The first one's threshold controls the hold rate.
+/// Threat families that appear as hidden objects in an image. Their thresholds are the "object thresholds". Narcotics
+/// must come first, because the threshold of the first family is the one that controls the hold rate.
 pub(super) const OBJECT_FAMILIES: [ThreatFamily; 4] = [
     ThreatFamily::Narcotics,
     ThreatFamily::Explosives,
     ThreatFamily::Weapons,
     ThreatFamily::People,
 ];
-/// Sentinel level for a container that is held regardless of the object thresholds.
+/// Sentinel score for a container that is held regardless of the object thresholds.
 pub(super) const ALWAYS_HELD: i32 = i32::MAX;
 
-/// Maximum fraction of the hold budget for undeclared goods and, separately, for examinations.
+/// The hold budget is the number of compliant containers that may be held. Holds for undeclared goods may use at most
+/// this fraction of it. The same limit applies separately to holds that lead to an examination.
 const SUB_BUDGET_SHARE: f64 = 0.2;
 /// Minimum distance of a threshold above the prior, in milli-decibans. Prevents holding containers without evidence.
-const WEIGHT_MIN: i32 = 500;
+const THRESHOLD_ABOVE_PRIOR_MIN: i32 = 500;
 /// Distance above the highest compliant score for a threshold that should hold nothing, in milli-decibans.
 const THRESHOLD_MARGIN: i32 = 500;
 
-/// Computes a trial's level: a single score to compare with the object thresholds.
+/// Reduces a trial's evidence to a single "hold score", which can be compared with the object thresholds.
 #[derive(Debug, Clone)]
-pub(super) struct LevelScorer {
+pub(super) struct HoldScorer {
     /// The policy with its object thresholds set too high to trigger.
-    without_objects: Policy,
+    policy_without_object_holds: Policy,
     /// The base policy's rules for [`OBJECT_FAMILIES`].
-    base: Vec<FamilyRule>,
+    object_rules: Vec<FamilyRule>,
     now: Timestamp,
 }
 
-impl LevelScorer {
+impl HoldScorer {
     pub(super) fn new(policy: &Policy, now: Timestamp) -> Self {
-        let mut without_objects = policy.clone();
-        let mut base = Vec::new();
-        for rule in without_objects
+        let mut policy_without_object_holds = policy.clone();
+        let mut object_rules = Vec::new();
+        for rule in policy_without_object_holds
             .families
             .iter_mut()
             .filter(|rule| OBJECT_FAMILIES.contains(&rule.family))
         {
-            base.push(*rule);
+            object_rules.push(*rule);
             (rule.review, rule.exam) = (ODDS_LIMIT.cast_signed(), ODDS_LIMIT.cast_signed());
         }
         Self {
-            without_objects,
-            base,
+            policy_without_object_holds,
+            object_rules,
             now,
         }
     }
 
     /// Returns the highest threshold, relative to the prior, at which the container is held.
-    pub(super) fn level(&self, trial: &Trial<'_>) -> i32 {
-        let verdict = trial.verdict(&self.without_objects, self.now);
+    pub(super) fn score(&self, trial: &Trial<'_>) -> i32 {
+        let verdict = trial.verdict(&self.policy_without_object_holds, self.now);
         if verdict.tier != Tier::Release {
             return ALWAYS_HELD;
         }
         let can_trigger = |rule: &&FamilyRule| {
             rule.family == OBJECT_FAMILIES[0] || verdict.scores.for_family(rule.family) >= rule.review
         };
-        let weights = self.base.iter().filter(can_trigger);
+        let weights = self.object_rules.iter().filter(can_trigger);
         let weights = weights.map(|rule| verdict.scores.for_family(rule.family).saturating_sub(rule.prior));
         weights.max().unwrap_or(i32::MIN)
     }
@@ -81,19 +84,19 @@ pub(super) fn limit_undeclared(policy: &mut Policy, compliant: &[&Trial<'_>], ra
         hold_budget(compliant.len(), rate * SUB_BUDGET_SHARE),
     );
     for rule in policy.families.iter_mut().filter(|rule| rule.family == family) {
-        raise(rule, minimum, minimum);
+        raise_thresholds_to(rule, minimum, minimum);
     }
 }
 
-/// Sets the object thresholds to hold as many containers as `rate` allows. `levels` are the levels of the compliant
-/// containers.
-pub(super) fn set_object_thresholds(policy: &mut Policy, levels: &[i32], rate: f64) {
-    let levels = sorted_descending(levels.to_vec());
+/// Sets the object thresholds to hold as many containers as `rate` allows. `hold_scores` are the scores of the
+/// compliant containers.
+pub(super) fn set_object_thresholds(policy: &mut Policy, hold_scores: &[i32], rate: f64) {
+    let hold_scores = sorted_descending(hold_scores.to_vec());
     let counts = [
-        target_hold_count(&levels, rate),
-        hold_budget(levels.len(), rate * SUB_BUDGET_SHARE),
+        target_hold_count(&hold_scores, rate),
+        hold_budget(hold_scores.len(), rate * SUB_BUDGET_SHARE),
     ];
-    let [review, exam] = counts.map(|count| threshold_for_count(&levels, count).max(WEIGHT_MIN));
+    let [review, exam] = counts.map(|count| threshold_for_count(&hold_scores, count).max(THRESHOLD_ABOVE_PRIOR_MIN));
     for rule in policy
         .families
         .iter_mut()
@@ -103,23 +106,23 @@ pub(super) fn set_object_thresholds(policy: &mut Policy, levels: &[i32], rate: f
             rule.exam += rule.prior + review - rule.review;
             rule.review = rule.prior + review;
         }
-        raise(rule, rule.prior + review, rule.prior + exam);
+        raise_thresholds_to(rule, rule.prior + review, rule.prior + exam);
     }
 }
 
-/// Returns how many containers to hold, given `levels` in descending order.
+/// Returns how many containers to hold, given `hold_scores` in descending order.
 ///
 /// Half of the budget is reserved for score-based holds, even if opaque loads and other unconditional holds exhaust it.
 /// Otherwise the policy would detect almost nothing. The result can therefore be up to twice the budget.
-fn target_hold_count(levels: &[i32], rate: f64) -> usize {
+fn target_hold_count(hold_scores: &[i32], rate: f64) -> usize {
     let (budget, always_held) = (
-        hold_budget(levels.len(), rate),
-        levels.partition_point(|level| *level == ALWAYS_HELD),
+        hold_budget(hold_scores.len(), rate),
+        hold_scores.partition_point(|hold_score| *hold_score == ALWAYS_HELD),
     );
     (always_held + budget / 2).clamp(budget, 2 * budget)
 }
 
-fn raise(rule: &mut FamilyRule, review: i32, exam: i32) {
+fn raise_thresholds_to(rule: &mut FamilyRule, review: i32, exam: i32) {
     let increase = review.saturating_sub(rule.review).max(0);
     rule.review += increase;
     rule.exam = (rule.exam + increase).max(exam);
@@ -139,16 +142,16 @@ pub(super) fn sorted_descending(mut scores: Vec<i32>) -> Vec<i32> {
 /// exceed `count`. The threshold is midway between the lowest held score and the highest released score.
 pub(super) fn threshold_for_count(scores: &[i32], count: usize) -> i32 {
     let always_held = scores.partition_point(|score| *score == ALWAYS_HELD);
-    let Some(released) = scores.get(count.max(always_held)) else {
-        return WEIGHT_MIN;
+    let Some(highest_released) = scores.get(count.max(always_held)) else {
+        return THRESHOLD_ABOVE_PRIOR_MIN;
     };
     match scores[always_held..]
         .iter()
-        .take_while(|score| *score > released)
+        .take_while(|score| *score > highest_released)
         .last()
     {
-        Some(held) => released.midpoint(*held).max(released + 1),
-        None => released + THRESHOLD_MARGIN,
+        Some(lowest_held) => highest_released.midpoint(*lowest_held).max(highest_released + 1),
+        None => highest_released + THRESHOLD_MARGIN,
     }
 }
 
@@ -175,12 +178,12 @@ mod tests {
     #[test]
     fn half_the_budget_is_reserved_for_scores_until_the_total_doubles() {
         let held = |always_held: usize| {
-            let levels = sorted_descending(
+            let hold_scores = sorted_descending(
                 (0..100)
                     .map(|index| if index < always_held { ALWAYS_HELD } else { index as i32 })
                     .collect(),
             );
-            held(&levels, target_hold_count(&levels, 0.1))
+            held(&hold_scores, target_hold_count(&hold_scores, 0.1))
         };
         assert_eq!([0, 5, 9, 17, 25].map(held), [10, 10, 14, 20, 25]);
     }
@@ -188,9 +191,9 @@ mod tests {
     #[test]
     fn thresholds_stay_above_the_prior_and_nuclear_is_unchanged() {
         let base = Policy::initial();
-        for level in [-40_000, 0, 40_000, ALWAYS_HELD] {
+        for hold_score in [-40_000, 0, 40_000, ALWAYS_HELD] {
             let mut policy = base.clone();
-            set_object_thresholds(&mut policy, &[level; 30], 0.1);
+            set_object_thresholds(&mut policy, &[hold_score; 30], 0.1);
             policy.check().unwrap();
             for (new, old) in policy.families.iter().zip(&base.families) {
                 assert!(new.review > new.prior, "{new:?}");

@@ -26,14 +26,16 @@ const QUICK_NOMINAL_SCANS: usize = 500;
 pub(super) struct TrainedModels {
     /// The final model, trained on the whole training set.
     pub(super) model: Arc<ImageModel>,
-    folds: Vec<Arc<ImageModel>>,
+    fold_models: Vec<Arc<ImageModel>>,
     /// Fold models trained on half of their scans, for the learning curve. Empty in a quick run, or if there are too
     /// few scans.
-    half_data_folds: Vec<Arc<ImageModel>>,
+    half_training_set_fold_models: Vec<Arc<ImageModel>>,
     split: Split,
-    /// Numbers of compliant scans, finds and suspicious scans used for training.
+    /// Number of compliant scans used for training.
     pub(super) scans: usize,
+    /// Number of scans with a confirmed find used for training.
     pub(super) finds: usize,
+    /// Number of scans used for training that an analyst marked as suspicious.
     pub(super) suspicious: usize,
 }
 
@@ -49,26 +51,28 @@ impl TrainedModels {
     pub(super) fn out_of_fold_model(&self, shipment: usize) -> &Arc<ImageModel> {
         self.split
             .fold_of(shipment)
-            .map_or(&self.model, |fold| &self.folds[fold])
+            .map_or(&self.model, |fold| &self.fold_models[fold])
     }
 
     /// Returns the number of compliant scans that each fold model is trained on.
     pub(super) fn scans_per_fold_model(&self) -> usize {
-        self.scans - self.scans / self.folds.len()
+        self.scans - self.scans / self.fold_models.len()
     }
 
-    /// Returns the half-data model that holds out this shipment, if there is one and the shipment is in a fold.
-    pub(super) fn half_data_model(&self, shipment: usize) -> Option<ImageScoring> {
-        let model = self.half_data_folds.get(self.split.fold_of(shipment)?)?;
+    /// Returns a model that was trained on half of the scans, none of them from this shipment. Returns `None` if there
+    /// are no such models or the shipment is not in any fold.
+    pub(super) fn half_training_set_model(&self, shipment: usize) -> Option<ImageScoring> {
+        let model = self.half_training_set_fold_models.get(self.split.fold_of(shipment)?)?;
         Some(ImageScoring::Learned(Arc::clone(model)))
     }
 }
 
-/// Trains all models. Scans that are unusable for training are added to `untrained`, but are still evaluated later.
+/// Trains all models. Scans that cannot be used for training are added to `unusable_scans`, but are still evaluated
+/// later.
 pub(super) fn train(
     run: &RunContext<'_>,
     members: &[DatasetMember<'_>],
-    untrained: &mut Vec<UnreadableFile>,
+    unusable_scans: &mut Vec<UnreadableFile>,
     progress: Progress<'_>,
 ) -> Result<TrainedModels, CommissionError> {
     let folds = if run.options.quick { FOLDS_QUICK } else { FOLDS };
@@ -102,7 +106,7 @@ pub(super) fn train(
                 is_compliant: container.is_compliant(),
                 is_find: container.has_confirmed_find(),
             }),
-            Err(error) => untrained.push(UnreadableFile {
+            Err(error) => unusable_scans.push(UnreadableFile {
                 file: container.name.clone(),
                 error,
             }),
@@ -110,15 +114,15 @@ pub(super) fn train(
     }
     let scans = training_scans.iter().filter(|scan| scan.is_compliant).count();
     if scans < SCANS_MIN {
-        let first = untrained.first().map(|scan| format!("{}: {}", scan.file, scan.error));
+        let first = unusable_scans.first().map(|scan| format!("{}: {}", scan.file, scan.error));
         return Err(CommissionError::Training(format!(
             "only {scans} compliant scans are usable for training, and {SCANS_MIN} of {SHIPMENTS_MIN} shipments are needed; first unusable scan: {}",
             first.unwrap_or_default()
         )));
     }
 
-    // The base policy's site model may have been trained on these scans, so reuse only a model trained on simulated
-    // data.
+    // If all scans are 8-bit exports, a pretrained classifier is blended in. Use only the base model's part for such
+    // exports, which was trained on simulated data. A model trained at this site may already have seen these scans.
     let pretrained = match &run.models.images {
         ImageScoring::Learned(base)
             if training_scans
@@ -129,12 +133,14 @@ pub(super) fn train(
         }
         _ => None,
     };
-    // Decide this once, so that the fold models have the same structure as the final model that they calibrate.
+    // Decide once for all models whether to blend. The fold models are used to calibrate the final model, so they must
+    // have the same structure.
     let shipments = BTreeSet::from_iter(split.training.iter().map(|(index, _)| members[*index].shipment));
-    let pretrained = pretrained.filter(|_| shipments.len() <= site_images::GENERAL_BLEND.1);
+    let pretrained = pretrained.filter(|_| shipments.len() <= site_images::GENERAL_BLEND_SHIPMENTS_MAX);
     let pretrained = pretrained.and_then(ImageModel::site_parts).map(|site| &site.classifier);
 
-    // Each job is a held-out fold and a divisor: 1 trains on all remaining scans, 2 on half of them.
+    // Each job is `(held-out fold, divisor)`. A divisor of 1 trains on all scans outside the fold, and 2 on half of
+    // them. The first job holds out nothing and trains the final model.
     let mut jobs = vec![(None, 1)];
     let divisors = if run.options.quick { &[1][..] } else { &[1, 2] };
     jobs.extend(
@@ -142,27 +148,27 @@ pub(super) fn train(
             .iter()
             .flat_map(|divisor| (0..folds).map(move |fold| (Some(fold), *divisor))),
     );
-    let fit = |(left_out, divisor): &(Option<usize>, usize)| {
+    let fit = |(held_out_fold, divisor): &(Option<usize>, usize)| {
         let select = |compliant: bool| {
-            let others = training_scans
+            let selected = training_scans
                 .iter()
-                .filter(|scan| scan.is_compliant == compliant && Some(scan.fold) != *left_out);
-            let mut others: Vec<&Examples> = others.map(|scan| &scan.examples).collect();
-            others.truncate(others.len().div_ceil(*divisor));
-            others
+                .filter(|scan| scan.is_compliant == compliant && Some(scan.fold) != *held_out_fold);
+            let mut selected: Vec<&Examples> = selected.map(|scan| &scan.examples).collect();
+            selected.truncate(selected.len().div_ceil(*divisor));
+            selected
         };
         let examples = [select(true), select(false)].concat();
         site_images::train_blended(pretrained, &examples, &run.options.name, run.options.seed, &|_, _| ()).map(Arc::new)
     };
     let mut models = parallel::map(&jobs, &fit, &|done, total| progress("Training", done, total));
-    let halves: Result<Vec<_>, _> = models.split_off(1 + folds).into_iter().collect();
+    let half_training_set_models: Result<Vec<_>, _> = models.split_off(1 + folds).into_iter().collect();
     let models: Result<Vec<_>, _> = models.into_iter().collect();
-    let mut folds = models.map_err(|error| CommissionError::Training(error.to_string()))?;
+    let mut fold_models = models.map_err(|error| CommissionError::Training(error.to_string()))?;
     let finds = training_scans.iter().filter(|scan| scan.is_find).count();
     Ok(TrainedModels {
-        model: folds.remove(0),
-        folds,
-        half_data_folds: halves.unwrap_or_default(),
+        model: fold_models.remove(0),
+        fold_models,
+        half_training_set_fold_models: half_training_set_models.unwrap_or_default(),
         split,
         scans,
         finds,

@@ -1,5 +1,5 @@
-//! Scores each scan with a model that was not trained on its shipment: unmodified, with projected threats, and with a
-//! swapped HS heading.
+//! Scores each scan with a model that was not trained on its shipment. A scan is scored as recorded, with synthetic
+//! threats inserted ("projected") into it, and with a wrong HS heading in its declaration.
 
 use std::sync::Arc;
 
@@ -18,8 +18,8 @@ use crate::parallel;
 use crate::projection::{Shape, project};
 
 /// Maximum number of compliant scans that receive projected threats. All scans are scored unmodified.
-const PROJECTED_MAX: usize = 250;
-const PROJECTED_MAX_QUICK: usize = 15;
+const SCANS_WITH_PROJECTIONS_MAX: usize = 250;
+const SCANS_WITH_PROJECTIONS_MAX_QUICK: usize = 15;
 /// In small data sets, each shape is projected into each scan up to this many times, aiming for
 /// [`PROJECTIONS_PER_SHAPE`] in total.
 const ROUNDS_MAX: usize = 3;
@@ -33,19 +33,20 @@ pub(super) struct Projection<'a> {
     /// Seed for reproducing the projection.
     pub(super) seed: u64,
     /// The same projection, scored by the model trained on half of the scans.
-    pub(super) half_data: Option<Trial<'a>>,
+    pub(super) with_half_training_set: Option<Trial<'a>>,
 }
 
 /// All trials of one scan.
 #[derive(Debug, Clone)]
 pub(super) struct ScanTrials<'a> {
     pub(super) unmodified: Trial<'a>,
-    pub(super) half_data: Option<Trial<'a>>,
+    /// The unmodified scan, scored by the model trained on half of the scans.
+    pub(super) with_half_training_set: Option<Trial<'a>>,
     pub(super) projections: Vec<Projection<'a>>,
     /// The scan with its declared HS heading replaced by another one that the model was trained on.
-    pub(super) swapped_heading: Option<Trial<'a>>,
+    pub(super) with_wrong_hs_heading: Option<Trial<'a>>,
     /// The external algorithm's scores on projections of the training shapes, used for its calibration.
-    pub(super) calibration: Vec<Score>,
+    pub(super) calibration_scores: Vec<Score>,
 }
 
 pub(super) fn run_all<'a>(
@@ -62,24 +63,24 @@ pub(super) fn run_all<'a>(
         .iter()
         .filter(|candidate| candidate.container.is_compliant())
         .count();
-    let (mut remaining, rounds) = match run.options.quick {
-        true => (PROJECTED_MAX_QUICK, 1),
+    let (mut remaining, projection_rounds) = match run.options.quick {
+        true => (SCANS_WITH_PROJECTIONS_MAX_QUICK, 1),
         false => (
-            PROJECTED_MAX,
+            SCANS_WITH_PROJECTIONS_MAX,
             PROJECTIONS_PER_SHAPE.div_ceil(compliant_count.max(1)).min(ROUNDS_MAX),
         ),
     };
     let plan: Vec<(&DatasetMember<'_>, usize)> = scans
         .into_iter()
         .map(|member| {
-            let projected = member.container.is_compliant() && remaining > 0;
-            remaining -= usize::from(projected);
-            (member, if projected { rounds } else { 0 })
+            let gets_projections = member.container.is_compliant() && remaining > 0;
+            remaining -= usize::from(gets_projections);
+            (member, if gets_projections { projection_rounds } else { 0 })
         })
         .collect();
     let results = parallel::map(
         &plan,
-        &|(member, rounds)| run_scan(run, member, trained, *rounds),
+        &|(member, projection_rounds)| run_scan(run, member, trained, *projection_rounds),
         progress,
     );
     results.into_iter().collect()
@@ -89,7 +90,7 @@ fn run_scan<'a>(
     run: &RunContext<'_>,
     member: &'a DatasetMember<'a>,
     trained: Option<&TrainedModels>,
-    rounds: usize,
+    projection_rounds: usize,
 ) -> Result<ScanTrials<'a>, CommissionError> {
     let readings = run.reread(member, Modality::Radiography)?;
     let (manifest, strips) = (&member.container.manifest, strips_of(&readings));
@@ -98,19 +99,19 @@ fn run_scan<'a>(
         || run.models.images.clone(),
         |model| ImageScoring::Learned(Arc::clone(model)),
     );
-    let half_data_scorer = trained.and_then(|trained| trained.half_data_model(member.shipment));
-    let half_data_scorer = half_data_scorer.filter(|_| rounds > 0);
+    let half_training_set_scorer = trained.and_then(|trained| trained.half_training_set_model(member.shipment));
+    let half_training_set_scorer = half_training_set_scorer.filter(|_| projection_rounds > 0);
     let trial =
         |scorer: &ImageScoring, run_algorithms: bool, manifest: &Manifest, readings: Vec<ReadingContent>| Trial {
             member,
             evidence: scan_evidence(run, scorer, run_algorithms, manifest, readings),
             sensor: Modality::Radiography,
         };
-    let half_data_trial =
-        |readings: &[ReadingContent]| Some(trial(half_data_scorer.as_ref()?, false, manifest, readings.to_vec()));
+    let half_training_set_trial =
+        |readings: &[ReadingContent]| Some(trial(half_training_set_scorer.as_ref()?, false, manifest, readings.to_vec()));
 
     let mut projections = Vec::new();
-    let shapes = Shape::TESTING.into_iter().cycle().take(rounds * Shape::TESTING.len());
+    let shapes = Shape::TESTING.into_iter().cycle().take(projection_rounds * Shape::TESTING.len());
     for (nth, shape) in shapes.enumerate() {
         let seed = run.seed_of(member, 1 + nth as u64);
         let Some(projected) = project(&strips, manifest, shape, seed) else {
@@ -118,20 +119,20 @@ fn run_scan<'a>(
         };
         let readings = as_readings(projected.strips);
         projections.push(Projection {
-            half_data: (nth < Shape::TESTING.len())
-                .then(|| half_data_trial(&readings))
+            with_half_training_set: (nth < Shape::TESTING.len())
+                .then(|| half_training_set_trial(&readings))
                 .flatten(),
             trial: trial(&scorer, true, manifest, readings),
             shape,
             seed,
         });
     }
-    let headings = model.filter(|_| rounds > 0).map(|model| model.hs_headings());
+    let headings = model.filter(|_| projection_rounds > 0).map(|model| model.hs_headings());
     let swapped = headings.and_then(|headings| with_other_heading(manifest, &headings, run.seed_of(member, 0)));
     Ok(ScanTrials {
-        half_data: half_data_trial(&readings),
-        swapped_heading: swapped.map(|manifest| trial(&scorer, false, &manifest, readings.clone())),
-        calibration: match rounds {
+        with_half_training_set: half_training_set_trial(&readings),
+        with_wrong_hs_heading: swapped.map(|manifest| trial(&scorer, false, &manifest, readings.clone())),
+        calibration_scores: match projection_rounds {
             0 => Vec::new(),
             _ => external::calibration_scores(run, member, &strips),
         },

@@ -18,7 +18,9 @@ pub(super) struct BayesLimit<'a> {
 
 /// Optimal score weights for one subset of sensors.
 struct SensorSubset {
-    /// For each family that occurs: its share of threats, R^-1 d, and d^T R^-1 d / 2.
+    /// `(share of all threats, score weights, offset)` for each threat family that occurs. With R as the sensors'
+    /// correlation matrix and d as their d' values for the family, the weights are R^-1 d and the offset is d^T R^-1 d
+    /// / 2.
     families: Vec<(f64, Vec<f64>, f64)>,
 }
 
@@ -33,20 +35,21 @@ impl<'a> BayesLimit<'a> {
     /// Returns the natural log of the likelihood ratio of all sensor results, for the scenario's threat mix against no
     /// threat. By the Neyman-Pearson lemma, thresholding it minimises misses at any false positive rate.
     pub(super) fn log_ratio(&mut self, container: &Container) -> f64 {
-        let mut bits = 0;
+        let mut sensor_mask = 0;
         let mut scores = Vec::new();
         let mut shielding_log_ratio = 0.0;
+        let (observations, deliberate_shielding_rates) = (&container.looks, &self.world.shields);
         for (index, ((sensor, observation), deliberate_rate)) in self
             .world
             .sensors
             .iter()
-            .zip(&container.looks)
-            .zip(&self.world.shields)
+            .zip(observations)
+            .zip(deliberate_shielding_rates)
             .enumerate()
         {
             match observation {
                 Observation::Seen(score) => {
-                    bits |= 1_u64 << index;
+                    sensor_mask |= 1_u64 << index;
                     scores.push(score - sensor.drift_per_hour * container.hours);
                     shielding_log_ratio += libm::log((1.0 - deliberate_rate).max(f64::MIN_POSITIVE));
                 }
@@ -61,9 +64,9 @@ impl<'a> BayesLimit<'a> {
         let world = self.world;
         let subset = self
             .subsets
-            .entry(bits)
-            .or_insert_with(|| SensorSubset::new(world, bits));
-        let logs: Vec<f64> = subset
+            .entry(sensor_mask)
+            .or_insert_with(|| SensorSubset::new(world, sensor_mask));
+        let family_log_ratios: Vec<f64> = subset
             .families
             .iter()
             .map(|(share, weights, offset)| {
@@ -71,16 +74,16 @@ impl<'a> BayesLimit<'a> {
                 libm::log(*share) + sum - offset
             })
             .collect();
-        let largest = logs.iter().copied().fold(f64::NEG_INFINITY, f64::max);
-        let sum: f64 = logs.iter().map(|log| libm::exp(log - largest)).sum();
+        let largest = family_log_ratios.iter().copied().fold(f64::NEG_INFINITY, f64::max);
+        let sum: f64 = family_log_ratios.iter().map(|log| libm::exp(log - largest)).sum();
         largest + libm::log(sum) + shielding_log_ratio
     }
 }
 
 impl SensorSubset {
-    fn new(world: &World, bits: u64) -> Self {
+    fn new(world: &World, sensor_mask: u64) -> Self {
         let sensors: Vec<usize> = (0..world.sensors.len())
-            .filter(|index| bits >> index & 1 == 1)
+            .filter(|index| sensor_mask >> index & 1 == 1)
             .collect();
         // A principal submatrix is always positive definite. If the factorisation still fails, assume independence.
         let correlation = world
@@ -110,13 +113,13 @@ impl SensorSubset {
 /// container.
 pub(super) fn miss_rate_at(ratios: &[(f64, bool, f64)], false_positive_rate: f64) -> Estimate {
     let compliant_total: f64 = ratios.iter().filter(|row| !row.1).map(|row| row.2).sum();
-    let mut remaining = false_positive_rate * compliant_total;
+    let mut remaining_budget = false_positive_rate * compliant_total;
     let mut threshold = f64::INFINITY;
     for (ratio, _, compliant_weight) in roc_steps(ratios.iter().copied()) {
-        if compliant_weight > remaining {
+        if compliant_weight > remaining_budget {
             break;
         }
-        remaining -= compliant_weight;
+        remaining_budget -= compliant_weight;
         threshold = ratio;
     }
     let mut missed = Proportion::default();

@@ -21,14 +21,15 @@ pub struct Drift {
     pub watched: u64,
     /// The design rate: on average, at most one false alarm per this many containers.
     pub false_alarm_every: u64,
-    /// False alarms observed in another `watched` containers from the policy's calibration scenario.
+    /// Number of false alarms in a separate run of the same length, on the drift-free scenario that the policy was
+    /// calibrated in.
     pub false_alarms: u64,
 }
 
-/// Runs the drift charts on `world`'s containers in arrival order, and counts false alarms on the drift-free `baseline`
-/// scenario.
-pub(super) fn monitor(world: &World, baseline: &World, policy: &Policy, containers: u64, seed: u64) -> Drift {
-    let Some(expected) = &policy.watch else {
+/// Runs the drift charts on the containers of `world`, in arrival order. Counts false alarms in a separate run on
+/// `drift_free_world`.
+pub(super) fn monitor(world: &World, drift_free_world: &World, policy: &Policy, containers: u64, seed: u64) -> Drift {
+    let Some(drift_baseline) = &policy.watch else {
         return Drift {
             alarm_after: None,
             alarm_by: None,
@@ -40,30 +41,30 @@ pub(super) fn monitor(world: &World, baseline: &World, policy: &Policy, containe
     let mut charts = Charts::default();
     let mut false_alarms = 0;
     for alarms in alarms(
-        baseline,
+        drift_free_world,
         policy,
-        expected,
+        drift_baseline,
         &mut charts,
         seed.wrapping_add(1),
         containers,
     ) {
         false_alarms += alarms.1.len() as u64;
     }
-    let first = alarms(
+    let first_alarm = alarms(
         world,
         policy,
-        expected,
+        drift_baseline,
         &mut Charts::default(),
         seed.wrapping_add(2),
         containers,
     )
     .next();
-    let first = first.and_then(|(containers_seen, alarms)| Some((containers_seen, alarms.into_iter().next()?)));
+    let first_alarm = first_alarm.and_then(|(containers_seen, alarms)| Some((containers_seen, alarms.into_iter().next()?)));
     Drift {
-        alarm_after: first.as_ref().map(|(containers_seen, _)| *containers_seen),
-        alarm_by: first.map(|(_, alarm)| describe_alarm(&alarm)),
+        alarm_after: first_alarm.as_ref().map(|(containers_seen, _)| *containers_seen),
+        alarm_by: first_alarm.map(|(_, alarm)| describe_alarm(&alarm)),
         watched: containers,
-        false_alarm_every: false_alarm_interval(expected) as u64,
+        false_alarm_every: false_alarm_interval(drift_baseline) as u64,
         false_alarms,
     }
 }
@@ -72,7 +73,7 @@ pub(super) fn monitor(world: &World, baseline: &World, policy: &Policy, containe
 fn alarms<'a>(
     world: &'a World,
     policy: &'a Policy,
-    expected: &'a DriftBaseline,
+    drift_baseline: &'a DriftBaseline,
     charts: &'a mut Charts,
     seed: u64,
     containers: u64,
@@ -83,7 +84,7 @@ fn alarms<'a>(
             let (_, sample) = label_container(world, container, 1.0);
             let verdict = final_verdict(policy, &sample);
             let evidence: Vec<&Evidence> = sample.evidence.iter().collect();
-            let alarms = charts.observe(expected, &drift_observation(&sample, &evidence, &verdict));
+            let alarms = charts.observe(drift_baseline, &drift_observation(&sample, &evidence, &verdict));
             for alarm in &alarms {
                 charts.reset(&alarm.chart);
             }
@@ -94,7 +95,7 @@ fn alarms<'a>(
 fn describe_alarm(alarm: &DriftAlarm) -> String {
     let chart_name = match (&alarm.chart, alarm.modality) {
         (ChartKey::Device(_), Some(modality)) => modality.to_string(),
-        (ChartKey::Share(share), _) => share.to_string(),
+        (ChartKey::Share(outcome_category), _) => outcome_category.to_string(),
         (chart, _) => chart.to_string(),
     };
     format!("{chart_name} {}", alarm.trend)

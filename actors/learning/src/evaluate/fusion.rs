@@ -15,8 +15,8 @@ use crate::estimate::{Estimate, Proportion};
 use crate::policy::{ClaimedRates, LabelledSample, LearnOptions, final_verdict, naive};
 use crate::world::{Container, StratifiedSample, World};
 
-/// Sample size limit for calibrating the naive policy and estimating its claimed rates. Enough for a precision of 0.1
-/// percentage points.
+/// Sample size limit for calibrating the naive policy (a baseline that assumes independent sensors) and estimating its
+/// error rates. Enough for a precision of 0.1 percentage points.
 const NAIVE_CONTAINERS_MAX: u64 = 60_000;
 /// Sample size limit for the drift charts.
 const DRIFT_CONTAINERS_MAX: u64 = 20_000;
@@ -35,7 +35,8 @@ pub struct FusionInput<'a> {
     pub calibrated_in: Option<&'a World>,
     /// The policy to evaluate.
     pub policy: &'a Policy,
-    /// The policy's claimed error rates. Defaults to the rates that its calibration table predicts for the sample.
+    /// The error rates that were estimated when the policy was trained. Defaults to the rates that the policy's
+    /// calibration table predicts for the sample.
     pub claims: Option<&'a ClaimedRates>,
     /// The false positive budget for reviews, used to calibrate the naive policy.
     pub needless_review: f64,
@@ -118,23 +119,23 @@ pub fn fusion(input: &FusionInput<'_>, progress: &dyn Fn(u64, u64)) -> FusionRep
         input.containers.min(NAIVE_CONTAINERS_MAX),
     );
     let sample = StratifiedSample::new(world, input.containers, input.hours, input.seed);
-    let mut limit = BayesLimit::new(world);
+    let mut optimal_scorer = BayesLimit::new(world);
     let (mut results, mut naive_results, mut ratios) = (Vec::new(), Vec::new(), Vec::new());
     for (done, drawn) in (1..).zip(sample.iter()) {
-        let container = label_container(world, drawn.container, drawn.weight);
-        results.push(score_container(world, input.policy, &container.1));
-        naive_results.push(score_container(world, &naive_policy, &container.1));
+        let (container, labelled) = label_container(world, drawn.container, drawn.weight);
+        results.push(score_container(world, input.policy, &labelled));
+        naive_results.push(score_container(world, &naive_policy, &labelled));
         ratios.push((
-            limit.log_ratio(&container.0),
-            container.0.content.is_some(),
+            optimal_scorer.log_ratio(&container),
+            container.content.is_some(),
             drawn.weight,
         ));
         if done % 1_000 == 0 || done == input.containers {
             progress(done, input.containers);
         }
     }
-    let measured = compute_metrics(&results, input.claims);
-    let false_positive_rate = measured.needless_review.value + measured.needless_exam.value;
+    let metrics = compute_metrics(&results, input.claims);
+    let false_positive_rate = metrics.needless_review.value + metrics.needless_exam.value;
     FusionReport {
         world: world.name.clone(),
         policy: input.policy.name.clone(),
@@ -151,7 +152,7 @@ pub fn fusion(input: &FusionInput<'_>, progress: &dyn Fn(u64, u64)) -> FusionRep
             input.containers.min(DRIFT_CONTAINERS_MAX),
             input.seed,
         ),
-        measure: measured,
+        measure: metrics,
     }
 }
 
@@ -161,6 +162,7 @@ pub(super) fn label_container(world: &World, container: Container, weight: f64) 
         manifest: Manifest::default(),
         evidence: container.evidence(world),
         content: container.content,
+        // Scenarios have no rescan evidence (`again`) and no concealment method (`hiding`).
         again: Vec::new(),
         hiding: None,
         weight,

@@ -47,8 +47,9 @@ pub struct RescanReport {
     pub missed_without: Estimate,
     /// The policy's false positive rate without rescans.
     pub needless_without: Estimate,
-    /// Miss rate and lane time at several rescan rates, at the policy's false positive rate. The thresholds for
-    /// rescanning and for holding afterwards are fitted on the evaluated containers.
+    /// Miss rate and lane time at several rescan rates, with the false positive rate kept at that of the policy. For
+    /// each rate, two thresholds are fitted on the evaluated containers: one that triggers a rescan, and one that holds
+    /// the container after the rescan.
     pub by_share: Vec<RescanTradeoff>,
 }
 
@@ -95,7 +96,7 @@ pub fn lanes(policy: &Policy, containers: &[LabelledSample], claims: Option<&Cla
 
 fn score_container(policy: &Policy, container: &LabelledSample) -> ScoredContainer {
     let outcome = screen_sample(policy, container);
-    let last = container
+    let final_sample_numbers = container
         .evidence
         .iter()
         .filter_map(|evidence| evidence.final_step())
@@ -103,7 +104,7 @@ fn score_container(policy: &Policy, container: &LabelledSample) -> ScoredContain
     let end_sample = if outcome.verdict.stopped {
         outcome.verdict.at_sample.0
     } else {
-        last.max().unwrap_or(0)
+        final_sample_numbers.max().unwrap_or(0)
     };
     // Each sample lasts one second.
     let minutes = f64::from(end_sample) / 60.0 + if outcome.rescanned { RESCAN_MINUTES } else { 0.0 };
@@ -111,14 +112,15 @@ fn score_container(policy: &Policy, container: &LabelledSample) -> ScoredContain
 }
 
 fn evaluate_rescans(policy: &Policy, containers: &[LabelledSample]) -> Option<RescanReport> {
-    policy.look_again?;
-    if containers.iter().all(|container| container.again.is_empty()) {
+    let has_rescan_policy = policy.look_again.is_some();
+    let has_rescan_evidence = containers.iter().any(|container| !container.again.is_empty());
+    if !has_rescan_policy || !has_rescan_evidence {
         return None;
     }
     let samples: Vec<&LabelledSample> = containers.iter().collect();
-    let mut share = Proportion::default();
+    let mut rescanned = Proportion::default();
     for sample in containers {
-        share.add(screen_sample(policy, sample).rescanned, sample.weight);
+        rescanned.add(screen_sample(policy, sample).rescanned, sample.weight);
     }
     let evaluate_policy = |policy: &Policy| {
         let mut tally = ErrorRates::default();
@@ -138,9 +140,9 @@ fn evaluate_rescans(policy: &Policy, containers: &[LabelledSample]) -> Option<Re
         ..policy.clone()
     };
     let (rates_without_rescans, _) = evaluate_policy(&no_rescans);
-    let by_share = RESCAN_RATES.map(|share| {
+    let tradeoffs = RESCAN_RATES.map(|rescan_rate| {
         let mut candidate = no_rescans.clone();
-        rescans::configure(&mut candidate, &samples, share, budget);
+        rescans::configure(&mut candidate, &samples, rescan_rate, budget);
         let (tally, minutes) = evaluate_policy(&candidate);
         RescanTradeoff {
             share: rescans::rescan_rate(&candidate, &samples),
@@ -149,12 +151,12 @@ fn evaluate_rescans(policy: &Policy, containers: &[LabelledSample]) -> Option<Re
         }
     });
     Some(RescanReport {
-        share: share.estimate(),
+        share: rescanned.estimate(),
         missed_without: rates_without_rescans.missed.estimate(),
         needless_without: super::metrics::sum_rates(
             rates_without_rescans.false_review.estimate(),
             rates_without_rescans.false_exam.estimate(),
         ),
-        by_share: by_share.to_vec(),
+        by_share: tradeoffs.to_vec(),
     })
 }

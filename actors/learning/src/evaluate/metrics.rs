@@ -21,7 +21,7 @@ pub(super) struct ScoredContainer {
     pub(super) probability_ppm: u32,
     pub(super) minutes: f64,
     pub(super) stopped_early: bool,
-    /// Required evidence was missing, shielded or stale, although the pass was not stopped early.
+    /// Required evidence was missing, inconclusive or stale, although the pass was not stopped early.
     pub(super) inconclusive: bool,
 }
 
@@ -65,9 +65,9 @@ pub struct PolicyMetrics {
     pub needless_review: Estimate,
     /// The fraction of compliant containers that were sent to examination.
     pub needless_exam: Estimate,
-    /// The policy's claimed value for `missed`.
+    /// The miss rate that was predicted ("claimed") for the policy, for comparison with `missed`.
     pub claimed_missed: Estimate,
-    /// The policy's claimed value for the sum of `needless_review` and `needless_exam`.
+    /// The predicted false positive rate, for comparison with the sum of `needless_review` and `needless_exam`.
     pub claimed_needless: Estimate,
     /// The fraction of compliant containers that were held because required evidence was missing or inconclusive. These
     /// false positives do not depend on any threshold.
@@ -95,7 +95,7 @@ pub(super) fn compute_metrics(results: &[ScoredContainer], claims: Option<&Claim
             inconclusive.add(result.inconclusive, result.weight);
         }
     }
-    let (claimed_missed, claimed_needless) = match claims {
+    let (claimed_missed, claimed_false_positives) = match claims {
         Some(claims) => (claims.missed, sum_rates(claims.needless_review, claims.needless_exam)),
         None => predicted_rates(results),
     };
@@ -104,7 +104,7 @@ pub(super) fn compute_metrics(results: &[ScoredContainer], claims: Option<&Claim
         needless_review: tally.false_review.estimate(),
         needless_exam: tally.false_exam.estimate(),
         claimed_missed,
-        claimed_needless,
+        claimed_needless: claimed_false_positives,
         unseen: inconclusive.estimate(),
         auc: auc(results),
         ece: ece(results),

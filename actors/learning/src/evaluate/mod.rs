@@ -1,8 +1,9 @@
 //! Evaluates fusion policies in simulated scenarios with known ground truth.
 //!
-//! [`fusion`] samples containers (oversampling threats and reweighting them), runs the domain's decision logic on each,
-//! and compares the verdicts with the truth. It reports three baselines: the naive sum, the scenario's Bayes limit on
-//! the same containers, and published customs detection rates.
+//! [`fusion`] samples containers (oversampling threats and reweighting them), runs the production decision logic on
+//! each, and compares the verdicts with the truth. It reports three baselines: a naive sum of evidence that assumes
+//! independent sensors, the best possible result on the same containers (the Bayes limit), and published customs
+//! detection rates.
 
 mod bayes_limit;
 mod drift;

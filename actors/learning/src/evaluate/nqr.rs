@@ -1,5 +1,5 @@
-//! Evaluates the NQR check on simulated packages: the smallest detectable mass of each threat, and the false alarm
-//! rate.
+//! Evaluates the nuclear quadrupole resonance (NQR) check on simulated packages. Measures the smallest detectable mass
+//! of each threat, and the false alarm rate.
 
 use portcullis_detectors::nqr::{Detection, LineTable, PackageCheck};
 use portcullis_domain::manifest::Manifest;
@@ -14,7 +14,7 @@ const MASSES_KG: [f64; 16] = [
 ];
 /// The test mass for benign substances that resemble a threat.
 const LOOK_ALIKE_KG: f64 = 20.0;
-/// Sample size for empty packages, as a multiple of that for other kinds.
+/// The number of empty packages tested, as a multiple of the number tested for each substance.
 const EMPTY_SAMPLE_FACTOR: u32 = 5;
 
 /// Results of the NQR check on simulated packages.
@@ -51,8 +51,8 @@ pub fn nqr(packages: u32, seed: u64, progress: &dyn Fn(u64, u64)) -> NqrReport {
     let kinds: Vec<Option<Substance>> = substances.map(Some).chain([None]).collect();
     let measure = |kind: &Option<Substance>| match *kind {
         Some(threat) if Substance::THREATS.contains(&threat) => smallest_detectable(threat, packages, seed),
-        Some(look_alike) => trials(Some((look_alike, LOOK_ALIKE_KG)), packages, seed, u32::MAX),
-        None => trials(None, packages.saturating_mul(EMPTY_SAMPLE_FACTOR), seed, u32::MAX),
+        Some(look_alike) => run_trials(Some((look_alike, LOOK_ALIKE_KG)), packages, seed, u32::MAX),
+        None => run_trials(None, packages.saturating_mul(EMPTY_SAMPLE_FACTOR), seed, u32::MAX),
     };
     let mut threats = parallel::map(&kinds, &measure, progress);
     let benign = threats.split_off(Substance::THREATS.len());
@@ -64,14 +64,14 @@ fn smallest_detectable(threat: Substance, packages: u32, seed: u64) -> NqrTrials
     let misses_max = packages / 10;
     let mut results = smaller
         .iter()
-        .map(|kg| trials(Some((threat, *kg)), packages, seed, misses_max));
+        .map(|kg| run_trials(Some((threat, *kg)), packages, seed, misses_max));
     results
         .find(|results| results.packages - results.found <= misses_max)
-        .unwrap_or_else(|| trials(Some((threat, largest)), packages, seed, u32::MAX))
+        .unwrap_or_else(|| run_trials(Some((threat, largest)), packages, seed, u32::MAX))
 }
 
 /// Checks up to `packages` packages. Stops early once the substance has been missed more than `misses_max` times.
-fn trials(content: Option<(Substance, f64)>, packages: u32, seed: u64, misses_max: u32) -> NqrTrials {
+fn run_trials(content: Option<(Substance, f64)>, packages: u32, seed: u64, misses_max: u32) -> NqrTrials {
     let (substance, kg) = content.map_or(("nothing", 0.0), |(substance, kg)| (substance.name(), kg));
     let package = Package {
         contents: Vec::from_iter(content),
@@ -108,15 +108,16 @@ mod tests {
 
     #[test]
     fn detects_100_g_of_cocaine_base_but_not_1_kg_of_hydrochloride() {
-        let base = trials(Some((Substance::CocaineBase, 0.1)), 10, 1, u32::MAX);
+        let base = run_trials(Some((Substance::CocaineBase, 0.1)), 10, 1, u32::MAX);
         assert!(base.found >= 9 && base.false_alarms == 0, "{base:?}");
-        let salt = trials(Some((Substance::CocaineHydrochloride, 1.0)), 10, 1, 1);
+        let salt = run_trials(Some((Substance::CocaineHydrochloride, 1.0)), 10, 1, 1);
         assert_eq!((salt.packages, salt.found), (2, 0), "the trials should stop early");
     }
 
     #[test]
     fn interference_across_a_line_window_is_reported_without_an_alarm() {
-        // These labels generate empty packages with a strong radio transmitter that is synchronous with the pulses.
+        // A label seeds the simulated readings. With these labels, an empty package picks up a strong radio transmitter
+        // that is synchronous with the pulses.
         for label in ["180", "395", "574", "824"] {
             let readings = Package::default().readings(5, label);
             let check = PackageCheck::from_readings(&readings, LineTable::built_in(), &Manifest::default());
@@ -129,11 +130,11 @@ mod tests {
     #[test]
     fn large_masses_raise_no_alarms_for_nearby_spectral_lines() {
         for substance in Substance::THREATS.into_iter().chain(Substance::LOOK_ALIKES) {
-            let result = trials(Some((substance, 40.0)), 4, 1, u32::MAX);
+            let result = run_trials(Some((substance, 40.0)), 4, 1, u32::MAX);
             // In cold goods, a diglycine hydrochloride line shifts into the TNT window, and an ambiguous line is
             // reported as the threat.
-            let allowed = u32::from(substance == Substance::DiglycineHydrochloride);
-            assert!(result.found >= 2 && result.false_alarms <= allowed, "{result:?}");
+            let allowed_false_alarms = u32::from(substance == Substance::DiglycineHydrochloride);
+            assert!(result.found >= 2 && result.false_alarms <= allowed_false_alarms, "{result:?}");
         }
     }
 }

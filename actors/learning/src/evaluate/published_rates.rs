@@ -14,10 +14,12 @@ pub struct PublishedComparison {
     pub needless: f64,
     /// The published miss rate.
     pub missed: f64,
-    /// The policy's miss rate when its highest score is thresholded for the same false positive rate.
+    /// The policy's miss rate at the same false positive rate, if containers are held by their highest score alone.
     pub missed_here: f64,
 }
 
+/// Each entry is `(source, false positive rate, miss rate)`.
+///
 /// From summer 2011 to spring 2012, US customs targeting rules rated as high risk 6.3 % of the shipments later found to
 /// carry a threat, and 3.6 % of the others. Source: U.S. Government Accountability Office, GAO-13-9 (2012), as reported
 /// by FierceGovernmentIT on 28 November 2012.

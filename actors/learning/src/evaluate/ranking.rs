@@ -29,11 +29,11 @@ pub(super) fn auc(results: &[ScoredContainer]) -> Estimate {
     );
     let compliant: f64 = steps.iter().map(|step| step.2).sum();
     let threats: f64 = steps.iter().map(|step| step.1).sum();
-    let mut below = compliant;
+    let mut compliant_weight_below = compliant;
     let mut area = 0.0;
     for (_, caught, false_positives) in &steps {
-        below -= false_positives;
-        area += caught * (below + false_positives / 2.0);
+        compliant_weight_below -= false_positives;
+        area += caught * (compliant_weight_below + false_positives / 2.0);
     }
     if threats <= 0.0 || compliant <= 0.0 {
         return Estimate {
@@ -92,20 +92,21 @@ pub(super) fn ece(results: &[ScoredContainer]) -> f64 {
     }
 }
 
-/// Returns the miss rate at `false_positive_rate`, holding by score alone.
+/// Returns the miss rate at `false_positive_rate`, if only the score decides which containers are held. `steps` comes
+/// from [`roc_steps`].
 pub(super) fn miss_rate_at(steps: &[(f64, f64, f64)], false_positive_rate: f64) -> f64 {
     let compliant: f64 = steps.iter().map(|step| step.2).sum();
     let threats: f64 = steps.iter().map(|step| step.1).sum();
-    let mut remaining = false_positive_rate * compliant;
+    let mut remaining_budget = false_positive_rate * compliant;
     let mut caught = 0.0;
-    for (_, threat, compliant_weight) in steps {
-        if *compliant_weight > remaining {
+    for (_, threat_weight, compliant_weight) in steps {
+        if *compliant_weight > remaining_budget {
             // Interpolate within a group of tied scores.
-            caught += threat * remaining / compliant_weight;
+            caught += threat_weight * remaining_budget / compliant_weight;
             break;
         }
-        remaining -= compliant_weight;
-        caught += threat;
+        remaining_budget -= compliant_weight;
+        caught += threat_weight;
     }
     if threats > 0.0 { 1.0 - caught / threats } else { 0.0 }
 }

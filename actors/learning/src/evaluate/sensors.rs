@@ -17,6 +17,7 @@ use crate::policy::{LabelledSample, final_verdict};
 /// The false positive rate at which narcotics scores are compared.
 const FALSE_POSITIVE_RATE: f64 = 0.05;
 
+/// Each entry is a description of what is left out, and the modalities to remove.
 const ABLATIONS: [(&str, &[Modality]); 11] = [
     ("nothing", &[]),
     (
@@ -97,17 +98,17 @@ pub fn sensors(
             package,
         }));
     }
-    let held = |(_, sample): &(usize, &SampledContainer)| final_verdict(policy, &sample.container).tier > Tier::Release;
-    let held: Vec<(usize, &SampledContainer)> = samples.iter().enumerate().filter(held).collect();
+    let is_held = |(_, sample): &(usize, &SampledContainer)| final_verdict(policy, &sample.container).tier > Tier::Release;
+    let held: Vec<(usize, &SampledContainer)> = samples.iter().enumerate().filter(is_held).collect();
     let raises_alarm = |(number, sample): &(usize, &SampledContainer)| {
         let readings = sample.package.readings(sample.seed, &number.to_string());
         let check = PackageCheck::from_readings(&readings, LineTable::built_in(), &sample.container.manifest);
         check.alarms().count() > 0
     };
-    let (mut confirms, mut false_alarms) = (Proportion::default(), Proportion::default());
+    let (mut true_alarms, mut false_alarms) = (Proportion::default(), Proportion::default());
     for ((_, sample), alarm) in held.iter().zip(parallel::map(&held, &raises_alarm, &|_, _| ())) {
         match sample.container.content {
-            Some(_) => confirms.add(alarm, sample.container.weight),
+            Some(_) => true_alarms.add(alarm, sample.container.weight),
             None => false_alarms.add(alarm, sample.container.weight),
         }
     }
@@ -122,7 +123,7 @@ pub fn sensors(
         without: ABLATIONS
             .map(|left_out| evaluate_without(policy, &samples, seeds, left_out))
             .to_vec(),
-        nqr_check_confirms: confirms.estimate(),
+        nqr_check_confirms: true_alarms.estimate(),
         nqr_check_false_alarms: false_alarms.estimate(),
     })
 }
@@ -133,16 +134,17 @@ fn evaluate_without(
     seeds: &[u64],
     left_out: (&'static str, &[Modality]),
 ) -> AblationResult {
-    let (left_out, sensors) = left_out;
+    let (left_out, omitted_sensors) = left_out;
     let mut policy = policy.clone();
-    policy.required.retain(|item| !sensors.contains(&item.modality));
+    policy.required.retain(|item| !omitted_sensors.contains(&item.modality));
     let (mut narcotics, mut compliant) = (Proportion::default(), Proportion::default());
     let mut by_seed = vec![Proportion::default(); seeds.len()];
     let (mut narcotics_scores, mut compliant_scores) = (Vec::new(), Vec::new());
     for item in samples {
         let mut container = item.container.clone();
-        container.evidence.retain(|item| !sensors.contains(&item.modality));
-        container.again.retain(|item| !sensors.contains(&item.modality));
+        container.evidence.retain(|item| !omitted_sensors.contains(&item.modality));
+        let rescan_evidence = &mut container.again;
+        rescan_evidence.retain(|item| !omitted_sensors.contains(&item.modality));
         let verdict = final_verdict(&policy, &container);
         let (held, weight) = (verdict.tier > Tier::Release, container.weight);
         let score = (verdict.scores.for_family(ThreatFamily::Narcotics), weight);
@@ -173,12 +175,12 @@ fn evaluate_without(
 /// Returns the lowest score that is exceeded by at most [`FALSE_POSITIVE_RATE`] of the total weight.
 fn threshold(mut scores: Vec<(i32, f64)>) -> i32 {
     scores.sort_by_key(|(score, _)| std::cmp::Reverse(*score));
-    let mut allowed = FALSE_POSITIVE_RATE * scores.iter().map(|(_, weight)| weight).sum::<f64>();
-    let last = scores.into_iter().find(|(_, weight)| {
-        allowed -= weight;
-        allowed < 0.0
+    let mut remaining_budget = FALSE_POSITIVE_RATE * scores.iter().map(|(_, weight)| weight).sum::<f64>();
+    let first_over_budget = scores.into_iter().find(|(_, weight)| {
+        remaining_budget -= weight;
+        remaining_budget < 0.0
     });
-    last.map_or(i32::MAX, |(score, _)| score)
+    first_over_budget.map_or(i32::MAX, |(score, _)| score)
 }
 
 #[cfg(test)]

@@ -11,8 +11,8 @@ use crate::risk::Record;
 /// Returns the goods items of `containers` simulated containers, each labelled with whether its container carried a
 /// threat of `family`. Items have only the fields available to a lane: those of a manifest in the decision log.
 ///
-/// Threats occur at their natural rate. Declarations need no scanning, so a large sample replaces oversampling. All
-/// prices are in [`SIMULATED_CURRENCY`](portcullis_detectors::risk::SIMULATED_CURRENCY).
+/// Threats occur at their natural rate. They need no oversampling, because no scans are simulated and a large sample is
+/// therefore cheap. All prices are in [`SIMULATED_CURRENCY`](portcullis_detectors::risk::SIMULATED_CURRENCY).
 ///
 /// # Errors
 /// Fails only if the simulated port's built-in names are invalid, which does not happen.
@@ -47,7 +47,8 @@ mod tests {
         let generated = declarations(ThreatFamily::Undeclared, 2_000, 3).unwrap();
         assert_eq!(generated, declarations(ThreatFamily::Undeclared, 2_000, 3).unwrap());
         let share = generated.iter().filter(|record| record.fraud).count() as f64 / generated.len() as f64;
-        // Expect 30 per thousand plus swapped containers, within three standard deviations.
+        // 30 containers per thousand carry undeclared goods, and containers swapped for another one also count. The
+        // range allows for three standard deviations.
         assert!((0.02..0.045).contains(&share), "{share}");
         // Records must contain exactly the fields that lanes use for scoring.
         let first = &generated[0].item;
@@ -73,7 +74,7 @@ mod tests {
                 .collect();
             scores.iter().map(|score| i64::from(*score)).sum::<i64>() / scores.len() as i64
         };
-        // Narcotics are 4,000 / 700 times as frequent in high-risk origins, or 7.7 dB in odds.
+        // The narcotics rates of high-risk and other origins are in the ratio 4,000 : 700, which is 7.7 dB in odds.
         let difference = mean(true) - mean(false);
         assert!((6_000..9_500).contains(&difference), "{difference}");
         let features = model.feature_names();

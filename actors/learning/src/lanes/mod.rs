@@ -29,8 +29,8 @@ pub use scenario::Scenario;
 const TERMINAL: &str = "T1";
 /// Threats per thousand containers for each family. High enough that a few hundred containers cover every family.
 const OVERSAMPLED_THREAT_PERMILLE: [u32; 6] = [70, 40, 40, 60, 60, 70];
-/// The oversampled rate for narcotics-only runs. Some origins have four times this rate and must still yield compliant
-/// containers.
+/// Containers with narcotics per thousand, in runs without other threats. Some countries of origin have four times this
+/// rate, so it must be low enough that they still send some compliant containers.
 const NARCOTICS_PERMILLE: u32 = 180;
 
 /// Parameters for sampling containers from the simulated port.
@@ -120,6 +120,7 @@ fn label_visit(
     models: &LearnedModels,
     weight: f64,
 ) -> LabelledSample {
+    let concealment = ConcealmentKind::from_visit(visit);
     LabelledSample {
         manifest: Manifest::clone(&visit.announcement.manifest),
         evidence: pass::evidence(source, sensors, visit, models),
@@ -127,8 +128,8 @@ fn label_visit(
             SensorSet::Full => pass::rescan_evidence(source, visit, models),
             SensorSet::Basic | SensorSet::Above => Vec::new(),
         },
-        content: ConcealmentKind::from_visit(visit).map(ConcealmentKind::family),
-        hiding: ConcealmentKind::from_visit(visit),
+        content: concealment.map(ConcealmentKind::family),
+        hiding: concealment,
         weight,
         at: pass::ends_at(visit),
     }
@@ -172,13 +173,13 @@ fn map_visits<T: Send>(
         ..natural.clone()
     };
     let plan = PortPlan::new(spec.seed, spec.containers, oversampled.clone());
-    let label = |visit: &Visit| {
+    let transform_visit = |visit: &Visit| {
         transform(
             &scenario.align_declaration(visit),
             visit.importance_weight(&oversampled, &natural),
         )
     };
-    Ok(parallel::map(plan.visits(), &label, progress))
+    Ok(parallel::map(plan.visits(), &transform_visit, progress))
 }
 
 // Former names, kept for compatibility with earlier releases.
@@ -194,8 +195,8 @@ mod tests {
     #[test]
     #[ignore = "slow: statistics"]
     fn all_detectors_produce_evidence_and_weights_correct_for_oversampling() {
-        let blocks = SampleSpec::new(6, 3).with_cargo(CargoModel::Blocks);
-        let samples = containers(SensorSet::Full, blocks, &LearnedModels::none(), &|_, _| ()).unwrap();
+        let block_cargo_scenario = SampleSpec::new(6, 3).with_cargo(CargoModel::Blocks);
+        let samples = containers(SensorSet::Full, block_cargo_scenario, &LearnedModels::none(), &|_, _| ()).unwrap();
         for item in &samples {
             let modalities: Vec<Modality> = item.evidence.iter().map(|evidence| evidence.modality).collect();
             let first_pass = Modality::ALL
@@ -208,7 +209,7 @@ mod tests {
             }
         }
         // Results must not depend on thread scheduling.
-        let rerun = containers(SensorSet::Full, blocks, &LearnedModels::none(), &|_, _| ()).unwrap();
+        let rerun = containers(SensorSet::Full, block_cargo_scenario, &LearnedModels::none(), &|_, _| ()).unwrap();
         for (item, other) in samples.iter().zip(&rerun) {
             assert_eq!(item.evidence, other.evidence);
         }

@@ -48,13 +48,13 @@ fn device_evidence(
     modality: Modality,
     visit: &Visit,
     declared: DeclaredContainer<'_>,
-    images: &ImageScoring,
+    image_scoring: &ImageScoring,
 ) -> Option<Evidence> {
     sensor_evidence(
         modality,
         source.readings(modality, visit),
         declared,
-        images,
+        image_scoring,
         ends_at(visit),
     )
 }

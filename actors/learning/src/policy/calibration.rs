@@ -7,6 +7,7 @@ use super::scoring::{ScoredSample, highest_score};
 /// Samples are split into this many equal-sized bins before pooling, so that each point is based on many samples.
 const INITIAL_BINS: usize = 100;
 
+/// A group of samples with neighbouring scores, which becomes one point of the table.
 #[derive(Debug, Clone, Copy, Default)]
 struct Block {
     weight: f64,

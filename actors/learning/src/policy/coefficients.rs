@@ -1,7 +1,8 @@
 //! Fits each modality's fusion coefficient by logistic regression on the weights of evidence.
 //!
-//! For normal scores with a common covariance, the regression recovers the optimal coefficients (R^-1 d)_i / d_i.
-//! Otherwise it still finds the linear combination that separates the classes best.
+//! If the scores are normally distributed with a common covariance, the regression recovers the optimal coefficients
+//! `(R^-1 d)_i / d_i`, where R is the sensors' correlation matrix and d holds their d' values. Otherwise it still finds
+//! the linear combination that separates the classes best.
 //!
 //! A policy has one coefficient per modality, shared by all families, because the correlation between sensor errors
 //! does not depend on the threat. Oversampling threats affects only the intercepts, which are discarded (Prentice and
@@ -21,8 +22,9 @@ const RIDGE: f64 = 1.0;
 /// The largest coefficient that policy validation accepts.
 const COEFFICIENT_MAX: f64 = 2.0;
 
-/// Returns the upper bound of a modality's coefficient. Strong radiation weights come from rules that keep identified
-/// natural sources below the thresholds, so scaling them up would hold those sources.
+/// Returns the upper bound of a modality's coefficient. Radiation is limited to 1. Its large weights come from rules
+/// that keep identified natural sources below the hold thresholds, and a higher coefficient would cause containers with
+/// such sources to be held.
 fn max_coefficient(modality: Modality) -> f64 {
     if modality == Modality::Radiation {
         1.0
@@ -56,12 +58,12 @@ pub(super) fn fit(samples: &[&LabelledSample]) -> Vec<Coefficient> {
     let rows = rows(samples, &modalities);
     // Repeatedly pin the coefficient that is furthest out of range to its bound, and refit the others.
     let mut fixed: Vec<Option<f64>> = vec![None; modalities.len()];
-    let mut fitted = newton(&rows, &fixed);
+    let mut fitted = fit_by_newton(&rows, &fixed);
     while let Some((index, limit)) = worst_violation(&modalities, &fitted, &fixed) {
         if let Some(slot) = fixed.get_mut(index) {
             *slot = Some(limit);
         }
-        fitted = newton(&rows, &fixed);
+        fitted = fit_by_newton(&rows, &fixed);
     }
     modalities
         .into_iter()
@@ -81,7 +83,7 @@ fn worst_violation(modalities: &[Modality], fitted: &[f64], fixed: &[Option<f64>
             let limit = value.clamp(0.0, max_coefficient(*modality));
             (index, limit, (value - limit).abs())
         })
-        .filter(|(_, _, outside)| *outside > 0.0)
+        .filter(|(_, _, distance_out_of_range)| *distance_out_of_range > 0.0)
         .max_by(|a, b| a.2.total_cmp(&b.2))
         .map(|(index, limit, _)| (index, limit))
 }
@@ -89,11 +91,11 @@ fn worst_violation(modalities: &[Modality], fitted: &[f64], fixed: &[Option<f64>
 /// Builds one row per sample. Threats are positives for their own family. Compliant containers are negatives, assigned
 /// to the families round-robin.
 fn rows(samples: &[&LabelledSample], modalities: &[Modality]) -> Vec<Row> {
-    let present: Vec<ThreatFamily> = ThreatFamily::ALL
+    let present_families: Vec<ThreatFamily> = ThreatFamily::ALL
         .into_iter()
         .filter(|family| samples.iter().any(|sample| sample.content == Some(*family)))
         .collect();
-    let mut round_robin = present.iter().cycle();
+    let mut round_robin = present_families.iter().cycle();
     samples
         .iter()
         .filter_map(|sample| {
@@ -124,9 +126,9 @@ fn rows(samples: &[&LabelledSample], modalities: &[Modality]) -> Vec<Row> {
 }
 
 /// Fits by maximum likelihood with one intercept per family. Returns the coefficients without the intercepts.
-fn newton(rows: &[Row], fixed: &[Option<f64>]) -> Vec<f64> {
-    let inputs = fixed.len();
-    let size = inputs + ThreatFamily::ALL.len();
+fn fit_by_newton(rows: &[Row], fixed: &[Option<f64>]) -> Vec<f64> {
+    let modality_count = fixed.len();
+    let size = modality_count + ThreatFamily::ALL.len();
     let mut beta: Vec<f64> = fixed
         .iter()
         .map(|fixed| fixed.unwrap_or(1.0))
@@ -143,7 +145,7 @@ fn newton(rows: &[Row], fixed: &[Option<f64>]) -> Vec<f64> {
             .map(|i| (0..size).map(|j| if i == j { RIDGE } else { 0.0 }).collect())
             .collect();
         for row in rows {
-            let intercept = inputs + row.family.index();
+            let intercept = modality_count + row.family.index();
             // Visit only the non-zero features: the sensor weights and this family's intercept.
             let entries = || row.weights.iter().copied().enumerate().chain([(intercept, 1.0)]);
             let z: f64 = entries().map(|(i, x)| x * beta.get(i).copied().unwrap_or(0.0)).sum();
@@ -154,9 +156,9 @@ fn newton(rows: &[Row], fixed: &[Option<f64>]) -> Vec<f64> {
                 if let Some(slope) = gradient.get_mut(i) {
                     *slope += error * x;
                 }
-                let Some(line) = hessian.get_mut(i) else { continue };
+                let Some(hessian_row) = hessian.get_mut(i) else { continue };
                 for (j, y) in entries() {
-                    if let Some(cell) = line.get_mut(j) {
+                    if let Some(cell) = hessian_row.get_mut(j) {
                         *cell += curvature * x * y;
                     }
                 }
@@ -168,15 +170,15 @@ fn newton(rows: &[Row], fixed: &[Option<f64>]) -> Vec<f64> {
         let step = solve(hessian, gradient);
         let largest = step.iter().fold(0.0_f64, |largest, step| largest.max(step.abs()));
         // Limit the step size. Far from the optimum the curvature vanishes and Newton's method overshoots.
-        let length = if largest > 1.0 { 1.0 / largest } else { 1.0 };
+        let step_scale = if largest > 1.0 { 1.0 / largest } else { 1.0 };
         for (value, step) in beta.iter_mut().zip(&step) {
-            *value -= length * step;
+            *value -= step_scale * step;
         }
         if largest < 1e-9 {
             break;
         }
     }
-    beta.truncate(inputs);
+    beta.truncate(modality_count);
     beta
 }
 
@@ -206,8 +208,8 @@ fn solve(mut matrix: Vec<Vec<f64>>, mut rhs: Vec<f64>) -> Vec<f64> {
                 continue;
             }
             let factor = row.get(i).copied().unwrap_or(0.0) / pivot;
-            for (cell, above) in row.iter_mut().zip(&pivot_row) {
-                *cell -= factor * above;
+            for (cell, pivot_row_cell) in row.iter_mut().zip(&pivot_row) {
+                *cell -= factor * pivot_row_cell;
             }
             *target -= factor * value;
         }

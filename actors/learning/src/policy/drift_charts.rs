@@ -1,13 +1,15 @@
-//! Fits the baselines of a policy's CUSUM drift charts, on the held-out samples that also estimate its claimed rates.
+//! Fits the baselines of the CUSUM (cumulative sum) control charts with which a policy detects drift. Uses the same
+//! held-out samples as the estimate of the policy's error rates.
 //!
-//! A weight chart tracks the sum of each evidence item's weights, clipped to three robust standard deviations from the
-//! median. It needs the mean and standard deviation of the clipped sums, and a CUSUM allowance (`toll`) of ln E[e^(s
-//! x)], where x is the standardised sum and s is the shift to detect. The allowance is computed from the empirical
-//! distribution, so the false alarm rate holds whatever its shape.
+//! A weight chart monitors one sensor. For each piece of evidence, it sums the weights of all threat families and clips
+//! the sum to three robust standard deviations from the median. The chart needs the mean and standard deviation of the
+//! clipped sums, and a CUSUM allowance, which the policy calls `toll`. The allowance is `ln E[e^(s*x)]`, where x is the
+//! standardised sum and s is the shift to detect. It is computed from the empirical distribution of the sums, so the
+//! false alarm rate is met whatever the shape of that distribution.
 //!
 //! The mean has a standard error of 1 / sqrt(n) standard deviations. Two standard errors times the shift are added to
-//! the allowance, so that sampling error is not mistaken for drift. For the same reason, rate charts use the upper
-//! bound of the 95 % confidence interval as their baseline.
+//! the allowance, so that sampling error is not mistaken for drift. For the same reason, a rate chart, which monitors
+//! how often an outcome such as a hold occurs, uses the upper bound of the 95 % confidence interval as its baseline.
 
 use portcullis_domain::drift::{DriftObservation, charted_weight};
 use portcullis_domain::evidence::{Evidence, Modality};
@@ -32,7 +34,7 @@ const CLIP_DEVIATIONS: f64 = 3.0;
 const ALLOWED_STANDARD_ERRORS: f64 = 2.0;
 /// Minimum effective sample size for a weight chart's baseline.
 const SAMPLES_MIN: f64 = 100.0;
-const MICRO: f64 = 1_000_000.0;
+const MILLION: f64 = 1_000_000.0;
 
 /// One container's screening result and sample weight.
 struct ChartInput<'a> {
@@ -58,12 +60,13 @@ pub(super) fn fit(policy: &Policy, samples: &[&LabelledSample], options: &LearnO
         .into_iter()
         .filter_map(|category| rate_baseline(category, &inputs))
         .collect();
-    // Each conclusion updates two charts per device that measured the container, and one chart per rate. Scaling the
-    // limit by this count gives the target false alarm rate across all charts, regardless of the number of lanes.
-    let charts = 2 * weights.len() + rates.len();
+    // Each screened container updates two charts (rise and fall) per device that measured it, and one chart per rate.
+    // Scaling the alarm limit by this count gives the target false alarm rate across all charts, regardless of the
+    // number of lanes.
+    let chart_count = 2 * weights.len() + rates.len();
     DriftBaseline {
         shift_permille: (TARGET_SHIFT * 1000.0) as u32,
-        limit: (libm::log(charts.max(1) as f64 * options.false_alarm_every) * MICRO).ceil() as u32,
+        limit: (libm::log(chart_count.max(1) as f64 * options.false_alarm_every) * MILLION).ceil() as u32,
         weights,
         shares: rates,
         device_tier: Tier::Review,
@@ -89,19 +92,19 @@ fn weight_baseline(modality: Modality, inputs: &[ChartInput<'_>]) -> Option<Weig
     }
     sums.sort_by(|a, b| a.0.total_cmp(&b.0));
     let quantile = |share: f64| {
-        let mut below = 0.0;
+        let mut cumulative_weight = 0.0;
         sums.iter()
             .find(|(_, weight)| {
-                below += weight;
-                below >= share * total_weight
+                cumulative_weight += weight;
+                cumulative_weight >= share * total_weight
             })
             .map_or(0.0, |(sum, _)| *sum)
     };
-    let (median, width) = (quantile(0.5), ((quantile(0.84) - quantile(0.16)) / 2.0).max(1.0));
+    let (median, robust_deviation) = (quantile(0.5), ((quantile(0.84) - quantile(0.16)) / 2.0).max(1.0));
     let limit = f64::from(WEIGHT_SUM_LIMIT);
     let (low, high) = (
-        (median - CLIP_DEVIATIONS * width).floor().max(-limit),
-        (median + CLIP_DEVIATIONS * width).ceil().min(limit),
+        (median - CLIP_DEVIATIONS * robust_deviation).floor().max(-limit),
+        (median + CLIP_DEVIATIONS * robust_deviation).ceil().min(limit),
     );
     let mean_of = |transform: &dyn Fn(f64) -> f64| {
         sums.iter()
@@ -116,8 +119,8 @@ fn weight_baseline(modality: Modality, inputs: &[ChartInput<'_>]) -> Option<Weig
         return None;
     }
     let allowance = |sign: f64| {
-        let tilted = mean_of(&|sum| libm::exp(sign * TARGET_SHIFT * (sum - mean) / deviation));
-        ((libm::log(tilted) + ALLOWED_STANDARD_ERRORS * TARGET_SHIFT / libm::sqrt(n)) * MICRO)
+        let exponential_moment = mean_of(&|sum| libm::exp(sign * TARGET_SHIFT * (sum - mean) / deviation));
+        ((libm::log(exponential_moment) + ALLOWED_STANDARD_ERRORS * TARGET_SHIFT / libm::sqrt(n)) * MILLION)
             .ceil()
             .max(1.0) as u32
     };
@@ -138,13 +141,14 @@ fn rate_baseline(category: Share, inputs: &[ChartInput<'_>]) -> Option<ShareBase
         let ScreeningResult { verdict, evidence, .. } = &input.result;
         tally.add(category.includes(evidence, verdict), input.weight);
     }
-    let ppm = (tally.estimate().high * MICRO).ceil();
-    if !(1.0..MICRO).contains(&ppm) {
+    let ppm = (tally.estimate().high * MILLION).ceil();
+    if !(1.0..MILLION).contains(&ppm) {
         return None;
     }
-    let p = ppm / MICRO;
+    let p = ppm / MILLION;
     // The drifted rate is capped halfway between the baseline and 100 %.
     let factor = match category {
+        // `Unseen` counts containers whose required evidence was missing, inconclusive or stale.
         Share::Held | Share::Examined | Share::Unseen => TARGET_RATE_FACTOR,
         Share::Hiding => SHIELDING_RATE_FACTOR,
     };
@@ -154,8 +158,8 @@ fn rate_baseline(category: Share, inputs: &[ChartInput<'_>]) -> Option<ShareBase
     Some(ShareBaseline {
         share: category,
         ppm: ppm as u32,
-        hit: (increment * MICRO).floor() as u32,
-        toll: (allowance * MICRO).ceil() as u32,
+        hit: (increment * MILLION).floor() as u32,
+        toll: (allowance * MILLION).ceil() as u32,
     })
 }
 
@@ -176,6 +180,6 @@ pub(crate) fn drift_observation<'a>(
 
 /// Returns the mean number of containers between false alarms, across all charts, that `baseline` is configured for.
 pub(crate) fn false_alarm_interval(baseline: &DriftBaseline) -> f64 {
-    let charts = 2 * baseline.weights.len() + baseline.shares.len();
-    libm::exp(f64::from(baseline.limit) / MICRO) / charts.max(1) as f64
+    let chart_count = 2 * baseline.weights.len() + baseline.shares.len();
+    libm::exp(f64::from(baseline.limit) / MILLION) / chart_count.max(1) as f64
 }

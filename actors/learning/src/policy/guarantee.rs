@@ -26,9 +26,10 @@ impl MissCounts {
     }
 }
 
-/// A bound on the expected miss rate for containers that are exchangeable with the samples: (missed + 1) / (n + 1)
-/// (arXiv 2208.02814). For weighted samples, counts become sums of weights, and the unseen test point gets the largest
-/// weight (weighted exchangeability, arXiv 1904.06019).
+/// A bound on the expected miss rate for containers that are statistically exchangeable with the samples. With n
+/// threats ("positives") in the samples, the bound is (missed + 1) / (n + 1) (arXiv 2208.02814). For weighted samples,
+/// the counts become sums of weights. The added 1, which stands for a future container (the test point), becomes the
+/// largest weight (weighted exchangeability, arXiv 1904.06019).
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Guarantee {
     /// Number of threats in the held-out samples.

@@ -17,21 +17,23 @@ use crate::estimate::{ErrorRates, Proportion};
 use crate::noise::SeededRng;
 
 const PROGRESS_STEPS: u64 = 5;
-/// Rounds of alternately tuning the thresholds and the stopping rule. After two, the unused budget is below 0.1 % of
-/// containers.
+/// Rounds of alternately tuning the thresholds and the rule for stopping a scan early. After two rounds, the unused
+/// part of the false positive budget is below 0.1 % of containers.
 const TUNING_ROUNDS: usize = 2;
-/// Steps in the search for a review rate that meets the guarantee. Gives a precision of 0.1 % of containers.
+/// Steps in the search for a review rate that meets the miss-rate guarantee. Precise to 0.1 % of containers.
 const BISECTION_STEPS: u32 = 10;
-/// Minimum class sizes in each of the three splits. With fewer samples, the rates are too noisy.
+/// Minimum number of compliant containers in each of the training, tuning and held-out sets. With fewer, the rates are
+/// too noisy.
 const COMPLIANT_MIN: usize = 100;
+/// Minimum number of containers with a threat in each of the three sets.
 const THREATS_MIN: usize = 10;
 /// Prior odds of a family that does not occur in the samples, in milli-decibans: one in a million.
 const UNSEEN_FAMILY_PRIOR: f64 = -60_000.0;
 
 /// Trains a policy from labelled containers.
 ///
-/// The claimed rates are valid only for containers that are exchangeable with the samples. Threats may be oversampled
-/// if the sample weights correct for it.
+/// The returned error rates (the policy's "claims") are valid only for containers that are statistically exchangeable
+/// with the samples. Threats may be oversampled if the sample weights correct for it.
 pub fn learn(
     samples: &[LabelledSample],
     options: &LearnOptions,
@@ -52,16 +54,19 @@ pub fn learn(
     let dropped_requirements = select_requirements(&mut policy, samples, &training, options);
     let dropped_rules = prune_finding_rules(&mut policy, &training, options);
     progress(2, PROGRESS_STEPS);
-    let scored = score_samples(&policy, tuning.iter().copied(), &options.kept);
+    let untuned_families = &options.kept;
+    let scored = score_samples(&policy, tuning.iter().copied(), untuned_families);
     policy.calibration = calibration::table(&scored);
     progress(3, PROGRESS_STEPS);
-    let review = set_thresholds_and_stopping(&mut policy, &scored, &tuning, options);
-    if tuning.iter().any(|sample| !sample.again.is_empty()) {
-        let budget = options.needless_review + options.needless_exam;
-        rescans::configure(&mut policy, &tuning, options.second_looks, budget);
-        // Rescans change which passes can stop early, which in turn changes the remaining budget. Retune both.
+    let review_budget = set_thresholds_and_stopping(&mut policy, &scored, &tuning, options);
+    let has_rescan_evidence = tuning.iter().any(|sample| !sample.again.is_empty());
+    if has_rescan_evidence {
+        let max_rescan_rate = options.second_looks;
+        let false_positive_budget = options.needless_review + options.needless_exam;
+        rescans::configure(&mut policy, &tuning, max_rescan_rate, false_positive_budget);
+        // Rescans change which passes can stop early, which in turn changes the remaining budget. Tune both again.
         set_stopping(&mut policy, &tuning, options);
-        rescans::configure(&mut policy, &tuning, options.second_looks, budget);
+        rescans::configure(&mut policy, &tuning, max_rescan_rate, false_positive_budget);
     }
     progress(4, PROGRESS_STEPS);
     let (guarantee_set, held_out) = if options.guarantee_first {
@@ -70,8 +75,9 @@ pub fn learn(
     } else {
         (&held_out[..], &held_out[..])
     };
-    let guarantees = establish_guarantees(&mut policy, &scored, guarantee_set, review, options);
-    policy.watch = Some(drift_charts::fit(&policy, held_out, options));
+    let guarantees = establish_guarantees(&mut policy, &scored, guarantee_set, review_budget, options);
+    let drift_baseline = drift_charts::fit(&policy, held_out, options);
+    policy.watch = Some(drift_baseline);
     let (claims, _) = measure_claims(&policy, held_out, options.alpha);
     let policy = policy.with_custom_settings_from(&options.base);
     policy.check()?;
@@ -100,21 +106,22 @@ fn set_thresholds_and_stopping(
 ) -> f64 {
     let total_budget = options.needless_review + options.needless_exam;
     let exam = exam_budget(options);
-    let mut review = total_budget - exam;
+    let mut review_budget = total_budget - exam;
+    let miss_costs = &options.harm;
     for round in 0..TUNING_ROUNDS {
         apply_thresholds(
             policy,
             &options.kept,
-            &fit_to_budget(scored, review, exam, &options.harm, &options.kept),
+            &fit_to_budget(scored, review_budget, exam, miss_costs, &options.kept),
         );
         set_stopping(policy, tuning, options);
         let (claims, _) = measure_claims(policy, tuning, options.alpha);
         let unused = total_budget - claims.needless_review.value - claims.needless_exam.value;
         if round + 1 < TUNING_ROUNDS {
-            review += unused.max(0.0);
+            review_budget += unused.max(0.0);
         }
     }
-    review
+    review_budget
 }
 
 fn set_stopping(policy: &mut Policy, tuning: &[&LabelledSample], options: &LearnOptions) {
@@ -130,7 +137,7 @@ pub(super) fn false_positive_rate(policy: &Policy, samples: &[&LabelledSample]) 
     held.value()
 }
 
-/// Returns the examination budget minus the allowance for early stopping.
+/// Returns the examination budget, minus the part reserved for the extra examinations that early stopping causes.
 fn exam_budget(options: &LearnOptions) -> f64 {
     (options.needless_exam - options.examined_by_stopping).max(0.0)
 }
@@ -144,27 +151,27 @@ fn establish_guarantees(
     policy: &mut Policy,
     scored: &[ScoredSample],
     samples: &[&LabelledSample],
-    review: f64,
+    review_budget: f64,
     options: &LearnOptions,
 ) -> Vec<Guarantee> {
-    let all_hold = |guarantees: &[Guarantee]| guarantees.iter().all(|family| family.holds || !family.enough);
+    let all_guarantees_met = |guarantees: &[Guarantee]| guarantees.iter().all(|family| family.holds || !family.enough);
     let (_, guarantees) = measure_claims(policy, samples, options.alpha);
-    if !options.guarantee_first || all_hold(&guarantees) {
+    if !options.guarantee_first || all_guarantees_met(&guarantees) {
         return guarantees;
     }
     let exam = exam_budget(options);
-    let mut try_review_rate = |review: f64| {
+    let mut try_review_rate = |review_budget: f64| {
         apply_thresholds(
             policy,
             &options.kept,
-            &fit_to_budget(scored, review, exam, &options.harm, &options.kept),
+            &fit_to_budget(scored, review_budget, exam, &options.harm, &options.kept),
         );
         measure_claims(policy, samples, options.alpha).1
     };
-    let (mut low, mut high) = (review, 1.0 - exam);
+    let (mut low, mut high) = (review_budget, 1.0 - exam);
     for _ in 0..BISECTION_STEPS {
         let middle = f64::midpoint(low, high);
-        if all_hold(&try_review_rate(middle)) {
+        if all_guarantees_met(&try_review_rate(middle)) {
             high = middle;
         } else {
             low = middle;
@@ -173,12 +180,12 @@ fn establish_guarantees(
     try_review_rate(high)
 }
 
-/// Sets the thresholds of every family that is not in `kept_families`.
-pub(super) fn apply_thresholds(policy: &mut Policy, kept_families: &BTreeSet<ThreatFamily>, thresholds: &Thresholds) {
+/// Sets the thresholds of every family that is not in `untuned_families`.
+pub(super) fn apply_thresholds(policy: &mut Policy, untuned_families: &BTreeSet<ThreatFamily>, thresholds: &Thresholds) {
     for rule in policy
         .families
         .iter_mut()
-        .filter(|rule| !kept_families.contains(&rule.family))
+        .filter(|rule| !untuned_families.contains(&rule.family))
     {
         let for_family = |values: &[i32; 6]| values.get(rule.family.index()).copied().unwrap_or(0);
         (rule.review, rule.exam) = (for_family(&thresholds.review), for_family(&thresholds.exam));
@@ -318,11 +325,12 @@ fn priors(samples: &[LabelledSample], options: &LearnOptions) -> Vec<FamilyRule>
         .collect()
 }
 
-/// A sensor that is shielded for a larger fraction of containers, such as NQR by steel walls, is not made required.
-/// That would hold most containers needlessly, so other sensors cover them instead.
+/// A sensor is not made required if the load is shielded from it in more than this fraction of containers, as steel
+/// walls shield it from NQR. Requiring such a sensor would hold most containers needlessly, so the policy relies on the
+/// other sensors instead.
 const REQUIRED_SHIELDED_SHARE_MAX: f64 = 0.5;
 
-/// A finding rule that holds a smaller fraction of compliant containers is always kept.
+/// A finding rule that holds less than this fraction of compliant containers is always kept.
 const NEGLIGIBLE_HOLD_RATE: f64 = 0.005;
 
 /// Selects the required sensors. Keeps the base policy's requirements for sensors that occur in the samples, then adds
@@ -335,22 +343,22 @@ fn select_requirements(
     options: &LearnOptions,
 ) -> Vec<&'static str> {
     let present: Vec<Modality> = policy.coefficients.iter().map(|entry| entry.modality).collect();
-    let (kept, left_out): (Vec<_>, Vec<_>) = std::mem::take(&mut policy.required)
+    let (kept, dropped): (Vec<_>, Vec<_>) = std::mem::take(&mut policy.required)
         .into_iter()
         .partition(|entry| present.contains(&entry.modality));
     policy.required = kept;
     for modality in &present {
-        let blind = shielded_share(samples, *modality);
-        if blind > 0.0 && blind <= REQUIRED_SHIELDED_SHARE_MAX {
+        let inconclusive_rate = shielded_share(samples, *modality);
+        if inconclusive_rate > 0.0 && inconclusive_rate <= REQUIRED_SHIELDED_SHARE_MAX {
             require_always(policy, *modality);
         }
     }
     // If the target miss rate is unreachable even with all sensors, more requirements would only add false positives.
     if miss_rate(policy.clone(), training, options) <= options.alpha {
         let missed_without = |modality: Modality| {
-            let mut blind = policy.clone();
-            blind.coefficients.retain(|entry| entry.modality != modality);
-            miss_rate(blind, training, options)
+            let mut without_sensor = policy.clone();
+            without_sensor.coefficients.retain(|entry| entry.modality != modality);
+            miss_rate(without_sensor, training, options)
         };
         let needed: Vec<Modality> = present
             .into_iter()
@@ -361,37 +369,37 @@ fn select_requirements(
             require_always(policy, modality);
         }
     }
-    left_out.iter().map(|entry| entry.modality.as_str()).collect()
+    dropped.iter().map(|entry| entry.modality.as_str()).collect()
 }
 
-/// Drops the base policy's finding rules that trigger a review, where doing so lowers the miss rate. Returns the
-/// dropped codes.
+/// Considers each of the base policy's finding rules that trigger a review, and drops the rule if the miss rate is
+/// lower without it. Returns the finding codes of the dropped rules.
 ///
 /// Finding rules hold containers regardless of score, so their false positives use up the budget. Without its rule, a
 /// finding still counts through its weight of evidence. Rules that rarely trigger are kept, because there are too few
 /// samples to evaluate them.
 fn prune_finding_rules(policy: &mut Policy, training: &[&LabelledSample], options: &LearnOptions) -> Vec<&'static str> {
-    let mut left_out = Vec::new();
+    let mut dropped = Vec::new();
     for rule in policy.findings.clone() {
-        let mut holds = Proportion::default();
+        let mut hold_rate = Proportion::default();
         for sample in training.iter().filter(|sample| sample.content.is_none()) {
             let findings = sample.evidence.iter().flat_map(|entry| &entry.findings);
-            holds.add(
+            hold_rate.add(
                 findings.into_iter().any(|entry| entry.finding.code == rule.code),
                 sample.weight,
             );
         }
-        if rule.tier != Tier::Review || holds.value() < NEGLIGIBLE_HOLD_RATE {
+        if rule.tier != Tier::Review || hold_rate.value() < NEGLIGIBLE_HOLD_RATE {
             continue;
         }
         let mut without_rule = policy.clone();
         without_rule.findings.retain(|other| *other != rule);
         if miss_rate(without_rule.clone(), training, options) < miss_rate(policy.clone(), training, options) {
-            left_out.push(rule.code.as_str());
+            dropped.push(rule.code.as_str());
             *policy = without_rule;
         }
     }
-    left_out
+    dropped
 }
 
 fn require_always(policy: &mut Policy, modality: Modality) {

@@ -4,7 +4,7 @@
 //! fits these to labelled containers, and [`learn_from_scenario`] to samples from a [`World`].
 //!
 //! The samples are split into three disjoint parts. The first fits the coefficients. The second tunes the thresholds,
-//! stopping rule and calibration table. The third estimates the claimed rates and the drift baselines. All scores and
+//! stopping rule and calibration table. The third estimates the error rates and the drift baselines. All scores and
 //! verdicts come from the domain crate's production rules.
 
 mod calibration;
@@ -75,7 +75,7 @@ pub struct LearnOptions {
     pub guarantee_first: bool,
     /// The relative cost of a miss, for each family.
     pub harm: [f64; 6],
-    /// Additional fraction of threats that early stopping may miss, compared with full passes.
+    /// Additional fraction of threats that may be missed because scans are stopped early, compared with full passes.
     pub missed_by_stopping: f64,
     /// Additional fraction of compliant containers that early stopping may send to examination, compared with full
     /// passes. Counts against `needless_exam`.
@@ -85,7 +85,7 @@ pub struct LearnOptions {
     /// The base policy. Supplies finding rules, maximum evidence ages, pass limits, and requirements for sensors that
     /// occur in the samples.
     pub base: Policy,
-    /// Families with too few samples to train. They retain the base policy's rules.
+    /// Threat families that keep the base policy's rules, because they have too few samples to train on.
     pub kept: BTreeSet<ThreatFamily>,
     /// Minimum mean number of containers between false alarms, across all drift charts.
     pub false_alarm_every: f64,

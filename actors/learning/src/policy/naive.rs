@@ -8,8 +8,9 @@ use super::thresholds::fit_to_budget;
 use super::{ClaimedRates, LabelledSample, LearnOptions, calibration, draw_samples};
 use crate::world::World;
 
-/// Returns the naive counterpart of `policy` and its claimed rates. The thresholds, calibration table and claims all
-/// come from a copy of `world` with independent sensors, which is what an unweighted sum assumes.
+/// Returns the naive counterpart of `policy` and the error rates that it predicts for itself. An unweighted sum assumes
+/// independent sensors, so the thresholds, calibration table and predicted rates all come from a copy of `world` in
+/// which the sensors are independent.
 pub(crate) fn naive(world: &World, policy: &Policy, options: &LearnOptions, containers: u64) -> (Policy, ClaimedRates) {
     let assumed_world = world.baseline().with_independent_sensors();
     let tuning = draw_samples(&assumed_world, containers, options.seed);
@@ -20,16 +21,17 @@ pub(crate) fn naive(world: &World, policy: &Policy, options: &LearnOptions, cont
     for coefficient in &mut naive.coefficients {
         coefficient.permille = 1000;
     }
-    let scored = score_samples(&naive, &tuning, &options.kept);
+    let (untuned_families, miss_costs) = (&options.kept, &options.harm);
+    let scored = score_samples(&naive, &tuning, untuned_families);
     apply_thresholds(
         &mut naive,
-        &options.kept,
+        untuned_families,
         &fit_to_budget(
             &scored,
             options.needless_review,
             options.needless_exam,
-            &options.harm,
-            &options.kept,
+            miss_costs,
+            untuned_families,
         ),
     );
     naive.calibration = calibration::table(&scored);
