@@ -35,10 +35,10 @@ pub struct Screening {
     pub verdict: Verdict,
     /// The effective policy, which requires only the supplied sources.
     pub policy: Policy,
-    /// Sources that the original policy weights or requires but that were not supplied.
+    /// Evidence sources that were not supplied, although the original policy requires them or uses them in its scores.
     pub not_checked: Vec<Modality>,
-    /// The tiers of the left and right containers, if the image shows two. Each uses that container's part of the image
-    /// plus all other evidence. The verdict covers both.
+    /// The tiers of the left and right containers, if the image shows two. Each tier is based on that container's part
+    /// of the image plus all other evidence. `verdict` applies to the two containers together.
     pub pair: Option<[Tier; 2]>,
 }
 
@@ -53,7 +53,8 @@ pub fn screen(policy: &Policy, models: &LearnedModels, input: &ScreeningInput, n
     screen_with_scorer(policy, models, None, input, now)
 }
 
-/// Like `screen`, with a scorer for the policy's external algorithms. Without a scorer, they count as inconclusive.
+/// Like `screen`, with a scorer that runs the policy's external algorithms. Without a scorer, the results of those
+/// algorithms count as inconclusive.
 pub fn screen_with_scorer(
     policy: &Policy,
     models: &LearnedModels,
@@ -78,8 +79,8 @@ pub fn screen_with_scorer(
         .filter(|item| is_used(*item) && !is_supplied(*item))
         .collect();
     let (policy, verdict) = fuse_evidence(policy, &input.manifest, &Vec::from_iter(&evidence), &is_supplied, now);
-    let pair = pair_evidence(&evidence, models, input, now).map(|both| {
-        both.map(|image| {
+    let pair = pair_evidence(&evidence, models, input, now).map(|images| {
+        images.map(|image| {
             let combined = evidence
                 .iter()
                 .map(|item| if item.modality == image.modality { &image } else { item });
@@ -164,9 +165,9 @@ pub(crate) fn collect_evidence(
         else {
             continue;
         };
-        let scored = algorithm::run_for_sensor(policy, scorer, &sensor, readings, &input.manifest);
+        let algorithm_evidence = algorithm::run_for_sensor(policy, scorer, &sensor, readings, &input.manifest);
         evidence.push(sensor);
-        algorithm::merge(&mut evidence, scored);
+        algorithm::merge(&mut evidence, algorithm_evidence);
     }
     evidence
 }
@@ -186,6 +187,7 @@ pub(crate) fn fuse_evidence(
         evidence,
         passes: 0,
         now,
+        // No drift alarms are active.
         adrift: &[],
         findings: &[],
     };

@@ -15,8 +15,8 @@ pub struct LearnReport {
     pub name: String,
     /// The hex SHA-256 of the policy's canonical bytes, which identifies it in the ledger.
     pub digest: String,
-    /// Sample counts for fitting the coefficients, tuning the thresholds and calibration table, and estimating the
-    /// claimed rates.
+    /// The sizes of the three sample sets. The first fits the coefficients, the second tunes the thresholds and the
+    /// calibration table, and the third estimates the error rates.
     pub samples: [u64; 3],
     /// Each modality's coefficient, in thousandths.
     pub permille: BTreeMap<&'static str, i32>,
@@ -24,15 +24,17 @@ pub struct LearnReport {
     pub required: Vec<&'static str>,
     /// Base policy requirements that were dropped because the sensor does not occur in the samples.
     pub requirements_left_out: Vec<&'static str>,
-    /// Base policy finding rules that were dropped because their false positives outweighed their benefit.
+    /// The base policy's rules for holding on a finding that were dropped, because their false positives outweighed
+    /// their benefit.
     pub rules_left_out: Vec<&'static str>,
     /// The policy's expected error rates.
     pub claims: ClaimedRates,
     /// Thresholds and guarantee for each family.
     pub families: BTreeMap<&'static str, FamilyReport>,
-    /// Margin for stopping a pass early with a release, in milli-decibans. `None` if disabled.
+    /// The margin by which the scores must clear the thresholds for a pass to stop early with a release, in
+    /// milli-decibans. `None` if such stops are disabled.
     pub release_margin: Option<i32>,
-    /// Margin for stopping a pass early with an examination, in milli-decibans. `None` if disabled.
+    /// Like `release_margin`, for stopping a pass early and sending the container to examination.
     pub exam_margin: Option<i32>,
 }
 
@@ -57,7 +59,7 @@ impl LearnReport {
         claims: ClaimedRates,
         guarantees: &[Guarantee],
     ) -> Self {
-        let margin = |margin: i32| (margin < i32::MAX).then_some(margin);
+        let if_enabled = |margin: i32| (margin < i32::MAX).then_some(margin);
         let mut required: Vec<&'static str> = policy
             .required
             .iter()
@@ -94,8 +96,8 @@ impl LearnReport {
                     (rule.family.as_str(), report)
                 })
                 .collect(),
-            release_margin: margin(policy.stopping.release_margin),
-            exam_margin: margin(policy.stopping.exam_margin),
+            release_margin: if_enabled(policy.stopping.release_margin),
+            exam_margin: if_enabled(policy.stopping.exam_margin),
         }
     }
 }

@@ -3,8 +3,8 @@
 //! Containers that would go to review are rescanned first, followed by those with the highest odds of any threat, until
 //! the requested rescan rate is reached. All rescans take equally long, so this order maximises finds per minute.
 //!
-//! Containers cleared by a rescan free up part of the false positive budget. That part is spent on the rescanned
-//! containers, where it detects the most threats.
+//! A rescan clears some containers that would have been held, which frees part of the false positive budget. The freed
+//! part is used to lower the thresholds for rescanned containers, because that detects the most threats.
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::policy::{ODDS_LIMIT, Policy};
@@ -20,36 +20,37 @@ const RESCAN_WAIT_MAX_S: u32 = 1_800;
 /// Enough steps for a precision of one milli-deciban.
 const BISECTION_STEPS: u32 = 21;
 
-/// Configures `policy` to rescan up to `share` of all containers, with a false positive rate of at most `budget`. Does
-/// nothing if the samples have no rescan evidence.
-pub(crate) fn configure(policy: &mut Policy, samples: &[&LabelledSample], share: f64, budget: f64) {
+/// Configures `policy` to rescan at most the fraction `max_rescan_rate` of all containers, with a false positive rate
+/// of at most `false_positive_budget`. Does nothing if the samples have no rescan evidence.
+pub(crate) fn configure(policy: &mut Policy, samples: &[&LabelledSample], max_rescan_rate: f64, false_positive_budget: f64) {
     let rescan_evidence = samples.iter().flat_map(|sample| &sample.again);
     let has_top_view = rescan_evidence
         .into_iter()
         .any(|evidence| evidence.modality == Modality::RadiographyAbove);
-    if !has_top_view || share <= 0.0 {
+    if !has_top_view || max_rescan_rate <= 0.0 {
         return;
     }
     let limit = i32::try_from(ODDS_LIMIT).unwrap_or(i32::MAX);
-    let rule = |min_score, reduction| {
+    let rescan_policy = |min_score, threshold_reduction| {
         Some(RescanPolicy {
             with: Modality::RadiographyAbove,
             from: min_score,
-            lowers: reduction,
+            lowers: threshold_reduction,
+            // The top view may replace a side view that is missing or inconclusive.
             makes_up_for: Modality::Radiography,
             wait_s: RESCAN_WAIT_MAX_S,
         })
     };
     let min_score = bisect(-limit, limit, |min_score| {
-        policy.look_again = rule(min_score, 0);
-        rescan_rate(policy, samples) <= share
+        policy.look_again = rescan_policy(min_score, 0);
+        rescan_rate(policy, samples) <= max_rescan_rate
     });
     // Find the smallest threshold reduction that exceeds the budget, then step back by one.
-    let first_over_budget = bisect(0, limit, |reduction| {
-        policy.look_again = rule(min_score, reduction);
-        false_positive_rate(policy, samples) > budget
+    let first_over_budget = bisect(0, limit, |threshold_reduction| {
+        policy.look_again = rescan_policy(min_score, threshold_reduction);
+        false_positive_rate(policy, samples) > false_positive_budget
     });
-    policy.look_again = rule(min_score, (first_over_budget - 1).max(0));
+    policy.look_again = rescan_policy(min_score, (first_over_budget - 1).max(0));
 }
 
 /// Returns the weighted fraction of containers that the policy rescans.

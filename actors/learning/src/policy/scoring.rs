@@ -16,7 +16,8 @@ pub(super) struct ScoredSample {
     pub(super) weight: f64,
     /// Scores at the end of the full pass.
     pub(super) scores: Weights,
-    /// The lowest possible tier, imposed by requirements, findings and families whose rules are not being tuned.
+    /// The tier (release, review or examination) that applies however the thresholds are tuned. It results from missing
+    /// required evidence, from findings, and from families whose rules are not being tuned.
     pub(super) min_tier: Tier,
 }
 
@@ -31,28 +32,30 @@ pub(crate) struct ScreeningResult<'a> {
 /// Screens a sample as a lane would, including a rescan if the policy calls for one and the sample has rescan evidence.
 pub(crate) fn screen_sample<'a>(policy: &Policy, sample: &'a LabelledSample) -> ScreeningResult<'a> {
     let mut evidence: Vec<&Evidence> = sample.evidence.iter().collect();
-    let verdict = FusionRule::AllEvidence.simulate(policy, &case(sample, &evidence));
-    if sample.again.is_empty() || recommend_rescan(policy, &case(sample, &evidence), &verdict).is_none() {
+    let verdict = FusionRule::AllEvidence.simulate(policy, &fusion_case(sample, &evidence));
+    let rescan_evidence = &sample.again;
+    if rescan_evidence.is_empty() || recommend_rescan(policy, &fusion_case(sample, &evidence), &verdict).is_none() {
         return ScreeningResult {
             verdict,
             evidence,
             rescanned: false,
         };
     }
-    evidence.extend(&sample.again);
+    evidence.extend(rescan_evidence);
     ScreeningResult {
-        verdict: FusionRule::AllEvidence.simulate(policy, &case(sample, &evidence)),
+        verdict: FusionRule::AllEvidence.simulate(policy, &fusion_case(sample, &evidence)),
         evidence,
         rescanned: true,
     }
 }
 
-fn case<'a>(sample: &'a LabelledSample, evidence: &'a [&'a Evidence]) -> FusionCase<'a> {
+fn fusion_case<'a>(sample: &'a LabelledSample, evidence: &'a [&'a Evidence]) -> FusionCase<'a> {
     FusionCase {
         manifest: &sample.manifest,
         evidence,
         passes: 1,
         now: sample.at,
+        // No drift alarms are active.
         adrift: &[],
         findings: &[],
     }
@@ -64,15 +67,15 @@ pub(crate) fn final_verdict(policy: &Policy, sample: &LabelledSample) -> Verdict
 }
 
 /// Returns a copy of `policy` with early stopping and rescans disabled, and with unreachable thresholds for every
-/// family not in `kept_families`. Its verdicts give the full-pass scores and the tier that applies regardless of the
-/// thresholds being tuned.
-pub(super) fn with_thresholds_disabled(policy: &Policy, kept_families: &BTreeSet<ThreatFamily>) -> Policy {
+/// family not in `untuned_families`. A verdict under the copy has the scores of a full pass, and the tier that applies
+/// however the thresholds are tuned.
+pub(super) fn with_thresholds_disabled(policy: &Policy, untuned_families: &BTreeSet<ThreatFamily>) -> Policy {
     let mut permissive = policy.clone();
     let limit = i32::try_from(ODDS_LIMIT).unwrap_or(i32::MAX);
     for rule in permissive
         .families
         .iter_mut()
-        .filter(|rule| !kept_families.contains(&rule.family))
+        .filter(|rule| !untuned_families.contains(&rule.family))
     {
         rule.review = limit;
         rule.exam = limit;
@@ -95,9 +98,9 @@ pub(super) fn no_early_stopping() -> EarlyStopping {
 pub(super) fn score_samples<'a>(
     policy: &Policy,
     samples: impl IntoIterator<Item = &'a LabelledSample>,
-    kept_families: &BTreeSet<ThreatFamily>,
+    untuned_families: &BTreeSet<ThreatFamily>,
 ) -> Vec<ScoredSample> {
-    let permissive = with_thresholds_disabled(policy, kept_families);
+    let permissive = with_thresholds_disabled(policy, untuned_families);
     samples
         .into_iter()
         .map(|sample| {

@@ -1,4 +1,5 @@
-//! Tunes the early-stopping rule: finds the smallest margins that leave error rates almost unchanged.
+//! Tunes the early-stopping rule, which ends a pass once the scores clear the thresholds by a margin. Finds the
+//! smallest margins that leave error rates almost unchanged.
 
 use portcullis_domain::policy::{Policy, Tier};
 
@@ -6,17 +7,17 @@ use super::LabelledSample;
 use super::scoring::{final_verdict, no_early_stopping};
 use crate::estimate::Proportion;
 
-/// Margins are searched in steps of half a deciban, up to 50 decibans. If that is not enough, early stopping is
-/// disabled.
+/// Step size of the search for a margin, in milli-decibans.
 const MARGIN_STEP: i32 = 500;
+/// Limits the search to 50 decibans. If that margin is still too small, early stopping is disabled.
 const MARGIN_STEPS_MAX: i32 = 100;
 
-/// Sets the smallest stopping margins within two limits, both relative to full passes. The release margin may miss an
-/// additional fraction `extra_missed` of threats. The examination margin may examine an additional fraction
-/// `extra_examined` of compliant containers.
+/// Sets the smallest stopping margins that keep the extra errors, compared with full passes, within two limits. Early
+/// releases may miss an additional fraction `extra_missed` of threats. Early examinations may affect an additional
+/// fraction `extra_examined` of compliant containers.
 pub(super) fn tune(policy: &mut Policy, samples: &[&LabelledSample], extra_missed: f64, extra_examined: f64) {
     policy.stopping = no_early_stopping();
-    let missed = |policy: &Policy| {
+    let miss_rate = |policy: &Policy| {
         rate(
             policy,
             samples,
@@ -24,7 +25,7 @@ pub(super) fn tune(policy: &mut Policy, samples: &[&LabelledSample], extra_misse
             |tier| tier == Tier::Release,
         )
     };
-    let examined = |policy: &Policy| {
+    let false_exam_rate = |policy: &Policy| {
         rate(
             policy,
             samples,
@@ -32,19 +33,19 @@ pub(super) fn tune(policy: &mut Policy, samples: &[&LabelledSample], extra_misse
             |tier| tier == Tier::Exam,
         )
     };
-    let (max_missed, max_examined) = (missed(policy) + extra_missed, examined(policy) + extra_examined);
+    let (max_missed, max_examined) = (miss_rate(policy) + extra_missed, false_exam_rate(policy) + extra_examined);
     let release_margin = smallest_margin(|margin| {
         let mut candidate = policy.clone();
         candidate.stopping.release_margin = margin;
-        missed(&candidate) <= max_missed
+        miss_rate(&candidate) <= max_missed
     });
-    // Set the release margin first: a pass stops for one family's examination only once all other families are decided
-    // too.
+    // Set the release margin first, because the search for the examination margin depends on it. When one family's
+    // score calls for an examination, the pass stops only once all other families are decided too.
     policy.stopping.release_margin = release_margin;
     let exam_margin = smallest_margin(|margin| {
         let mut candidate = policy.clone();
         candidate.stopping.exam_margin = margin;
-        examined(&candidate) <= max_examined
+        false_exam_rate(&candidate) <= max_examined
     });
     policy.stopping.exam_margin = exam_margin;
 }

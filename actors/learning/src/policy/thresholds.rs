@@ -17,9 +17,9 @@ use portcullis_domain::policy::{ODDS_LIMIT, Tier};
 
 use super::scoring::ScoredSample;
 
-/// Maximum miss rate per family. Enforced only while lowering the threshold helps, and for families with at least
-/// `THREATS_MIN` samples.
+/// Maximum miss rate per family. A family's threshold is lowered to meet it, but only as long as that helps.
 const FAMILY_MISS_RATE_MAX: f64 = 0.5;
+/// `FAMILY_MISS_RATE_MAX` applies only to families with at least this many threats in the samples.
 const THREATS_MIN: usize = 20;
 /// The amount by which a family's threshold is lowered per iteration, in milli-decibans.
 const ADJUSTMENT_STEP: i64 = 1_000;
@@ -32,33 +32,33 @@ pub(super) struct Thresholds {
     pub(super) exam: [i32; 6],
 }
 
-/// Returns thresholds that send a fraction `exam` of compliant containers to examination, and a further fraction
-/// `review` to review. Holds caused by requirements and findings count against these budgets.
+/// Returns thresholds that send a fraction `exam_budget` of compliant containers to examination, and a further fraction
+/// `review_budget` to review. Holds caused by requirements and findings count against these budgets.
 ///
-/// Families in `kept_families` are not tuned. Their holds are already included in each sample's `min_tier`, and their
-/// entries in the result must be ignored.
+/// The holds of the families in `untuned_families` are already included in each sample's `min_tier`. Their entries in
+/// the result must be ignored.
 pub(super) fn fit_to_budget(
     scored: &[ScoredSample],
-    review: f64,
-    exam: f64,
+    review_budget: f64,
+    exam_budget: f64,
     miss_costs: &[f64; 6],
-    kept_families: &BTreeSet<ThreatFamily>,
+    untuned_families: &BTreeSet<ThreatFamily>,
 ) -> Thresholds {
     // Each family's score offset, derived from its miss cost. `None` excludes the family from score-based holds.
     let mut offsets = ThreatFamily::ALL.map(|family| {
-        let miss_costs = miss_costs.get(family.index()).copied().unwrap_or(1.0);
-        let is_tuned = miss_costs > 0.0 && !kept_families.contains(&family);
-        is_tuned.then(|| (10_000.0 * libm::log10(miss_costs)).round() as i64)
+        let miss_cost = miss_costs.get(family.index()).copied().unwrap_or(1.0);
+        let is_tuned = miss_cost > 0.0 && !untuned_families.contains(&family);
+        is_tuned.then(|| (10_000.0 * libm::log10(miss_cost)).round() as i64)
     });
     let thresholds_for = |offsets: &[Option<i64>; 6], share, tier| {
-        let level = shared_threshold(scored, offsets, share, tier);
+        let shared = shared_threshold(scored, offsets, share, tier);
         let limit = i64::from(ODDS_LIMIT);
-        offsets.map(|offsets| {
-            let threshold = offsets.map_or(limit, |offsets| level - offsets);
+        offsets.map(|offset| {
+            let threshold = offset.map_or(limit, |offset| shared - offset);
             i32::try_from(threshold.clamp(-limit, limit)).unwrap_or(i32::MAX)
         })
     };
-    let total_budget = review + exam;
+    let total_budget = review_budget + exam_budget;
     let mut review = thresholds_for(&offsets, total_budget, Tier::Review);
     let mut worst = worst_family(scored, &review, &offsets);
     for _ in 0..ADJUSTMENTS_MAX {
@@ -66,20 +66,20 @@ pub(super) fn fit_to_budget(
             break;
         };
         let mut candidate = offsets;
-        if let Some(offsets) = candidate.get_mut(family).and_then(Option::as_mut) {
-            *offsets += ADJUSTMENT_STEP;
+        if let Some(offset) = candidate.get_mut(family).and_then(Option::as_mut) {
+            *offset += ADJUSTMENT_STEP;
         }
         let lowered = thresholds_for(&candidate, total_budget, Tier::Review);
         let new_worst = worst_family(scored, &lowered, &candidate);
-        // Stop once the adjustment makes another family's miss rate even worse.
-        if new_worst.is_some_and(|(other, new_worst)| other != family && new_worst > missed) {
+        // Stop if the adjustment would give another family a higher miss rate than this family has now.
+        if new_worst.is_some_and(|(other, other_missed)| other != family && other_missed > missed) {
             break;
         }
         (offsets, review, worst) = (candidate, lowered, new_worst);
     }
-    // Unconditional reviews count only against the review budget, so the review threshold may exceed the examination
-    // threshold. Clamp the latter.
-    let exam = thresholds_for(&offsets, exam, Tier::Exam);
+    // Reviews that do not depend on scores use up only the review budget, which can push the review threshold above the
+    // examination threshold. In that case, raise the examination threshold to match.
+    let exam = thresholds_for(&offsets, exam_budget, Tier::Exam);
     Thresholds {
         review,
         exam: std::array::from_fn(|family| exam[family].max(review[family])),
@@ -94,27 +94,28 @@ fn worst_family(scored: &[ScoredSample], review: &[i32; 6], offsets: &[Option<i6
         let missed = |sample: &&ScoredSample| {
             sample.min_tier == Tier::Release && sample.scores.0.iter().zip(review).all(|(score, review)| score < review)
         };
-        let sum = |weights: &mut dyn Iterator<Item = &ScoredSample>| weights.map(|sample| sample.weight).sum::<f64>();
+        let sum = |samples: &mut dyn Iterator<Item = &ScoredSample>| samples.map(|sample| sample.weight).sum::<f64>();
         is_eligible.then(|| (family.index(), sum(&mut threats().filter(missed)) / sum(&mut threats())))
     };
-    let shares = ThreatFamily::ALL.into_iter().filter_map(miss_rate);
-    shares.max_by(|a, b| a.1.total_cmp(&b.1))
+    let miss_rates = ThreatFamily::ALL.into_iter().filter_map(miss_rate);
+    miss_rates.max_by(|a, b| a.1.total_cmp(&b.1))
 }
 
-/// Returns the lowest threshold on offset scores at which at most `share` of compliant containers reach `tier`.
+/// Returns the lowest threshold at which at most `share` of compliant containers reach `tier`. The threshold applies to
+/// each family's score plus that family's offset.
 fn shared_threshold(scored: &[ScoredSample], offsets: &[Option<i64>; 6], share: f64, tier: Tier) -> i64 {
     let highest = |sample: &ScoredSample| {
         let scores = sample.scores.0.iter().zip(offsets);
         scores
-            .filter_map(|(score, offsets)| Some(i64::from(*score) + (*offsets)?))
+            .filter_map(|(score, offset)| Some(i64::from(*score) + (*offset)?))
             .max()
     };
     let compliant = || scored.iter().filter(|sample| sample.threat.is_none());
-    let mut remaining = share * compliant().map(|sample| sample.weight).sum::<f64>();
+    let mut remaining_budget = share * compliant().map(|sample| sample.weight).sum::<f64>();
     let mut candidates: Vec<(i64, f64)> = Vec::new();
     for sample in compliant() {
         match highest(sample) {
-            _ if sample.min_tier >= tier => remaining -= sample.weight,
+            _ if sample.min_tier >= tier => remaining_budget -= sample.weight,
             Some(score) => candidates.push((score, sample.weight)),
             None => {}
         }
@@ -124,8 +125,8 @@ fn shared_threshold(scored: &[ScoredSample], offsets: &[Option<i64>; 6], share: 
     // Containers with the same score can only be held together.
     for tied in candidates.chunk_by(|a, b| a.0 == b.0) {
         let score = tied.first().map_or(0, |(score, _)| *score);
-        remaining -= tied.iter().map(|(_, weight)| weight).sum::<f64>();
-        if remaining < 0.0 {
+        remaining_budget -= tied.iter().map(|(_, weight)| weight).sum::<f64>();
+        if remaining_budget < 0.0 {
             // Use the midpoint between this score and the lowest held score.
             return lowest_held.map_or(score + 1, |lowest_held| score + (lowest_held - score + 1) / 2);
         }

@@ -3,8 +3,8 @@
 //!
 //! Each row of the input table is a long measurement that includes background. Poisson counts for a pass of a few
 //! seconds are drawn from its rates and compared with a background sampled for [`Settings::background_seconds`]. The
-//! detection threshold and the false alarm rate come from separate sets of resampled backgrounds. The templates are not
-//! fitted to the table, so every row is test data.
+//! detection threshold is set on one set of resampled backgrounds, and the false alarm rate is measured on another. The
+//! nuclide templates used for identification are not fitted to the table, so every row is test data.
 
 pub mod spectra;
 
@@ -268,8 +268,8 @@ fn check(settings: &Settings) -> Result<(), RadiationError> {
 }
 
 impl Evaluator<'_> {
-    /// Returns the number of background passes used to set the threshold, and again to test it: enough to resolve the
-    /// target false alarm rate.
+    /// Returns how many background passes are needed to resolve the target false alarm rate. This many passes set the
+    /// threshold, and as many new ones test it.
     fn background_passes(&self) -> u64 {
         let needed = (20.0 / self.settings.false_alarm_rate).min(100_000.0) as u64;
         needed.max(u64::from(self.settings.trials))
@@ -278,14 +278,14 @@ impl Evaluator<'_> {
     /// Returns the log-likelihood ratio that background passes exceed at the target false alarm rate.
     fn threshold(&self, background_spectrum: &ReferenceSpectrum) -> Result<f64, RadiationError> {
         let mut rng = SeededRng::new(self.settings.seed, 1);
-        let mut evidence = Vec::new();
+        let mut log_ratios = Vec::new();
         for _ in 0..self.background_passes() {
-            evidence.push(self.simulate_pass(background_spectrum, &mut rng)?.evidence);
+            log_ratios.push(self.simulate_pass(background_spectrum, &mut rng)?.evidence);
         }
-        evidence.sort_by(f64::total_cmp);
-        let above = (self.settings.false_alarm_rate * evidence.len() as f64) as usize;
-        let index = evidence.len().saturating_sub(above + 1);
-        Ok(evidence.get(index).copied().unwrap_or(0.0))
+        log_ratios.sort_by(f64::total_cmp);
+        let allowed_false_alarms = (self.settings.false_alarm_rate * log_ratios.len() as f64) as usize;
+        let index = log_ratios.len().saturating_sub(allowed_false_alarms + 1);
+        Ok(log_ratios.get(index).copied().unwrap_or(0.0))
     }
 
     fn simulate_pass(&self, spectrum: &ReferenceSpectrum, rng: &mut SeededRng) -> Result<Explanation, RadiationError> {
@@ -293,7 +293,8 @@ impl Evaluator<'_> {
         let (expected, variance) = self.background.expected(&slice);
         let bins = self.background.common_bins(&slice);
         let observation = Observation::new(self.templates, bins, &slice.counts, &expected, &variance);
-        Ok(explain(&observation, false, 1))
+        let (natural_radioactivity_declared, observations_per_pass) = (false, 1);
+        Ok(explain(&observation, natural_radioactivity_declared, observations_per_pass))
     }
 
     fn evaluate_spectrum(
@@ -310,7 +311,7 @@ impl Evaluator<'_> {
         } else {
             u64::from(self.settings.trials)
         };
-        let (mut detected, mut correct_class, mut identified, mut weights) = (0, 0, 0, 0.0);
+        let (mut detected, mut correct_class, mut identified, mut weight_sum) = (0, 0, 0, 0.0);
         for _ in 0..passes {
             let explanation = self.simulate_pass(spectrum, rng)?;
             detected += u64::from(explanation.evidence > threshold);
@@ -321,7 +322,7 @@ impl Evaluator<'_> {
                     .nuclide()
                     .is_some_and(|nuclide| explanation.identifies(nuclide.name)),
             );
-            weights += f64::from(explanation.weight());
+            weight_sum += f64::from(explanation.weight());
         }
         tally.spectra += 1;
         tally.passes += passes;
@@ -334,7 +335,7 @@ impl Evaluator<'_> {
             detected: Estimate::from_counts(detected, passes),
             right_class: class.map(|_| Estimate::from_counts(correct_class, passes)),
             named: spectrum.nuclide().map(|_| Estimate::from_counts(identified, passes)),
-            weight_mean: weights / passes as f64,
+            weight_mean: weight_sum / passes as f64,
         })
     }
 }
@@ -352,11 +353,11 @@ fn sample_counts(
         why: finding.to_string(),
     };
     let edges = channel_edges(&[0.0, settings.kev_per_channel], spectrum.counts.len()).map_err(row_error)?;
-    let share = seconds / spectrum.live_s;
+    let duration_ratio = seconds / spectrum.live_s;
     let counts: Vec<f64> = spectrum
         .counts
         .iter()
-        .map(|counts| rng.poisson(counts * share))
+        .map(|counts| rng.poisson(counts * duration_ratio))
         .collect();
     let binned = templates.grid.rebin(&edges, &counts).map_err(row_error)?;
     Ok(Slice {

@@ -73,8 +73,8 @@ pub enum SpectraError {
     },
 }
 
-/// Reads a table with a header. Ignores columns other than `name`, `live_time_s` and `c0`, `c1`..., and a trailing
-/// totals row.
+/// Reads a table with a header. Uses the columns `name`, `live_time_s` and `c0`, `c1`..., and ignores all others. Drops
+/// the last row if it holds the totals of the other rows.
 ///
 /// # Errors
 /// Fails with [`SpectraError`] if a required row or column is missing or a value is invalid.
@@ -193,13 +193,13 @@ mod tests {
         assert!(error_for("background,10,1\n").contains("line 2 has 3 values"));
         assert!(error_for("Cs137_Shielded,10,1,2\n").contains("no row background"));
         assert!(read("name,c0\n").unwrap_err().to_string().contains("live_time_s"));
-        let good = read(&format!("{header}background,10,1,2\nCs137_Shielded,10,3,4.5\n")).unwrap();
-        assert_eq!(good[1].counts, [3.0, 4.5]);
-        let saved = "\u{feff}c1;c0;note;live_time_s;Name\r\n2;1;;10;background\r\n4,5;3;x;10;Cs137_Shielded\0\r\n";
-        assert_eq!(read(saved).unwrap(), good);
-        let totalled = format!("{header}background,10,1,2\nCs137_Shielded,10,3,4.5\nTotal,20,4,6.5\n");
-        assert_eq!(read(&totalled).unwrap(), good);
-        assert_eq!(read(&totalled.replace("6.5", "6")).unwrap().len(), 3);
+        let expected = read(&format!("{header}background,10,1,2\nCs137_Shielded,10,3,4.5\n")).unwrap();
+        assert_eq!(expected[1].counts, [3.0, 4.5]);
+        let spreadsheet_export = "\u{feff}c1;c0;note;live_time_s;Name\r\n2;1;;10;background\r\n4,5;3;x;10;Cs137_Shielded\0\r\n";
+        assert_eq!(read(spreadsheet_export).unwrap(), expected);
+        let with_totals_row = format!("{header}background,10,1,2\nCs137_Shielded,10,3,4.5\nTotal,20,4,6.5\n");
+        assert_eq!(read(&with_totals_row).unwrap(), expected);
+        assert_eq!(read(&with_totals_row.replace("6.5", "6")).unwrap().len(), 3);
     }
 
     #[test]

@@ -41,9 +41,10 @@ fn report_is_determined_by_seed() {
 fn strong_source_is_detected_identified_and_classified() {
     let report = evaluate(&table(), &settings(), &|_, _| {}).unwrap();
     assert_eq!(report.detection.value, 1.0);
-    let industrial = &report.confusion["industrial"];
-    assert_eq!(industrial.called["industrial"].value, 1.0);
-    assert!(report.spectra[1].named.unwrap().value > 0.9);
+    let predicted_classes = &report.confusion["industrial"].called;
+    assert_eq!(predicted_classes["industrial"].value, 1.0);
+    let nuclide_identification_rate = report.spectra[1].named.unwrap();
+    assert!(nuclide_identification_rate.value > 0.9);
     assert!(
         report.false_alarms.low <= 0.05 && report.false_alarms.high >= 0.02,
         "{report:?}"
@@ -109,7 +110,7 @@ fn classifies_public_spectra_better_than_chance() {
         portcullis_test_support::Missing::OutsideData.skip("spectra/spectra_2x4x16_nai.csv");
         return;
     };
-    // A handful of rows is enough here; the whole table is for `evaluate` in release mode.
+    // A handful of rows is enough here. Use a release build to evaluate the whole table.
     let wanted = [
         "name",
         "background",

@@ -64,7 +64,8 @@ pub struct RecordingSet {
     pub visits: Vec<Visit>,
     /// Relevant files that could not be read. Scans and portal records have not been parsed at this stage.
     pub unreadable: Vec<UnreadableFile>,
-    /// Scans and portal records missing from the labels, and declarations or backgrounds that match no recording.
+    /// Scans and portal records that the labels file does not list. Also declarations and background radiation
+    /// measurements that match no recording.
     pub unused: Vec<String>,
 }
 
@@ -81,14 +82,14 @@ impl Visit {
         self.scan.iter().chain(&self.pass)
     }
 
-    /// Returns the ground-truth class, which defaults to [`COMPLIANT`]. An examination find takes precedence over an
-    /// analyst's verdict.
+    /// Returns the ground-truth class, which defaults to [`COMPLIANT`]. If the scan and the portal record are labelled
+    /// differently, what an examination found takes precedence over an analyst's verdict.
     pub fn class(&self) -> &str {
         let classes = self.labels().map(|label| label.class.as_str());
-        let is_verdict = |class: &&str| [labels::SUSPICIOUS, labels::UNREADABLE].contains(class);
+        let is_analyst_verdict = |class: &&str| [labels::SUSPICIOUS, labels::UNREADABLE].contains(class);
         classes
             .filter(|class| *class != COMPLIANT)
-            .min_by_key(is_verdict)
+            .min_by_key(is_analyst_verdict)
             .unwrap_or(COMPLIANT)
     }
 }
@@ -139,8 +140,8 @@ impl RecordingSet {
         Ok(labels)
     }
 
-    /// Parses the declarations and indexes them by container number. A single-container declaration with no number in
-    /// its path is also indexed by its path stem.
+    /// Parses the declarations and indexes them by container number. If a declaration lists a single container and its
+    /// path contains no container number, it is also indexed by its path without the extension.
     fn index_declarations(&mut self, directory: &Path, listing: &Listing) -> BTreeMap<String, Vec<DeclaredContainer>> {
         let mut declared: BTreeMap<String, Vec<DeclaredContainer>> = BTreeMap::new();
         for file in listing.files_with_role(FileRole::Declaration) {
@@ -198,15 +199,16 @@ impl RecordingSet {
 
 /// Labels every scan and portal record as compliant.
 ///
-/// A record with `background` in its name is the background for the pass that matches the rest of its name. If it is
-/// the only unmatched background in its directory, it is the default for the passes there. Unassigned backgrounds are
-/// added to `unused`.
+/// A portal record with `background` in its name is a measurement of background radiation. It is assigned to the pass
+/// that matches the rest of its name: `a_background.n42` belongs to `a.n42`. If a directory has exactly one background
+/// that matches no pass, that background is the default for the passes there. Unassigned backgrounds are added to
+/// `unused`.
 fn default_labels(listing: &Listing, unused: &mut Vec<String>) -> Vec<Label> {
-    fn split(file: &str) -> (&str, &str) {
+    fn directory_and_name(file: &str) -> (&str, &str) {
         file.rsplit_once('/').unwrap_or(("", file))
     }
-    let key = |file: &str| {
-        let (directory, name) = split(stem(file));
+    let pairing_key = |file: &str| {
+        let (directory, name) = directory_and_name(stem(file));
         let name = name.to_lowercase().replace("background", "");
         let name = name.trim_matches(['_', '-', '.', ' ']);
         (
@@ -214,23 +216,23 @@ fn default_labels(listing: &Listing, unused: &mut Vec<String>) -> Vec<Label> {
             container_number(name).unwrap_or_else(|| name.to_owned()),
         )
     };
-    let is_background = |file: &&str| split(file).1.to_lowercase().contains("background");
+    let is_background = |file: &&str| directory_and_name(file).1.to_lowercase().contains("background");
     let (backgrounds, passes): (Vec<&str>, Vec<&str>) =
         listing.files_with_role(FileRole::PortalRecord).partition(is_background);
-    let pass_keys: BTreeSet<_> = passes.iter().map(|file| key(file)).collect();
-    let (mut per_pass, mut per_directory) = (BTreeMap::<_, Vec<&str>>::new(), BTreeMap::<_, Vec<&str>>::new());
+    let pass_keys: BTreeSet<_> = passes.iter().map(|file| pairing_key(file)).collect();
+    let (mut backgrounds_by_pass, mut backgrounds_by_directory) = (BTreeMap::<_, Vec<&str>>::new(), BTreeMap::<_, Vec<&str>>::new());
     for &file in &backgrounds {
-        if pass_keys.contains(&key(file)) {
-            per_pass.entry(key(file)).or_default().push(file);
-        } else if container_number(split(file).1).is_none() {
-            per_directory.entry(split(file).0).or_default().push(file);
+        if pass_keys.contains(&pairing_key(file)) {
+            backgrounds_by_pass.entry(pairing_key(file)).or_default().push(file);
+        } else if container_number(directory_and_name(file).1).is_none() {
+            backgrounds_by_directory.entry(directory_and_name(file).0).or_default().push(file);
         }
     }
     let scans = listing.files_with_role(FileRole::Scan);
     let mut labels = Vec::from_iter(scans.map(|file| Label::for_file(file.to_owned(), RecordingKind::Image)));
     let mut unassigned = BTreeSet::from_iter(backgrounds);
     for file in passes {
-        let candidates = per_pass.get(&key(file)).or_else(|| per_directory.get(split(file).0));
+        let candidates = backgrounds_by_pass.get(&pairing_key(file)).or_else(|| backgrounds_by_directory.get(directory_and_name(file).0));
         let background = candidates.filter(|all| all.len() == 1).map(|all| all[0]);
         background.inspect(|background| _ = unassigned.remove(background));
         labels.push(Label {

@@ -67,9 +67,9 @@ pub struct Label {
     pub seconds: Option<u32>,
     /// The ground-truth class in lowercase: [`COMPLIANT`] or any other word.
     pub class: String,
-    /// The names that count as a correct identification; empty if none is expected.
+    /// The nuclide names that count as a correct identification. Empty if no nuclide is expected.
     pub nuclides: Vec<String>,
-    /// Whether the identification counts in the headline rate.
+    /// Whether this source counts towards the main nuclide identification rate. Other sources are reported separately.
     pub in_library: bool,
     /// The declared cargo.
     pub manifest: Manifest,
@@ -173,11 +173,11 @@ impl<'t> Cells<'t> {
         })
     }
 
-    fn marks(self, allowed: bool) -> Result<Vec<[u32; 4]>, LabelsError> {
+    fn marks(self, may_have_marks: bool) -> Result<Vec<[u32; 4]>, LabelsError> {
         let Some(text) = self.text("marks") else {
             return Ok(Vec::new());
         };
-        if !allowed {
+        if !may_have_marks {
             return Err(self.invalid_value("marks", "an empty cell, unless the row is a suspicious image or a find"));
         }
         let mark = |text: &str| {
@@ -279,12 +279,12 @@ mod tests {
 
     #[test]
     fn spreadsheet_export_parses_like_plain_csv() {
-        let clean = read(b"file,kind,class,hs,mass_kg,empty\nxray/1.png,image,none,0901,1200.4,0\n").unwrap();
-        let saved =
+        let plain = read(b"file,kind,class,hs,mass_kg,empty\nxray/1.png,image,none,0901,1200.4,0\n").unwrap();
+        let spreadsheet_export =
             read(b"Scans\r\nClass;File;Kind;HS;mass_kg;Empty\r\nNone;xray\\1.png;Image;901;1200,4;FALSE\r\n").unwrap();
-        assert_eq!(format!("{saved:?}"), format!("{clean:?}"));
-        assert_eq!(clean[0].manifest.goods[0].commodity_code, "0901");
-        assert_eq!(clean[0].manifest.gross_mass_g, Some(1_200_000));
+        assert_eq!(format!("{spreadsheet_export:?}"), format!("{plain:?}"));
+        assert_eq!(plain[0].manifest.goods[0].commodity_code, "0901");
+        assert_eq!(plain[0].manifest.gross_mass_g, Some(1_200_000));
     }
 
     #[test]

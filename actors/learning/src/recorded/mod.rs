@@ -89,19 +89,19 @@ pub fn evaluate_with_scorer(
     scorer: Option<&dyn Scorer>,
     progress: &dyn Fn(u64, u64),
 ) -> Report {
-    let score = |label: &Label| {
+    let screen_file = |label: &Label| {
         let input = ScreeningInput {
             manifest: label.manifest.clone(),
             sensors: vec![load_readings(folder, label)?],
             ..ScreeningInput::default()
         };
-        Ok(score(
+        Ok(to_scored_file(
             label,
             &screen_with_scorer(policy, models, scorer, &input, Timestamp::ZERO),
         ))
     };
     let (mut scored, mut unreadable) = (Vec::new(), Vec::new());
-    for (label, result) in labels.iter().zip(parallel::map(labels, &score, progress)) {
+    for (label, result) in labels.iter().zip(parallel::map(labels, &screen_file, progress)) {
         match result {
             Ok(file_result) => scored.push((label, file_result)),
             Err(error) => unreadable.push(error),
@@ -118,6 +118,7 @@ pub fn evaluate_with_scorer(
 
 pub(crate) fn load_readings(folder: &Path, label: &Label) -> Result<(Modality, Vec<ReadingContent>), UnreadableFile> {
     if label.kind == RecordingKind::Image {
+        // The scan's prelude reports any parts of the file that were cropped, interpolated or ignored.
         let (strips, mut readings) = parse_file(folder, &label.file, |bytes| {
             let scan = Scan::read(bytes)?;
             scan.strips(&label.geometry).map(|strips| (strips, scan.prelude()))
@@ -154,7 +155,7 @@ fn parse_file<T, E: Error>(
     parse(&bytes).map_err(|error| unreadable(&error))
 }
 
-fn score(label: &Label, screening: &Screening) -> ScoredFile {
+fn to_scored_file(label: &Label, screening: &Screening) -> ScoredFile {
     let recorded = screening.evidence.iter().flat_map(|evidence| &evidence.findings);
     let findings: Vec<&Finding> = recorded.map(|recorded| &recorded.finding).collect();
     let identified = findings
@@ -180,10 +181,10 @@ fn score(label: &Label, screening: &Screening) -> ScoredFile {
 /// Returns the words in `text` that look like nuclide names, such as `Co60` or `Tc99m`.
 fn nuclides_in(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| {
-        let mass = word.trim_start_matches(|c: char| c.is_ascii_alphabetic());
-        let digits = mass.strip_suffix('m').unwrap_or(mass);
+        let mass_number = word.trim_start_matches(|c: char| c.is_ascii_alphabetic());
+        let digits = mass_number.strip_suffix('m').unwrap_or(mass_number);
         word.starts_with(|c: char| c.is_ascii_uppercase())
-            && word.len() - mass.len() <= 2
+            && word.len() - mass_number.len() <= 2
             && digits.parse::<u16>().is_ok()
     })
 }

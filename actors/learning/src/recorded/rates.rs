@@ -10,7 +10,7 @@ use crate::Estimate;
 
 /// Spectra are grouped by measurement duration only if there are at most this many distinct durations.
 const DURATION_GROUPS_MAX: usize = 4;
-/// Combined class that natural and medical sources count towards, in addition to their own.
+/// Natural and medical sources are counted in this combined class as well as in their own class.
 const BENIGN_CLASS: &str = "natural or medical";
 
 /// A proportion with its counts and 95 % confidence interval.
@@ -28,7 +28,7 @@ pub struct Rate {
 impl Rate {
     /// Returns `None` if `outcomes` is empty.
     fn from_outcomes(outcomes: impl Iterator<Item = bool>) -> Option<Self> {
-        let (count, total) = outcomes.fold((0, 0), |(count, total), hit| (count + u64::from(hit), total + 1));
+        let (count, total) = outcomes.fold((0, 0), |(count, total), is_hit| (count + u64::from(is_hit), total + 1));
         (total > 0).then(|| Self {
             count,
             of: total,
@@ -72,9 +72,9 @@ pub(super) fn group_rates(rows: &[Row<'_>], detector_of: impl Fn(&Label) -> &str
             .push(row);
     }
     let group =
-        |((kind, detector_of, seconds), rows): ((RecordingKind, &str, Option<u32>), Vec<&Row<'_>>)| GroupRates {
+        |((kind, detector, seconds), rows): ((RecordingKind, &str, Option<u32>), Vec<&Row<'_>>)| GroupRates {
             kind,
-            set: detector_of.to_owned(),
+            set: detector.to_owned(),
             seconds,
             files: rows.len(),
             held: rates_by_class(&rows, |scored| scored.held),
@@ -89,12 +89,12 @@ pub(super) fn group_rates(rows: &[Row<'_>], detector_of: impl Fn(&Label) -> &str
     groups.into_iter().map(group).collect()
 }
 
-fn rates_by_class(rows: &[&Row<'_>], hit: fn(&ScoredFile) -> bool) -> BTreeMap<String, Rate> {
+fn rates_by_class(rows: &[&Row<'_>], is_hit: fn(&ScoredFile) -> bool) -> BTreeMap<String, Rate> {
     let mut outcomes: BTreeMap<&str, Vec<bool>> = BTreeMap::new();
     for (label, scored) in rows {
         let benign_class = matches!(label.class.as_str(), "natural" | "medical").then_some(BENIGN_CLASS);
         for class in benign_class.into_iter().chain([label.class.as_str()]) {
-            outcomes.entry(class).or_default().push(hit(scored));
+            outcomes.entry(class).or_default().push(is_hit(scored));
         }
     }
     let rates = outcomes

@@ -28,21 +28,22 @@ pub(super) struct Encoding {
 struct KeyCounts {
     rows: u32,
     frauds: u32,
-    criticals: u32,
+    /// Frauds that involve drugs, weapons, counterfeit goods or a false origin.
+    critical_frauds: u32,
 }
 
 impl KeyCounts {
     fn add(&mut self, record: &Record) {
         self.rows += 1;
         self.frauds += u32::from(record.fraud);
-        self.criticals += u32::from(record.critical);
+        self.critical_frauds += u32::from(record.critical);
     }
 
     fn without(self, other: Self) -> Self {
         Self {
             rows: self.rows - other.rows,
             frauds: self.frauds - other.frauds,
-            criticals: self.criticals - other.criticals,
+            critical_frauds: self.critical_frauds - other.critical_frauds,
         }
     }
 
@@ -53,13 +54,13 @@ impl KeyCounts {
             let share = (f64::from(count) + smoothing * share) / (f64::from(self.rows) + smoothing);
             log_odds(share)
         };
-        (smooth(self.frauds, base_rates.0), smooth(self.criticals, base_rates.1))
+        (smooth(self.frauds, base_rates.0), smooth(self.critical_frauds, base_rates.1))
     }
 
     /// Returns the fraud and critical fraud rates. Adds a pseudo-count of 0.5 per class so that no rate is 0 or 1.
     fn rates(self) -> (f64, f64) {
         let share = |count: u32| (f64::from(count) + 0.5) / (f64::from(self.rows) + 1.0);
-        (share(self.frauds), share(self.criticals))
+        (share(self.frauds), share(self.critical_frauds))
     }
 }
 
@@ -80,7 +81,8 @@ fn log_odds(share: f64) -> i32 {
     libm::round(10_000.0 * libm::log10(share / (1.0 - share))) as i32
 }
 
-/// Returns the field sets to encode: every single field, plus pairs with informative interactions.
+/// Returns the sets of fields whose values form category keys: every single field, plus pairs of fields whose
+/// combination is informative.
 fn key_fields() -> Vec<Vec<Field>> {
     let mut keys: Vec<Vec<Field>> = Field::ALL.iter().map(|field| vec![*field]).collect();
     keys.extend([
@@ -103,7 +105,7 @@ impl Encoding {
     pub(super) fn fit(records: &[Record], folds: u32, smoothing: f64, seed: u64) -> (Self, Matrix) {
         let folds = folds.max(2);
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let fold_of: Vec<u32> = records.iter().map(|_| rng.next_u32() % folds).collect();
+        let fold_by_row: Vec<u32> = records.iter().map(|_| rng.next_u32() % folds).collect();
         let mut totals = KeyCounts::default();
         records.iter().for_each(|record| totals.add(record));
         let base_rates = totals.rates();
@@ -139,12 +141,12 @@ impl Encoding {
         }
         for fields in key_fields() {
             if !fields.iter().all(|field| varies(records, *field)) {
-                // A constant field carries no information. Alone it would only encode the fold, and in a pair it would
-                // duplicate the other field.
+                // A constant field carries no information. Its out-of-fold odds would only reveal which fold a row is
+                // in, and a pair that includes it would duplicate the other field.
                 continue;
             }
             let table_index = encoding.categories.len() as u16;
-            let counts = CategoryCounts::new(records, &fields, &fold_of, folds);
+            let counts = CategoryCounts::new(records, &fields, &fold_by_row, folds);
             let table = CategoryTable {
                 fields,
                 prior,
@@ -159,7 +161,7 @@ impl Encoding {
             ];
             for feature in features {
                 encoding.features.push(feature);
-                matrix.push(counts.out_of_fold_values(feature, &table, &fold_of, base_rates, smoothing));
+                matrix.push(counts.out_of_fold_values(feature, &table, &fold_by_row, base_rates, smoothing));
             }
             encoding.categories.push(table);
         }
@@ -195,7 +197,7 @@ struct CategoryCounts {
     /// Maps each key to its index in sorted order and its counts over all rows.
     by_key: BTreeMap<String, (usize, KeyCounts)>,
     /// Key index of each row.
-    key_of: Vec<usize>,
+    key_by_row: Vec<usize>,
     /// Counts per key and fold, indexed by `key * folds + fold`.
     by_fold: Vec<KeyCounts>,
     totals: Vec<KeyCounts>,
@@ -203,7 +205,7 @@ struct CategoryCounts {
 }
 
 impl CategoryCounts {
-    fn new(records: &[Record], fields: &[Field], fold_of: &[u32], folds: u32) -> Self {
+    fn new(records: &[Record], fields: &[Field], fold_by_row: &[u32], folds: u32) -> Self {
         let mut counts: BTreeMap<String, (usize, KeyCounts)> = BTreeMap::new();
         for record in records {
             counts
@@ -217,17 +219,17 @@ impl CategoryCounts {
         }
         let totals: Vec<KeyCounts> = counts.values().map(|(_, counts)| *counts).collect();
         let mut by_fold = vec![KeyCounts::default(); totals.len() * folds as usize];
-        let mut key_of = Vec::with_capacity(records.len());
-        for (record, fold) in records.iter().zip(fold_of) {
+        let mut key_by_row = Vec::with_capacity(records.len());
+        for (record, fold) in records.iter().zip(fold_by_row) {
             let key = counts
                 .get(record.item.key(fields).as_ref())
                 .map_or(0, |(index, _)| *index);
-            key_of.push(key);
+            key_by_row.push(key);
             by_fold[key * folds as usize + *fold as usize].add(record);
         }
         Self {
             by_key: counts,
-            key_of,
+            key_by_row,
             by_fold,
             totals,
             folds,
@@ -254,13 +256,13 @@ impl CategoryCounts {
         &self,
         feature: Feature,
         table: &CategoryTable,
-        fold_of: &[u32],
+        fold_by_row: &[u32],
         base_rates: (f64, f64),
         smoothing: f64,
     ) -> Vec<i32> {
-        self.key_of
+        self.key_by_row
             .iter()
-            .zip(fold_of)
+            .zip(fold_by_row)
             .map(|(key, fold)| {
                 let in_fold = self.by_fold[*key * self.folds as usize + *fold as usize];
                 let out_of_fold = self.totals[*key].without(in_fold);
@@ -366,8 +368,8 @@ mod tests {
                 .collect();
             picked.iter().sum::<f64>() / picked.len() as f64
         };
-        let gap = mean(&matrix, true) - mean(&matrix, false);
-        assert!(gap.abs() < 30.0, "target leakage: {gap}");
+        let fraud_odds_gap = mean(&matrix, true) - mean(&matrix, false);
+        assert!(fraud_odds_gap.abs() < 30.0, "target leakage: {fraud_odds_gap}");
         let in_sample = encoding.transform(&records);
         let in_sample_gap = mean(&in_sample, true) - mean(&in_sample, false);
         assert!(
@@ -393,7 +395,7 @@ mod tests {
         let counts = KeyCounts {
             rows: 20,
             frauds: 20,
-            criticals: 0,
+            critical_frauds: 0,
         };
         // (20 + 20 x 0.2) / 40 = 0.6, odds of 1.5.
         assert_eq!(counts.odds((0.2, 0.01), 20.0).0, 1_761);

@@ -29,7 +29,7 @@ pub struct RiskReport {
     pub brier: Estimate,
     /// Expected calibration error in ten bins of equal width.
     pub ece: Estimate,
-    /// Recall of critical fraud under the same ranking.
+    /// Recall of critical fraud (drugs, weapons, counterfeit goods or false origin) under the same ranking.
     pub critical: CriticalReport,
     /// Training time in seconds.
     pub fit_s: f64,
@@ -55,12 +55,12 @@ pub fn evaluate(
     options: &TrainOptions,
     progress: &dyn Fn(u64, u64),
 ) -> Result<RiskReport, TrainError> {
-    let begin = Instant::now();
+    let started_at = Instant::now();
     let model = match validation {
         Some(validation) => train_with_validation(records, validation, options, progress)?,
         None => train(records, options, progress)?,
     };
-    let fit_s = begin.elapsed().as_secs_f64();
+    let fit_s = started_at.elapsed().as_secs_f64();
     Ok(evaluate_model(&model, test, fit_s, options.seed))
 }
 
@@ -69,9 +69,9 @@ type Ranked<'a> = (i32, &'a Record);
 
 /// Evaluates a model on held-out declarations. `fit_s` is copied into the report, and `seed` seeds the bootstrap.
 pub fn evaluate_model(model: &RiskModel, test: &[Record], fit_s: f64, seed: u64) -> RiskReport {
-    let begin = Instant::now();
+    let started_at = Instant::now();
     let scored: Vec<Score> = test.iter().map(|record| model.score(&record.item)).collect();
-    let score_us_per_row = begin.elapsed().as_secs_f64() * 1e6 / test.len().max(1) as f64;
+    let score_us_per_row = started_at.elapsed().as_secs_f64() * 1e6 / test.len().max(1) as f64;
     let scores: Vec<i32> = scored.iter().map(|score| score.total).collect();
     let probabilities: Vec<f64> = scored
         .iter()
@@ -94,22 +94,22 @@ pub fn evaluate_model(model: &RiskModel, test: &[Record], fit_s: f64, seed: u64)
     let fraud_count = frauds.iter().filter(|fraud| **fraud).count();
     let critical_count = test.iter().filter(|record| record.critical).count();
     let share = |hits: usize, all: usize| Estimate::from_counts(hits as u64, all as u64);
-    let hits = |top: &[Ranked<'_>]| top.iter().filter(|(_, record)| record.fraud).count();
-    let criticals = |top: &[Ranked<'_>]| top.iter().filter(|(_, record)| record.critical).count();
+    let frauds_in = |top: &[Ranked<'_>]| top.iter().filter(|(_, record)| record.fraud).count();
+    let critical_frauds_in = |top: &[Ranked<'_>]| top.iter().filter(|(_, record)| record.critical).count();
     RiskReport {
         auc: area.value,
         auc_interval: Interval {
             low: area.low,
             high: area.high,
         },
-        precision_at: at_review_rates(&|top| share(hits(top), top.len())),
-        recall_at: at_review_rates(&|top| share(hits(top), fraud_count)),
+        precision_at: at_review_rates(&|top| share(frauds_in(top), top.len())),
+        recall_at: at_review_rates(&|top| share(frauds_in(top), fraud_count)),
         brier: bootstrap(test.len(), seed, |rows| brier(&probabilities, &frauds, rows)),
         ece: bootstrap(test.len(), seed, |rows| {
             calibration_error(&probabilities, &frauds, rows)
         }),
         critical: CriticalReport {
-            recall_at: at_review_rates(&|top| share(criticals(top), critical_count)),
+            recall_at: at_review_rates(&|top| share(critical_frauds_in(top), critical_count)),
         },
         fit_s,
         score_us_per_row,

@@ -41,9 +41,9 @@ pub struct TrainingSet {
 }
 
 impl TrainingSet {
-    /// Builds a training set in which a find of `family` (or of any family, if `None`) counts as fraud. Prices are
-    /// converted to `currency`, which defaults to the base currency of `rates`, then to the most common declared
-    /// currency.
+    /// Builds a training set in which a container counts as fraud if the examination found a threat of `family` (or of
+    /// any family, if `None`). Prices are converted to `currency`. If that is `None`, they are converted to the base
+    /// currency of `rates` or, without rates, to the most common declared currency.
     pub fn from_examined(
         examined: &[ExaminedContainer],
         family: Option<ThreatFamily>,
@@ -100,8 +100,8 @@ fn convert_price(price: u64, from: &str, to: &str, rates: Option<&ExchangeRates>
     if from == to {
         return Some(price);
     }
-    let per_base = |currency| rates?.per_base(currency, at).map(u128::from);
-    let price = (u128::from(price) * per_base(to)?).checked_div(per_base(from)?)?;
+    let units_per_base_currency = |currency| rates?.per_base(currency, at).map(u128::from);
+    let price = (u128::from(price) * units_per_base_currency(to)?).checked_div(units_per_base_currency(from)?)?;
     Some(u64::try_from(price).unwrap_or(u64::MAX).max(1))
 }
 
@@ -155,8 +155,8 @@ mod tests {
 
     #[test]
     fn weighted_training_recovers_population_rates() {
-        // Tip-offs catch every find, and 10 % of clean containers are sampled. The true odds are 1 : 10 for EC and 1 :
-        // 90 for DE.
+        // Every container with narcotics is examined, as if after a tip-off, but only 10 % of the clean ones are. The
+        // true odds are 1:10 for goods from Ecuador (EC) and 1:90 for goods from Germany (DE).
         let outcomes: Vec<ExaminedContainer> = (0..4_000)
             .map(|index| {
                 let (origin, found) = match index % 2 {
@@ -172,7 +172,7 @@ mod tests {
             let score = model.score(&set.records[index].item).total;
             assert!((score - odds).abs() < 1_500, "{score} instead of {odds}");
         }
-        // 1,200 finds among 28,000 clean containers.
+        // The sample represents 1,200 containers with narcotics and 28,000 clean ones.
         assert!((model.parts().prior + 13_680).abs() < 100, "{}", model.parts().prior);
 
         let weapons = TrainingSet::from_examined(&outcomes, Some(ThreatFamily::Weapons), None, None);

@@ -42,9 +42,9 @@ pub(super) fn area_under_curve(scores: &[i32], outcomes: &[bool]) -> Estimate {
     }
     // Fraction of `others` below `score`. Ties count as half.
     let fraction_below = |score: i32, others: &[i32]| {
-        let less = others.partition_point(|other| *other < score);
-        let up_to = others.partition_point(|other| *other <= score);
-        (less + up_to) as f64 / (2.0 * others.len() as f64)
+        let count_below = others.partition_point(|other| *other < score);
+        let count_at_or_below = others.partition_point(|other| *other <= score);
+        (count_below + count_at_or_below) as f64 / (2.0 * others.len() as f64)
     };
     let positive_placements: Vec<f64> = positive.iter().map(|score| fraction_below(*score, &negative)).collect();
     let negative_placements: Vec<f64> = negative
@@ -109,10 +109,10 @@ pub(super) fn bootstrap(rows: usize, seed: u64, statistic: impl Fn(&[usize]) -> 
         })
         .collect();
     replicates.sort_by(f64::total_cmp);
-    let at = |index: usize| replicates.get(index).copied().unwrap_or(value);
+    let replicate_at = |index: usize| replicates.get(index).copied().unwrap_or(value);
     let (low, high) = (
-        at(BOOTSTRAP_RESAMPLES / 40),
-        at(BOOTSTRAP_RESAMPLES - 1 - BOOTSTRAP_RESAMPLES / 40),
+        replicate_at(BOOTSTRAP_RESAMPLES / 40),
+        replicate_at(BOOTSTRAP_RESAMPLES - 1 - BOOTSTRAP_RESAMPLES / 40),
     );
     Estimate {
         value,
@@ -151,7 +151,8 @@ mod tests {
 
     #[test]
     fn auc_interval_matches_delong() {
-        // Worked by hand: V10 = 1, 2/3, 1/3 and V01 = 1, 2/3, 1/3, so the area is 2/3 and its variance 2 (1/9) / 3.
+        // The three positives outrank 1, 2/3 and 1/3 of the negatives (V10 in the paper). The negatives are outranked
+        // by the same fractions of the positives (V01). So the area is 2/3, and its variance is 2 x (1/9) / 3.
         let auc = area_under_curve(&[6, 4, 2, 5, 3, 1], &[true, true, true, false, false, false]);
         assert_near(auc.value, 2.0 / 3.0);
         assert_near(auc.low, 2.0 / 3.0 - Z_95 * libm::sqrt(2.0 / 27.0));
@@ -178,9 +179,9 @@ mod tests {
         let values: Vec<f64> = (0..1000).map(|i| f64::from(i % 2)).collect();
         let mean = |rows: &[usize]| rows.iter().filter_map(|row| values.get(*row)).sum::<f64>() / rows.len() as f64;
         let estimate = bootstrap(values.len(), 3, mean);
-        let half = Z_95 * 0.5 / libm::sqrt(1000.0);
+        let half_width = Z_95 * 0.5 / libm::sqrt(1000.0);
         assert!(
-            (estimate.high - estimate.low - 2.0 * half).abs() < 0.5 * half,
+            (estimate.high - estimate.low - 2.0 * half_width).abs() < 0.5 * half_width,
             "{estimate:?}"
         );
         assert_eq!(estimate, bootstrap(values.len(), 3, mean), "must be deterministic");

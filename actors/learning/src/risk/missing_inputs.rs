@@ -11,10 +11,11 @@ use super::encode::Encoding;
 use super::records::Record;
 use crate::boosting::Matrix;
 
-/// Percentage of rows subject to input dropout in a manifest model. Manifests are often incomplete.
+/// Percentage of training rows from which inputs are dropped at random, if the model uses only manifest fields.
+/// Manifests are often incomplete.
 const MANIFEST_DROPOUT_ROWS_PERCENT: u32 = 15;
-/// Percentage of rows subject to input dropout in a model that uses customs-only fields. Customs records are nearly
-/// always complete.
+/// Percentage of training rows from which inputs are dropped at random, if the model also uses fields that only customs
+/// records have. Those records are nearly always complete.
 const CUSTOMS_DROPOUT_ROWS_PERCENT: u32 = 5;
 /// Keeps dropout independent of fold assignment, which uses the same seed.
 const DROPOUT_RNG_STREAM: u64 = 1;
@@ -45,30 +46,31 @@ pub(super) fn mask_inputs(matrix: &mut Matrix, records: &[Record], encoding: &En
             |input: &Input| (apply_dropout && chance(dropout_percent(*input))) || input.is_missing(&record.item);
         Input::ALL.into_iter().filter(missing).collect()
     };
-    let gaps: Vec<Inputs> = records.iter().map(missing_inputs).collect();
+    let missing_by_row: Vec<Inputs> = records.iter().map(missing_inputs).collect();
     for (feature, column) in encoding.features.iter().zip(matrix) {
         let needed = feature.inputs(&encoding.categories, &encoding.prices);
-        for (value, _) in column.iter_mut().zip(&gaps).filter(|(_, gaps)| gaps.intersects(needed)) {
+        for (value, _) in column.iter_mut().zip(&missing_by_row).filter(|(_, missing)| missing.intersects(needed)) {
             *value = MISSING;
         }
     }
 }
 
-/// Returns a weight of at most 1 per record, such that each group of records with the same missing inputs has the
-/// overall fraud rate. Complete records get weight 1. Rates are computed with `sample_weights`.
+/// Returns a weight of at most 1 per record, so that the absence of an input is no evidence for or against fraud.
+/// Records that lack the same inputs form a group, and the weights make each group's fraud rate equal the overall rate.
+/// Complete records get weight 1. Rates are computed with `sample_weights`.
 pub(super) fn neutral_weights(records: &[Record], sample_weights: &[f64]) -> Vec<f64> {
-    let mut all = [0.0_f64; 2];
+    let mut total_by_outcome = [0.0_f64; 2];
     let mut groups: BTreeMap<Inputs, [f64; 2]> = BTreeMap::new();
     for (record, sample_weight) in records.iter().zip(sample_weights) {
-        all[usize::from(record.fraud)] += sample_weight;
+        total_by_outcome[usize::from(record.fraud)] += sample_weight;
         groups.entry(Inputs::missing_from(&record.item)).or_default()[usize::from(record.fraud)] += sample_weight;
     }
     groups.remove(&Inputs::default());
     let weight = |record: &Record| {
-        let (own, other) = (usize::from(record.fraud), usize::from(!record.fraud));
+        let (own_outcome, other_outcome) = (usize::from(record.fraud), usize::from(!record.fraud));
         let group = groups.get(&Inputs::missing_from(&record.item));
         group.map_or(1.0, |group| {
-            (group[other] * all[own] / (group[own] * all[other])).min(1.0)
+            (group[other_outcome] * total_by_outcome[own_outcome] / (group[own_outcome] * total_by_outcome[other_outcome])).min(1.0)
         })
     };
     records.iter().map(weight).collect()

@@ -5,10 +5,10 @@
 //! - [`train`] fits a model for [`portcullis_detectors::risk`].
 //! - [`evaluate`] tests a model on a later period.
 //!
-//! The model is an ensemble of gradient-boosted trees. Its features are prices, masses, and the frequency and smoothed
-//! fraud odds of each value of a field or field pair. A training row's odds never depend on its own outcome. Rows are
-//! not oversampled, because that ruins calibration without improving ranking. Inputs are randomly dropped from some
-//! rows, so that the model tolerates missing data.
+//! The model is an ensemble of gradient-boosted trees. Its features are prices, masses, and two statistics for each
+//! value of a field or pair of fields: how often the value occurs, and its smoothed odds of fraud. The odds in a
+//! training row are computed without that row's own outcome. Rows are not oversampled, because that ruins calibration
+//! without improving ranking. Inputs are randomly dropped from some rows, so that the model tolerates missing data.
 
 mod dates;
 mod encode;

@@ -212,9 +212,11 @@ fn date_order_error(error: &DateOrderError, file: &str) -> RecordsError {
     }
 }
 
-/// Indices into [`COLUMNS`].
+/// Index of the date in [`COLUMNS`].
 const DATE_INDEX: usize = 1;
+/// Index of the HS code in [`COLUMNS`].
 const HS6_INDEX: usize = 12;
+/// Indices in [`COLUMNS`] of the tax rate, net mass, price and the two fraud labels.
 const NUMERIC_INDICES: [usize; 5] = [15, 18, 19, 20, 21];
 
 /// The values of one row.
@@ -247,8 +249,8 @@ impl Cells<'_> {
     /// Reads a six-digit HS code, restoring the leading zero that spreadsheets drop.
     fn hs6(&self) -> String {
         let code = self.code(HS6_INDEX);
-        let digits = code.bytes().all(|byte| byte.is_ascii_digit());
-        if digits && code.len() == 5 {
+        let is_numeric = code.bytes().all(|byte| byte.is_ascii_digit());
+        if is_numeric && code.len() == 5 {
             format!("0{code}")
         } else {
             code
@@ -294,7 +296,7 @@ impl Cells<'_> {
         }
     }
 
-    fn class(&self, index: usize, max: u8, expected: &'static str) -> Result<u8, RecordsError> {
+    fn integer_up_to(&self, index: usize, max: u8, expected: &'static str) -> Result<u8, RecordsError> {
         let value = self.number(index, expected)?;
         let found = (0..=max).find(|class| f64::from(*class) == value);
         found.ok_or_else(|| self.invalid_value(index, expected))
@@ -325,8 +327,8 @@ impl Cells<'_> {
                 net_mass_g: self.thousandths(18)?,
                 price: self.thousandths(19)?,
             },
-            fraud: self.class(20, 1, "0 (no fraud) or 1 (fraud)")? == 1,
-            critical: self.class(21, 2, "0, 1 or 2 (critical)")? == 2,
+            fraud: self.integer_up_to(20, 1, "0 (no fraud) or 1 (fraud)")? == 1,
+            critical: self.integer_up_to(21, 2, "0, 1 or 2 (critical)")? == 2,
         })
     }
 }
@@ -352,7 +354,8 @@ fn normalize_case(records: &mut [Record]) {
         let mut spellings: BTreeMap<String, BTreeMap<String, u32>> = BTreeMap::new();
         for record in &mut *records {
             let value = field(&mut record.item);
-            // Nearly all codes consist of uppercase letters and digits, and have only one spelling.
+            // Track only codes that occur with a lowercase letter. Nearly all codes consist of uppercase letters and
+            // digits, and so have only one spelling.
             if value.chars().any(char::is_lowercase) {
                 spellings.entry(value.to_uppercase()).or_default();
             }
@@ -366,7 +369,7 @@ fn normalize_case(records: &mut [Record]) {
                 *counts.entry(value.clone()).or_default() += 1;
             }
         }
-        let canonical = |counts: &BTreeMap<String, u32>| {
+        let most_frequent = |counts: &BTreeMap<String, u32>| {
             let max_count = counts.values().max()?;
             counts
                 .iter()
@@ -375,7 +378,7 @@ fn normalize_case(records: &mut [Record]) {
         };
         let canonical: BTreeMap<String, String> = spellings
             .iter()
-            .filter_map(|(folded, counts)| Some((folded.clone(), canonical(counts)?)))
+            .filter_map(|(folded, counts)| Some((folded.clone(), most_frequent(counts)?)))
             .collect();
         for record in &mut *records {
             let value = field(&mut record.item);
@@ -530,11 +533,11 @@ mod tests {
             .replace("0.0,0.08000000000000003", "1.234,10")]));
         let mass = error_message(&mass);
         assert!(mass.contains("\"1,234\" could be 1234 or 1.234"), "{mass}");
-        let both = csv(&[
+        let mixed_date_orders = csv(&[
             &ROW.replace("2020-01-01", "13/01/2020"),
             &ROW.replace("2020-01-01", "01/13/2020"),
         ]);
-        assert!(error_message(&both).contains("line 3, column \"Date\": \"01/13/2020\" is not in the format"));
+        assert!(error_message(&mixed_date_orders).contains("line 3, column \"Date\": \"01/13/2020\" is not in the format"));
         assert!(error_message(&csv(&[&ROW.replace(",BE,BE,", ",BE.,BE,")])).contains("a two-letter country code"));
     }
 }

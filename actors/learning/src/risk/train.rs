@@ -23,7 +23,8 @@ pub struct TrainOptions {
     pub learning_rate: f64,
     /// Maximum number of leaves per tree.
     pub leaves: usize,
-    /// Minimum sum of loss Hessians in a leaf. One unit is about five rows at even odds.
+    /// Minimum sum of the loss's second derivatives (Hessians) over the rows in a leaf. A sum of 1 corresponds to about
+    /// five rows at even odds.
     pub child_curvature: f64,
     /// L2 regularisation of leaf values.
     pub l2: f64,
@@ -31,9 +32,9 @@ pub struct TrainOptions {
     pub row_share: f64,
     /// Fraction of features sampled for each tree.
     pub feature_share: f64,
-    /// Weight of critical fraud rows. Calibration corrects the resulting bias.
+    /// Training weight of rows with critical fraud, relative to other rows. Calibration corrects the resulting bias.
     pub critical_weight: f64,
-    /// Fraction of rows, the most recent, held out to tune the tree count and calibration.
+    /// Fraction of rows held out to tune the tree count and calibration. The most recent rows are used.
     pub later_share: f64,
     /// Number of folds for out-of-fold target encoding.
     pub folds: u32,
@@ -193,8 +194,8 @@ pub fn train_weighted(
             why: "each declaration needs one, above 0 and at most 1",
         });
     }
-    let later = (records.len() as f64 * options.later_share.clamp(0.0, 1.0)) as usize;
-    let split_index = records.len() - later;
+    let validation_len = (records.len() as f64 * options.later_share.clamp(0.0, 1.0)) as usize;
+    let split_index = records.len() - validation_len;
     let early = WeightedSample::new(&records[..split_index], &probabilities[..split_index]);
     let later = WeightedSample::new(&records[split_index..], &probabilities[split_index..]);
     let settings = tune(&early, &later, options, progress)?;
@@ -245,8 +246,8 @@ impl<'a> WeightedSample<'a> {
     fn boosting_weights(&self, options: &TrainOptions, weighted: bool) -> Vec<f64> {
         let equal = vec![1.0; self.records.len()];
         let sample_weights = if weighted { &self.sample_weights } else { &equal };
-        let neutral = missing_inputs::neutral_weights(self.records, sample_weights);
-        let rows = self.records.iter().zip(sample_weights).zip(neutral);
+        let missing_input_weights = missing_inputs::neutral_weights(self.records, sample_weights);
+        let rows = self.records.iter().zip(sample_weights).zip(missing_input_weights);
         rows.map(|((record, sample_weight), weight)| {
             sample_weight * weight * if record.critical { options.critical_weight } else { 1.0 }
         })
@@ -271,7 +272,7 @@ fn outcomes(records: &[Record]) -> Vec<bool> {
 #[derive(Debug, Clone, Copy)]
 struct TunedSettings {
     tuning: Tuning,
-    /// Whether the trees are trained with the sample weights. The prior always uses them.
+    /// Whether the trees are trained with the sample weights. The model's prior odds are always computed with them.
     weighted: bool,
 }
 
@@ -293,7 +294,7 @@ fn tune(
     let zero_margins = vec![0.0; early.len().max(later.len())];
     let (early_outcomes, later_outcomes) = (outcomes(early), outcomes(later));
     let compare_weighting = !(early_sample.is_uniform() && later_sample.is_uniform());
-    let candidate = |weighted: bool, progress: &dyn Fn(u64)| {
+    let tune_candidate = |weighted: bool, progress: &dyn Fn(u64)| {
         let training = LabelledRows {
             matrix: &matrix,
             outcomes: &early_outcomes,
@@ -317,26 +318,27 @@ fn tune(
             compare_weighting.then(|| raw_scores(training, tuning.trees, options, &validation_matrix, later.len()));
         (TunedSettings { tuning, weighted }, scores.unwrap_or_default())
     };
-    let (weighted, weighted_scores) = candidate(true, &|done| progress(done, total_steps));
+    let (weighted_settings, weighted_scores) = tune_candidate(true, &|done| progress(done, total_steps));
     if !compare_weighting {
-        return Ok(weighted);
+        return Ok(weighted_settings);
     }
-    let (mut settings, scores) = candidate(false, &|_| {});
+    let (mut settings, scores) = tune_candidate(false, &|_| {});
     let weighting_helps = |with: &[f64], without: &[f64]| {
         is_weighted_model_better(with, without, &later_outcomes, &later_sample.sample_weights)
     };
-    let odds = log_odds(&scores, settings.tuning.calibration);
-    if weighting_helps(&log_odds(&weighted_scores, weighted.tuning.calibration), &odds) {
-        return Ok(weighted);
+    let unweighted_tree_odds = log_odds(&scores, settings.tuning.calibration);
+    if weighting_helps(&log_odds(&weighted_scores, weighted_settings.tuning.calibration), &unweighted_tree_odds) {
+        return Ok(weighted_settings);
     }
-    let unweighted = Calibration::fit(
+    // The trees do not benefit from the sample weights. Check whether the calibration does.
+    let unweighted_calibration = Calibration::fit(
         &scores,
         &zero_margins[..later.len()],
         &later_outcomes,
         &vec![1.0; later.len()],
     );
-    if !weighting_helps(&odds, &log_odds(&scores, unweighted)) {
-        settings.tuning.calibration = unweighted;
+    if !weighting_helps(&unweighted_tree_odds, &log_odds(&scores, unweighted_calibration)) {
+        settings.tuning.calibration = unweighted_calibration;
     }
     Ok(settings)
 }

@@ -1,12 +1,13 @@
 //! Decides whether to train with inverse-probability weights, using importance-weighted validation (Sugiyama, Krauledat
 //! and Müller, JMLR 8 (2007) 985).
 //!
-//! If selection depends only on the model's features, weighting removes no bias and lets a few randomly sampled rows
-//! dominate. If it also depends on other information, such as a scan or a tip-off, an unweighted model learns the
-//! selection bias. Both models are therefore trained, then compared on a validation set that is weighted to represent
-//! all traffic.
+//! If the choice of what to examine depends only on the model's features, weighting removes no bias, and it lets a few
+//! randomly sampled rows with large weights dominate. If the choice also depends on other information, such as a scan
+//! or a tip-off, an unweighted model learns the selection bias. A weighted and an unweighted model are therefore both
+//! trained, then compared on a validation set that is weighted to represent all traffic.
 
-/// Improvement that the weighted model must achieve. The unweighted model has lower variance, so it wins close calls.
+/// The weighted model must lower the loss by more than this many standard errors. In a close call the unweighted model
+/// is preferred, because it has lower variance.
 const MARGIN_STANDARD_ERRORS: f64 = 1.0;
 
 /// Returns whether the `weighted` model has a significantly lower log loss than the `unweighted` model. Both slices
@@ -46,8 +47,8 @@ mod tests {
 
     #[test]
     fn weighted_training_corrects_selection_bias() {
-        // All goods from EC are scanned, so all their fraud is found. Of the other goods, 5 % are examined. DE has
-        // twice the fraud rate.
+        // All goods from Ecuador (EC) are scanned, so all their fraud is found. Of the other goods, 5 % are examined.
+        // Goods from Germany (DE) have twice the fraud rate.
         let mut rng = SeededRng::new(1, 0);
         let (mut records, mut probabilities) = (Vec::new(), Vec::new());
         for row in 0..40_000 {

@@ -8,11 +8,15 @@ use portcullis_detectors::table::{CellLocation, Table, TableError};
 
 const COLUMNS: [&str; 4] = ["ready_s", "due_s", "needs", "priority"];
 const DAY_MS: f64 = 86_400_000.0;
-/// Multipliers of the mean arrival rate in busy and quiet periods, and the mean length of a period.
-const BURST_RATE_FACTORS: (f64, f64) = (1.6, 0.4);
-const BURST_MINUTES: f64 = 45.0;
-/// Share of containers with a deadline, and the range of times from arrival to deadline.
+/// The arrival rate in busy periods, as a multiple of the mean rate.
+const BUSY_RATE_FACTOR: f64 = 1.6;
+/// The arrival rate in quiet periods, as a multiple of the mean rate.
+const QUIET_RATE_FACTOR: f64 = 0.4;
+/// Mean length of a busy or quiet period.
+const MEAN_PERIOD_MINUTES: f64 = 45.0;
+/// Share of containers with a deadline.
 const URGENT_SHARE: f64 = 0.25;
+/// Shortest and longest time from arrival to deadline.
 const DEADLINE_RANGE_MINUTES: (f64, f64) = (10.0, 30.0);
 /// Standard deviation of the natural logarithm of pass duration.
 const PASS_DURATION_SIGMA: f64 = 0.25;
@@ -22,7 +26,7 @@ const ARRIVALS_MAX: usize = 5_000_000;
 /// A container arriving for a scan.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Arrival {
-    /// Earliest call-up time, in milliseconds since the start.
+    /// Earliest time at which the container can be called to a lane, in milliseconds since the start.
     pub ready_ms: u64,
     /// Deadline for completing the scan, in milliseconds since the start.
     pub due_ms: Option<u64>,
@@ -82,15 +86,15 @@ impl Traffic {
         let mut arrivals = Vec::new();
         loop {
             let factor = if busy {
-                BURST_RATE_FACTORS.0
+                BUSY_RATE_FACTOR
             } else {
-                BURST_RATE_FACTORS.1
+                QUIET_RATE_FACTOR
             };
             let next = now + exponential(&mut rng, 60_000.0 / (self.per_minute * factor));
             if next > next_rate_change {
                 // Exponential gaps are memoryless, so resample from the time of the rate change.
                 now = next_rate_change;
-                next_rate_change += exponential(&mut rng, BURST_MINUTES * 60_000.0);
+                next_rate_change += exponential(&mut rng, MEAN_PERIOD_MINUTES * 60_000.0);
                 busy = !busy;
                 continue;
             }
@@ -160,7 +164,7 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
             place: row.cell_location(column),
             why: reason.to_owned(),
         };
-        let seconds = |column: usize| -> Result<Option<u64>, ArrivalsError> {
+        let read_seconds_as_ms = |column: usize| -> Result<Option<u64>, ArrivalsError> {
             if row.text(column).trim().is_empty() {
                 return Ok(None);
             }
@@ -176,8 +180,8 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
             text => text.parse().ok(),
         };
         arrivals.push(Arrival {
-            ready_ms: seconds(ready)?.ok_or_else(|| invalid_cell(ready, "is required"))?,
-            due_ms: seconds(due)?,
+            ready_ms: read_seconds_as_ms(ready)?.ok_or_else(|| invalid_cell(ready, "is required"))?,
+            due_ms: read_seconds_as_ms(due)?,
             needs: modalities
                 .map_err(|error| invalid_cell(needs, &format!("is not a list of detectors: {}", error.why)))?,
             priority: parsed_priority.ok_or_else(|| invalid_cell(priority, "is not a priority from 0 to 255"))?,
@@ -188,10 +192,10 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
         return Err(ArrivalsError::Count("no"));
     }
     arrivals.sort_by_key(|arrival| arrival.ready_ms);
-    let first = arrivals.first().map_or(0, |arrival| arrival.ready_ms);
+    let first_ready_ms = arrivals.first().map_or(0, |arrival| arrival.ready_ms);
     for arrival in &mut arrivals {
-        arrival.ready_ms -= first;
-        arrival.due_ms = arrival.due_ms.map(|due| due.saturating_sub(first));
+        arrival.ready_ms -= first_ready_ms;
+        arrival.due_ms = arrival.due_ms.map(|due| due.saturating_sub(first_ready_ms));
     }
     Ok(arrivals)
 }

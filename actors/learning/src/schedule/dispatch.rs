@@ -9,7 +9,7 @@ use super::port::Simulation;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DispatchStrategy {
     /// The cluster's planner. Assigns containers in deadline order to the lane with the earliest expected completion,
-    /// and commits as late as possible.
+    /// and makes each assignment final as late as possible.
     Planner,
     /// A lane with a free slot takes the earliest compatible arrival.
     FirstCome,
@@ -33,8 +33,8 @@ impl DispatchStrategy {
         }
     }
 
-    /// Assigns as many waiting containers as possible. With per-lane queues, each free lane then calls up the head of
-    /// its queue.
+    /// Assigns as many waiting containers as possible. If the strategy has a queue for each lane, each free lane then
+    /// calls up (summons) the first container in its queue.
     pub(super) fn dispatch(self, simulation: &mut Simulation<'_>) {
         match self {
             Self::Planner => dispatch_with_planner(simulation),
@@ -74,11 +74,12 @@ fn dispatch_with_planner(simulation: &mut Simulation<'_>) {
         .collect();
     let lanes: Vec<CandidateLane> = simulation
         .working_lanes()
-        .map(|(lane, model, free_ms, slot_free)| CandidateLane {
+        .map(|(lane, model, free_at_ms, slot_free)| CandidateLane {
             lane: LaneId(lane as u32),
             epoch: Epoch(1),
+            // The modalities that the lane supports.
             can: model.can.clone(),
-            free_at: Timestamp(free_ms),
+            free_at: Timestamp(free_at_ms),
             pass_s: (model.pass_ms / 1_000) as u32,
             slot_free,
         })
@@ -86,24 +87,24 @@ fn dispatch_with_planner(simulation: &mut Simulation<'_>) {
     if waiting.is_empty() || !lanes.iter().any(|lane| lane.slot_free) {
         return;
     }
-    for step in plan(
+    for assignment in plan(
         Timestamp(simulation.now_ms()),
         &waiting,
         &lanes,
         &PlannerConfig::default(),
     ) {
-        simulation.call_up(step.lane.0 as usize, step.inspection.0 as usize);
+        simulation.call_up(assignment.lane.0 as usize, assignment.inspection.0 as usize);
     }
 }
 
 fn dispatch_first_come(simulation: &mut Simulation<'_>) {
-    let mut free: Vec<(u64, usize)> = simulation
+    let mut free_lanes: Vec<(u64, usize)> = simulation
         .working_lanes()
         .filter(|(_, _, _, slot_free)| *slot_free)
-        .map(|(lane, _, free_ms, _)| (free_ms, lane))
+        .map(|(lane, _, free_at_ms, _)| (free_at_ms, lane))
         .collect();
-    free.sort_unstable();
-    for (_, lane) in free {
+    free_lanes.sort_unstable();
+    for (_, lane) in free_lanes {
         let first = simulation
             .waiting()
             .map(|(container, _)| container)

@@ -1,8 +1,8 @@
 //! Simulates lane queues to compare waiting times under the cluster's planner and baseline dispatch strategies.
 //!
 //! Recorded or generated arrivals are dispatched to lanes that support different modalities and fail at random. Every
-//! strategy gets the same arrivals, pass durations and failures. As in production, a lane calls up the next container
-//! during the current scan.
+//! strategy gets the same arrivals, pass durations and failures. As in production, the next container is called to a
+//! lane while the current one is being scanned.
 
 mod arrivals;
 mod dispatch;
@@ -24,7 +24,8 @@ pub struct DispatchReport {
     pub late: Option<f64>,
     /// Minutes per day that lanes were idle while a compatible container was waiting, summed over all lanes.
     pub idle_minutes_a_day: f64,
-    /// Mean number of repeat call-ups per container, to the same lane or another.
+    /// Mean number of times that a container was called to a lane again, because the lane it was first called to
+    /// failed. The new lane may be the same one.
     pub moves: f64,
 }
 

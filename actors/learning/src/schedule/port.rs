@@ -8,7 +8,7 @@ use super::dispatch::DispatchStrategy;
 use super::{DispatchReport, WaitStats};
 use crate::noise::SeededRng;
 
-/// Time from call-up until the truck reaches the lane.
+/// Time from a call-up (the instruction to drive to a lane) until the truck reaches that lane.
 const DRIVE_MS: u64 = 30_000;
 const MEAN_TIME_TO_FAILURE_MS: f64 = 8.0 * 3_600_000.0;
 const MEAN_TIME_TO_REPAIR_MS: f64 = 20.0 * 60_000.0;
@@ -68,8 +68,10 @@ impl RunStats {
             self.waits_ms.get(index).map_or(0.0, |wait| *wait as f64 / MINUTE_MS)
         };
         let sum: u64 = self.waits_ms.iter().sum();
+        let strategy_name = strategy.as_str();
+        let extra_call_ups_per_container = (self.call_ups as f64 / count.max(1) as f64 - 1.0).max(0.0);
         DispatchReport {
-            sending: strategy.as_str(),
+            sending: strategy_name,
             wait_minutes: WaitStats {
                 mean: sum as f64 / count.max(1) as f64 / MINUTE_MS,
                 p95: quantile(0.95),
@@ -77,7 +79,7 @@ impl RunStats {
             },
             late: (self.with_deadline > 0).then(|| self.late as f64 / self.with_deadline as f64),
             idle_minutes_a_day: self.idle_ms / MINUTE_MS / (self.elapsed_ms / DAY_MS).max(f64::MIN_POSITIVE),
-            moves: (self.call_ups as f64 / count.max(1) as f64 - 1.0).max(0.0),
+            moves: extra_call_ups_per_container,
         }
     }
 }
@@ -144,7 +146,7 @@ pub(super) fn run(strategy: DispatchStrategy, arrivals: &[Arrival], models: &[La
 impl<'a> Simulation<'a> {
     fn advance_to(&mut self, to: u64) {
         let elapsed = (to - self.now) as f64;
-        let idle = |lane: usize| {
+        let is_idle_despite_work = |lane: usize| {
             let Lane {
                 down,
                 called_up,
@@ -155,12 +157,12 @@ impl<'a> Simulation<'a> {
             let queued = || self.lanes.iter().flat_map(|lane| &lane.queue).any(is_compatible);
             !down && called_up.is_none() && current.is_none() && (self.waiting.iter().any(is_compatible) || queued())
         };
-        let idle = if elapsed > 0.0 {
-            (0..self.lanes.len()).filter(|lane| idle(*lane)).count()
+        let idle_lanes = if elapsed > 0.0 {
+            (0..self.lanes.len()).filter(|lane| is_idle_despite_work(*lane)).count()
         } else {
             0
         };
-        self.stats.idle_ms += elapsed * idle as f64;
+        self.stats.idle_ms += elapsed * idle_lanes as f64;
         self.stats.elapsed_ms += elapsed;
         self.now = to;
     }
@@ -264,22 +266,23 @@ impl<'a> Simulation<'a> {
     }
 
     pub(super) fn can_scan(&self, lane: usize, container: usize) -> bool {
-        let supported = &self.models[lane].can;
+        let supported_modalities = &self.models[lane].can;
         self.arrivals[container]
             .needs
             .iter()
-            .all(|need| supported.contains(need))
+            .all(|need| supported_modalities.contains(need))
     }
 
-    /// Yields each working lane's index, model and expected free time, and whether its call-up slot is empty.
+    /// Yields `(index, model, time at which the lane is expected to be free, whether it can call up a container)` for
+    /// each working lane.
     pub(super) fn working_lanes(&self) -> impl Iterator<Item = (usize, &'a LaneModel, u64, bool)> + '_ {
-        let up = self
+        let working = self
             .lanes
             .iter()
             .zip(self.models)
             .enumerate()
             .filter(|(_, (lane, _))| !lane.down);
-        up.map(|(number, (lane, model))| {
+        working.map(|(number, (lane, model))| {
             let pass_ends_at = lane
                 .current
                 .map_or(self.now, |(_, since)| (since + model.pass_ms).max(self.now));
@@ -289,8 +292,8 @@ impl<'a> Simulation<'a> {
     }
 
     pub(super) fn compatible_lanes(&self, container: usize) -> Vec<usize> {
-        let up = self.working_lanes().map(|(lane, ..)| lane);
-        up.filter(|lane| self.can_scan(*lane, container)).collect()
+        let working = self.working_lanes().map(|(lane, ..)| lane);
+        working.filter(|lane| self.can_scan(*lane, container)).collect()
     }
 
     pub(super) fn sample_two(&mut self, lanes: &[usize]) -> Vec<usize> {

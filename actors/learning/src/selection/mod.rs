@@ -1,4 +1,5 @@
-//! Replays declarations with known outcomes through the ledger's scan budget, revealing only the outcomes of those it selects.
+//! Backtests how containers are selected for scanning under a limited scan budget. Replays declarations with known
+//! outcomes through the production selection logic, which learns the outcome only of the declarations that it selects.
 //!
 //! | file | purpose |
 //! |---|---|
@@ -25,19 +26,20 @@ use crate::risk::{Record, TrainError};
 /// Replay settings. Day counts include only days that have declarations.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settings {
-    /// The scan budgets, in parts per million.
+    /// The scan budgets to compare, each in scans per million declarations.
     pub budgets_ppm: Vec<u32>,
     /// Length of the initial training period. All its outcomes are known, and it is not evaluated.
     pub initial_days: usize,
     /// Retraining interval in days.
     pub retrain_days: usize,
-    /// Retraining weights each outcome by the inverse of its selection probability.
+    /// Whether each outcome is weighted by the inverse of its selection probability during retraining.
     pub weighted: bool,
     /// Scale factor for the evidence from a trader's history, in permille.
     pub history_permille: u32,
-    /// The fraud pattern injected halfway through the second scenario.
+    /// The declarations are replayed both as recorded and with this synthetic fraud pattern, which starts halfway
+    /// through the evaluation period.
     pub pattern: Pattern,
-    /// Number of extra replays used to measure confidence interval coverage.
+    /// Number of extra replays used to measure how often the confidence intervals contain the true fraud rate.
     pub repeats: u32,
     /// Seeds random sampling, training and pattern injection.
     pub seed: u64,
@@ -67,7 +69,8 @@ pub enum SelectionError {
 
 /// Compares selection strategies on `records`, which may be in any order. The same input gives the same report.
 ///
-/// As in a cluster, models use only manifest fields. The importer affects the score through its history.
+/// As in production, models use only manifest fields. The importer affects the score only through the results of its
+/// past examinations.
 ///
 /// # Errors
 /// Fails if a setting is out of range or either period is too small.
@@ -79,17 +82,17 @@ pub fn evaluate(
     settings.check()?;
     let mut records = records.to_vec();
     records.sort_by(|a, b| a.date.cmp(&b.date));
-    let lengths: Vec<usize> = split_by_day(&records).map(<[Record]>::len).collect();
-    if lengths.len() < settings.initial_days.saturating_add(2) {
+    let records_per_day: Vec<usize> = split_by_day(&records).map(<[Record]>::len).collect();
+    if records_per_day.len() < settings.initial_days.saturating_add(2) {
         return Err(SelectionError::TooShort {
-            days: lengths.len(),
+            days: records_per_day.len(),
             initial: settings.initial_days,
         });
     }
-    let (initial, later) = records.split_at(lengths[..settings.initial_days].iter().sum());
+    let (initial, evaluation_records) = records.split_at(records_per_day[..settings.initial_days].iter().sum());
     let initial_state = InitialState::new(initial, settings)?;
-    let injection = settings.pattern.inject(initial, later, settings.seed);
-    let recorded = ScoredTraffic::new(later, &initial_state);
+    let injection = settings.pattern.inject(initial, evaluation_records, settings.seed);
+    let recorded = ScoredTraffic::new(evaluation_records, &initial_state);
     let injected_traffic = ScoredTraffic::new(&injection.records, &initial_state);
 
     let policy = |budget_ppm| SelectionPolicy {
@@ -120,16 +123,16 @@ pub fn evaluate(
         let (with_pattern, repeats) = rest.split_at(3);
         BudgetReport {
             budget,
-            recorded: Scenario::new(later, &[], as_recorded),
+            recorded: Scenario::new(evaluation_records, &[], as_recorded),
             new_pattern: Scenario::new(&injection.records, &injection.injected, with_pattern),
-            budget_use: BudgetUse::new(later, &as_recorded[2], budget),
-            coverage: Coverage::new(later, repeats),
+            budget_use: BudgetUse::new(evaluation_records, &as_recorded[2], budget),
+            coverage: Coverage::new(evaluation_records, repeats),
         }
     });
     Ok(SelectionReport {
         seed: settings.seed,
         initial: Period::from_records(initial),
-        evaluated: Period::from_records(later),
+        evaluated: Period::from_records(evaluation_records),
         injected_pattern: injection.description.clone(),
         injected: injection.injected.len(),
         budgets: budgets.collect(),

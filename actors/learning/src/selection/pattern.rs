@@ -1,13 +1,15 @@
-//! Injects a new fraud pattern into the second half of the evaluation period. Its goods are chosen from the initial period.
+//! Injects a new fraud pattern into the second half of the evaluation period. The goods that the pattern uses are
+//! chosen from the declarations of the initial training period.
 
 use std::collections::BTreeMap;
 
 use crate::noise::SeededRng;
 use crate::risk::Record;
 
-/// Selects the declarations to modify.
+/// The random number stream that selects the declarations to modify.
 const INJECTION_RNG_STREAM: u64 = 2;
-/// Share of declarations made by the fraud ring, and the minimum share for an HS chapter to count as common.
+/// Sets the size of both patterns. The fraud ring makes this share of the declarations. An HS chapter counts as common
+/// if it has at least this share of the declarations.
 const PATTERN_SHARE: f64 = 0.02;
 /// Number of front companies in the fraud ring.
 const RING_IMPORTERS: usize = 5;
@@ -31,9 +33,9 @@ pub(super) struct Injection {
 }
 
 impl Pattern {
-    pub(super) fn inject(self, initial: &[Record], later: &[Record], seed: u64) -> Injection {
-        let (mut records, mut injected) = (later.to_vec(), Vec::new());
-        let second_half = records.iter_mut().enumerate().skip(later.len() / 2);
+    pub(super) fn inject(self, initial: &[Record], evaluation_records: &[Record], seed: u64) -> Injection {
+        let (mut records, mut injected) = (evaluation_records.to_vec(), Vec::new());
+        let second_half = records.iter_mut().enumerate().skip(evaluation_records.len() / 2);
         let summary = match self {
             Self::Ring => {
                 let mut rng = SeededRng::new(seed, INJECTION_RNG_STREAM);
@@ -52,21 +54,21 @@ impl Pattern {
                 )
             }
             Self::Chapter => {
-                let cover_goods = lowest_fraud_chapter(initial);
+                let target_chapter = lowest_fraud_chapter(initial);
                 injected.extend(
                     second_half
-                        .filter(|(_, row)| chapter(row) == cover_goods)
+                        .filter(|(_, row)| chapter(row) == target_chapter)
                         .map(|(index, _)| index),
                 );
-                format!("all goods of HS chapter {cover_goods}")
+                format!("all goods of HS chapter {target_chapter}")
             }
         };
         injected.iter().for_each(|index| records[*index].fraud = true);
-        let from = later.get(later.len() / 2).map_or("", |record| &record.date);
+        let start_date = evaluation_records.get(evaluation_records.len() / 2).map_or("", |record| &record.date);
         Injection {
             records,
             injected,
-            description: format!("{summary}, from {from} on"),
+            description: format!("{summary}, from {start_date} on"),
         }
     }
 }

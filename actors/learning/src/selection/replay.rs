@@ -10,7 +10,7 @@ use super::{Settings, split_by_day};
 use crate::noise::SeededRng;
 use crate::risk::{Record, TrainError, TrainOptions, train_weighted};
 
-/// Simulates the ledger's verifiable random function (VRF).
+/// The random number stream for selection draws. In production, they come from a verifiable random function (VRF).
 const DRAW_RNG_STREAM: u64 = 1;
 
 /// How declarations are selected.
@@ -20,7 +20,8 @@ pub(super) enum Strategy {
     Random,
     /// Spends the whole budget on the declarations that the initial model ranks highest.
     Fixed,
-    /// Uses the policy's random share, trader history and periodic retraining.
+    /// Selects the policy's share at random and the rest by risk. Takes each trader's history into account, and
+    /// retrains the model periodically.
     Adaptive,
     /// Like `Adaptive`, but keeps the initial model. Fast enough to repeat with many seeds.
     NoRetraining,
@@ -143,11 +144,12 @@ pub(super) struct Replay {
     /// In time order.
     pub(super) picks: Vec<Pick>,
     pub(super) retrained: u32,
-    /// Number of retraining attempts that had too few outcomes of either class and kept the previous model.
+    /// Number of retraining attempts that failed because too few fraudulent or too few compliant outcomes were known.
+    /// The previous model then stays in use.
     pub(super) retrain_failures: u32,
 }
 
-/// Applies the ledger's selection logic to each declaration, assuming no mandatory controls.
+/// Applies the production selection logic to each declaration, assuming that no scan or examination is mandatory.
 pub(super) fn replay(
     initial: &InitialState<'_>,
     traffic: &ScoredTraffic<'_>,
@@ -157,15 +159,15 @@ pub(super) fn replay(
 ) -> Replay {
     let policy = strategy.policy(policy);
     let mut rng = SeededRng::new(seed, DRAW_RNG_STREAM);
-    let mut uniform = || (rng.unit() * f64::from(CERTAIN_PPM)) as u32;
-    let share = |ppm: u32| f64::from(ppm) / f64::from(CERTAIN_PPM);
+    let mut draw_ppm = || (rng.unit() * f64::from(CERTAIN_PPM)) as u32;
+    let ppm_to_fraction = |ppm: u32| f64::from(ppm) / f64::from(CERTAIN_PPM);
     let (mut outcomes, mut budget, mut result) = (initial.outcomes.clone(), Budget::default(), Replay::default());
-    let mut model = None;
+    let mut retrained_model = None;
     let mut index = 0;
     for (day_index, day) in split_by_day(traffic.records).enumerate() {
         if strategy == Strategy::Adaptive && day_index > 0 && day_index % initial.settings.retrain_days == 0 {
             match outcomes.train(initial.settings) {
-                Ok(new) => (model, result.retrained) = (Some(new), result.retrained + 1),
+                Ok(new) => (retrained_model, result.retrained) = (Some(new), result.retrained + 1),
                 Err(_) => result.retrain_failures += 1,
             }
         }
@@ -176,21 +178,21 @@ pub(super) fn replay(
                 .get(&record.item.importer)
                 .copied()
                 .unwrap_or_default();
-            let model_risk = model
+            let model_risk = retrained_model
                 .as_ref()
                 .map_or(traffic.risks[index], |model| risk_score(model, record));
             let risk = model_risk.saturating_add(policy.history_weight(history));
             let risk_selection_ppm = budget.probability_ppm(&policy, risk);
-            let (sample_draw, risk_draw) = (uniform(), uniform());
-            let basis = match draw::sampled_channel(&policy, sample_draw) {
+            let (sample_draw, risk_draw) = (draw_ppm(), draw_ppm());
+            let budget_category = match draw::sampled_channel(&policy, sample_draw) {
                 Some(_) => Some(BudgetCategory::Random),
                 None => (risk_draw < risk_selection_ppm).then_some(BudgetCategory::Risk),
             };
-            budget.record_container(&policy, risk, basis);
-            result.picks.extend(basis.map(|basis| Pick {
+            budget.record_container(&policy, risk, budget_category);
+            result.picks.extend(budget_category.map(|budget_category| Pick {
                 index,
-                random: basis == BudgetCategory::Random,
-                probability: 1.0 - (1.0 - share(policy.random_ppm())) * (1.0 - share(risk_selection_ppm)),
+                random: budget_category == BudgetCategory::Random,
+                probability: 1.0 - (1.0 - ppm_to_fraction(policy.random_ppm())) * (1.0 - ppm_to_fraction(risk_selection_ppm)),
             }));
             index += 1;
         }
@@ -255,14 +257,14 @@ mod tests {
         };
         let baseline = run(later);
         assert_eq!((baseline.retrained, baseline.retrain_failures), (2, 0));
-        let flipped = |selected: bool| {
+        let run_with_flipped_outcomes = |selected: bool| {
             let mut later = later.to_vec();
             for (index, record) in later.iter_mut().enumerate() {
                 record.fraud ^= baseline.picks.iter().any(|pick| pick.index == index) == selected;
             }
             run(&later)
         };
-        assert_eq!(flipped(false), baseline);
-        assert_ne!(flipped(true), baseline);
+        assert_eq!(run_with_flipped_outcomes(false), baseline);
+        assert_ne!(run_with_flipped_outcomes(true), baseline);
     }
 }

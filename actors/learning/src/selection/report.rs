@@ -7,7 +7,8 @@ use super::split_by_day;
 use crate::estimate::{Estimate, Proportion};
 use crate::risk::Record;
 
-/// Budget use is reported per calendar day and per window of this many declarations, the daily volume of a larger port.
+/// Budget use is reported per calendar day, and also per window of each of these numbers of declarations. A window
+/// stands for one day at a larger port.
 const WINDOW_SIZES: [usize; 2] = [1_000, 5_000];
 
 /// The result of [`evaluate`](super::evaluate).
@@ -19,7 +20,7 @@ pub struct SelectionReport {
     pub initial: Period,
     /// The period that is replayed.
     pub evaluated: Period,
-    /// The synthetic pattern of the second scenario.
+    /// A description of the synthetic fraud pattern that is injected for [`BudgetReport::new_pattern`].
     pub injected_pattern: String,
     /// Number of declarations in the injected pattern.
     pub injected: usize,
@@ -74,7 +75,7 @@ pub struct Scenario {
     pub random: StrategyResult,
     /// Selection by the initial model's risk score alone.
     pub fixed: StrategyResult,
-    /// Selection with a random share, retraining and trader history.
+    /// Selection partly at random and partly by risk, with retraining and trader history.
     pub adaptive: StrategyResult,
     /// The true fraud rate.
     pub fraud_rate: f64,
@@ -140,7 +141,7 @@ impl StrategyResult {
                 .count()
         };
         let finds = count(|record| record.fraud);
-        let late = &injected[injected.len() / 2..];
+        let second_half = &injected[injected.len() / 2..];
         Self {
             scanned: picks.len(),
             scanned_share: picks.len() as f64 / records.len() as f64,
@@ -149,7 +150,7 @@ impl StrategyResult {
             hit_rate: Estimate::from_counts(finds as u64, picks.len() as u64),
             pattern_finds: (!injected.is_empty()).then(|| count_picked(injected)),
             late_pattern_recall: (!injected.is_empty())
-                .then(|| Estimate::from_counts(count_picked(late) as u64, late.len() as u64)),
+                .then(|| Estimate::from_counts(count_picked(second_half) as u64, second_half.len() as u64)),
             retrained: replay.retrained,
             not_retrained: replay.retrain_failures,
         }
@@ -207,10 +208,10 @@ impl BudgetUse {
         let days: Vec<DailyScans> = by_day.collect();
         let shares = days.iter().map(|day| day.scanned as f64 / day.declarations as f64);
         let mut spreads = vec![ScanShareVariation::new(None, &Vec::from_iter(shares), budget)];
-        for volume in WINDOW_SIZES.into_iter().filter(|volume| *volume <= records.len()) {
+        for window_size in WINDOW_SIZES.into_iter().filter(|window_size| *window_size <= records.len()) {
             let shares =
-                (0..records.len() / volume).map(|index| scanned(index * volume, volume) as f64 / volume as f64);
-            spreads.push(ScanShareVariation::new(Some(volume), &Vec::from_iter(shares), budget));
+                (0..records.len() / window_size).map(|index| scanned(index * window_size, window_size) as f64 / window_size as f64);
+            spreads.push(ScanShareVariation::new(Some(window_size), &Vec::from_iter(shares), budget));
         }
         Self { spreads, days }
     }
@@ -230,8 +231,8 @@ impl ScanShareVariation {
     }
 }
 
-/// Confidence interval coverage over replays with different seeds. These replays use a random share and trader history,
-/// but no retraining.
+/// How often the confidence intervals contain the true fraud rate, over replays with different seeds. These replays
+/// select like the adaptive strategy, but without retraining.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Coverage {
     /// The number of replays.

@@ -10,21 +10,26 @@ use super::SiteError;
 use crate::noise::SeededRng;
 use crate::projection::{self, Canvas, Imprint, Shape};
 
-/// Number of scan copies to project objects into: `(target total, minimum per scan, maximum per scan)`.
-const SCAN_COPIES: (usize, usize, usize) = (900, 2, 24);
+/// Synthetic objects are inserted ("projected") into copies of each scan. This is the target number of copies over all
+/// scans.
+const TOTAL_COPIES_TARGET: usize = 900;
+const COPIES_PER_SCAN_MIN: usize = 2;
+const COPIES_PER_SCAN_MAX: usize = 24;
 /// Metres of cargo space per projected object.
 const SPACING_M: f64 = 3.0;
-/// `(interval, maximum factor)`: every `interval` copies, the cargo is artificially thickened. The thickened image also
-/// supplies negatives.
-const THICKENING: (usize, f64) = (6, 1.35);
+/// Once per this many copies, the cargo in the scan is artificially thickened. Before objects are added to it, the
+/// thickened image also supplies negative examples.
+const THICKENING_INTERVAL: usize = 6;
+const THICKENING_FACTOR_MAX: f64 = 1.35;
 /// Share of objects placed inside the cargo. The rest are placed anywhere.
 const IN_CARGO_SHARE: f64 = 0.85;
-/// A candidate region is a positive if the object covers at least `COVERAGE_MIN` of its area and adds at least
-/// `CONTRAST_MIN` to its mean apparent thickness, in g/cm².
+/// For a candidate region to be a positive example, the object must cover at least this fraction of its area.
 const COVERAGE_MIN: f32 = 0.45;
+/// For a candidate region to be a positive example, the object must also add at least this much to the region's mean
+/// apparent thickness, in g/cm².
 const CONTRAST_MIN: f32 = 2.5;
 const CANDIDATES_PER_OBJECT_MAX: usize = 12;
-/// Distinct from the streams for test objects, which use their shape number.
+/// The random number stream for training objects. Test objects use their shape number as the stream, so the two differ.
 const TRAINING_RNG_STREAM: u64 = 1_000;
 
 /// Training examples extracted from one scan.
@@ -32,7 +37,7 @@ const TRAINING_RNG_STREAM: u64 = 1_000;
 pub struct Examples {
     pub(super) shipment: u64,
     pub(super) conditions: ImageFeatures,
-    /// The declared HS heading and cargo signature, for a compliant scan.
+    /// The declared HS heading and a summary of the load's appearance. Set only for a compliant scan.
     pub(super) goods: Option<(u16, LoadSignature)>,
     /// The reefer unit, floor and end walls of a compliant container.
     pub(super) structures: Vec<StructurePicture>,
@@ -67,17 +72,17 @@ impl Examples {
         let canvas = Canvas::from_scan(strips, &interpreter, manifest).ok_or(SiteError::NoContainer)?;
         examples.negatives.extend(interpreter.candidates(manifest, &|_| true));
         let mut rng = SeededRng::new(seed, TRAINING_RNG_STREAM);
-        let mut base = strips.to_vec();
-        for copy in 0..(SCAN_COPIES.0 / scans.max(1)).clamp(SCAN_COPIES.1, SCAN_COPIES.2) {
-            if copy % THICKENING.0 == THICKENING.0 - 1 {
-                base = canvas.thickened(1.0 + rng.unit() * (THICKENING.1 - 1.0), &mut rng);
+        let mut base_strips = strips.to_vec();
+        for copy in 0..(TOTAL_COPIES_TARGET / scans.max(1)).clamp(COPIES_PER_SCAN_MIN, COPIES_PER_SCAN_MAX) {
+            if copy % THICKENING_INTERVAL == THICKENING_INTERVAL - 1 {
+                base_strips = canvas.thickened(1.0 + rng.unit() * (THICKENING_FACTOR_MAX - 1.0), &mut rng);
                 examples
                     .negatives
-                    .extend(projection::interpret_strips(&base).candidates(manifest, &|_| true));
+                    .extend(projection::interpret_strips(&base_strips).candidates(manifest, &|_| true));
             }
             examples
                 .objects
-                .extend(project_objects(&canvas, base.clone(), manifest, &mut rng));
+                .extend(project_objects(&canvas, base_strips.clone(), manifest, &mut rng));
         }
         Ok(examples)
     }
@@ -196,10 +201,10 @@ fn matching_candidates(imprint: &Imprint, candidates: &[Candidate]) -> Vec<Candi
         let overlap = count / (size + imprint.pixels.len() as f32 - count);
         (count >= COVERAGE_MIN * size && contrast >= CONTRAST_MIN * size).then_some(overlap)
     };
-    let near = candidates
+    let overlapping = candidates
         .iter()
         .filter(|region| intersection_area(imprint.bounds, region.bounds) >= COVERAGE_MIN * area(region.bounds));
-    let mut matching: Vec<(f32, &Candidate)> = near
+    let mut matching: Vec<(f32, &Candidate)> = overlapping
         .filter_map(|region| Some((visible_overlap(region)?, region)))
         .collect();
     matching.sort_by(|a, b| b.0.total_cmp(&a.0));

@@ -1,5 +1,6 @@
-//! Trains the goods match, which compares a cargo image with reference scans of its declared HS heading. Fits the
-//! distance metric, and calibrates by scoring scans under wrong headings.
+//! Trains the `GoodsMatcher`, which compares a cargo image with reference scans of its declared HS heading. Images are
+//! compared by their signatures, which summarise the appearance of the load. Training fits the distance metric, and
+//! calibrates it by also scoring scans as if a wrong heading had been declared.
 
 use std::collections::BTreeMap;
 
@@ -8,16 +9,20 @@ use portcullis_detectors::radiography::{GoodsMatcher, LinearMap, LoadSignature, 
 use super::{Examples, fit_likelihood_ratio};
 
 const REFERENCES_PER_HEADING_MAX: usize = 200;
-/// The `(minimum, maximum)` number of calibration scans. Each is also scored under up to `SWAPS_PER_SCAN` wrong
-/// headings.
-const CALIBRATION_SCANS: (usize, usize) = (8, 1_500);
-const SWAPS_PER_SCAN: usize = 4;
-/// Prior for a signature component's variation within a heading: `(standard deviation, weight in scans)`.
-const DEVIATION_PRIOR: (f64, f64) = (14.0, 10.0);
+const CALIBRATION_SCANS_MIN: usize = 8;
+const CALIBRATION_SCANS_MAX: usize = 1_500;
+/// Each calibration scan is scored under its own heading and under up to this many wrong headings.
+const WRONG_HEADINGS_PER_SCAN: usize = 4;
+/// Prior for the standard deviation of a signature component among the scans of one heading.
+const PRIOR_DEVIATION: f64 = 14.0;
+/// `PRIOR_DEVIATION` counts as much as this many scans.
+const PRIOR_WEIGHT_IN_SCANS: f64 = 10.0;
 /// Typical natural-log likelihood ratio per unit of score.
 const PRIOR_SLOPE: f64 = 3.0;
-/// Limits for reporting a mismatch: `(maximum false positive rate, minimum likelihood ratio)`.
-const MISMATCH_LIMITS: (f64, f64) = (0.05, 2.0);
+/// At most this fraction of correctly declared scans may be reported as a mismatch.
+const MISMATCH_FALSE_POSITIVE_RATE_MAX: f64 = 0.05;
+/// A mismatch is reported only if its likelihood ratio is at least this high.
+const MISMATCH_LIKELIHOOD_RATIO_MIN: f64 = 2.0;
 
 /// Returns `None` if too few scans belong to headings with enough shipments.
 pub(super) fn train(examples: &[&Examples]) -> Option<GoodsMatcher> {
@@ -34,57 +39,57 @@ pub(super) fn train(examples: &[&Examples]) -> Option<GoodsMatcher> {
         signatures.map(|(shipment, signature)| (*shipment, (*heading, *signature)))
     });
     let (shipments, references): (Vec<u64>, Vec<(u16, LoadSignature)>) = all.take(MAX_REFERENCE_SCANS).unzip();
-    let unfitted = GoodsMatcher {
+    let uncalibrated = GoodsMatcher {
         references,
         deviations: std::array::from_fn(|component| pooled_deviation(&headings, component)),
         calibration: LinearMap::new(0.0, 0.0),
         mismatch: i32::MAX,
     };
-    let supported = unfitted.headings();
-    let (mut compliant, mut swapped) = (Vec::new(), Vec::new());
-    let trials = unfitted.references.iter().enumerate();
-    for (index, (heading, signature)) in trials.step_by(shipments.len().div_ceil(CALIBRATION_SCANS.1).max(1)) {
+    let supported_headings = uncalibrated.headings();
+    let (mut true_heading_scores, mut wrong_heading_scores) = (Vec::new(), Vec::new());
+    let trials = uncalibrated.references.iter().enumerate();
+    for (index, (heading, signature)) in trials.step_by(shipments.len().div_ceil(CALIBRATION_SCANS_MAX).max(1)) {
         let score = |declared: &u16| {
             Some(
-                unfitted
+                uncalibrated
                     .score(signature, *declared, &|other| shipments[other] != shipments[index])?
                     .0,
             )
         };
-        compliant.extend(supported.iter().filter(|entry| *entry == heading).filter_map(score));
-        let rotated = supported
+        true_heading_scores.extend(supported_headings.iter().filter(|entry| *entry == heading).filter_map(score));
+        let rotated = supported_headings
             .iter()
             .cycle()
-            .skip(index * SWAPS_PER_SCAN % supported.len().max(1))
-            .take(supported.len());
-        swapped.extend(
+            .skip(index * WRONG_HEADINGS_PER_SCAN % supported_headings.len().max(1))
+            .take(supported_headings.len());
+        wrong_heading_scores.extend(
             rotated
                 .filter(|entry| *entry != heading)
-                .take(SWAPS_PER_SCAN)
+                .take(WRONG_HEADINGS_PER_SCAN)
                 .filter_map(score),
         );
     }
-    if compliant.len().min(swapped.len()) < CALIBRATION_SCANS.0 {
+    if true_heading_scores.len().min(wrong_heading_scores.len()) < CALIBRATION_SCANS_MIN {
         return None;
     }
-    let calibration = fit_likelihood_ratio(&compliant, &swapped, PRIOR_SLOPE);
-    compliant.sort_unstable_by(f64::total_cmp);
-    let quantile_threshold = compliant
-        [(((1.0 - MISMATCH_LIMITS.0) * (compliant.len() + 1) as f64).ceil() as usize).min(compliant.len()) - 1];
+    let calibration = fit_likelihood_ratio(&true_heading_scores, &wrong_heading_scores, PRIOR_SLOPE);
+    true_heading_scores.sort_unstable_by(f64::total_cmp);
+    let rank = ((1.0 - MISMATCH_FALSE_POSITIVE_RATE_MAX) * (true_heading_scores.len() + 1) as f64).ceil() as usize;
+    let quantile_threshold = true_heading_scores[rank.min(true_heading_scores.len()) - 1];
     let ratio_threshold =
-        (1_000.0 * MISMATCH_LIMITS.1.ln() - f64::from(calibration.offset)) / f64::from(calibration.slope.max(1));
+        (1_000.0 * MISMATCH_LIKELIHOOD_RATIO_MIN.ln() - f64::from(calibration.offset)) / f64::from(calibration.slope.max(1));
     Some(GoodsMatcher {
         calibration,
         mismatch: (1_000.0 * quantile_threshold.max(ratio_threshold)).ceil() as i32,
-        ..unfitted
+        ..uncalibrated
     })
 }
 
 /// Returns a component's pooled within-heading standard deviation, in thousandths.
 fn pooled_deviation(headings: &BTreeMap<u16, BTreeMap<u64, LoadSignature>>, component: usize) -> i32 {
     let (mut squares, mut count) = (
-        DEVIATION_PRIOR.0 * DEVIATION_PRIOR.0 * DEVIATION_PRIOR.1,
-        DEVIATION_PRIOR.1,
+        PRIOR_DEVIATION * PRIOR_DEVIATION * PRIOR_WEIGHT_IN_SCANS,
+        PRIOR_WEIGHT_IN_SCANS,
     );
     for signatures in headings.values() {
         let values = || signatures.values().map(|signature| f64::from(signature.0[component]));

@@ -1,4 +1,5 @@
-//! Selects the classifier's training rows: hard negatives, and the top-scoring regions on each object.
+//! Selects the image regions that the classifier is trained on. A small preliminary classifier scores all regions. Its
+//! top-scoring regions in compliant images become hard negatives, and those on each hidden object become positives.
 
 use portcullis_detectors::radiography::{CANDIDATE_FEATURE_COUNT, Candidate, Classifier};
 
@@ -8,12 +9,13 @@ use crate::noise::SeededRng;
 
 /// Target number of compliant candidate regions sampled at random.
 const RANDOM_NEGATIVES: usize = 6_000;
-/// `(target total, maximum per image)`.
-const HARD_NEGATIVES: (usize, usize) = (30_000, 80);
-/// `(maximum number of objects, candidate regions per object)`.
-const OBJECT_LIMITS: (usize, usize) = (8_000, 4);
+const TOTAL_HARD_NEGATIVES_TARGET: usize = 30_000;
+const HARD_NEGATIVES_PER_IMAGE_MAX: usize = 80;
+/// If there are more objects, about this many are sampled at random.
+const OBJECTS_MAX: usize = 8_000;
+const REGIONS_PER_OBJECT: usize = 4;
 /// Minimum number of visible objects needed for training.
-const VISIBLE_MIN: usize = 20;
+const VISIBLE_OBJECTS_MIN: usize = 20;
 /// Weight of a real find relative to a projected object. An unconfirmed analyst mark has weight 1.
 const FIND_WEIGHT: f64 = 4.0;
 
@@ -72,14 +74,14 @@ pub(super) fn select_rows<'a>(examples: &[&'a Examples], seed: u64) -> Result<Ve
     let mut rng = SeededRng::new(seed, 0);
     let negatives = CandidateGroup::from_examples(examples, |scan| &scan.negatives);
     let mut objects = CandidateGroup::from_examples(examples, |scan| &scan.objects);
-    if objects.len() < VISIBLE_MIN {
+    if objects.len() < VISIBLE_OBJECTS_MIN {
         return Err(SiteError::Invisible);
     }
-    let share = OBJECT_LIMITS.0 as f64 / objects.len() as f64;
-    objects.retain(|_| rng.chance(share));
-    let share = RANDOM_NEGATIVES as f64 / negatives.iter().map(|group| group.candidates.len()).sum::<usize>() as f64;
+    let keep_probability = OBJECTS_MAX as f64 / objects.len() as f64;
+    objects.retain(|_| rng.chance(keep_probability));
+    let keep_probability = RANDOM_NEGATIVES as f64 / negatives.iter().map(|group| group.candidates.len()).sum::<usize>() as f64;
     let all = negatives.iter().flat_map(|group| group.rows(false, 1.0));
-    let mut rows: Vec<Row<'a>> = all.filter(|_| rng.chance(share)).collect();
+    let mut rows: Vec<Row<'a>> = all.filter(|_| rng.chance(keep_probability)).collect();
     let best_overlaps = objects.iter().flat_map(|group| group.rows(true, 1.0).take(2));
     let params = BoostingParams {
         seed,
@@ -95,7 +97,7 @@ pub(super) fn select_rows<'a>(examples: &[&'a Examples], seed: u64) -> Result<Ve
     let initial_rows: Vec<Row<'a>> = rows.iter().copied().chain(best_overlaps).collect();
     let (bias, trees) = boost(&initial_rows, &params).quantise(Calibration::IDENTITY);
     let scorer = Classifier { bias, trees };
-    let hard_per_image = (HARD_NEGATIVES.0 / negatives.len().max(1)).clamp(1, HARD_NEGATIVES.1);
+    let hard_per_image = (TOTAL_HARD_NEGATIVES_TARGET / negatives.len().max(1)).clamp(1, HARD_NEGATIVES_PER_IMAGE_MAX);
     rows.extend(
         negatives
             .iter()
@@ -104,7 +106,7 @@ pub(super) fn select_rows<'a>(examples: &[&'a Examples], seed: u64) -> Result<Ve
     rows.extend(
         objects
             .iter()
-            .flat_map(|group| group.top_scoring(&scorer, OBJECT_LIMITS.1, true, 1.0)),
+            .flat_map(|group| group.top_scoring(&scorer, REGIONS_PER_OBJECT, true, 1.0)),
     );
     for scan in examples {
         let marked = CandidateGroup {

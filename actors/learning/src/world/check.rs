@@ -15,7 +15,7 @@ pub(super) fn build_world(file: File) -> Result<World, InvalidKey> {
     if file.name.trim().is_empty() || file.name.len() > 64 {
         return invalid("name", "must be 1 to 64 bytes long");
     }
-    let threat_share = by_family("containers.threat_share", &file.containers.threat_share, check_fraction)?;
+    let threat_share = parse_family_values("containers.threat_share", &file.containers.threat_share, check_fraction)?;
     if threat_share.iter().sum::<f64>() > 0.5 {
         return invalid(
             "containers.threat_share",
@@ -41,18 +41,18 @@ pub(super) fn build_world(file: File) -> Result<World, InvalidKey> {
         }
         sensors.push(Sensor {
             modality,
-            d_prime: by_family(&key("d_prime"), &raw.d_prime, check_d_prime)?,
+            d_prime: parse_family_values(&key("d_prime"), &raw.d_prime, check_d_prime)?,
             seconds: check_seconds(key("seconds"), raw.seconds)?,
             shielded_share: check_fraction(key("shielded_share"), raw.shielded_share)?,
             failed_share: check_fraction(key("failed_share"), raw.failed_share)?,
             drift_per_hour: check_drift(key("drift_per_hour"), raw.drift_per_hour)?,
         });
     }
-    let mut shields = vec![0.0; sensors.len()];
+    let mut deliberate_shielding_rates = vec![0.0; sensors.len()];
     for (modality_name, value) in file.adversary.shields {
         let key = format!("adversary.shields.{modality_name}");
         let position = sensor_index(&key, &modality_name, &sensors)?;
-        if let Some(slot) = shields.get_mut(position) {
+        if let Some(slot) = deliberate_shielding_rates.get_mut(position) {
             *slot = check_fraction(key, value)?;
         }
     }
@@ -62,7 +62,7 @@ pub(super) fn build_world(file: File) -> Result<World, InvalidKey> {
         per_hour,
         dependence: build_correlation(&file.dependence, &sensors)?,
         sensors,
-        shields,
+        shields: deliberate_shielding_rates,
     })
 }
 
@@ -117,7 +117,7 @@ fn parse_modality(key: &str, name: &str) -> Result<Modality, InvalidKey> {
         .map_err(|error: portcullis_domain::id::InvalidId| (key.to_owned(), error.to_string()))
 }
 
-fn by_family(
+fn parse_family_values(
     key: &str,
     values: &BTreeMap<String, f64>,
     check: impl Fn(String, f64) -> Result<f64, InvalidKey>,

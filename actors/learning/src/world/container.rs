@@ -35,14 +35,15 @@ const MILLI_DECIBANS_PER_NAT: f64 = 10_000.0 / std::f64::consts::LN_10;
 impl World {
     /// Samples each sensor's observation of a container with the given content.
     pub(super) fn observe(&self, content: Option<ThreatFamily>, hours: f64, rng: &mut SeededRng) -> Container {
-        let independent: Vec<f64> = self.sensors.iter().map(|_| rng.normal()).collect();
+        let independent_noise: Vec<f64> = self.sensors.iter().map(|_| rng.normal()).collect();
         let observations = self
             .sensors
             .iter()
-            .zip(self.dependence.correlate(&independent))
+            .zip(self.dependence.correlate(&independent_noise))
             .zip(&self.shields)
-            .map(|((sensor, error), shielding_probability)| {
-                // Always draw all three, so that changing one probability does not shift the random sequence.
+            .map(|((sensor, noise), shielding_probability)| {
+                // Always make all three random draws, so that changing one probability does not shift the random
+                // sequence.
                 let failed = rng.chance(sensor.failed_share);
                 let shielded = rng.chance(sensor.shielded_share);
                 let adversary_shielded = rng.chance(*shielding_probability) && content.is_some();
@@ -52,7 +53,7 @@ impl World {
                     Observation::Shielded
                 } else {
                     let signal = content.map_or(0.0, |family| family_value(&sensor.d_prime, family));
-                    Observation::Seen(signal + error + sensor.drift_per_hour * hours)
+                    Observation::Seen(signal + noise + sensor.drift_per_hour * hours)
                 }
             })
             .collect();
@@ -70,9 +71,10 @@ impl Container {
         Timestamp::ZERO.plus_millis((self.hours.max(0.0) * MILLIS_PER_HOUR) as u64)
     }
 
-    /// Returns each sensor's evidence. The weight per threat family is the log-likelihood ratio d' x - d'^2 / 2,
-    /// rounded down to milli-decibans and clamped to [`WEIGHT_LIMIT`]. A shielded sensor has zero weights, and a failed
-    /// sensor produces no evidence.
+    /// Returns each sensor's evidence. The weight per threat family is the log-likelihood ratio d' x - d'^2 / 2, where
+    /// x is the score and d' is the shift in the mean score that such a threat causes. It is rounded down to
+    /// milli-decibans and clamped to [`WEIGHT_LIMIT`]. A shielded sensor has zero weights, and a failed sensor produces
+    /// no evidence.
     pub fn evidence(&self, world: &World) -> Vec<Evidence> {
         world
             .sensors

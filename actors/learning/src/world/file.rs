@@ -33,7 +33,9 @@ fn once_a_minute() -> f64 {
 #[serde(deny_unknown_fields)]
 pub(super) struct Sensor {
     pub(super) modality: String,
+    /// For each threat family, the shift in the sensor's mean score, in standard deviations.
     pub(super) d_prime: BTreeMap<String, f64>,
+    /// Lane time per measurement.
     pub(super) seconds: f64,
     #[serde(default)]
     pub(super) shielded_share: f64,
@@ -43,6 +45,7 @@ pub(super) struct Sensor {
     pub(super) drift_per_hour: f64,
 }
 
+/// The correlation `rho` between the scores of two sensors.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Dependence {
@@ -53,6 +56,7 @@ pub(super) struct Dependence {
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Adversary {
+    /// For each sensor, the share of threats that are deliberately shielded from it.
     #[serde(default)]
     pub(super) shields: BTreeMap<String, f64>,
 }

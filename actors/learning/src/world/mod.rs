@@ -1,5 +1,5 @@
-//! Scenarios (`World`): simulated ports with known statistics, for checking a policy's claimed error rates against
-//! ground truth.
+//! Defines scenarios ([`World`]), which are simulated ports with known statistics. They are used to check a policy's
+//! predicted error rates against ground truth.
 //!
 //! A container's content is sampled first. Sensor scores are then drawn from correlated normal distributions with
 //! standard deviation 1, each shifted by the sensor's d' for the threat inside. Each sensor converts its score to
@@ -166,8 +166,8 @@ impl World {
         baseline
     }
 
-    /// Returns the sample number at which each sensor's result becomes available. Sensors take one sample each, in
-    /// order. Sources that take no lane time, such as the manifest, get sample 0.
+    /// Returns the time step of the pass (its "sample number") at which each sensor's result becomes available. Sensors
+    /// take one step each, in order. Sources that take no lane time, such as the manifest, get step 0.
     pub fn sensor_sample_numbers(&self) -> Vec<SampleNo> {
         let mut next = 0;
         self.sensors
@@ -183,13 +183,13 @@ impl World {
             .collect()
     }
 
-    /// Returns the lane time up to and including sample `through`, in minutes.
-    pub fn lane_minutes(&self, through: SampleNo) -> f64 {
+    /// Returns the lane time up to and including sample `last_sample`, in minutes.
+    pub fn lane_minutes(&self, last_sample: SampleNo) -> f64 {
         let seconds: f64 = self
             .sensors
             .iter()
             .zip(self.sensor_sample_numbers())
-            .filter(|(_, sample)| *sample <= through)
+            .filter(|(_, sample)| *sample <= last_sample)
             .map(|(sensor, _)| sensor.seconds)
             .sum();
         seconds / 60.0

@@ -25,18 +25,18 @@ pub struct StratifiedSample<'a> {
     world: &'a World,
     seed: u64,
     hours: f64,
-    compliant: u64,
-    threats: [u64; 6],
+    compliant_count: u64,
+    threat_counts: [u64; 6],
     containers: u64,
 }
 
 impl<'a> StratifiedSample<'a> {
-    /// Creates a sample of size `containers`, spread over the first `hours` hours after calibration.
+    /// Creates a sample of size `containers`, spread over the first `hours` hours after sensor calibration.
     pub fn new(world: &'a World, containers: u64, hours: f64, seed: u64) -> Self {
         let total_share = world.total_threat_share();
         let family_count = world.threat_share.iter().filter(|share| **share > 0.0).count().max(1) as f64;
         let quarter = containers as f64 / 4.0;
-        let threats = world.threat_share.map(|share| {
+        let threat_counts = world.threat_share.map(|share| {
             if share > 0.0 {
                 (quarter * (share / total_share + 1.0 / family_count)).floor() as u64
             } else {
@@ -47,8 +47,8 @@ impl<'a> StratifiedSample<'a> {
             world,
             seed,
             hours,
-            compliant: containers - threats.iter().sum::<u64>().min(containers),
-            threats,
+            compliant_count: containers - threat_counts.iter().sum::<u64>().min(containers),
+            threat_counts,
             containers,
         }
     }
@@ -79,11 +79,12 @@ impl<'a> StratifiedSample<'a> {
         (0..self.containers).map(|index| self.get(index))
     }
 
+    /// Returns the threat, if any, and the importance weight of the container at `index`.
     fn stratum(&self, index: u64) -> (Option<ThreatFamily>, f64) {
         let total = self.containers as f64;
         let mut remaining = index;
         for family in ThreatFamily::ALL {
-            let count = self.threats.get(family.index()).copied().unwrap_or(0);
+            let count = self.threat_counts.get(family.index()).copied().unwrap_or(0);
             if remaining < count {
                 return (
                     Some(family),
@@ -94,7 +95,7 @@ impl<'a> StratifiedSample<'a> {
         }
         (
             None,
-            (1.0 - self.world.total_threat_share()) * total / self.compliant.max(1) as f64,
+            (1.0 - self.world.total_threat_share()) * total / self.compliant_count.max(1) as f64,
         )
     }
 }

@@ -1,5 +1,5 @@
-//! Tests the shipped image model and the image rules on realistic simulated cargo, and on real scans with projected
-//! threats. Tests on real scans report a skip if the files are absent.
+//! Tests the shipped image model and the image rules on realistic simulated cargo, and on real scans into which
+//! synthetic threats are inserted ("projected"). Tests on real scans report a skip if the files are absent.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -28,8 +28,8 @@ pub(crate) fn shipped_model() -> ImageScoring {
     ImageScoring::Learned(from_bytes::<ImageModel>(bytes).unwrap().into())
 }
 
-pub(crate) fn interpret(strips: &[ImageStrip], manifest: &Manifest, weighing: &ImageScoring) -> Interpretation {
-    let mut interpreter = RadiographyInterpreter::new().with_scoring(weighing.clone());
+pub(crate) fn interpret(strips: &[ImageStrip], manifest: &Manifest, scoring: &ImageScoring) -> Interpretation {
+    let mut interpreter = RadiographyInterpreter::new().with_scoring(scoring.clone());
     for strip in strips {
         interpreter.push_strip(strip);
     }
@@ -56,14 +56,15 @@ fn policy_value(table: &str, key: &str) -> i64 {
 /// Returns whether the image alone would send a container to review under the shipped policy's thresholds.
 pub(crate) fn is_held(result: &Interpretation) -> bool {
     let coefficient = policy_value("coefficients", "radiography");
-    let suspected = |family: &ThreatFamily| {
+    let reaches_review_threshold = |family: &ThreatFamily| {
         let family_setting = |key| policy_value(&format!("families.{family}"), key);
         family_setting("prior") + i64::from(result.weights.for_family(*family)) * coefficient / 1000
             >= family_setting("review")
     };
+    // `Shielded` means that the image is inconclusive.
     result.ability == Ability::Shielded
         || has_finding(result, FindingCode::LoadInEmpty)
-        || ThreatFamily::ALL.iter().any(suspected)
+        || ThreatFamily::ALL.iter().any(reaches_review_threshold)
 }
 
 pub(crate) fn marked_regions(result: &Interpretation) -> Vec<PixelBox> {
@@ -201,7 +202,7 @@ fn detects_and_marks_slabs_in_reefer_air_ducts() {
 #[test]
 fn a_file_with_two_containers_gets_a_tier_for_each() {
     let visits = visits(200, None);
-    let short_empties = visits.iter().filter(|visit| {
+    let empty_20_foot_containers = visits.iter().filter(|visit| {
         let manifest = &visit.announcement.manifest;
         manifest.empty && manifest.size_type.starts_with("22G")
     });
@@ -210,8 +211,8 @@ fn a_file_with_two_containers_gets_a_tier_for_each() {
         findings: vec![FindingRule { code, tier }],
         ..Policy::initial()
     };
-    let mut laden_twins = 0;
-    for visit in short_empties.take(3) {
+    let mut held_pairs = 0;
+    for visit in empty_20_foot_containers.take(3) {
         let readings = simulate_scan(visit, ScanCondition::TwoBoxes)
             .into_iter()
             .map(ReadingContent::ImageStrip);
@@ -222,9 +223,9 @@ fn a_file_with_two_containers_gets_a_tier_for_each() {
         };
         let screened = screen(&policy, &LearnedModels::none(), &input, Timestamp::ZERO);
         assert_eq!(screened.pair, Some([Tier::Release, screened.verdict.tier]));
-        laden_twins += usize::from(screened.verdict.tier != Tier::Release);
+        held_pairs += usize::from(screened.verdict.tier != Tier::Release);
     }
-    assert!(laden_twins > 0);
+    assert!(held_pairs > 0);
 }
 
 #[test]
@@ -288,11 +289,11 @@ fn eight_bit_support_requires_version_4_and_does_not_affect_raw_images() {
     assert_eq!(min_versions, [Version::V3, Version::V4]);
     let visit = &visits(1, None)[0];
     let interpret_with = |model: &Arc<ImageModel>, condition| {
-        let weighing = ImageScoring::Learned(Arc::clone(model));
+        let scoring = ImageScoring::Learned(Arc::clone(model));
         interpret(
             &simulate_scan(visit, condition),
             &visit.announcement.manifest,
-            &weighing,
+            &scoring,
         )
     };
     assert_eq!(
@@ -351,8 +352,8 @@ fn real_scans() -> Vec<RealScan> {
 }
 
 impl RealScan {
-    fn interpret(&self, scan: &Scan, weighing: &ImageScoring) -> Interpretation {
-        interpret(&scan.strips(&self.geometry).unwrap(), &self.manifest, weighing)
+    fn interpret(&self, scan: &Scan, scoring: &ImageScoring) -> Interpretation {
+        interpret(&scan.strips(&self.geometry).unwrap(), &self.manifest, scoring)
     }
 
     /// Projects `pieces` rounded objects into the scan around a random point in the cargo. Width and height are in
@@ -365,27 +366,27 @@ impl RealScan {
         rng: &mut ChaCha8Rng,
     ) -> (Scan, Vec<PixelBox>) {
         const ATTENUATION: f64 = 0.035;
-        let mut between = |low: f64, high: f64| low + (high - low) * f64::from(rng.next_u32()) / f64::from(u32::MAX);
-        let pitch = [self.geometry.column_um, self.geometry.row_um].map(|um| f64::from(um.unwrap()) / 1e6);
+        let mut random_between = |low: f64, high: f64| low + (high - low) * f64::from(rng.next_u32()) / f64::from(u32::MAX);
+        let pixel_size_m = [self.geometry.column_um, self.geometry.row_um].map(|um| f64::from(um.unwrap()) / 1e6);
         let rows = self.geometry.container_rows.unwrap();
         let mut scan = self.scan.clone();
-        let (columns, level) = (scan.width, f64::from(TRANSMISSION_FULL) / 255.0);
+        let (columns, grey_step) = (scan.width, f64::from(TRANSMISSION_FULL) / 255.0);
         let pixel_index = |column: u32, row: u32| (row * columns + column) as usize;
         let centre = loop {
-            let column = between(0.9 / pitch[0], f64::from(columns) - 0.9 / pitch[0]);
-            let row = between(
-                f64::from(rows.first) + 0.3 / pitch[1],
-                f64::from(rows.end) - 0.3 / pitch[1],
+            let column = random_between(0.9 / pixel_size_m[0], f64::from(columns) - 0.9 / pixel_size_m[0]);
+            let row = random_between(
+                f64::from(rows.first) + 0.3 / pixel_size_m[1],
+                f64::from(rows.end) - 0.3 / pixel_size_m[1],
             );
-            if f64::from(scan.pixels[pixel_index(column as u32, row as u32)]) < 150.0 * level {
+            if f64::from(scan.pixels[pixel_index(column as u32, row as u32)]) < 150.0 * grey_step {
                 break [column, row];
             }
         };
-        let radii = [width / pitch[0] / 2.0, height / pitch[1] / 2.0];
+        let radii = [width / pixel_size_m[0] / 2.0, height / pixel_size_m[1] / 2.0];
         let mut objects = Vec::new();
         for piece in 0..pieces {
             let scatter = if piece == 0 { 0.0 } else { 2.0 };
-            let [x, y] = [0, 1].map(|axis| centre[axis] + scatter * radii[axis] * between(-1.0, 1.0));
+            let [x, y] = [0, 1].map(|axis| centre[axis] + scatter * radii[axis] * random_between(-1.0, 1.0));
             let bounds = PixelBox {
                 columns: (x - radii[0]) as u32..((x + radii[0]) as u32 + 1).min(columns),
                 rows: (y - radii[1]) as u32..((y + radii[1]) as u32 + 1).min(rows.end),
@@ -398,7 +399,7 @@ impl RealScan {
                 let (u, v) = ((f64::from(column) - x) / radii[0], (f64::from(row) - y) / radii[1]);
                 let added = areal_mass * (1.0 - u.abs().powi(3) - v.abs().powi(3)).max(0.0).cbrt();
                 let pixel = &mut scan.pixels[pixel_index(column, row)];
-                *pixel = ((f64::from(*pixel) * (-ATTENUATION * added).exp() / level).round() * level) as u16;
+                *pixel = ((f64::from(*pixel) * (-ATTENUATION * added).exp() / grey_step).round() * grey_step) as u16;
             }
             objects.push(bounds);
         }
@@ -430,7 +431,8 @@ fn detects_and_marks_half_of_objects_projected_into_real_scans() {
             let on_object = |mark: &PixelBox| objects.iter().any(|object| object.overlaps(mark));
             projected += 1;
             found += usize::from(is_held(&result) && marked_regions(&result).iter().any(on_object));
-            // A case stores only the first finding per code and field.
+            // There must be at most one finding that reports the model's score, because an inspection stores only the
+            // first finding per code and field.
             let mut model_findings = result
                 .findings
                 .iter()

@@ -28,8 +28,8 @@ fn run_interpreter(view: View, strips: &[ImageStrip]) -> RadiographyInterpreter 
 }
 
 /// Returns the bounding box as left, top, right and bottom.
-fn bounds([a, b, c, d]: Corners) -> [u32; 4] {
-    [a.0.min(d.0), a.1.min(b.1), b.0.max(c.0), c.1.max(d.1)]
+fn bounds([top_left, top_right, bottom_right, bottom_left]: Corners) -> [u32; 4] {
+    [top_left.0.min(bottom_left.0), top_left.1.min(top_right.1), top_right.0.max(bottom_right.0), bottom_right.1.max(bottom_left.1)]
 }
 
 /// Describes each way in which the regions located in a simulated scan differ from the ground truth.
@@ -50,8 +50,8 @@ fn localisation_errors(source: ReadingSource, view: View, visit: &Visit) -> Vec<
         return vec!["no container".to_owned()];
     };
     let mut errors = Vec::new();
-    let mut check = |label: &str, found: u32, right: u32, pixel_um: u32, allowed_mm: RangeInclusive<i64>| {
-        let off_mm = (i64::from(found) - i64::from(right)) * i64::from(pixel_um) / 1_000;
+    let mut check = |label: &str, found: u32, expected: u32, pixel_um: u32, allowed_mm: RangeInclusive<i64>| {
+        let off_mm = (i64::from(found) - i64::from(expected)) * i64::from(pixel_um) / 1_000;
         errors.extend((!allowed_mm.contains(&off_mm)).then(|| format!("{label} off by {off_mm} mm")));
     };
     let (column_um, row_um) = (strips[0].column_um, strips[0].row_um);
@@ -83,7 +83,7 @@ fn localisation_errors(source: ReadingSource, view: View, visit: &Visit) -> Vec<
     let findings = interpreter.interpret(manifest).findings;
     let has_finding = |code| findings.iter().any(|finding| finding.code == code);
     let dead_rows = truth.dead_rows.iter().any(|row| (top..bottom).contains(row));
-    for (label, found, right) in [
+    for (label, found, expected) in [
         (
             "reefer unit",
             outline.reefer_unit.is_some(),
@@ -95,7 +95,7 @@ fn localisation_errors(source: ReadingSource, view: View, visit: &Visit) -> Vec<
         ("unsteady beam", has_finding(FindingCode::BeamUnsteady), false),
         ("unknown outline", has_finding(FindingCode::OutlineUnknown), false),
     ] {
-        errors.extend((found != right).then(|| format!("{label}: {found}")));
+        errors.extend((found != expected).then(|| format!("{label}: {found}")));
     }
     errors
 }
@@ -258,7 +258,7 @@ fn rejects_unusable_image_files_with_specific_errors() {
 fn invalid_geometry_error_names_field() {
     let scan = Scan::read(&encoded(synthetic_scan(60_000), ImageFormat::Png)).unwrap();
     type Mutation = fn(&mut Geometry);
-    let mutation: [(&str, Mutation); 5] = [
+    let mutations: [(&str, Mutation); 5] = [
         ("size_type", |geometry| geometry.size_type = Some("big".to_owned())),
         ("column_um", |geometry| geometry.column_um = Some(u32::MAX)),
         ("row_um", |geometry| geometry.row_um = Some(0)),
@@ -267,7 +267,7 @@ fn invalid_geometry_error_names_field() {
             geometry.container_rows = Some(RowRange { first: 9, end: 900 })
         }),
     ];
-    for (field, mutation) in mutation {
+    for (field, mutation) in mutations {
         let mut geometry = Geometry::default();
         mutation(&mut geometry);
         let error = scan.strips(&geometry).unwrap_err().to_string();
@@ -280,8 +280,9 @@ fn invalid_geometry_error_names_field() {
 /// Visually estimated container bounds in a real scan.
 struct ExpectedBounds {
     size_type: &'static str,
-    /// Columns of the container's ends in the uncropped image. `roof` is the row below the roof rail at mid-length.
+    /// Columns of the container's ends in the uncropped image.
     ends: (u32, u32),
+    /// The row just below the roof rail, halfway along the container.
     roof: u32,
     /// Acceptable rows for the bottom of the cargo: the far edge of the floor, or lower if the cargo hides that edge.
     floor: RangeInclusive<u32>,
@@ -363,6 +364,7 @@ fn outline_of(file: &[u8], size_type: &str) -> Outline {
             .all(|finding| !unexpected.contains(&finding.code)),
         "{result:?}"
     );
+    // `Shielded` would mean that the image is inconclusive.
     assert_ne!(result.ability, Ability::Shielded, "{result:?}");
     let outline = interpreter.outline(&manifest).expect("a container");
     assert_eq!(outline.reefer_unit, None);
@@ -373,17 +375,17 @@ impl ExpectedBounds {
     /// `to_original` maps coordinates in the transformed image back to the uncropped original.
     #[track_caller]
     fn assert_box(&self, corners: Corners, to_original: impl Fn(f64, f64) -> (f64, f64)) {
-        let [a, b, c, d] = corners.map(|(x, y)| to_original(f64::from(x), f64::from(y)));
-        let (first_end, second_end) = (a.0.midpoint(d.0), b.0.midpoint(c.0));
+        let [top_left, top_right, bottom_right, bottom_left] = corners.map(|(x, y)| to_original(f64::from(x), f64::from(y)));
+        let (first_end, second_end) = (top_left.0.midpoint(bottom_left.0), top_right.0.midpoint(bottom_right.0));
         let near = |found: f64, expected: u32| (found - f64::from(expected)).abs() <= 5.0;
         let ends_match = near(first_end.min(second_end), self.ends.0) && near(first_end.max(second_end), self.ends.1);
-        let floor_matches = self.floor.contains(&(c.1.midpoint(d.1).round() as u32));
-        let roof_matches = near(a.1.midpoint(b.1), self.roof);
+        let floor_matches = self.floor.contains(&(bottom_right.1.midpoint(bottom_left.1).round() as u32));
+        let roof_matches = near(top_left.1.midpoint(top_right.1), self.roof);
         assert!(
             ends_match && roof_matches && floor_matches,
             "{:?}: {:.0?}",
             self.ends,
-            [a, b, c, d]
+            [top_left, top_right, bottom_right, bottom_left]
         );
     }
 }
@@ -409,14 +411,14 @@ fn locates_container_in_mirrored_rescaled_and_rotated_real_scans() {
         let (width, height) = (f64::from(image.width()), f64::from(image.height()));
         let locate = |image: GrayImage| outline_of(&encoded(image, ImageFormat::Tiff), expected.size_type).boxes[0];
         expected.assert_box(locate(imageops::flip_horizontal(&image)), |x, y| (width - x, y));
-        for (across, down) in [(2.3, 1.6), (0.85, 1.0)] {
+        for (x_scale, y_scale) in [(2.3, 1.6), (0.85, 1.0)] {
             let scaled = imageops::resize(
                 &image,
-                (width * across) as u32,
-                (height * down) as u32,
+                (width * x_scale) as u32,
+                (height * y_scale) as u32,
                 FilterType::Triangle,
             );
-            expected.assert_box(locate(scaled), |x, y| (x / across, y / down));
+            expected.assert_box(locate(scaled), |x, y| (x / x_scale, y / y_scale));
         }
         for degrees in [-2.0_f64, 2.0] {
             const MARGIN: u32 = 15;
@@ -440,22 +442,22 @@ fn locates_container_in_mirrored_rescaled_and_rotated_real_scans() {
 #[test]
 fn real_scans_are_located_with_a_cab_or_a_second_box_pasted_in() {
     for (expected, image) in real_images() {
-        const CAB: u32 = 90;
+        const CAB_COLUMNS: u32 = 90;
         let (front, doors) = expected.ends;
         let crop_start = front - 3;
-        let with_cab = GrayImage::from_fn(image.width() - crop_start + CAB, image.height(), |x, y| match (x, y) {
-            (CAB.., _) => image[(x - CAB + crop_start, y)],
+        let with_cab = GrayImage::from_fn(image.width() - crop_start + CAB_COLUMNS, image.height(), |x, y| match (x, y) {
+            (CAB_COLUMNS.., _) => image[(x - CAB_COLUMNS + crop_start, y)],
             (5..30, 60..) | (30..84, 20..) => Luma([90]),
             _ => Luma([254]),
         });
         let boxes = outline_of(&encoded(with_cab, ImageFormat::Tiff), expected.size_type).boxes;
         assert_eq!(boxes.len(), 1);
-        expected.assert_box(boxes[0], |x, y| (x + f64::from(crop_start) - f64::from(CAB), y));
+        expected.assert_box(boxes[0], |x, y| (x + f64::from(crop_start) - f64::from(CAB_COLUMNS), y));
 
         let shift = doors - front + 1;
         let source = |x: u32| if x <= doors { x } else { x - shift };
-        let twins = GrayImage::from_fn(image.width() + shift, image.height(), |x, y| image[(source(x), y)]);
-        let boxes = outline_of(&encoded(twins, ImageFormat::Tiff), "22G1").boxes;
+        let two_containers = GrayImage::from_fn(image.width() + shift, image.height(), |x, y| image[(source(x), y)]);
+        let boxes = outline_of(&encoded(two_containers, ImageFormat::Tiff), "22G1").boxes;
         assert_eq!(boxes.len(), 2);
         expected.assert_box(boxes[0], |x, y| (x, y));
         expected.assert_box(boxes[1], |x, y| (x - f64::from(shift), y));
@@ -471,11 +473,11 @@ fn partial_container_is_not_stretched_to_full_length() {
         ..Manifest::default()
     };
     let result = run_interpreter(View::Side, &cropped.strips(&geometry_for("45G1")).unwrap()).interpret(&manifest);
-    let missing = result
+    let has_missing_columns = result
         .findings
         .iter()
         .any(|finding| finding.code == FindingCode::ColumnsMissing);
-    assert!(result.ability == Ability::Shielded && missing, "{result:?}");
+    assert!(result.ability == Ability::Shielded && has_missing_columns, "{result:?}");
 
     let middle = Scan::read(&encoded(whole.crop_imm(300, 0, 390, whole.height()), ImageFormat::Png)).unwrap();
     let error = middle.strips(&geometry_for("45G1")).unwrap_err().to_string();

@@ -1,4 +1,5 @@
-//! Tests the accuracy of policies trained on outcome files, and the rejection of unsuitable files.
+//! Tests training policies on files of examination outcomes: the policies must be accurate, and unsuitable files must
+//! be rejected.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -13,6 +14,7 @@ use serde_json::{Value, json};
 
 const CONTAINERS: u64 = 45_000;
 
+/// Loads the reference scenario.
 fn calm_scenario() -> World {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster-config/worlds/calm.toml");
     World::load(&path).unwrap()
@@ -57,11 +59,11 @@ fn outcome_file(world: &World, seed: u64, select: impl Fn(&WeightedContainer) ->
         .fold(f64::INFINITY, f64::min);
     let mut text = String::new();
     for (index, sampled) in (0..).zip(sample.iter()) {
-        let (selection, chance) = select(&sampled);
-        // Golden-ratio steps fill the unit interval evenly.
+        let (selection, inclusion_probability) = select(&sampled);
+        // A deterministic substitute for a random draw: multiples of the golden ratio fill the unit interval evenly.
         let draw = (index as f64 * 0.618_033_988_749_894_9).fract();
-        if draw < chance {
-            let probability = chance * min_weight / sampled.weight;
+        if draw < inclusion_probability {
+            let probability = inclusion_probability * min_weight / sampled.weight;
             writeln!(
                 text,
                 "{}",
@@ -115,26 +117,27 @@ fn training_on_sampled_file_matches_training_on_scenario() {
     let world = calm_scenario();
     let from_file = train_policy(&outcome_file(&world, 21, |_| ("random", 1.0)));
     let from_world = learn_from_scenario(&world, CONTAINERS, &LearnOptions::default(), &no_progress).unwrap();
-    assert!(from_file.kept.is_empty());
-    let (a, b) = (from_file.learned.claims, from_world.claims);
+    let families_with_base_rules = &from_file.kept;
+    assert!(families_with_base_rules.is_empty());
+    let (file_rates, world_rates) = (from_file.learned.claims, from_world.claims);
     for (a, b) in [
-        (a.missed, b.missed),
-        (a.needless_review, b.needless_review),
-        (a.needless_exam, b.needless_exam),
+        (file_rates.missed, world_rates.missed),
+        (file_rates.needless_review, world_rates.needless_review),
+        (file_rates.needless_exam, world_rates.needless_exam),
     ] {
         assert!(a.agrees_with(&b), "{a:?} {b:?}");
     }
-    let (a, b) = (
-        evaluate_policy(&world, &from_file.learned),
-        evaluate_policy(&world, &from_world),
+    let (file_metrics, world_metrics) = (
+        evaluate_policy(&world, &from_file.learned).measure,
+        evaluate_policy(&world, &from_world).measure,
     );
     assert!(
-        a.measure.missed.agrees_with(&b.measure.missed),
+        file_metrics.missed.agrees_with(&world_metrics.missed),
         "{:?} {:?}",
-        a.measure.missed,
-        b.measure.missed
+        file_metrics.missed,
+        world_metrics.missed
     );
-    assert!((a.measure.needless_review.value - b.measure.needless_review.value).abs() < 0.01);
+    assert!((file_metrics.needless_review.value - world_metrics.needless_review.value).abs() < 0.01);
 }
 
 #[test]
@@ -239,12 +242,12 @@ fn families_without_examples_inherit_base_policy_rules() {
 
 #[test]
 fn malformed_file_error_reports_line_and_field() {
-    let good = r#"{"container":"A1","selection":"random","sampling_probability":1,"content":[],"evidence":[]}"#;
+    let valid_line = r#"{"container":"A1","selection":"random","sampling_probability":1,"content":[],"evidence":[]}"#;
     for (text, line, field) in [
-        (format!("{good}\n{{\"container\":3}}"), 2, ""),
-        (format!("\n{good}\n\n{good}"), 4, "container"),
-        (good.replace(":1,", ":1e-9,"), 1, "sampling_probability"),
-        (format!("{}{good}", "[".repeat(100_000)), 1, ""),
+        (format!("{valid_line}\n{{\"container\":3}}"), 2, ""),
+        (format!("\n{valid_line}\n\n{valid_line}"), 4, "container"),
+        (valid_line.replace(":1,", ":1e-9,"), 1, "sampling_probability"),
+        (format!("{}{valid_line}", "[".repeat(100_000)), 1, ""),
         (format!("{{\"container\":\"{}", "A".repeat(2 << 20)), 1, ""),
         ("\u{0}\u{1}".to_owned(), 1, ""),
     ] {

@@ -28,7 +28,7 @@ fn train_policy(world: &World, containers: u64) -> Learned {
     learn_from_scenario(world, containers, &LearnOptions::default(), &no_progress).unwrap()
 }
 
-/// Returns the policy and report for the `calm` scenario, trained once and shared between tests.
+/// Returns the policy and report for `calm`, the reference scenario, trained once and shared between tests.
 fn calm_fixture() -> &'static (Learned, FusionReport) {
     static CALM: OnceLock<(Learned, FusionReport)> = OnceLock::new();
     CALM.get_or_init(|| {
@@ -43,8 +43,8 @@ fn calm_scenario_has_low_miss_rate_within_budgets() {
     let (learned, report) = calm_fixture();
     let metrics = &report.measure;
     assert!(metrics.missed.value <= 0.035, "{report:#?}");
-    // Thresholds are fitted on a third of the samples. Those 16,000 compliant containers estimate a 10 % rate to within
-    // 0.25 percentage points.
+    // The review budget is 10 % of compliant containers. Thresholds are fitted on a third of the samples, whose 16,000
+    // compliant containers estimate that rate to within 0.25 percentage points.
     assert!(metrics.needless_review.value <= 0.105, "{report:#?}");
     assert!(metrics.needless_exam.value <= 0.023, "{report:#?}");
     assert!(metrics.missed.value >= report.bayes_limit_missed.low, "{report:#?}");
@@ -54,6 +54,7 @@ fn calm_scenario_has_low_miss_rate_within_budgets() {
         "{report:#?}"
     );
     assert!(metrics.ece < 0.01, "{report:#?}");
+    // Every family has enough threats in the sample for a miss-rate guarantee.
     assert!(learned.report.families.values().all(|family| family.guarantee.enough));
 }
 
@@ -93,9 +94,10 @@ fn inconclusive_scan_is_never_released() {
             .iter()
             .any(|requirement| requirement.modality == Modality::Radiography && requirement.otherwise > Tier::Release)
     );
-    assert!((0.007..0.013).contains(&report.measure.unseen.value), "{report:#?}");
+    let inconclusive_rate = report.measure.unseen.value;
+    assert!((0.007..0.013).contains(&inconclusive_rate), "{report:#?}");
     // The false positive review rate includes inconclusive scans.
-    assert!(report.measure.needless_review.value > report.measure.unseen.value);
+    assert!(report.measure.needless_review.value > inconclusive_rate);
 }
 
 #[test]
@@ -151,9 +153,9 @@ fn policy_and_report_are_determined_by_seed() {
 fn detects_drift_with_few_false_alarms() {
     let policy = &calm_fixture().0;
     let report = evaluate_policy(&load_scenario("drifting"), policy, 20_000);
-    let alarm = report.drift.alarm_after.unwrap();
+    let containers_until_alarm = report.drift.alarm_after.unwrap();
     eprintln!("{:?}", report.drift);
-    assert!((100..3_000).contains(&alarm), "{:?}", report.drift);
+    assert!((100..3_000).contains(&containers_until_alarm), "{:?}", report.drift);
     assert_eq!(report.drift.alarm_by.as_deref(), Some("radiography falls"));
     assert_eq!(report.drift.false_alarms, 0);
     // The policy claims at most one false alarm per 100,000 containers. At that rate, the chance of 5 or more in these
@@ -176,7 +178,7 @@ fn drift_baselines_match_scenario_statistics() {
     let drift_baseline = calm_fixture().0.policy.watch.as_ref().unwrap();
     // Scores are normal and weights are linear in the score. Without a threat, the sum over six families therefore has
     // mean -6 d'^2 / 2 and standard deviation 6 d' nats, at 4,343 milli-decibans per nat. The 2.6 % of containers with
-    // threats shift both slightly.
+    // threats shift the mean and the deviation slightly.
     for (modality, d_prime) in [
         (Modality::Manifest, 1.1),
         (Modality::Radiography, 2.84),
@@ -203,8 +205,8 @@ fn drift_baselines_match_scenario_statistics() {
         .find(|chart| chart.share == Share::Unseen)
         .unwrap();
     assert!((9_000..13_000).contains(&inconclusive.ppm), "{inconclusive:?}");
-    // 1 % of scans are inconclusive. In a fifth of those, the other sensors (joint d' 1.75) indicate a threat:
-    // Phi(-1.75 / 2).
+    // 1 % of scans are inconclusive. The other sensors have a joint d' of 1.75, so they indicate a threat in a fraction
+    // Phi(-1.75 / 2) of those cases, which is about a fifth.
     let suspected_shielding = drift_baseline
         .shares
         .iter()
@@ -242,23 +244,23 @@ fn adversarial_shielding_raises_alarm_without_increasing_misses() {
 fn drift_alarm_identifies_shift_from_training_scenario() {
     let (learned, _) = calm_fixture();
     let training_scenario = load_scenario("calm");
-    let alarm = |world: &World| {
+    let detect_drift = |world: &World| {
         let input = FusionInput {
             calibrated_in: Some(&training_scenario),
             ..FusionInput::new(world, &learned.policy, 10_000, 2)
         };
         fusion(&input, &no_progress).drift
     };
-    // First ten times as many inconclusive scans, then twice as many threats.
-    let inconclusive = alarm(&load_scenario("hidden"));
-    assert_eq!(inconclusive.alarm_by.as_deref(), Some("unseen rises"));
-    let mut dangerous = load_scenario("calm");
-    for share in &mut dangerous.threat_share {
+    // Compared with the training scenario, `hidden` has ten times as many inconclusive scans.
+    let inconclusive_rate_drift = detect_drift(&load_scenario("hidden"));
+    assert_eq!(inconclusive_rate_drift.alarm_by.as_deref(), Some("unseen rises"));
+    let mut with_doubled_threats = load_scenario("calm");
+    for share in &mut with_doubled_threats.threat_share {
         *share *= 2.0;
     }
-    let base_rate = alarm(&dangerous);
-    assert_eq!(base_rate.alarm_by.as_deref(), Some("examined rises"));
-    for drift in [inconclusive, base_rate] {
+    let threat_rate_drift = detect_drift(&with_doubled_threats);
+    assert_eq!(threat_rate_drift.alarm_by.as_deref(), Some("examined rises"));
+    for drift in [inconclusive_rate_drift, threat_rate_drift] {
         assert!(
             drift.alarm_after.unwrap() < 6_000 && drift.false_alarms == 0,
             "{drift:?}"
@@ -290,6 +292,7 @@ fn report_json_has_expected_keys() {
     assert!(json["lane_minutes"]["mean"].is_number() && json["lane_minutes"]["p95"].is_number());
     assert!(json["naive"]["claimed_missed"]["value"].is_number());
     assert!(json["by_family"]["narcotics"]["missed"]["value"].is_number());
+    // `founding` holds the comparison with published customs detection rates.
     assert!(json["founding"].is_array() && json["drift"]["false_alarm_every"].is_number());
 }
 
@@ -312,6 +315,7 @@ fn labelled_samples(world: &World, containers: u64) -> Vec<LabelledSample> {
             manifest: portcullis_domain::manifest::Manifest::default(),
             evidence: sampled.container.evidence(world),
             content: sampled.container.content,
+            // Scenarios have no rescan evidence (`again`) and no concealment method (`hiding`).
             again: Vec::new(),
             hiding: None,
             weight: sampled.weight,
@@ -337,8 +341,8 @@ fn rejects_small_sample_and_gives_no_guarantee_without_positives() {
 
 #[test]
 fn prioritised_guarantee_holds_at_cost_of_more_reviews() {
-    let hidden = load_scenario("hidden");
-    let budget_first = train_policy(&hidden, 30_000);
+    let dense_loads = load_scenario("hidden");
+    let budget_first = train_policy(&dense_loads, 30_000);
     assert!(
         budget_first
             .report
@@ -350,9 +354,9 @@ fn prioritised_guarantee_holds_at_cost_of_more_reviews() {
         guarantee_first: true,
         ..LearnOptions::default()
     };
-    let learned = learn_from_scenario(&hidden, 30_000, &options, &no_progress).unwrap();
+    let learned = learn_from_scenario(&dense_loads, 30_000, &options, &no_progress).unwrap();
     assert!(learned.report.families.values().all(|family| family.guarantee.holds));
-    let metrics = evaluate_policy(&hidden, &learned, 20_000).measure;
+    let metrics = evaluate_policy(&dense_loads, &learned, 20_000).measure;
     assert!(metrics.missed.low <= 0.05, "{metrics:#?}");
     assert!((0.12..0.30).contains(&metrics.needless_review.value), "{metrics:#?}");
     assert!(metrics.claimed_missed.agrees_with(&metrics.missed), "{metrics:#?}");

@@ -22,24 +22,24 @@ fn load(name: &str) -> Option<Vec<Record>> {
 #[test]
 #[ignore = "slow: statistics"]
 fn model_ranks_well_and_is_calibrated_on_next_quarter() {
-    let (Some(year), Some(quarter)) = (load("df_syn_train_eng.csv"), load("df_syn_valid_eng.csv")) else {
+    let (Some(training_year), Some(test_quarter)) = (load("df_syn_train_eng.csv"), load("df_syn_valid_eng.csv")) else {
         return;
     };
-    assert_eq!((year.len(), quarter.len()), (37_385, 8_134));
+    assert_eq!((training_year.len(), test_quarter.len()), (37_385, 8_134));
     // Use fewer trees and a higher learning rate, so that the test is fast enough without full compiler optimisation.
     let options = TrainOptions {
         trees: 120,
         learning_rate: 0.12,
         ..Default::default()
     };
-    let model = train(&year, &options, &|_, _| {}).unwrap();
-    let report = evaluate_model(&model, &quarter, 0.0, 1);
+    let model = train(&training_year, &options, &|_, _| {}).unwrap();
+    let report = evaluate_model(&model, &test_quarter, 0.0, 1);
     assert!(report.auc >= 0.80, "{report:?}");
     assert!(report.precision_at["5"].value >= 0.75, "{report:?}");
     assert!(report.ece.value <= 0.03, "{report:?}");
     assert!(report.critical.recall_at["10"].value >= 0.20, "{report:?}");
 
-    for record in year.iter().chain(&quarter) {
+    for record in training_year.iter().chain(&test_quarter) {
         let score = model.score(&record.item);
         let sum = score.bias + score.contributions.iter().sum::<i32>();
         assert_eq!(sum, score.total, "declaration {}", record.id);
@@ -51,7 +51,7 @@ fn model_ranks_well_and_is_calibrated_on_next_quarter() {
         hs6: format!("{}zz", item.hs6.get(..4).unwrap_or_default()),
         ..item.clone()
     };
-    let unseen: Vec<Record> = quarter
+    let unseen: Vec<Record> = test_quarter
         .iter()
         .map(|record| Record {
             item: make_unseen(&record.item),
@@ -81,20 +81,21 @@ fn selection_meets_budget_beats_random_and_estimates_fraud_rate() {
     };
     let report = selection::evaluate(&records, &settings, &|_, _| {}).unwrap();
     let budget = &report.budgets[0];
-    let recorded = &budget.recorded;
-    for run in [&recorded.random, &recorded.fixed, &recorded.adaptive] {
+    let without_pattern = &budget.recorded;
+    for run in [&without_pattern.random, &without_pattern.fixed, &without_pattern.adaptive] {
         assert!((0.09..=0.11).contains(&run.scanned_share), "{run:?}");
     }
     let by_day = budget.budget_use.days.iter().map(|day| day.scanned);
-    assert_eq!(by_day.sum::<usize>(), recorded.adaptive.scanned);
+    assert_eq!(by_day.sum::<usize>(), without_pattern.adaptive.scanned);
     assert!(
-        recorded.adaptive.hit_rate.low > recorded.random.hit_rate.high,
-        "{recorded:?}"
+        without_pattern.adaptive.hit_rate.low > without_pattern.random.hit_rate.high,
+        "{without_pattern:?}"
     );
     assert!(
-        recorded.adaptive.hit_rate.low > recorded.weighted_estimate.high,
-        "{recorded:?}"
+        without_pattern.adaptive.hit_rate.low > without_pattern.weighted_estimate.high,
+        "{without_pattern:?}"
     );
+    // Each of the two confidence intervals must contain the true fraud rate in at least three of the four repeats.
     let coverage = &budget.coverage;
     assert!(coverage.weighted >= 3 && coverage.sample >= 3, "{coverage:?}");
 

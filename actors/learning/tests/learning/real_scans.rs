@@ -1,5 +1,5 @@
-//! Tests the shipped policy on real compliant scans, with and without projected objects. Tests report a skip if the
-//! scans are absent.
+//! Tests the shipped policy on real compliant scans, with and without synthetic objects inserted ("projected") into
+//! them. Tests report a skip if the scans are absent.
 //!
 //! The tests use every third shipment, which was held out from tuning. `--nocapture` prints the rates and curves.
 
@@ -42,11 +42,11 @@ fn load_held_out(sets: &[&str]) -> Option<Vec<RealScan>> {
     let mut labels = csv::Reader::from_path(folder.join("labels.csv")).unwrap();
     let mut rows = Vec::from_iter(labels.deserialize::<BTreeMap<String, String>>().map(Result::unwrap));
     rows.sort_by(|a, b| a["file"].cmp(&b["file"]));
-    let (mut shipment, mut last) = (0, 0);
+    let (mut shipment, mut previous_counter) = (0, 0);
     rows.retain(|row| {
         let name = row["file"].trim_end_matches(".jpg");
         let counter = u32::from_str_radix(&name[name.len() - 6..], 16).unwrap();
-        shipment += u32::from(std::mem::replace(&mut last, counter).abs_diff(counter) > SHIPMENT_COUNTER_GAP);
+        shipment += u32::from(std::mem::replace(&mut previous_counter, counter).abs_diff(counter) > SHIPMENT_COUNTER_GAP);
         shipment.is_multiple_of(3) && sets.contains(&row["set"].as_str())
     });
     let read = |row: &BTreeMap<String, String>| {
@@ -76,17 +76,21 @@ impl RealScan {
     }
 }
 
-/// The interpretation of a scan with a projected object, and whether any mark overlaps the object.
-struct Trial(Interpretation, bool);
+/// The result for a scan with a projected object.
+struct Trial {
+    result: Interpretation,
+    /// Whether any region that the model marked overlaps the object.
+    is_marked: bool,
+}
 
 impl Trial {
     fn new(result: Interpretation, object: &PixelBox) -> Self {
-        let marked = marked_regions(&result).iter().any(|mark| mark.overlaps(object));
-        Self(result, marked)
+        let is_marked = marked_regions(&result).iter().any(|mark| mark.overlaps(object));
+        Self { result, is_marked }
     }
 
     fn is_detected(&self) -> bool {
-        self.1 && is_held(&self.0)
+        self.is_marked && is_held(&self.result)
     }
 }
 
@@ -105,24 +109,24 @@ fn report_rate(name: &str, outcomes: impl Iterator<Item = bool>) -> f64 {
 /// Prints the false positive and detection rates at several thresholds on the narcotics weight.
 fn print_roc_curve(compliant: &[Interpretation], trials: &[Trial]) {
     for decibans in [1, 6, 12, 18] {
-        let above = |result: &Interpretation| result.weights.for_family(ThreatFamily::Narcotics) >= 1_000 * decibans;
-        report_rate(&format!("  from {decibans} dB, compliant"), compliant.iter().map(above));
+        let reaches_threshold = |result: &Interpretation| result.weights.for_family(ThreatFamily::Narcotics) >= 1_000 * decibans;
+        report_rate(&format!("  from {decibans} dB, compliant"), compliant.iter().map(reaches_threshold));
         report_rate(
             &format!("  from {decibans} dB, found"),
-            trials.iter().map(|trial| trial.1 && above(&trial.0)),
+            trials.iter().map(|trial| trial.is_marked && reaches_threshold(&trial.result)),
         );
     }
 }
 
 /// Adds a row-dependent areal mass, in g/cm², and requantises the pixels to 8 bits.
 fn darken(strips: &mut [ImageStrip], region: &PixelBox, areal_mass: impl Fn(u32) -> f64) {
-    let level = f64::from(TRANSMISSION_FULL) / 255.0;
+    let grey_step = f64::from(TRANSMISSION_FULL) / 255.0;
     let transmission = Vec::from_iter(region.rows.clone().map(|row| (-ATTENUATION * areal_mass(row)).exp()));
     for strip in strips {
         let columns = (strip.first_column..).zip(strip.energies[0].pixels.chunks_exact_mut(strip.height as usize));
         for (_, pixels) in columns.filter(|(column, _)| region.columns.contains(column)) {
             for (pixel, transmission) in pixels[region.rows.start as usize..].iter_mut().zip(&transmission) {
-                *pixel = ((f64::from(*pixel) * transmission / level).round() * level) as u16;
+                *pixel = ((f64::from(*pixel) * transmission / grey_step).round() * grey_step) as u16;
             }
         }
     }
@@ -136,25 +140,26 @@ fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
         return;
     };
     let (model, mut rng) = (shipped_model(), ChaCha8Rng::seed_from_u64(1));
-    let mut between = |low: f64, high: f64| low + (high - low) * f64::from(rng.next_u32()) / f64::from(u32::MAX);
+    let mut random_between = |low: f64, high: f64| low + (high - low) * f64::from(rng.next_u32()) / f64::from(u32::MAX);
     let (mut compliant, mut trials) = (Vec::new(), Vec::new());
     for mut real in reefers {
         let outline = real.run_interpreter(&model).outline(&real.manifest).unwrap();
+        // Corner 3 is the bottom left and corner 2 the bottom right, so `5 - corner` is the other bottom corner.
         let (corner, inwards) = if outline.front_at_left { (3, 1.0) } else { (2, -1.0) };
-        let (end, floor) = outline.boxes[0][corner];
+        let (front_column, floor) = outline.boxes[0][corner];
         let [column_mm, row_mm] = [real.strips[0].column_um, real.strips[0].row_um].map(|um| f64::from(um) / 1e3);
         // Converts millimetres from the front wall and above the floor to a pixel box.
         let region = |depths: Range<f64>, heights: Range<f64>| {
-            let [a, b] = [depths.start, depths.end].map(|mm| (f64::from(end) + inwards * mm / column_mm) as u32);
+            let [a, b] = [depths.start, depths.end].map(|mm| (f64::from(front_column) + inwards * mm / column_mm) as u32);
             PixelBox {
                 columns: a.min(b)..a.max(b),
                 rows: floor - (heights.end / row_mm) as u32..floor - (heights.start / row_mm) as u32,
             }
         };
-        let behind_unit = f64::from(outline.reefer_unit.unwrap()[5 - corner].0.abs_diff(end)) * column_mm;
+        let unit_depth_mm = f64::from(outline.reefer_unit.unwrap()[5 - corner].0.abs_diff(front_column)) * column_mm;
         for laden in [false, true] {
             if laden {
-                let load = region(behind_unit - 40.0..11_900.0, 0.0..between(1_400.0, 2_200.0));
+                let load = region(unit_depth_mm - 40.0..11_900.0, 0.0..random_between(1_400.0, 2_200.0));
                 // A fan beam gives a load a soft upper edge.
                 darken(&mut real.strips, &load, |row| {
                     (f64::from(row - load.rows.start) * row_mm / 6.0).min(100.0)
@@ -165,9 +170,9 @@ fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
             for areal_mass in AREAL_MASSES {
                 // Place the slab at the reefer unit's nominal depth, or less if the truck's speed compressed the unit
                 // in the image.
-                let (back, bottom) = (between(420.0, 460.0).min(behind_unit - 60.0), between(0.0, 150.0));
-                let slab = region(back - between(50.0, 150.0)..back, bottom..between(600.0, 1_200.0));
-                let bricks: [f64; 8] = std::array::from_fn(|_| areal_mass * between(0.7, 1.3));
+                let (back, bottom) = (random_between(420.0, 460.0).min(unit_depth_mm - 60.0), random_between(0.0, 150.0));
+                let slab = region(back - random_between(50.0, 150.0)..back, bottom..random_between(600.0, 1_200.0));
+                let bricks: [f64; 8] = std::array::from_fn(|_| areal_mass * random_between(0.7, 1.3));
                 let mut strips = real.strips.clone();
                 darken(&mut strips, &slab, |row| {
                     bricks[(f64::from(row) * row_mm / 150.0) as usize % bricks.len()]
@@ -246,20 +251,20 @@ fn real_empty_containers_are_released_alone_and_in_pairs() {
         return;
     };
     let model = shipped_model();
-    let alone = singles
+    let single_holds = singles
         .iter()
         .map(|real| is_held(&interpret(&real.strips, &real.manifest, &model)));
-    let alone = report_rate("compliant empty containers held", alone);
-    let twins = Vec::from_iter(
+    let single_hold_rate = report_rate("compliant empty containers held", single_holds);
+    let pair_results = Vec::from_iter(
         pairs
             .iter()
             .flat_map(|real| real.run_interpreter(&model).interpret_twins(&real.manifest).unwrap()),
     );
-    report_rate("containers of pairs held", twins.iter().map(is_held));
+    report_rate("containers of pairs held", pair_results.iter().map(is_held));
     let is_whole = |result: &&Interpretation| !has_finding(result, FindingCode::ColumnsMissing);
-    let paired = report_rate(
+    let paired_hold_rate = report_rate(
         "  of those with both ends in the image",
-        twins.iter().filter(is_whole).map(is_held),
+        pair_results.iter().filter(is_whole).map(is_held),
     );
-    assert!(alone <= 0.03 && paired <= 0.03);
+    assert!(single_hold_rate <= 0.03 && paired_hold_rate <= 0.03);
 }

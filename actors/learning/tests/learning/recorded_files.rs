@@ -44,6 +44,7 @@ fn screen_image(bytes: &[u8]) -> (Tier, String) {
         size_type: Some("45G1".to_owned()),
         ..Geometry::default()
     };
+    // The prelude reports any parts of the file that were cropped, interpolated or ignored.
     let mut readings = scan.prelude();
     readings.extend(
         scan.strips(&geometry)
@@ -79,7 +80,7 @@ fn reads_zero_padded_record() {
 
 #[test]
 fn coloured_frame_is_reported_without_affecting_alarm() {
-    for (sample, expected) in [(COMPLIANT_SCAN, false), (THREAT_SCAN, true)] {
+    for (sample, expect_hold) in [(COMPLIANT_SCAN, false), (THREAT_SCAN, true)] {
         let mut image = decoded(sample).into_rgb8();
         for (x, y, pixel) in image.enumerate_pixels_mut() {
             let within =
@@ -89,7 +90,7 @@ fn coloured_frame_is_reported_without_affecting_alarm() {
             }
         }
         let (tier, findings) = screen_image(&encoded(image, ImageFormat::Png));
-        assert_eq!(tier != Tier::Release, expected, "{findings}");
+        assert_eq!(tier != Tier::Release, expect_hold, "{findings}");
         assert!(findings.contains("columns 700 to 790, rows 100 to 170"), "{findings}");
     }
 }
@@ -114,7 +115,7 @@ fn a_coloured_area_cannot_cover_a_threat() {
 fn caption_bar_at_any_edge_is_cropped_and_reported() {
     let (plain, original) = (decoded(THREAT_SCAN).into_luma8(), Scan::read(THREAT_SCAN).unwrap());
     assert_eq!(original.prelude(), []);
-    for (left, top, extra_width, extra_height, level, edge) in [
+    for (left, top, extra_width, extra_height, bar_grey, edge) in [
         (0, 30, 0, 30, 0, "top"),
         (0, 0, 0, 24, 90, "bottom"),
         (50, 0, 50, 0, 0, "left"),
@@ -122,7 +123,7 @@ fn caption_bar_at_any_edge_is_cropped_and_reported() {
     ] {
         let is_text = |x: u32, y: u32| (8..16).contains(&(x % 50)) && (8..16).contains(&(y % 28));
         let mut image = GrayImage::from_fn(plain.width() + extra_width, plain.height() + extra_height, |x, y| {
-            Luma([if is_text(x, y) { 255 } else { level }])
+            Luma([if is_text(x, y) { 255 } else { bar_grey }])
         });
         image::imageops::replace(&mut image, &plain, left, top);
         let scan = Scan::read(&encoded(image, ImageFormat::Png)).unwrap();
@@ -137,12 +138,12 @@ fn caption_bar_at_any_edge_is_cropped_and_reported() {
 
 /// Appends a copy of the first TIFF image directory as a second page with the given subfile type.
 fn with_second_page(tiff: &[u8], subfile_type: u8) -> Vec<u8> {
-    let first = u32::from_le_bytes(tiff[4..8].try_into().unwrap()) as usize;
-    let next = first + 2 + 12 * usize::from(tiff[first]);
+    let directory_offset = u32::from_le_bytes(tiff[4..8].try_into().unwrap()) as usize;
+    let next_pointer_offset = directory_offset + 2 + 12 * usize::from(tiff[directory_offset]);
     let mut bytes = tiff.to_vec();
-    bytes[next..next + 4].copy_from_slice(&(tiff.len() as u32).to_le_bytes());
-    bytes.extend([tiff[first] + 1, 0, 254, 0, 4, 0, 1, 0, 0, 0, subfile_type, 0, 0, 0]);
-    bytes.extend(&tiff[first + 2..next + 4]);
+    bytes[next_pointer_offset..next_pointer_offset + 4].copy_from_slice(&(tiff.len() as u32).to_le_bytes());
+    bytes.extend([tiff[directory_offset] + 1, 0, 254, 0, 4, 0, 1, 0, 0, 0, subfile_type, 0, 0, 0]);
+    bytes.extend(&tiff[directory_offset + 2..next_pointer_offset + 4]);
     bytes
 }
 
@@ -163,6 +164,7 @@ proptest! {
         let appended = [&file[..], &vec![0; padding], &file].concat();
         prop_assert!(is_rejected(&appended) || (padding > 0 && is_reported(&appended)));
         if format == ImageFormat::Tiff {
+            // Subfile type 0 is a full image, 1 a reduced-resolution preview, and 2 a page of a multi-page file.
             prop_assert!(is_rejected(&with_second_page(&file, 0)) && is_rejected(&with_second_page(&file, 2)));
             prop_assert!(is_reported(&with_second_page(&file, 1)));
         } else {
@@ -170,8 +172,8 @@ proptest! {
         }
         if format == ImageFormat::Png {
             let (body, end) = file.split_at(file.len() - 12);
-            let frame = b"\0\0\0\x04fdAT\0\0\0\x01\0\0\0\0";
-            prop_assert!(Scan::read(&[body, frame, end].concat()).is_err());
+            let animation_frame = b"\0\0\0\x04fdAT\0\0\0\x01\0\0\0\0";
+            prop_assert!(Scan::read(&[body, animation_frame, end].concat()).is_err());
         }
     }
 }

@@ -22,10 +22,10 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
 const SEED: u64 = 5;
-/// Tyres, coiled steel and furniture in cartons.
+/// The HS headings of tyres, coiled steel and furniture in cartons.
 const HEADINGS: [u16; 3] = [4011, 7210, 9401];
-/// `(training scans, total scans)`.
-const SCANS_PER_HEADING: (usize, usize) = (5, 7);
+const TRAINING_SCANS_PER_HEADING: usize = 5;
+const TOTAL_SCANS_PER_HEADING: usize = 7;
 /// The `scans` argument that makes `Examples::from_compliant_scan` create only three copies per scan.
 const NOMINAL_SCAN_COUNT: usize = 300;
 
@@ -84,14 +84,14 @@ fn trained_site() -> &'static Site {
                 .visits()
                 .iter()
                 .filter(has_heading)
-                .take(SCANS_PER_HEADING.1)
+                .take(TOTAL_SCANS_PER_HEADING)
                 .enumerate()
             {
                 let (scan, shipment) = (
                     CompliantScan::simulate(visit, ScanCondition::Plain),
                     u64::from(visit.index),
                 );
-                if index < SCANS_PER_HEADING.0 {
+                if index < TRAINING_SCANS_PER_HEADING {
                     examples.push(
                         Examples::from_compliant_scan(
                             &scan.strips,
@@ -155,8 +155,8 @@ fn first_mark_overlaps(result: &Interpretation, object: Bounds) -> bool {
     })
 }
 
-/// Projects each of the four test shapes. Counts those whose narcotics weight exceeds `threshold` and that the first
-/// mark overlaps.
+/// Inserts each of the four test shapes into the scan in turn, and counts the detections. A shape is detected if the
+/// narcotics weight exceeds `threshold` and the first marked region overlaps the shape.
 fn count_detected(
     model: &Arc<ImageModel>,
     strips: &[ImageStrip],
@@ -200,29 +200,29 @@ fn uniform_load(pixel: impl Fn(f64) -> u16) -> ImageStrip {
 #[test]
 fn projection_adds_photon_noise_and_leaves_other_pixels_unchanged() {
     let original = [uniform_load(|normal| (8_000.0 + 200.0 * normal) as u16)];
-    let (mut ratios, manifest) = (Vec::new(), Manifest::default());
+    let (mut variance_ratios, manifest) = (Vec::new(), Manifest::default());
     for seed in 0..6 {
         let projected = project(&original, &manifest, Shape::Body, seed).unwrap();
         let [left, top, right, bottom] = projected.bounds.map(|pixel| pixel as usize);
         let (before, after) = (&original[0].energies[0].pixels, &projected.strips[0].energies[0].pixels);
-        let near = |index: usize| {
+        let is_near_object = |index: usize| {
             index / 160 + 4 >= left && index / 160 < right + 4 && index % 160 + 4 >= top && index % 160 < bottom + 4
         };
-        assert!((0..before.len()).all(|index| near(index) || before[index] == after[index]));
-        let middle = (0..12 * 12)
+        assert!((0..before.len()).all(|index| is_near_object(index) || before[index] == after[index]));
+        let centre_indices = (0..12 * 12)
             .map(|index| (left.midpoint(right) - 6 + index / 12) * 160 + top.midpoint(bottom) - 6 + index % 12);
         let pixel = |index: usize| f64::from(after[index]);
-        let level = middle.clone().map(pixel).sum::<f64>() / 144.0;
-        let variance = middle
+        let level = centre_indices.clone().map(pixel).sum::<f64>() / 144.0;
+        let variance = centre_indices
             .map(|index| (pixel(index) - pixel(index + 1)).powi(2))
             .sum::<f64>()
             / 288.0;
         assert!((2_000.0..5_500.0).contains(&level), "{level}");
-        ratios.push(variance / (200.0 * 200.0 * level / 8_000.0));
+        variance_ratios.push(variance / (200.0 * 200.0 * level / 8_000.0));
     }
     // Attenuating without adding noise would give less than half the expected variance.
-    let ratio = ratios.iter().sum::<f64>() / 6.0;
-    assert!((0.7..1.5).contains(&ratio), "{ratios:?}");
+    let ratio = variance_ratios.iter().sum::<f64>() / 6.0;
+    assert!((0.7..1.5).contains(&ratio), "{variance_ratios:?}");
 }
 
 #[test]
@@ -245,16 +245,16 @@ fn training_and_testing_share_no_shape() {
 
 #[test]
 fn rejects_invalid_strips() {
-    let (manifest, mut short) = (Manifest::default(), uniform_load(|_| 9_000));
-    short.energies[0].pixels.pop();
+    let (manifest, mut truncated) = (Manifest::default(), uniform_load(|_| 9_000));
+    truncated.energies[0].pixels.pop();
     let unlocated = ImageStrip {
         container_rows: None,
         ..uniform_load(|_| 9_000)
     };
     for strips in [
         vec![],
-        vec![short.clone()],
-        vec![uniform_load(|_| 9_000), short],
+        vec![truncated.clone()],
+        vec![uniform_load(|_| 9_000), truncated],
         vec![unlocated],
     ] {
         assert_eq!(project(&strips, &manifest, Shape::Bags, 1), None);
@@ -325,7 +325,8 @@ fn site_model_is_small_requires_version_3_and_handles_corruption() {
         let length = rng.next_u32() as usize % bytes.len();
         assert!(LearnedModel::read(&bytes[..length]).is_err());
     }
-    // The calibration, the references and the training range are at the end.
+    // Corrupt the end of the file, which holds the calibration, the reference scans and the ranges of the training
+    // data.
     let scan = &trained_site().held_out[2];
     for offset_from_end in (1..700).step_by(47) {
         let mut damaged = bytes.clone();
@@ -360,7 +361,8 @@ fn wrong_heading_indicates_undeclared_goods_and_unknown_heading_is_neutral() {
     let Site { model, held_out, .. } = trained_site();
     assert_eq!(model.hs_headings(), HEADINGS);
     let (tyres, undeclared) = (&held_out[0], ThreatFamily::Undeclared);
-    // Chapters 40, 94 and 95 map to materials that get nearly the same weight.
+    // The materials expected for HS chapters 40, 94 and 95 give nearly the same weight of evidence, so the differences
+    // below come from the comparison with the reference scans.
     let [correct, swapped, unknown] =
         ["401110", "940161", "950300"].map(|code| interpret(model, &tyres.strips, &tyres.declared_as(code)));
     assert_eq!(finding_detail(&correct, FindingCode::GoodsMismatch), None);

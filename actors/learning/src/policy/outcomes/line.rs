@@ -1,4 +1,4 @@
-//! Parses and validates one line of an outcomes file.
+//! Parses and validates one line of an outcomes file. Each line holds one container's evidence and examination result.
 
 use std::collections::BTreeMap;
 
@@ -29,6 +29,7 @@ struct Line {
     at_ms: u64,
     selection: Selection,
     sampling_probability: f64,
+    /// The threat families that the examination found.
     content: Vec<String>,
     #[serde(default)]
     empty: bool,
@@ -48,8 +49,10 @@ enum Selection {
 #[serde(deny_unknown_fields)]
 struct EvidenceEntry {
     modality: String,
+    /// How well the sensor could observe the load: `clear`, `degraded` or `shielded`.
     ability: String,
     weights: BTreeMap<String, i64>,
+    /// The time step of the pass at which the evidence became available.
     sample: Option<u32>,
     #[serde(default)]
     findings: Vec<String>,
@@ -73,7 +76,7 @@ pub(super) struct Outcome {
 impl Outcome {
     /// Parses one line of JSON.
     pub(super) fn parse(line: &[u8]) -> Result<Self, FieldError> {
-        // An empty path refers to the whole line. Serde's message already includes any missing or unknown field.
+        // An empty field path refers to the whole line. Serde's message already names any missing or unknown field.
         let line: Line = serde_json::from_slice(line).map_err(|error| (String::new(), error.to_string()))?;
         let container =
             EquipmentId::new(&line.container).map_err(|error| field_error("container", error.to_string()))?;
@@ -164,9 +167,9 @@ fn parse_evidence(path: &str, entry: EvidenceEntry, at: Timestamp) -> Result<Evi
             )
         })?;
     let mut weights = Weights::ZERO;
-    for (word, value) in &entry.weights {
-        let field = field(&format!("weights.{word}"));
-        let family = parse_family(&field, word)?;
+    for (name, value) in &entry.weights {
+        let field = field(&format!("weights.{name}"));
+        let family = parse_family(&field, name)?;
         let weight = i32::try_from(*value)
             .ok()
             .filter(|weight| weight.unsigned_abs() <= WEIGHT_LIMIT.unsigned_abs())
@@ -185,8 +188,8 @@ fn parse_evidence(path: &str, entry: EvidenceEntry, at: Timestamp) -> Result<Evi
         .findings
         .iter()
         .enumerate()
-        .map(|(index, word)| {
-            let code: FindingCode = word.parse().map_err(|error: portcullis_domain::id::InvalidId| {
+        .map(|(index, name)| {
+            let code: FindingCode = name.parse().map_err(|error: portcullis_domain::id::InvalidId| {
                 field_error(field(&format!("findings[{index}]")), error.to_string())
             })?;
             Ok(SampleFinding {
@@ -195,10 +198,10 @@ fn parse_evidence(path: &str, entry: EvidenceEntry, at: Timestamp) -> Result<Evi
             })
         })
         .collect::<Result<Vec<_>, FieldError>>()?;
-    let readings = DeviceId::new(modality.as_str()).ok().filter(|_| !is_manifest);
+    let device = DeviceId::new(modality.as_str()).ok().filter(|_| !is_manifest);
     let evidence = Evidence {
         modality,
-        readings: readings.map(|device| ReadingRange {
+        readings: device.map(|device| ReadingRange {
             device,
             boot: 1,
             first: 1,
@@ -244,14 +247,14 @@ mod tests {
 
     use super::*;
 
-    const GOOD: &str = r#"{"container":"CBHU6192031","at_ms":5,"selection":"random","sampling_probability":0.01,
+    const VALID_LINE: &str = r#"{"container":"CBHU6192031","at_ms":5,"selection":"random","sampling_probability":0.01,
         "content":["narcotics"],"empty":false,"commodity_codes":["180400"],"evidence":[
         {"modality":"manifest","ability":"clear","weights":{"undeclared":-1000}},
         {"modality":"ocr","ability":"degraded","sample":2,"weights":{},"findings":["OCR_MISMATCH"]}]}"#;
 
     #[test]
     fn parses_a_valid_line() {
-        let outcome = Outcome::parse(GOOD.as_bytes()).unwrap();
+        let outcome = Outcome::parse(VALID_LINE.as_bytes()).unwrap();
         assert_eq!(outcome.threats, [ThreatFamily::Narcotics]);
         assert_eq!(outcome.evidence[0].steps[0].sample, SampleNo(0));
         assert_eq!(
@@ -283,8 +286,8 @@ mod tests {
             ("\"at_ms\"", "\"at\"", ""),
             ("-1000", "-1000.5", ""),
         ] {
-            assert!(GOOD.contains(from), "{from}");
-            let invalid = GOOD.replacen(from, to, 1);
+            assert!(VALID_LINE.contains(from), "{from}");
+            let invalid = VALID_LINE.replacen(from, to, 1);
             let (found, reason) = Outcome::parse(invalid.as_bytes()).unwrap_err();
             assert_eq!(found, field, "{to}: {reason}");
             assert!(!reason.is_empty());
@@ -295,7 +298,7 @@ mod tests {
         #[test]
         fn arbitrary_input_never_panics(bytes in prop::collection::vec(any::<u8>(), 0..200), cut in 0..400_usize) {
             let _ = Outcome::parse(&bytes);
-            let _ = Outcome::parse(GOOD.as_bytes().get(..cut).unwrap_or_default());
+            let _ = Outcome::parse(VALID_LINE.as_bytes().get(..cut).unwrap_or_default());
         }
     }
 }

@@ -36,10 +36,11 @@ use super::{LabelledSample, LearnError, LearnOptions, Learned, learn};
 use crate::binormal::positives_needed;
 use crate::estimate::Proportion;
 
-/// Minimum number of randomly selected containers: 100 for each of the three splits.
+/// Minimum number of randomly selected containers: 100 for each of the training, tuning and held-out sets.
 pub const RANDOM_SAMPLES_MIN: u64 = 300;
 
-/// Minimum number of examples needed to train a family's rule: ten per split.
+/// Minimum number of examples needed to train a threat family's rule: ten for each of the training, tuning and held-out
+/// sets.
 pub const FAMILY_EXAMPLES_MIN: u64 = 30;
 
 /// Maximum line length, in bytes.
@@ -205,7 +206,8 @@ impl Outcomes {
                 if encoding.form != UnicodeForm::Utf8 {
                     return Err(line_error("", "the file is in UTF-16; save it as UTF-8".to_owned()));
                 }
-                bytes.drain(..encoding.mark);
+                let byte_order_mark_len = encoding.mark;
+                bytes.drain(..byte_order_mark_len);
             }
             if bytes.iter().all(u8::is_ascii_whitespace) {
                 continue;
@@ -225,13 +227,13 @@ impl Outcomes {
     }
 
     fn new(outcomes: Vec<Outcome>, file: &str) -> Result<Self, OutcomesError> {
-        let mut examples = [0_u64; 6];
+        let mut example_counts = [0_u64; 6];
         for family in outcomes.iter().flat_map(|outcome| &outcome.threats) {
-            if let Some(count) = examples.get_mut(family.index()) {
+            if let Some(count) = example_counts.get_mut(family.index()) {
                 *count += 1;
             }
         }
-        let examples = |family: &ThreatFamily| examples.get(family.index()).copied().unwrap_or(0);
+        let example_count = |family: &ThreatFamily| example_counts.get(family.index()).copied().unwrap_or(0);
         let random = outcomes.iter().filter(|outcome| outcome.random).count() as u64;
         if random < RANDOM_SAMPLES_MIN {
             return Err(OutcomesError::NotRandom {
@@ -240,15 +242,15 @@ impl Outcomes {
             });
         }
         let total: f64 = outcomes.iter().map(|outcome| 1.0 / outcome.sampling_probability).sum();
-        let mean = total / outcomes.len().max(1) as f64;
+        let mean_weight = total / outcomes.len().max(1) as f64;
         let multi_threat_count = outcomes.iter().filter(|outcome| outcome.threats.len() > 1).count() as u64;
         let mut compliant = Proportion::default();
         let mut threats: BTreeMap<&'static str, u64> = BTreeMap::new();
         let samples: Vec<LabelledSample> = outcomes
             .into_iter()
             .map(|outcome| {
-                let weight = 1.0 / outcome.sampling_probability / mean;
-                let content = outcome.threats.iter().min_by_key(|family| examples(family)).copied();
+                let weight = 1.0 / outcome.sampling_probability / mean_weight;
+                let content = outcome.threats.iter().min_by_key(|family| example_count(family)).copied();
                 match content {
                     None => compliant.add(false, weight),
                     Some(family) => *threats.entry(family.as_str()).or_default() += 1,
@@ -257,6 +259,7 @@ impl Outcomes {
                     manifest: outcome.manifest,
                     evidence: outcome.evidence,
                     content,
+                    // The file has no rescan evidence (`again`) and no concealment method (`hiding`).
                     again: Vec::new(),
                     hiding: None,
                     weight,
@@ -303,15 +306,15 @@ impl Outcomes {
         options: &LearnOptions,
         progress: &dyn Fn(u64, u64),
     ) -> Result<LearnedFromOutcomes, OutcomesError> {
-        let examples = |family: &ThreatFamily| self.summary.threats.get(family.as_str()).copied().unwrap_or(0);
-        let kept_families: BTreeSet<ThreatFamily> = ThreatFamily::ALL
+        let example_count = |family: &ThreatFamily| self.summary.threats.get(family.as_str()).copied().unwrap_or(0);
+        let rare_families: BTreeSet<ThreatFamily> = ThreatFamily::ALL
             .into_iter()
-            .filter(|family| examples(family) < FAMILY_EXAMPLES_MIN)
+            .filter(|family| example_count(family) < FAMILY_EXAMPLES_MIN)
             .collect();
-        if base.is_none() && !kept_families.is_empty() {
-            let families: Vec<String> = kept_families
+        if base.is_none() && !rare_families.is_empty() {
+            let families: Vec<String> = rare_families
                 .iter()
-                .map(|rare| format!("{rare} ({})", examples(rare)))
+                .map(|family| format!("{family} ({})", example_count(family)))
                 .collect();
             return Err(OutcomesError::TooFew {
                 file: self.file.clone(),
@@ -322,12 +325,12 @@ impl Outcomes {
         }
         let options = LearnOptions {
             base: base.unwrap_or_else(|| options.base.clone()),
-            kept: kept_families.clone(),
+            kept: rare_families.clone(),
             ..options.clone()
         };
         Ok(LearnedFromOutcomes {
             learned: learn(&self.samples, &options, progress)?,
-            kept: kept_families.into_iter().map(ThreatFamily::as_str).collect(),
+            kept: rare_families.into_iter().map(ThreatFamily::as_str).collect(),
         })
     }
 }

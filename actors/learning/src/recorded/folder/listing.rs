@@ -16,7 +16,8 @@ use crate::recorded::UnreadableFile;
 
 /// Maximum number of files in a directory tree.
 pub const FILES_MAX: usize = 500_000;
-/// Optional file in the root directory that describes a custom scanner record layout.
+/// Optional file in the root directory that describes a custom layout of scanner records. A scanner record is an XML or
+/// JSON file that lists the containers and files of one scan.
 const MAPPING_FILE_NAME: &str = "mapping.toml";
 /// Length of the prefix read to detect a file's type when its extension is not recognised.
 const SNIFF_BYTES: u64 = 16 << 10;
@@ -37,7 +38,8 @@ pub(super) struct Listing {
     /// Sorted paths, relative to the root.
     files: Vec<(String, FileRole)>,
     pub(super) unreadable: Vec<UnreadableFile>,
-    /// Maps each image or portal record referenced by a scanner record to its container key.
+    /// For each image or portal record that a scanner record lists, the key that groups it with the other files of its
+    /// container: the container number, or else the scanner record's path.
     pub(super) containers: BTreeMap<String, String>,
 }
 
@@ -98,7 +100,7 @@ impl Listing {
             .map_err(|error| FolderError::Io { path, why: error })?;
         let paths_by_lowercase =
             BTreeMap::from_iter(self.files.iter().map(|(file, _)| (file.to_lowercase(), file.clone())));
-        let mut photos = BTreeSet::new();
+        let mut ignored_files = BTreeSet::new();
         for file in Vec::from_iter(self.files_with_role(FileRole::PossibleScannerRecord).map(str::to_owned)) {
             let mut bytes = Vec::new();
             let read = File::open(root.join(&file))
@@ -125,19 +127,19 @@ impl Listing {
             for (name, kind) in &record.files {
                 let name = name.replace('\\', "/");
                 let find = |name: &str| paths_by_lowercase.get(&format!("{directory}{name}").to_lowercase());
-                let is_used =
+                let is_scan_or_portal_record =
                     *kind == FileKind::Portal || (*kind == FileKind::Image && !std::mem::replace(&mut has_image, true));
                 match find(&name).or_else(|| find(name.rsplit('/').next()?)) {
-                    Some(found) if is_used => drop(self.containers.insert(found.clone(), key.clone())),
-                    Some(found) => drop(photos.insert(found)),
-                    None if is_used => {
+                    Some(found) if is_scan_or_portal_record => drop(self.containers.insert(found.clone(), key.clone())),
+                    Some(found) => drop(ignored_files.insert(found)),
+                    None if is_scan_or_portal_record => {
                         self.mark_unreadable(file.clone(), format!("it names {name}, which is not in the directory"))
                     }
                     None => {}
                 }
             }
         }
-        let should_keep = |file: &String| !photos.contains(file) || self.containers.contains_key(file);
+        let should_keep = |file: &String| !ignored_files.contains(file) || self.containers.contains_key(file);
         self.files
             .retain(|(file, role)| !matches!(role, FileRole::Scan | FileRole::PortalRecord) || should_keep(file));
         Ok(())
