@@ -1,5 +1,6 @@
-//! Handles scans as standalone records (invariant P22): assigns each to a visit, computes its verdict, and determines
-//! its effect on the container's release.
+//! Handles scans as standalone records: assigns each scan to a visit (one stay of a container in the port), computes
+//! its verdict, and determines its effect on the container's release. An acknowledged scan is never discarded: it is
+//! logged exactly once for each of its containers (invariant P22).
 
 mod candidates;
 mod completion;
@@ -139,22 +140,24 @@ impl Ledger {
         scan: Arc<Scan>,
         analysis: Analysis,
     ) -> Result<Decision, Refusal> {
-        // An image submitted ahead of its record is the same scan, not a duplicate.
-        let is_same_scan = |other: &Inspection| {
-            let is_image_only = |first: &Scan| first.files.len() == 1 && scan.files.len() > 1;
+        // A scanner may deliver a bare image or a damaged record before the complete record. The unidentified
+        // inspection that holds this incomplete version has the same image, but that does not make `scan` a copy.
+        let holds_incomplete_version = |other: &Inspection| {
+            let is_image_only = |earlier: &Scan| earlier.files.len() == 1 && scan.files.len() > 1;
             let mut scans = other.scans.iter().map(|recorded| &*recorded.scan);
-            let precedes = |first: &Scan| is_image_only(first) || first.is_damaged();
+            let is_incomplete = |earlier: &Scan| is_image_only(earlier) || earlier.is_damaged();
             other.is_unidentified()
-                && scans.all(|first| first.origin.scanner() == scan.origin.scanner() && precedes(first))
+                && scans.all(|earlier| earlier.origin.scanner() == scan.origin.scanner() && is_incomplete(earlier))
         };
         let copy_of = self.scans.find_original(&scan, no);
-        let copy_of = copy_of.filter(|other| self.cases.get(*other).is_none_or(|other| !is_same_scan(other)));
+        let copy_of = copy_of.filter(|other| self.cases.get(*other).is_none_or(|other| !holds_incomplete_version(other)));
         let scan = self.merge_revisions(scan);
         self.scan_event(no, equipment, scan, analysis, copy_of)
     }
 
-    /// Carries the vendor's alarm and, for an unchanged image, the earliest capture time over from earlier revisions.
-    /// Rewriting a record thus cannot withdraw the alarm or make the image newer, even if it names another container.
+    /// Copies the vendor's alarm from the record's earlier revisions into `scan`. If the image is unchanged, also keeps
+    /// the earliest capture time. Rewriting a record thus cannot withdraw the alarm or make the image newer, even if
+    /// the new revision names another container.
     fn merge_revisions(&self, mut scan: Arc<Scan>) -> Arc<Scan> {
         let id = scan.id;
         let is_alarm = |finding: &Finding| finding.code == FindingCode::RecognitionAlarm;
@@ -200,7 +203,8 @@ impl Ledger {
                 format!("{no} has no such scan to analyse again"),
             );
         };
-        // A live pass's signatures are verified only once, so a reanalysis must not introduce new readings.
+        // In a live pass, the lane's devices stream signed readings. The signatures are verified only during the pass,
+        // so a reanalysis must not introduce new readings.
         let recorded = case.scan_evidence(existing);
         let is_known = |new: &Evidence| {
             recorded
@@ -252,10 +256,10 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         let (equipment, manifest) = match self.require_inspection(no) {
             Ok(case) => (&case.equipment, case.manifest_digest()),
-            Err(unknown) => (self.container_of_ended_visit(no).ok_or(unknown)?, Digest([0; 32])),
+            Err(refusal) => (self.container_of_ended_visit(no).ok_or(refusal)?, Digest([0; 32])),
         };
         let id = Digest::of(&to_bytes(&(no, self.command_no)));
-        let aborted = Finding::new(
+        let aborted_finding = Finding::new(
             FindingCode::DeviceLost,
             "lane",
             format!("the pass on {lane} was aborted"),
@@ -277,7 +281,7 @@ impl Ledger {
             files: Vec::new(),
             record: None,
             names: Vec::new(),
-            findings: Vec::from_iter(evidence.is_empty().then_some(aborted)),
+            findings: Vec::from_iter(evidence.is_empty().then_some(aborted_finding)),
         };
         let analysis = Analysis {
             evidence: evidence.to_vec(),
@@ -315,23 +319,24 @@ impl Ledger {
             let detail = format!("what is declared about {inspection} has changed since the scan was analysed");
             return refuse(RefusalReason::StalePlan, "manifest", detail);
         }
-        let (digest, policy) = self.require_policy()?;
-        let documents = case.and_then(|case| case.current_manifest_evidence());
+        let (policy_digest, policy) = self.require_policy()?;
+        let manifest_evidence = case.and_then(|case| case.current_manifest_evidence());
         // A live pass is compared with the documents that were current when it started. If newer ones have arrived, the
         // container is waiting again, and the fusion shard must repeat the comparison.
         let may_be_outdated = scan.origin.scanner().is_none()
             && scan.can_satisfy_selection()
             && case.is_some_and(|case| case.is_before_pass() && case.scan(scan.id).is_none());
-        let documents = documents.filter(|_| !analysis.evidence.is_empty() && !may_be_outdated);
-        let (evidence, undeclared) = (
-            Vec::from_iter(documents.into_iter().chain(&analysis.evidence)),
+        let manifest_evidence = manifest_evidence.filter(|_| !analysis.evidence.is_empty() && !may_be_outdated);
+        let (evidence, empty_manifest) = (
+            Vec::from_iter(manifest_evidence.into_iter().chain(&analysis.evidence)),
             Manifest::default(),
         );
         let fusion_input = FusionCase {
-            manifest: case.map_or(&undeclared, |case| &*case.manifest),
+            manifest: case.map_or(&empty_manifest, |case| &*case.manifest),
             evidence: &evidence,
             passes: 0,
             now: self.now,
+            // No drift alarms are applied to the verdict on a single scan.
             adrift: &[],
             findings: &[],
         };
@@ -345,8 +350,8 @@ impl Ledger {
                     case.suspicion_beyond_examination(&analysis.evidence, &verdict)
                 }),
         };
-        // A damaged record may have lost an alarm, so a decided container goes under review. An undecided one keeps
-        // waiting for a scan.
+        // The unreadable part of a damaged record may have contained an alarm, so a container that is already decided
+        // goes under review. An undecided container keeps waiting for a scan.
         let is_decided = |case: &Inspection| {
             case.conclusion.is_some() || (case.is_decided_without_lane_or_officer() && !case.is_unannounced())
         };
@@ -365,13 +370,13 @@ impl Ledger {
                 stage_after_scan(case, suspicion)
             }
         });
-        // The terminal was not notified when the visit opened, so holding a waiting container also counts as a
-        // revocation.
+        // When a scan opens a visit, the terminal is not told to block the container. Stopping such a container while
+        // it waits therefore also counts as revoking its permission to leave.
         let is_waiting_and_identified = |case: &Inspection| case.is_waiting() && !case.is_unidentified();
         let result = ScanResult {
-            policy: digest,
+            policy: policy_digest,
             verdict,
-            with_manifest: documents.is_some(),
+            with_manifest: manifest_evidence.is_some(),
             copy_of,
             suspicion,
             stage,
@@ -402,20 +407,22 @@ impl Ledger {
             let response = Answer::Done;
             return Ok(Decision { event, response });
         };
-        // Only a release by officers removes a nearby alarm from a container.
+        // A notice is a placeholder scan that blocks a container, for example because a radiation portal alarmed at
+        // about the time it passed. It cannot be detached: only a release by officers clears such an alarm.
         let Some(scan) = case.scan(id).filter(|item| !item.detached && !item.scan.is_notice()) else {
             return Decision::no_change(Answer::Done);
         };
-        // If the record was rewritten with a different image, the suspicious original still needs an officer's review
-        // here.
+        // If the record was rewritten with a different image, the suspicious original has not moved to another visit.
+        // This visit must then stay open, so that an officer reviews the original.
         let mut others = self
             .scans
             .slots_of(id)
             .filter(|(_, slot)| slot.inspection != inspection);
-        let has_moved = scan.suspicion == Tier::Release
+        let leaves_no_suspicion = scan.suspicion == Tier::Release
             || others.any(|(_, slot)| slot.tier >= scan.suspicion || slot.matches_scan(&scan.scan));
-        // The same applies to an analyst's adverse verdict, unless another visit has inherited the review.
-        let is_taken_over = |image: Digest| {
+        // The visit must also stay open if an analyst gave an adverse verdict on an image, unless another visit has
+        // inherited the review.
+        let is_reviewed_elsewhere = |image: Digest| {
             let mut others = self.inspections_with_scan(id).filter(|other| *other != inspection);
             others.any(|other| {
                 self.cases
@@ -423,12 +430,12 @@ impl Ledger {
                     .is_some_and(|other| other.image_reviews.iter().any(|item| item.task.image == image))
             })
         };
-        let has_moved = has_moved
+        let leaves_no_suspicion = leaves_no_suspicion
             && case
                 .image_reviews
                 .iter()
-                .all(|item| !item.is_adverse() || is_taken_over(item.task.image));
-        if has_moved && case.scans.len() == 1 && self.is_scan_only_visit(case) && !self.has_record_in_inbox(inspection)
+                .all(|item| !item.is_adverse() || is_reviewed_elsewhere(item.task.image));
+        if leaves_no_suspicion && case.scans.len() == 1 && self.is_scan_only_visit(case) && !self.has_record_in_inbox(inspection)
         {
             return Decision::event(self.close_unannounced_event(case, Closure::Identified));
         }
@@ -451,17 +458,18 @@ impl Ledger {
 
     /// Whether a container can be concluded from its scans without a lane pass.
     ///
-    /// The scans must cover all required sensors, or some of them if no lane or other scanner can supply the rest. A
-    /// container that will be examined anyway does not wait for the rest.
+    /// The scans must cover all required sensors. Covering only some of them is enough if no lane or other scanner can
+    /// supply the missing sensors. A container that will be examined anyway does not wait for the missing sensors.
     pub fn is_satisfied_by_scans(&self, case: &Inspection) -> bool {
         let is_before_pass = case.is_before_pass();
         if let Some(rescan) = &case.second_look {
+            let rescan_sensor = rescan.with;
             let scans = case
                 .usable_scans()
                 .filter(|item| item.scan.is_lane_record() && self.is_from_enforcing_lane(item));
             let mut evidence = scans.flat_map(|item| case.scan_evidence(item));
             return is_before_pass
-                && evidence.any(|item| item.modality == rescan.with && item.final_step().is_some())
+                && evidence.any(|item| item.modality == rescan_sensor && item.final_step().is_some())
                 && !self.awaits_documents(case);
         }
         let mut alarming = case.scans.iter().filter(|item| item.suspicion == Tier::Exam);
@@ -474,13 +482,13 @@ impl Ledger {
         if self.awaits_documents(case) {
             return false;
         }
-        let (mut required, lacking) = (case.required_modalities(policy), case.missing_sensors(policy));
+        let (mut required, missing) = (case.required_modalities(policy), case.missing_sensors(policy));
         required.retain(|sensor| sensor.is_measured());
         let is_at_relevant_terminal = |scanner: &&Scanner| {
-            let mut used = case
+            let mut scanners_used = case
                 .usable_scans()
                 .filter_map(|item| self.scanner(item.scan.origin.scanner()?));
-            scanner.spec.terminal == case.terminal || used.any(|item| item.spec.terminal == scanner.spec.terminal)
+            scanner.spec.terminal == case.terminal || scanners_used.any(|item| item.spec.terminal == scanner.spec.terminal)
         };
         let is_available = |sensor: &_| {
             self.scanners()
@@ -489,11 +497,11 @@ impl Ledger {
                 || (self.is_rule_active(Rule::AllPassesCount)
                     && self.has_lane_with_sensors(case, std::slice::from_ref(sensor)))
         };
-        lacking.is_empty()
+        missing.is_empty()
             || needs_examination
-            || (lacking.len() < required.len()
+            || (missing.len() < required.len()
                 && !self.has_lane_with_sensors(case, &required)
-                && !lacking.iter().all(is_available))
+                && !missing.iter().all(is_available))
     }
 }
 
@@ -534,13 +542,14 @@ fn has_room_for_scan(case: &Inspection, id: Digest, analysis: &Analysis) -> bool
 /// keeps its stage, because the release gate will block it later.
 pub(super) fn stage_after_scan(case: &Inspection, suspicion: Tier) -> Stage {
     let is_decided = matches!(case.stage, Stage::Released | Stage::Observed | Stage::UnderReview);
-    let only_scanned = case.is_unannounced() && case.is_waiting() && case.targeting.selection.is_none();
+    let is_known_only_from_scans = case.is_unannounced() && case.is_waiting() && case.targeting.selection.is_none();
+    // A deliberate bug for mutation tests. Production builds omit this statement.
     mutant!(GateOverlooksSuspiciousScan, return case.stage);
     match suspicion {
-        _ if !is_decided && !only_scanned => case.stage,
+        _ if !is_decided && !is_known_only_from_scans => case.stage,
         Tier::Exam => Stage::Held,
         Tier::Review => Stage::UnderReview,
-        Tier::Release if only_scanned && case.is_unidentified() => Stage::UnderReview,
+        Tier::Release if is_known_only_from_scans && case.is_unidentified() => Stage::UnderReview,
         Tier::Release => case.stage,
     }
 }

@@ -1,8 +1,8 @@
 //! Assigns waiting containers to a terminal's lanes using [`plan`], and validates lane advice.
 //!
-//! A lane with live sensors calls up one container at a time. A lane whose sensors all deliver files cannot issue
-//! call-ups, so from cluster version 6 the scheduler *advises* containers to queue there instead. Advice is not
-//! binding: a pass on any suitably equipped lane counts.
+//! A *live* lane, whose sensors stream their readings, calls up (summons) one container at a time. A lane whose sensors
+//! all deliver files cannot issue call-ups, so from cluster version 6 the scheduler *advises* containers to queue there
+//! instead. Advice is not binding: a pass on any suitably equipped lane counts.
 
 use super::validation::refuse;
 use super::{Decision, Ledger, NO_SHOW_BACKOFF_MS, ScannerState};
@@ -17,19 +17,20 @@ use crate::screening::schedule::{CandidateLane, PlannerConfig, WaitingContainer,
 use crate::sensing::evidence::Modality;
 use crate::sensing::lane::Lane;
 
-/// The amount of work that an advisory lane's queue holds. Advice older than this no longer counts towards the queue,
-/// so no-shows consume no capacity.
+/// A lane that uses advice takes more containers until its queue would take this long to scan. Advice also stops
+/// counting towards the queue after this long, so that trucks that never arrive do not use up capacity.
 const QUEUE_HORIZON_MS: u64 = NO_SHOW_BACKOFF_MS;
 
 /// The kinds of waiting containers, in the order in which they are planned.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ScanKind {
-    /// A rescan required by the policy. Needs an enforcing lane.
+    /// A rescan required by the policy. Needs an enforcing lane, that is, a lane that is not observe-only.
     PolicyRescan,
+    /// A rescan that the policy requires of a simulated container. Needs a lane that is both live and enforcing.
     ExerciseRescan,
     /// A rescan ordered by an officer. Live lanes accept it without a call-up.
     OrderedRescan,
-    /// An exercise. Needs a live lane, because there is no truck to follow advice.
+    /// A simulated container. Needs a live lane, because there is no truck to follow advice.
     Exercise,
     Regular,
 }
@@ -81,9 +82,10 @@ impl Ledger {
                 .map(|lane| self.advisory_candidate(lane, cases, now)),
         );
         for lane in &mut lanes {
-            lane.can.extend(self.working_scanner_sensors(lane.lane, now));
-            lane.can.sort_unstable();
-            lane.can.dedup();
+            let available_sensors = &mut lane.can;
+            available_sensors.extend(self.working_scanner_sensors(lane.lane, now));
+            available_sensors.sort_unstable();
+            available_sensors.dedup();
         }
 
         let (mut commands, mut unplanned) = (Vec::new(), Vec::new());
@@ -94,6 +96,7 @@ impl Ledger {
                 let is_capable = |lane: &CandidateLane| {
                     lane.lane == advised && required.iter().all(|sensor| lane.can.contains(sensor))
                 };
+                // A rescan required by the policy (`second_look`) does not count on an observe-only lane.
                 let would_not_count = case.second_look.is_some() && self.is_observe_only(advised);
                 if !is_advisory(advised) || would_not_count || !lanes.iter().any(is_capable) {
                     commands.push(ActorBody::Advise {
@@ -109,7 +112,8 @@ impl Ledger {
             }
         }
 
-        // If every lane can perform rescans, they compete with other containers by deadline.
+        // Rescans are planned as a separate, earlier group only if some lanes cannot perform them. Otherwise they are
+        // `Regular`, and compete with the other containers by deadline.
         let has_advisory = lanes.iter().any(|lane| is_advisory(lane.lane));
         let all_enforcing = lanes.iter().all(|lane| !self.is_observe_only(lane.lane));
         let kind_of = |case: &Inspection| match case.awaits_rescan() {
@@ -145,7 +149,7 @@ impl Ledger {
                     needs: self.sensors_for_next_lane(case, policy),
                 });
             let eligible_lanes = Vec::from_iter(lanes.iter().filter(accepts_kind).cloned());
-            for step in plan(
+            for assignment in plan(
                 now,
                 &Vec::from_iter(waiting),
                 &eligible_lanes,
@@ -153,17 +157,17 @@ impl Ledger {
             ) {
                 lanes
                     .iter_mut()
-                    .for_each(|lane| lane.slot_free &= lane.lane != step.lane);
-                commands.push(match is_advisory(step.lane) {
+                    .for_each(|lane| lane.slot_free &= lane.lane != assignment.lane);
+                commands.push(match is_advisory(assignment.lane) {
                     true => ActorBody::Advise {
-                        inspection: step.inspection,
-                        lane: Some(step.lane),
+                        inspection: assignment.inspection,
+                        lane: Some(assignment.lane),
                     },
                     false => ActorBody::Assign {
-                        inspection: step.inspection,
-                        expect: step.expect,
-                        lane: step.lane,
-                        lane_epoch: step.lane_epoch,
+                        inspection: assignment.inspection,
+                        expect: assignment.expect,
+                        lane: assignment.lane,
+                        lane_epoch: assignment.lane_epoch,
                     },
                 });
             }

@@ -18,7 +18,8 @@ impl Ledger {
         &self.sessions
     }
 
-    /// Returns the session with this digest if it is valid at `now` or at log time, whichever is later.
+    /// Returns the session with this digest if it is valid at `now` or at the time of the latest applied command,
+    /// whichever is later.
     pub fn session(&self, session: &Digest, now: Timestamp) -> Option<&Session> {
         let now = self.now.max(now);
         self.sessions.get(session).filter(|session| session.is_valid(now))
@@ -301,13 +302,13 @@ mod tests {
         }
         submit(&mut ledger, 0, begin(1, Login::Account(digest(0xA)))).unwrap();
         submit(&mut ledger, 0, link(2)).unwrap();
-        let revoke = |grant| ExternalBody::RevokeRole {
+        let revoke_command = |grant| ExternalBody::RevokeRole {
             grant,
             reason: reason(),
         };
-        submit(&mut ledger, 0, revoke(role(Role::Viewer))).unwrap();
+        submit(&mut ledger, 0, revoke_command(role(Role::Viewer))).unwrap();
         assert!(is_valid_at(&ledger, 1, 0));
-        submit(&mut ledger, 0, revoke(role(Role::Officer))).unwrap();
+        submit(&mut ledger, 0, revoke_command(role(Role::Officer))).unwrap();
         assert!(ledger.sessions().is_empty());
     }
 

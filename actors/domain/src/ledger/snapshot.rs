@@ -1,5 +1,8 @@
-//! Encodes and decodes ledger snapshots. The format depends on the active cluster version, so every binary can read
-//! snapshots while version 1 is active.
+//! Encodes and decodes ledger snapshots. The format depends on the active cluster version, not on the binary. For
+//! example, while version 1 is active, even the first release can read the snapshots.
+//!
+//! Each `Rule` is a feature gate that is active from some cluster version. A feature's state is encoded only if its
+//! gate is active. `put` (encode) and `take` (decode) must handle the sections in the same order.
 
 use std::sync::Arc;
 
@@ -140,6 +143,7 @@ impl Canonical for Ledger {
             self.cases.put_scans(out);
             self.scans.put(out);
         }
+        // `reconciles_reports()` is a version gate: it is true from cluster version 5.
         if self.reconciles_reports() {
             self.cases.put_reports(out);
             self.reconciliation.put(out);
@@ -206,6 +210,7 @@ impl Canonical for Ledger {
             placements: Canonical::take(reader)?,
             sequences: Canonical::take(reader)?,
             device_marks: Canonical::take(reader)?,
+            // `mutant!` injects a deliberate bug for mutation tests. Production builds evaluate only its last argument.
             response_cache: mutant!(
                 AnswersNotInSnapshot,
                 super::idempotency::ResponseCache::take(reader).map(|_| Default::default())?,

@@ -51,6 +51,7 @@ mod tests {
     use crate::log::command::{CommandBody, ExternalBody, ExternalCommand};
 
     fn add_node(ledger: &mut Ledger, node: u8, standby: bool) -> Option<RefusalReason> {
+        // `wanted` is the requested node id. `above`, the lower bound for an allocated id, is not needed.
         let (wanted, above, incarnation) = (Some(NodeId(node.into())), NodeId::NONE, Incarnation([node; 16]));
         let address = format!("127.0.0.{node}:{}", ledger.last_command_no().0);
         let command = ExternalCommand {

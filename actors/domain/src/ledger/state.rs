@@ -44,6 +44,7 @@ pub struct Ledger {
     pub(super) version: u32,
     pub(super) command_no: CommandNo,
     pub(super) now: Timestamp,
+    /// The right edge of the decision log's Merkle tree. The entries themselves are stored elsewhere.
     pub(super) log: Frontier,
     pub(super) fenced_command_count: u64,
     pub(super) policies: OrdMap<Digest, Arc<Policy>>,
@@ -58,11 +59,14 @@ pub struct Ledger {
     pub(super) lanes: OrdMap<LaneId, Lane>,
     pub(super) nodes: OrdMap<NodeId, NodeRecord>,
     pub(super) placements: OrdMap<ActorKey, Placement>,
+    /// The outcomes of each actor's recent commands, used to deduplicate retries.
     pub(super) sequences: OrdMap<ActorKey, SequenceWindow>,
+    /// The position of the last reading consumed from each device.
     pub(super) device_marks: OrdMap<DeviceId, DeviceMark>,
     pub(super) response_cache: ResponseCache,
     // Idempotency keys in expiry order, each with the start of its retention period.
     pub(super) response_expiry_queue: Vector<(Timestamp, IdempotencyKey)>,
+    /// Remembers the requests whose cached response has expired.
     pub(super) tombstones: Tombstones,
     pub(super) roster: OrdMap<NodeId, Enrolment>,
     /// The cluster that this ledger is being restored from. Cleared once the restore is logged.
@@ -80,8 +84,8 @@ pub struct Ledger {
     pub(super) grants: OrdMap<Grant, Activation>,
     /// Empty until [`Rule::PeopleLogIn`](crate::version::Rule) is active.
     pub(super) sessions: Sessions,
-    /// First rulings that await a second officer. Empty until [`Rule::OfficersConfirm`](crate::version::Rule) is
-    /// active.
+    /// First rulings that await a second officer, and are hidden until that officer has ruled. Empty until
+    /// [`Rule::OfficersConfirm`](crate::version::Rule) is active.
     pub(super) sealed_rulings: OrdMap<InspectionNo, FirstRuling>,
     /// The log entry with the reason each lane was last opened or closed. Empty until
     /// [`Rule::LanesChange`](crate::version::Rule) is active.
@@ -91,6 +95,7 @@ pub struct Ledger {
     /// The identity provider account bound to each person. This and all following fields are empty before cluster
     /// version 3.
     pub(super) accounts: OrdMap<Name, Digest>,
+    /// Who else could have acted under each person's name. Used to check that two approvers are different people.
     pub(super) origins: Origins,
     /// Empty before cluster version 6.
     pub(super) users: super::users::Users,
@@ -104,6 +109,7 @@ pub struct Ledger {
     pub(super) targeting: TargetingState,
     /// Shown to officers with a radiation alarm. Empty until configured.
     pub(super) safety_instruction: String,
+    /// Watch list sharing with other agencies.
     pub(super) sharing: Sharing,
     pub(super) rollout: Rollout,
     pub(super) log_keys: Vector<LogKey>,
@@ -111,13 +117,15 @@ pub struct Ledger {
     pub(super) webhooks: Webhooks,
     /// Empty before cluster version 4.
     pub(super) agency_holds: AgencyHolds,
+    /// Recently ended visits and retracted documents.
     pub(super) history: History,
     /// Empty before cluster version 5.
     pub(super) scans: super::scans::Registry,
     pub(super) image_reviews: super::image_review::ImageReviewState,
     pub(super) reconciliation: super::reports::Reconciliation,
     pub(super) recovery: Option<Arc<crate::cluster::recovery::Recovery>>,
-    /// The inspections whose release has yet to be logged as suspended or resumed. Empty between commands.
+    /// The inspections that still need a log entry to record that the freeze after a restore has suspended or resumed
+    /// their release. Empty between commands.
     pub(super) unlogged_release_changes: imbl::OrdSet<InspectionNo>,
 }
 

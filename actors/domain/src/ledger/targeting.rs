@@ -1,4 +1,5 @@
-//! State, queries and command dispatch for targeting: selecting which containers to control.
+//! State, queries and command dispatch for targeting: selecting the containers that get a *control*, that is, a
+//! document check, a scan or an examination.
 
 mod approvals;
 mod evolve;
@@ -26,11 +27,12 @@ use crate::screening::visit::Agency;
 
 pub(super) use sharing::Sharing;
 
-/// How long a withdrawn container's random draw and controls carry over to its next announcement, in milliseconds: 90
-/// days.
+/// If a container's announcement is withdrawn, its next announcement inherits the controls and the result of random
+/// sampling for this long, in milliseconds: 90 days.
 pub const SELECTION_CARRY_OVER_MS: u64 = 90 * 24 * 3600 * 1000;
 
-/// The maximum number of holds. Applies separately to legal holds.
+/// The maximum number of holds on containers. The same limit applies separately to legal holds, which protect personal
+/// data from erasure.
 pub const HOLDS_MAX: usize = 100_000;
 
 /// The targeting state. Empty before cluster version 3. Cloning is O(1).
@@ -45,6 +47,7 @@ pub(super) struct TargetingState {
     last_selection_policy: Option<SelectionPolicy>,
     budget: Budget,
     today: DailyCounts,
+    /// The counts of the last day before `today` that had selections.
     earlier_day: DailyCounts,
     carried_selections: OrdMap<EquipmentId, CarriedSelection>,
     /// The keys of `carried_selections`, in the order in which they expire.
@@ -103,8 +106,8 @@ impl Ledger {
         self.targeting.draw_key.as_ref()
     }
 
-    /// Returns the statistics of the last two days that had selections under a selective policy, newest first. An
-    /// unused slot has a start time of 0.
+    /// Returns the statistics of the last two days that had selections under a policy that scans only some containers,
+    /// newest first. If there were fewer such days, the remaining elements have a start time of 0.
     pub fn daily_selection_stats(&self) -> [DailyCounts; 2] {
         [self.targeting.today, self.targeting.earlier_day]
     }

@@ -1,5 +1,5 @@
-//! Cluster version upgrades: gates rules and commands by the active version, finds the members that block an upgrade,
-//! and activates new versions.
+//! Cluster version upgrades: gates ledger behaviours (each a [`Rule`]) and commands by the active version, finds the
+//! members that block an upgrade, and activates new versions.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -62,7 +62,7 @@ impl Ledger {
         self.version >= rule.since().number()
     }
 
-    /// Returns the fusion rule of the active cluster version.
+    /// Returns the rule by which the active cluster version combines evidence into a verdict.
     pub fn fusion_rule(&self) -> FusionRule {
         FusionRule::of_version(self.version)
     }
@@ -74,14 +74,14 @@ impl Ledger {
 
     /// Returns the members not known to support `version`, sorted by id.
     ///
-    /// Checks the nodes that are enrolled or up, plus `others`, which so far are members only of the Raft group.
-    /// Enrolled nodes count even while down, because they will return.
-    pub fn upgrade_blockers(&self, version: Version, others: impl IntoIterator<Item = NodeId>) -> Vec<UpgradeBlocker> {
+    /// Checks the nodes that are enrolled or up, plus `raft_only_members`, which have joined the Raft group but are not
+    /// enrolled in the ledger yet. Enrolled nodes count even while down, because they will return.
+    pub fn upgrade_blockers(&self, version: Version, raft_only_members: impl IntoIterator<Item = NodeId>) -> Vec<UpgradeBlocker> {
         let enrolled = self.roster().filter(|(_, enrolment)| !enrolment.removed);
         let enrolled = enrolled.map(|(node, _)| node);
         let is_removed = |node: &NodeId| self.roster.get(node).is_some_and(|enrolment| enrolment.removed);
         let up = self.nodes().filter(|(node, record)| record.up && !is_removed(node));
-        let members: BTreeSet<NodeId> = enrolled.chain(up.map(|(node, _)| node)).chain(others).collect();
+        let members: BTreeSet<NodeId> = enrolled.chain(up.map(|(node, _)| node)).chain(raft_only_members).collect();
         let candidates = members.into_iter().map(|node| UpgradeBlocker {
             node,
             knows: self.nodes.get(&node).map(|record| record.version),
@@ -92,8 +92,8 @@ impl Ledger {
             .collect()
     }
 
-    /// Checks that every member can decode `command`. Called before the command is appended to the log, where it would
-    /// halt members that cannot decode it, and again when it is applied.
+    /// Checks that every member can decode `command`. Called before the command is appended to the log, because a
+    /// member halts at a logged command that it cannot decode. Called again when the command is applied.
     ///
     /// # Errors
     /// Fails if binaries must be upgraded, or the upgrade must be finished, first.

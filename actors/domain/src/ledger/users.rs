@@ -1,4 +1,7 @@
 //! Local accounts: invitations, enrolment, single-use codes and removal.
+//!
+//! A new account is not independent of the administrators who set it up (its *sponsors*) until another officer
+//! *confirms* it; see the `confirmation` module. A `step` in a login is the time step of a TOTP code.
 
 mod confirmation;
 #[cfg(test)]
@@ -40,7 +43,7 @@ pub(super) struct Users {
     /// Whether the port has ever had an officer without a local account. If so, no further officer is exempt from
     /// confirmation.
     had_non_local_officers: bool,
-    /// Whether anybody was ever invited.
+    /// Whether local accounts are in use, that is, whether anybody was ever invited.
     in_use: bool,
 }
 
@@ -368,7 +371,8 @@ impl Ledger {
         }
     }
 
-    /// Returns a checklist item for each local account, to be reviewed during the freeze after a restore.
+    /// Returns a checklist item for each local account, to be reviewed while releases are frozen after a restore from a
+    /// backup.
     pub(super) fn users_to_review(&self) -> Vec<Lost> {
         let enrolled = self.users().filter(|(_, user)| user.credential.is_some());
         let entry = |name: &Name| {
@@ -382,7 +386,7 @@ impl Ledger {
 
 fn allows_attempt(state: &CredentialState, step: u64) -> bool {
     let has_waited =
-        |excess: u32| step.saturating_sub(state.attempted_step) >= (1_u64 << excess.min(BACKOFF_DOUBLINGS_MAX));
+        |excess_attempts: u32| step.saturating_sub(state.attempted_step) >= (1_u64 << excess_attempts.min(BACKOFF_DOUBLINGS_MAX));
     state.attempts < ATTEMPTS_MAX
         && state
             .attempts

@@ -79,18 +79,18 @@ impl Ledger {
         mut body: ExternalBody,
         leaves: &mut Leaves,
     ) -> Outcome {
-        let mut undo = None;
+        let mut rollback = None;
         if let Some(event) = self.lapse_at_exit(&body) {
-            undo = Some((self.clone(), leaves.next_entry()));
+            rollback = Some((self.clone(), leaves.next_entry()));
             self.apply_decision(by.clone(), Decision::event(event), leaves);
             self.advance_command_number();
         }
-        let (preceding, report) = match self.is_rule_active(Rule::VisitsAreTracked) {
+        let (earlier_event, report) = match self.is_rule_active(Rule::VisitsAreTracked) {
             true => (self.preceding_event(principal, &mut body), self.routing_report(&body)),
             false => (None, None),
         };
-        if let Some(event) = preceding {
-            undo.get_or_insert_with(|| (self.clone(), leaves.next_entry()));
+        if let Some(event) = earlier_event {
+            rollback.get_or_insert_with(|| (self.clone(), leaves.next_entry()));
             if let Some(alarm) = self.cross_terminal_closure_alarm(&event, report.as_ref(), principal) {
                 self.apply_decision(by.clone(), Decision::event(alarm), leaves);
                 self.advance_command_number();
@@ -101,8 +101,8 @@ impl Ledger {
             self.advance_command_number();
         }
         let decision = self.decide_external(source, principal, body);
-        let reporter = report.map(|report| (report, by.clone()));
-        match (self.apply_decision(by, decision, leaves), reporter, undo) {
+        let report_and_actor = report.map(|report| (report, by.clone()));
+        match (self.apply_decision(by, decision, leaves), report_and_actor, rollback) {
             (refused @ Outcome::Refused(_), _, Some((before, next_entry))) => {
                 *self = before;
                 leaves.truncate(next_entry);
@@ -162,7 +162,8 @@ impl Ledger {
             return Some(self.superseded_event(open));
         }
         let detail = "no loading or gate-out was reported for its previous visit, which is now closed";
-        // Make room only in an exactly full list. An oversized list must stay oversized, so that it is refused.
+        // Make room for the new finding only if the list is exactly at its limit. A list above the limit must stay
+        // above it, so that the announcement is refused.
         if announcement.findings.len() == FINDINGS_MAX {
             announcement.findings.pop();
         }
@@ -201,17 +202,17 @@ impl Ledger {
             _ => return None,
         };
         let routing = Some(manifest.routing()).filter(|routing| !routing.is_empty())?;
-        let open = announcement.and_then(|one| Some((self.open_inspection(&one.equipment)?, one)));
+        let open = announcement.and_then(|incoming| Some((self.open_inspection(&incoming.equipment)?, incoming)));
         let is_plan = DocumentKind::of(manifest) == DocumentKind::Plan;
         Some(RoutingReport {
             routing,
             is_plan,
             planned_mass_g: manifest.declared_mass_g().filter(|_| is_plan && !manifest.empty),
-            terminal: announcement.map(|one| one.terminal.clone()),
-            ready_at: announcement.and_then(|one| one.ready_at),
+            terminal: announcement.map(|incoming| incoming.terminal.clone()),
+            ready_at: announcement.and_then(|incoming| incoming.ready_at),
             may_be_late: true,
             is_rollover: open
-                .is_some_and(|(open, one)| self.match_announcement_to_visit(open, one) == VisitMatch::Rolled),
+                .is_some_and(|(open, incoming)| self.match_announcement_to_visit(open, incoming) == VisitMatch::Rolled),
         })
     }
 
@@ -227,7 +228,10 @@ impl Ledger {
         let Some(event) = case.and_then(|case| self.moved_event(case, report)) else {
             return Outcome::Applied(applied);
         };
-        let amends = !matches!(&event, Event::Moved { routing: None, arrived: None, amendment, .. } if *amendment == Amendment::default());
+        let changes_visit = !matches!(
+            &event,
+            Event::Moved { routing: None, arrived: None, amendment, .. } if *amendment == Amendment::default()
+        );
         self.advance_command_number();
         if let Outcome::Applied(moved) = self.apply_decision(by.clone(), Decision::event(event), leaves)
             && applied.entry.is_none()
@@ -247,7 +251,7 @@ impl Ledger {
             findings,
             unchanged,
         } = &mut applied.answer
-            && amends
+            && changes_visit
             && let Some(case) = self.cases.get(*inspection).map(Arc::clone)
         {
             unchanged.retain(|field| match field {

@@ -1,12 +1,13 @@
 //! Blocks the containers that an unidentified scan may show (its candidates) until the scan is assigned. Applies from
 //! cluster version 6.
 //!
-//! A suspicious scan blocks the containers that its record mentions, and those with a similar number. A damaged record
-//! may have lost an alarm, so it blocks the mentioned containers even if its image is clean. As in `nearby_alarms`,
-//! each candidate gets a notice: a scan without evidence, which can never satisfy a selection.
+//! A suspicious scan blocks the containers that its record mentions, and those with a similar number. The unreadable
+//! part of a damaged record may have contained an alarm, so such a record blocks the mentioned containers even if its
+//! image is clean. As in `nearby_alarms`, each candidate gets a notice: a scan without evidence, which blocks the
+//! container but never counts as a scan that the container was selected for.
 //!
-//! Assigning the scan removes its notices. If its case ends in any other way, each candidate needs an officer's release
-//! (invariant P15).
+//! Assigning the scan to a container removes its notices. If the unidentified scan's inspection ends in any other way,
+//! the notices stay and each candidate needs an officer's release, so that no control is skipped (invariant P15).
 
 use std::sync::Arc;
 
@@ -99,13 +100,13 @@ impl UnassignedScan {
         })
     }
 
-    fn notice(&self, (source, id): UnassignedKey, distance: usize) -> Arc<Scan> {
+    fn notice(&self, (source, id): UnassignedKey, edit_distance: usize) -> Arc<Scan> {
         let subject = if self.is_suspicious {
             "a suspicious scan"
         } else {
             "a damaged record"
         };
-        let relation = if distance == 0 {
+        let relation = if edit_distance == 0 {
             "that mentions this container"
         } else {
             "with a similar number"
@@ -123,7 +124,8 @@ impl Ledger {
             Some(CandidateCheck::Scanned(no)) => self.track_unassigned(no),
             Some(CandidateCheck::Announced(no)) => {
                 for (key, unassigned) in &self.scans.traffic.unassigned.clone() {
-                    // A document may have confirmed the number that looked misread.
+                    // Skip a scan that is no longer unidentified: a document may have confirmed the container number
+                    // that looked misread.
                     if let Some(distance) = self
                         .cases
                         .get(no)
@@ -136,7 +138,8 @@ impl Ledger {
             }
             Some(CandidateCheck::Detached(no, id)) => {
                 for (key, unassigned) in self.unassigned_scans_of(no) {
-                    // The record may have been rewritten with another image.
+                    // Check that the same revision or image is now attached elsewhere. If the record was rewritten with
+                    // another image, the suspicious original is still unassigned.
                     let has_moved = self
                         .scans
                         .slots_of(id)
@@ -161,7 +164,7 @@ impl Ledger {
     }
 
     /// Whether a scan of `source` has blocked containers, but `assigned_to` is not among them.
-    pub(super) fn unblocks_all_candidates(&self, source: InspectionNo, assigned_to: InspectionNo) -> bool {
+    pub(super) fn is_assigned_outside_candidates(&self, source: InspectionNo, assigned_to: InspectionNo) -> bool {
         let mut blocked_per_scan = self
             .unassigned_scans_of(source)
             .into_iter()
@@ -223,23 +226,23 @@ impl Ledger {
         is_candidate.then_some(distance)
     }
 
-    fn block_candidate(&mut self, key: UnassignedKey, candidate: InspectionNo, distance: usize) {
+    fn block_candidate(&mut self, key: UnassignedKey, candidate: InspectionNo, edit_distance: usize) {
         let traffic = &mut self.scans.traffic;
         if let Some(unassigned) = traffic.unassigned.get_mut(&key)
             && !unassigned.blocked_candidates.contains(&candidate)
-            && (distance == 0 || unassigned.blocked_candidates.len() < BLOCKED_CANDIDATES_MAX)
+            && (edit_distance == 0 || unassigned.blocked_candidates.len() < BLOCKED_CANDIDATES_MAX)
         {
             unassigned.blocked_candidates.push(candidate);
             traffic
                 .notice_changes
-                .push_back(NoticeChange::Add(candidate, unassigned.notice(key, distance)));
+                .push_back(NoticeChange::Add(candidate, unassigned.notice(key, edit_distance)));
         }
     }
 
     fn unblock_candidates(&mut self, key: UnassignedKey, unassigned: &UnassignedScan) {
         let blocked = &unassigned.blocked_candidates;
-        // A join to a visit outside the candidates contradicts the scanned number, so it is too unreliable to unblock
-        // them.
+        // The lane may have joined the scan to a visit automatically. If that visit is not a candidate, the join
+        // contradicts the number in the scan, so it is too unreliable to unblock the candidates.
         let is_contradicted = self
             .scans
             .joined_slots(unassigned.scan.id)
@@ -256,12 +259,12 @@ impl Ledger {
     /// Returns the next pending event that blocks or unblocks a candidate.
     pub(in crate::ledger) fn next_candidate_event(&mut self) -> Option<Event> {
         while let Some(change) = self.scans.traffic.notice_changes.front() {
-            let due = match change {
+            let event = match change {
                 NoticeChange::Add(no, notice) => self.notice_event(*no, Arc::clone(notice)),
                 NoticeChange::Remove(no, id) => self.notice_removal_event(*no, *id),
             };
-            if due.is_some() {
-                return due;
+            if event.is_some() {
+                return event;
             }
             self.scans.traffic.notice_changes.pop_front();
         }
@@ -273,10 +276,10 @@ impl Ledger {
     fn notice_removal_event(&self, no: InspectionNo, id: Digest) -> Option<Event> {
         let case = self.cases.get(no)?;
         case.scan(id).filter(|notice| notice.suspicion > Tier::Release)?;
-        let (cause, mut after) = (Cause::Scan(id), Inspection::clone(case));
-        after.remove_cause(&cause, None);
+        let (cause, mut without_notice) = (Cause::Scan(id), Inspection::clone(case));
+        without_notice.remove_cause(&cause, None);
         let is_released = case.stage == Stage::UnderReview
-            && self.release_blockers(&after) == [Blocker::Decision]
+            && self.release_blockers(&without_notice) == [Blocker::Decision]
             && self.has_valid_release_approval(case)
             && !self.has_record_in_inbox(no);
         Some(Event::CauseRemoved {

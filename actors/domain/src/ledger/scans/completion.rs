@@ -1,9 +1,9 @@
 //! Completes a conclusion with later evidence: a late record from a required sensor, a good image that replaces a
 //! defective file, or a rescan ordered by an officer. Applies from cluster version 6.
 //!
-//! The ledger evaluates the evidence in the command that records the last piece. Late evidence can fill a gap, but
-//! never clears a suspicion. If a rescan lacks an optional device's record, the fusion shard completes it once the wait
-//! for that record times out.
+//! The ledger evaluates the combined evidence as part of the command that records the last missing piece. Late evidence
+//! can fill a gap, but never clears a suspicion. If a rescan lacks an optional device's record, a fusion shard (an
+//! actor that proposes verdicts) completes the rescan once the wait for that record times out.
 
 use super::{EVIDENCE_MAX, SCANS_MAX};
 use crate::base::id::{InspectionNo, PassNo, Timestamp};
@@ -19,10 +19,11 @@ use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::scans::RecordedScan;
 
 impl Inspection {
-    /// Returns the indices of the conclusion's evidence, plus that of later scans accepted by `is_eligible`. A rescan
-    /// replaces all earlier measurements.
+    /// Returns indices into `self.evidence`: the evidence that the conclusion used, plus the evidence of the later
+    /// scans that `is_eligible` accepts. A rescan replaces all earlier measurements.
     pub(super) fn completed_evidence_set(&self, is_eligible: impl Fn(&RecordedScan) -> bool) -> Vec<u32> {
         let mut set = Vec::from_iter(self.conclusion.iter().flat_map(|item| &item.evidence).copied());
+        // Pass 0 holds the manifest's evidence, which a rescan does not replace.
         set.retain(|index| !self.awaits_rescan() || self.evidence[*index as usize].pass == PassNo(0));
         let is_intact = |index: &u32| !self.is_defective_image(self.evidence[*index as usize].evidence.digest);
         set.retain(is_intact);
@@ -54,7 +55,7 @@ impl Ledger {
             return refuse(RefusalReason::WrongStage, "inspection", detail);
         } else if case.pending_ruling(self.now).is_some() {
             // A rescan order would discard the pending ruling, and a clean rescan could then release the container
-            // (invariant P15).
+            // without the second officer's decision (violating invariant P15).
             let detail = format!("a ruling on {} awaits another officer; decide that first", case.no);
             return refuse(RefusalReason::ControlOutstanding, "inspection", detail);
         }
@@ -65,8 +66,8 @@ impl Ledger {
         })
     }
 
-    /// Queues an inspection for [`Self::next_completion_event`] before a scan is added to it. Skips cases with a pending
-    /// ruling, because a late record must not override the officers.
+    /// Queues an inspection for [`Self::next_completion_event`] before a scan is added to it. Skips cases with a
+    /// pending ruling, because a late record must not override the officers.
     pub(super) fn recheck_completion(&mut self, no: InspectionNo) {
         let has_pending_ruling = |case: &Inspection| case.pending_ruling(self.now).is_some() && !case.awaits_rescan();
         if self.is_rule_active(Rule::EvidenceIsAwaited)
@@ -91,11 +92,11 @@ impl Ledger {
     /// container.
     pub(in crate::ledger) fn next_completion_event(&mut self) -> Option<Event> {
         while let Some(&no) = self.scans.traffic.completion_checks.get_min() {
-            if let due @ Some(_) = self.completion_event(no, &self.drift_charts.drifting(), |scan| {
+            if let event @ Some(_) = self.completion_event(no, &self.drift_charts.drifting(), |scan| {
                 self.is_from_enforcing_lane(scan)
             }) && self.cases.get(no).is_none_or(|case| !self.is_rescan_partial(case))
             {
-                return due;
+                return event;
             }
             self.scans.traffic.completion_checks.remove(&no);
         }
@@ -144,35 +145,36 @@ impl Ledger {
             .cases
             .get(no)
             .filter(|case| (case.awaits_rescan() || case.awaits_late_evidence()) && !self.has_record_in_inbox(no))?;
-        let ((digest, active), positions) = (self.policy()?, case.completed_evidence_set(is_eligible));
-        let evidence = case.evidence_at(&positions);
+        let ((policy_digest, active_policy), evidence_indices) = (self.policy()?, case.completed_evidence_set(is_eligible));
+        let evidence = case.evidence_at(&evidence_indices);
         let has_sensor = |sensor| evidence.iter().any(|item| item.modality == sensor);
-        let mut policy = case.policy_for(active).into_owned();
+        let mut policy = case.policy_for(active_policy).into_owned();
         let is_complete = if case.awaits_rescan() {
             let extra_requirements =
-                Vec::from_iter(active.required.iter().filter(|item| !policy.required.contains(item)));
+                Vec::from_iter(active_policy.required.iter().filter(|item| !policy.required.contains(item)));
             policy.required.extend(extra_requirements.into_iter().cloned());
             evidence.iter().any(|item| item.modality.is_measured())
-                && case.rescan_sensors(active).into_iter().all(has_sensor)
+                && case.rescan_sensors(active_policy).into_iter().all(has_sensor)
         } else {
             let mut reasons = case.conclusion.iter().flat_map(|item| &item.verdict.reasons);
+            // Every sensor whose evidence was missing or inconclusive (`NotSeen`) must now have evidence.
             reasons.all(|reason| !matches!(reason, Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } if !has_sensor(*modality)))
         };
         if !is_complete {
             return None;
         }
         let verdict = FusionRule::AllEvidence.judge(&policy, &case.as_fusion_case(&evidence, self.now, drifting));
-        let mut after = Inspection::clone(case);
-        after.complete_evidence(positions.clone(), verdict.tier);
+        let mut completed_case = Inspection::clone(case);
+        completed_case.complete_evidence(evidence_indices.clone(), verdict.tier);
         Some(Event::EvidenceCompleted {
             inspection: no,
             equipment: case.equipment.clone(),
-            policy: digest,
-            evidence: positions,
+            policy: policy_digest,
+            evidence: evidence_indices,
             verdict,
-            released: after.stage == Stage::UnderReview
-                && after.blocker_counts().next().is_none()
-                && self.has_valid_release_approval(&after),
+            released: completed_case.stage == Stage::UnderReview
+                && completed_case.blocker_counts().next().is_none()
+                && self.has_valid_release_approval(&completed_case),
         })
     }
 }

@@ -1,7 +1,8 @@
 //! Determines how long a conclusion waits for records from a lane's devices. Applies from cluster version 6.
 //!
 //! [`Ledger::is_evidence_overdue`] is used to validate commands, so it depends only on logged state.
-//! [`Ledger::awaits_records`] also depends on heartbeats, so it is used only to delay the fusion shards' proposals.
+//! [`Ledger::awaits_records`] also depends on heartbeats, so it is used only to delay the proposals of the fusion
+//! shards, the actors that propose conclusions.
 
 use super::{Scanner, ScannerState};
 use crate::base::id::{LaneId, Timestamp};
@@ -17,9 +18,10 @@ use crate::sensing::scan::PassTiming;
 
 /// A required record is overdue this long after the previous record of its pass.
 const RECORD_DEADLINE_MS: u64 = 5 * 60 * 1000;
-/// The deadline while a gateway is catching up.
+/// Replaces [`RECORD_DEADLINE_MS`] while the scanner's gateway is working through a backlog of records.
 const EXTENDED_DEADLINE_MS: u64 = 30 * 60 * 1000;
-/// Delivery time allowed for a gateway that sends no heartbeats, in addition to its scanner's offset and window.
+/// Delivery time allowed for a gateway that sends no heartbeats, in addition to the time offset and the matching window
+/// in its scanner's [`PassTiming`].
 const DEFAULT_DELIVERY_MS: u64 = 60_000;
 
 /// A container's latest drive-through.
@@ -49,24 +51,26 @@ impl Ledger {
     /// Returns the required sensors that have not yet measured a container. If a rescan was ordered, only the rescan
     /// counts.
     pub(in crate::ledger) fn outstanding_sensors(&self, case: &Inspection, policy: &Policy) -> Vec<Modality> {
-        let (mut sensors, set) = match case.awaits_rescan() {
+        let (mut sensors, evidence_indices) = match case.awaits_rescan() {
             true => (
                 case.rescan_sensors(policy),
                 case.completed_evidence_set(|scan| self.is_from_enforcing_lane(scan)),
             ),
             false => (case.required_modalities(policy), case.evidence_set()),
         };
-        let evidence = case.evidence_at(&set);
+        let evidence = case.evidence_at(&evidence_indices);
         sensors.retain(|sensor| sensor.is_measured() && evidence.iter().all(|item| item.modality != *sensor));
         sensors
     }
 
-    /// Whether a waiting container should be concluded without required evidence, which sends it to an officer
-    /// (invariant P7).
+    /// Whether a waiting container should be concluded without required evidence, which sends it to an officer: missing
+    /// evidence never leads to a release (invariant P7).
     ///
-    /// This is the case after the deadline if each missing sensor is on the lane that scanned the container, or is
-    /// down. It is also the case if an officer has referred the container for examination and no open lane can scan it.
+    /// Returns true in two situations. In the first, the deadline has passed, and each missing sensor either belongs to
+    /// the lane that scanned the container or is down on all of the terminal's lanes. In the second, an officer has
+    /// referred the container for examination and no open lane can scan it.
     pub fn is_evidence_overdue(&self, case: &Inspection, now: Timestamp) -> bool {
+        // `second_look` is a rescan that the policy granted before the conclusion.
         let is_waiting = matches!(case.stage, Stage::Profiled | Stage::Queued) && case.second_look.is_none();
         let is_referred = case.stage == Stage::Queued && case.is_referred_for_examination();
         if !is_waiting || (case.scans.is_empty() && !is_referred) || !self.is_rule_active(Rule::EvidenceIsAwaited) {
@@ -92,7 +96,7 @@ impl Ledger {
         let is_partly_measured = case
             .required_modalities(policy)
             .iter()
-            .any(|need| need.is_measured() && !missing.contains(need));
+            .any(|sensor| sensor.is_measured() && !missing.contains(sensor));
         let is_overdue = |pass: LatestPass| {
             let is_on_pass_lane = |sensor: &Modality| {
                 self.lane(pass.lane)
@@ -123,6 +127,7 @@ impl Ledger {
     pub fn is_ready_to_conclude(&self, case: &Inspection, now: Timestamp) -> bool {
         let is_measured = match case.stage {
             Stage::InPass { .. } => case.pass_complete,
+            // `mutant!` injects a deliberate bug for mutation tests. Production builds evaluate only its last argument.
             Stage::UnderReview => mutant!(ConcludedTwice, true, false),
             Stage::Profiled | Stage::Queued | Stage::Assigned { .. } => {
                 (case.stage == Stage::Queued
@@ -140,7 +145,8 @@ impl Ledger {
 
     /// Whether records of a container's latest drive-through are still expected at `now`, or still need analysis.
     ///
-    /// An optional device is awaited for its usual delivery time, unless it is down or the container is suspicious already.
+    /// An optional device is awaited for its usual delivery time, unless it is down or the container is suspicious
+    /// already.
     pub fn awaits_records(&self, case: &Inspection, now: Timestamp) -> bool {
         if self.has_record_in_inbox(case.no)
             || (self.is_rule_active(Rule::EvidenceIsAwaited) && case.scan_to_reanalyse().is_some())
@@ -168,11 +174,11 @@ impl Ledger {
                 .outstanding_sensors(case, policy)
                 .iter()
                 .any(|sensor| scanner.provides(sensor));
-            let max_suspicion = if is_required { Tier::Review } else { Tier::Release };
-            // Do not wait until the deadline during a live pass: it occupies the lane, and a late record can still
-            // complete the evidence.
+            let max_suspicion_to_wait = if is_required { Tier::Review } else { Tier::Release };
+            // Do not wait until the deadline while the container occupies a lane. A record that arrives late can still
+            // complete the evidence after the conclusion.
             let until_deadline = is_required && case.stage.lane().is_none();
-            case.suspicion() <= max_suspicion && waited_ms < self.record_timeout_ms(scanner, pass, until_deadline, now)
+            case.suspicion() <= max_suspicion_to_wait && waited_ms < self.record_timeout_ms(scanner, pass, until_deadline, now)
         })
     }
 

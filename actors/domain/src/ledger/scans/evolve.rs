@@ -73,7 +73,7 @@ impl Ledger {
                 result,
             } => {
                 let no = *inspection;
-                let is_by_lane = matches!(
+                let is_from_lane = matches!(
                     actor,
                     Actor::Placed {
                         key: ActorKey::Lane(_),
@@ -83,8 +83,8 @@ impl Ledger {
                 let live_lane = scan
                     .origin
                     .lane()
-                    .filter(|_| is_by_lane && scan.origin.scanner().is_none());
-                let part = is_by_lane.then(|| self.scans.traffic.inbox.take(scan)).flatten();
+                    .filter(|_| is_from_lane && scan.origin.scanner().is_none());
+                let inbox_part = is_from_lane.then(|| self.scans.traffic.inbox.take(scan)).flatten();
                 self.queue_scan_review(
                     position,
                     (no, equipment),
@@ -98,23 +98,25 @@ impl Ledger {
                     .filter(|_| existing.is_none())
                     .map(|scanner| (scanner.clone(), scan.id));
                 let suspicion_rose = result.suspicion > existing.map_or(Tier::Release, |existing| existing.suspicion);
-                let has_portal = analysis
+                let has_radiation = analysis
                     .evidence
                     .iter()
                     .any(|item| item.modality == Modality::Radiation);
                 let needs_radiation_alarm =
-                    suspicion_rose && (has_portal || scan.is_notice()) && !scan.is_candidate_notice();
-                // A joined record was matched using the lane's sightings, so it must not become a sighting itself.
+                    suspicion_rose && (has_radiation || scan.is_notice()) && !scan.is_candidate_notice();
+                // A sighting shows that a container passed the lane at a certain time. A joined record had no container
+                // number and was matched to its container using the sightings, so it must not become a sighting itself.
+                // Nor must a notice, which is only a placeholder that blocks a container.
                 let counts_as_sighting = !scan.is_notice() && !scan.is_joined();
-                let to_match = counts_as_sighting.then(|| (equipment.clone(), Arc::clone(scan)));
+                let sighting = counts_as_sighting.then(|| (equipment.clone(), Arc::clone(scan)));
                 match &scan.origin {
-                    Origin::Lane(_) if is_by_lane => {
+                    Origin::Lane(_) if is_from_lane => {
                         self.advance_device_marks(&analysis.evidence);
                         if result.stage.is_none() && result.verdict.tier > Tier::Release {
                             self.raise_late_alarm(position, no, equipment, "a suspicious scan");
                         }
                     }
-                    Origin::LaneScanner { lane, .. } if is_by_lane && part.is_none() => {
+                    Origin::LaneScanner { lane, .. } if is_from_lane && inbox_part.is_none() => {
                         if self.has_left(no, equipment) && result.verdict.tier > Tier::Release {
                             self.raise_late_alarm(position, no, equipment, "a suspicious scan");
                         }
@@ -122,15 +124,15 @@ impl Ledger {
                             .index_scan(scan, (no, equipment), result.verdict.tier, result.copy_of.is_some());
                         self.track_join(*lane, no, scan);
                     }
-                    _ if is_by_lane || matches!(actor, Actor::External { .. }) => {
+                    _ if is_from_lane || matches!(actor, Actor::External { .. }) => {
                         self.raise_scan_alarms(position, actor, (no, equipment), scan, result);
-                        if !is_by_lane {
+                        if !is_from_lane {
                             self.scans.record_delivery(scan, position.at);
                         }
                         self.scans.update_statistics(scan, &analysis.evidence, position.at);
-                        // A clean portal record that needs no officer may be resubmitted with a container number after
-                        // its visit has lapsed. Do not index it as an original, or the resubmission would look like a
-                        // copy.
+                        // If a radiation portal's record is clean and has no container number, its visit expires
+                        // without an officer's review. The record may later be resubmitted with a number. Do not index
+                        // it as an original, or the resubmission would look like a copy.
                         let is_unidentified = self.cases.get(no).is_some_and(|case| case.is_unidentified());
                         let will_lapse = self.is_rule_active(Rule::AlarmsAreJoined)
                             && is_unidentified
@@ -141,8 +143,8 @@ impl Ledger {
                     }
                     _ => {}
                 }
-                if let Some(part) = part {
-                    self.finish_part(part, scan);
+                if let Some(inbox_part) = inbox_part {
+                    self.finish_part(inbox_part, scan);
                 }
                 self.recheck_completion(no);
                 self.apply_to_inspection(position, no, actor, event);
@@ -153,7 +155,7 @@ impl Ledger {
                 if needs_radiation_alarm {
                     self.raise_radiation_alarm(position, no);
                 }
-                if let Some((equipment, scan)) = to_match {
+                if let Some((equipment, scan)) = sighting {
                     self.track_scan(position, (no, &equipment), &scan);
                 }
             }
@@ -179,7 +181,8 @@ impl Ledger {
                     .get(inspection)
                     .and_then(|case| case.scan(scan))
                     .map(|item| &*item.scan);
-                // Joins that relied on the detached record are no longer supported by it.
+                // Other records may have been joined to this container because of the detached record, so recheck those
+                // joins.
                 if let Some(existing) = existing.filter(|existing| !existing.is_joined())
                     && let Some(lane) = existing.origin.lane()
                 {
@@ -221,7 +224,8 @@ impl Ledger {
             .filter(|case| case.is_waiting() || case.is_before_pass());
         let flaw = waiting.and_then(|case| case.flaw_of(case.scan(id)?));
         let key = AlarmKey::Record(scanner.clone());
-        // Renewing the alarm for each scan would keep it from being shelved.
+        // Raise the alarm only for a new flaw. If every scan renewed it, operators could not shelve (temporarily hide)
+        // it.
         if let Some(flaw @ (ScanFlaw::TooOld | ScanFlaw::Future | ScanFlaw::OtherTerminal | ScanFlaw::BeforeReferral)) =
             flaw
             && self
@@ -250,10 +254,10 @@ impl Ledger {
         scan: &Scan,
         result: &ScanResult,
     ) {
-        let earlier = self.scans.slot(scan.id, &scan.named).cloned();
+        let index_slot = self.scans.slot(scan.id, &scan.named).cloned();
         let case = self.cases.get(no).cloned();
         let has_left = self.has_left(no, equipment);
-        let attached_slot = earlier.as_ref().filter(|slot| slot.inspection == no);
+        let attached_slot = index_slot.as_ref().filter(|slot| slot.inspection == no);
         if has_left && result.verdict.tier > attached_slot.map_or(Tier::Release, |slot| slot.tier) {
             self.raise_late_alarm(position, no, equipment, "a suspicious scan");
         }
@@ -266,26 +270,27 @@ impl Ledger {
             let detail = format!("a record of {scanner} cannot be read in full; see {no}");
             self.raise_or_renew_alarm(AlarmKey::Record(scanner.clone()), position.entry, position.at, detail);
         }
-        // Reassignments can raise an alarm. Otherwise a single officer could remove a suspicion, or satisfy any
-        // selection with another container's clean scan (invariant P15).
+        // Moving a scan to another visit can raise an alarm. Otherwise a single officer could, unnoticed, clear a
+        // suspicious container or pass off another container's clean scan as a required scan. Waiving a control takes
+        // two officers (invariant P15).
         let reassigned =
-            earlier.filter(|slot| slot.inspection != no && [scan.revision, LOST_REVISION].contains(&slot.revision));
-        let (Actor::External { principal, .. }, Some(from)) = (by, reassigned) else {
+            index_slot.filter(|slot| slot.inspection != no && [scan.revision, LOST_REVISION].contains(&slot.revision));
+        let (Actor::External { principal, .. }, Some(previous_slot)) = (by, reassigned) else {
             return;
         };
         let is_adverse = |case: &Inspection| case.image_reviews.iter().any(|review| review.is_adverse());
         let is_suspicious =
-            from.tier > Tier::Release || self.cases.get(from.inspection).is_some_and(|case| is_adverse(case));
-        if is_suspicious && from.equipment.findings().is_empty() {
+            previous_slot.tier > Tier::Release || self.cases.get(previous_slot.inspection).is_some_and(|case| is_adverse(case));
+        if is_suspicious && previous_slot.equipment.findings().is_empty() {
             let message = format!(
                 "{principal} moved a suspicious scan from {} to {no}; check the photos",
-                from.inspection
+                previous_slot.inspection
             );
-            self.raise_single_officer_alarm(position, &from.equipment, &[principal], message);
+            self.raise_single_officer_alarm(position, &previous_slot.equipment, &[principal], message);
         }
         let may_satisfy_selection = case.is_some_and(|case| case.conclusion.is_none() && case.stage != Stage::Released);
         if edit_distance(&scan.named, equipment) > MISREAD_CHARS_MAX
-            && (may_satisfy_selection || self.unblocks_all_candidates(from.inspection, no))
+            && (may_satisfy_selection || self.is_assigned_outside_candidates(previous_slot.inspection, no))
         {
             let message =
                 format!("{principal} assigned a scan to {no} that does not show its number; check the photos");

@@ -8,7 +8,8 @@ use crate::base::codec::canonical;
 use crate::base::id::{DeviceId, Timestamp};
 use crate::ledger::Ledger;
 
-/// An unchanged heartbeat is replicated this many times within its validity, so that one lost write raises no alarm.
+/// Even if its content is unchanged, a heartbeat is replicated this many times per validity period (`valid_ms`), so
+/// that one lost write raises no alarm.
 const RENEWALS_PER_VALIDITY: u64 = 3;
 
 /// The latest heartbeat of a scanner's gateway.
@@ -42,7 +43,8 @@ impl Scanner {
         self.installation.as_ref()?.heartbeat
     }
 
-    /// Returns the lane time up to which the gateway has delivered all records, if it has ever reported one.
+    /// Returns the time up to which the gateway has delivered all records, or `None` if it has never reported that
+    /// time. A positive scanner offset is subtracted, to align the time with the lane's other devices.
     pub(super) fn delivered_until(&self) -> Option<Timestamp> {
         let until = self.heartbeat()?.delivered_until?;
         Some(self.timing().lane_time(until).min(until))
@@ -64,8 +66,8 @@ impl Scanner {
 }
 
 impl Ledger {
-    /// Returns a scanner's state at `now`. If its gateway has never sent a heartbeat (0.5.0 sends none), only its scans
-    /// are considered.
+    /// Returns a scanner's state at `now`. If its gateway has never sent a heartbeat (gateways of release 0.5.0 send
+    /// none), only the time since the scanner's last scan is considered.
     pub fn scanner_state(&self, scanner: &Scanner, now: Timestamp) -> ScannerState {
         if scanner
             .lane()
@@ -106,7 +108,7 @@ impl Ledger {
                 at: self.now,
                 valid_ms,
                 folder_readable,
-                // A restarted gateway reports no position until it has listed the directory.
+                // A restarted gateway reports no `delivered_until` until it has listed the directory.
                 delivered_until: delivered_until.or(installation.heartbeat.and_then(|last| last.delivered_until)),
             });
         }

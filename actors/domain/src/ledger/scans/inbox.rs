@@ -1,8 +1,8 @@
 //! The queue of stored scanner records that await interpretation by their lane. Applies from cluster version 6.
 //!
 //! The receiving node stores a record without decoding it, and queues one *part* for each container that the record
-//! names. The lane actor fetches the parts with [`Ledger::records_to_interpret`] and proposes `RecordPass` for each. Until then,
-//! the container gets no selection, conclusion or first release.
+//! names. The lane actor fetches the parts with [`Ledger::records_to_interpret`] and proposes `RecordPass` for each.
+//! Until then, the container gets no selection, conclusion or first release.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,14 +27,16 @@ use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FINDINGS_MAX, Scan, placeho
 /// The maximum number of queued parts per scanner. Further records are refused and stay in the gateway's directory.
 const PARTS_PER_SCANNER_MAX: usize = 512;
 
-/// A record that a lane has to interpret for one container: a part from its inbox, or the result of a join.
+/// A record that a lane has to interpret for one container: a part from its inbox, or a record without a container
+/// number that was *joined* (matched by time or licence plate) to the container.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecordTask {
     /// The container's visit, open or ended.
     pub inspection: InspectionNo,
     /// The visit of another container on the same trailer.
     pub neighbour: Option<InspectionNo>,
-    /// The record to attach to the visit. Its files may still refer to another visit's copies.
+    /// The record to attach to the visit. Each visit gets its own copies of the files, but at this point the record may
+    /// still refer to another visit's copies.
     pub scan: Scan,
     pub(super) equipment: EquipmentId,
 }
@@ -59,6 +61,7 @@ pub(super) struct Part {
     inspection: Option<InspectionNo>,
     equipment: EquipmentId,
     scan: Arc<Scan>,
+    /// All container numbers in the record. `scan.named` is the number that this part is for.
     numbers: Vec<EquipmentId>,
     received_at: Timestamp,
 }
@@ -66,8 +69,8 @@ pub(super) struct Part {
 canonical!(struct Part { inspection, equipment, scan, numbers, received_at });
 
 impl Part {
-    fn matches(&self, id: Digest, revision: Digest, named: &EquipmentId) -> bool {
-        (self.scan.id, self.scan.revision, &self.scan.named) == (id, revision, named)
+    fn matches(&self, id: Digest, revision: Digest, scanned_number: &EquipmentId) -> bool {
+        (self.scan.id, self.scan.revision, &self.scan.named) == (id, revision, scanned_number)
     }
 
     /// Returns the stored record merged with the decoding results in `proposed`. The lane cannot change any other
@@ -93,9 +96,9 @@ impl Inbox {
         &self,
         id: Digest,
         revision: Digest,
-        named: &EquipmentId,
+        scanned_number: &EquipmentId,
     ) -> Option<(InspectionNo, &EquipmentId)> {
-        let part = self.parts.iter().find(|part| part.matches(id, revision, named))?;
+        let part = self.parts.iter().find(|part| part.matches(id, revision, scanned_number))?;
         Some((part.inspection?, &part.equipment))
     }
 
@@ -161,8 +164,8 @@ impl Ledger {
         self.scans.traffic.inbox.records().any(|scan| scan.id == id)
     }
 
-    /// Whether a lane has a queued record without a valid container number that could belong to a truck passing at lane
-    /// time `at`.
+    /// Whether a lane has a queued record without a valid container number that could belong to a truck passing at
+    /// `at`. That time must already be corrected for the scanner's offset.
     pub(super) fn has_unnumbered_in_inbox(&self, lane: LaneId, at: Timestamp) -> bool {
         self.scans.traffic.inbox.records().any(|scan| {
             let timing = self.timing_of(scan);
@@ -276,6 +279,7 @@ impl Ledger {
             return refuse(RefusalReason::LaneBusy, "scanner", detail);
         }
         let case = self.open_or_recent_visit(no, &equipment)?;
+        // A deliberate bug for mutation tests. Production builds omit this statement.
         mutant!(LaterScanDropped, {
             if case.is_some_and(|case| {
                 case.conclusion.is_some() || case.stage == crate::screening::inspection::Stage::Released
@@ -283,8 +287,8 @@ impl Ledger {
                 return Decision::no_change(Answer::Done);
             }
         });
-        let waiting = inbox.records_of(no).count();
-        if case.is_some_and(|case| case.scan(scan.id).is_none() && case.scans.len() + waiting >= SCANS_MAX) {
+        let queued_count = inbox.records_of(no).count();
+        if case.is_some_and(|case| case.scan(scan.id).is_none() && case.scans.len() + queued_count >= SCANS_MAX) {
             return Decision::event(overflow_alarm(scanner, no, &equipment));
         }
         Decision::event(Event::RecordReceived {
@@ -372,7 +376,8 @@ impl Ledger {
         } else if scan.position + 1 < scan.containers {
             return;
         }
-        // The revision is complete, and may have corrected a number.
+        // All parts of this revision are now recorded. If it corrected a container number, the record must be detached
+        // from the visit of the old number.
         let misattached = self.misattached_visits(scan.id, &part.numbers).into_iter();
         self.scans
             .traffic
@@ -383,12 +388,12 @@ impl Ledger {
 
     /// Returns the next event that detaches a record from a visit that its latest revision no longer names.
     pub(in crate::ledger) fn next_correction_event(&mut self) -> Option<Event> {
-        while let Some((id, no, equipment)) = self.scans.traffic.inbox.misattached.front() {
+        while let Some((id, inspection, equipment)) = self.scans.traffic.inbox.misattached.front() {
             if let Ok(Decision {
-                event: due @ Some(_), ..
-            }) = self.detach_scan(*no, equipment.clone(), *id)
+                event: detachment @ Some(_), ..
+            }) = self.detach_scan(*inspection, equipment.clone(), *id)
             {
-                return due;
+                return detachment;
             }
             self.scans.traffic.inbox.misattached.pop_front();
         }

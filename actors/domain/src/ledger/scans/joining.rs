@@ -1,4 +1,5 @@
-//! Joins records without a container number to the containers of their drive-through, from cluster version 6.
+//! *Joins* scanner records that have no container number: attaches each record to the containers on the truck that was
+//! passing the lane at the time. Applies from cluster version 6.
 //!
 //! Such a record is first attached to an unidentified inspection. Once the lane's devices have delivered all records
 //! from around that time, the lane actor fetches it with [`Ledger::joins_due`], compares it with the container's
@@ -6,7 +7,10 @@
 //! inspection.
 //!
 //! If a late record makes a join ambiguous, the ledger detaches the joined record in the same command. Once further
-//! records resolve the ambiguity, the lane rejoins it from the detached copy.
+//! records resolve the ambiguity, the lane joins the record again, using the detached copy.
+//!
+//! A *sighting* is a record or pass that shows a vehicle on the lane at a certain time. *Lane time* is a record's
+//! capture time minus its scanner's configured offset, which makes the times of a lane's devices comparable.
 
 use std::sync::Arc;
 
@@ -29,12 +33,14 @@ use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::{Ability, Evidence, Modality};
 use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FileKind, Scan, joined_placeholder_number};
 
-/// Portal records this close together may belong to one truck that interrupted the beam twice. At a real portal, a pass
-/// took up to 15 s, and such records were under 10 s apart.
+/// Radiation portal records this close together may belong to one truck that interrupted the beam twice. At a real
+/// portal, a pass took up to 15 s, and such records were under 10 s apart.
 const REPEAT_TRIGGER_MS: u64 = 20_000;
-/// Matching considers the order of records within this many windows before and after the record being joined.
+/// Matching considers the order of the records before and after the record being joined. This is how far it looks in
+/// each direction, in multiples of the scanner's matching window (`window_ms`).
 const CONTEXT_WINDOWS: u64 = 6;
-/// More records or sightings than this in the context span imply wrong capture times, so nothing is joined.
+/// The maximum number of records, and of sightings, within the span set by [`CONTEXT_WINDOWS`]. A higher count implies
+/// wrong capture times, so nothing is joined.
 const CONTEXT_RECORDS_MAX: usize = 200;
 /// A join waits this long for a gateway that is silent or behind.
 const GATEWAY_WAIT_MS: u64 = 4 * 60 * 1000;
@@ -61,6 +67,8 @@ struct Attribution {
     visits: Vec<(InspectionNo, EquipmentId)>,
     /// The number of containers on the vehicle, including unidentified ones.
     containers: usize,
+    /// Whether the record could belong to a vehicle that was not sighted, because other records of the same scanner
+    /// compete for this vehicle.
     is_contested: bool,
     /// Records up to this lane time could change the result.
     depends_until: Timestamp,
@@ -69,9 +77,10 @@ struct Attribution {
 }
 
 impl Ledger {
-    /// Whether an unsuspicious record may wait for its container, or lapse, without an officer's review. Images always
-    /// need review. So does a record that the policy requires, if no other device on its lane could supply the
-    /// container number.
+    /// Whether an unsuspicious record needs no officer's review, and may simply wait until it is joined or expires.
+    ///
+    /// Images always need review. A record from a sensor that the policy requires also needs review if no other device
+    /// on its lane could supply the container number.
     pub(super) fn can_skip_review(&self, policy: &Policy, scan: &Scan, analysis: &Analysis) -> bool {
         let required = policy.required.iter().map(|item| &item.modality);
         let mut policy_sensors = required.chain(policy.selection.iter().flat_map(|item| &item.passive));
@@ -117,7 +126,8 @@ impl Ledger {
                 }
                 _ => waited_ms >= self.match_window_ms(record),
             };
-            // A gateway counts a record as delivered once it is in the inbox.
+            // A delivered record may still be waiting in the lane's inbox, so also wait until the relevant records
+            // there have been interpreted.
             let is_outstanding = |scan: &Scan| {
                 let at = self.timing_of(scan).lane_time(scan.captured_at);
                 let is_near = at <= attribution.depends_until && key.0.millis_since(at) <= self.join_span_ms(lane);
@@ -156,21 +166,21 @@ impl Ledger {
     /// Whether an unidentified inspection should stay open, because a gateway on its lane may still deliver a record
     /// that identifies the container.
     pub(crate) fn may_still_be_joined(&self, case: &Inspection, now: Timestamp) -> bool {
-        let is_behind = |scan: &Scan| {
+        let may_be_joined = |scan: &Scan| {
             let timing = self.timing_of(scan);
             // The margin leaves time for the join after the gateway has caught up.
-            let needed = timing
+            let needed_until = timing
                 .lane_time(scan.captured_at)
                 .plus_millis(timing.window_ms + GATEWAY_WAIT_MS);
             scan.origin.lane().is_some_and(|lane| {
                 self.scanners_of(lane)
-                    .any(|scanner| scanner.delivered_until().is_some_and(|until| until < needed))
+                    .any(|scanner| scanner.delivered_until().is_some_and(|until| until < needed_until))
                     || !self.pending_joins(lane, scan).is_empty()
             })
         };
         case.is_unidentified()
             && now.millis_since(case.announced_at) <= super::visits::DOCUMENT_TIMEOUT_MS
-            && case.scans.iter().any(|recorded| is_behind(&recorded.scan))
+            && case.scans.iter().any(|recorded| may_be_joined(&recorded.scan))
     }
 
     fn match_window_ms(&self, record: &UnnumberedRecord) -> u64 {
@@ -212,10 +222,10 @@ impl Ledger {
         if nearby.len().max(sightings.len()) > CONTEXT_RECORDS_MAX {
             return None;
         }
-        let (mut same_scanner, others): (Vec<_>, Vec<_>) =
+        let (mut same_scanner, other_scanners): (Vec<_>, Vec<_>) =
             nearby.into_iter().partition(|(_, item)| item.scanner == record.scanner);
         same_scanner.retain(|((other, _), _)| other.0.abs_diff(at.0) <= span_ms);
-        let vehicles = self.passing_vehicles(traffic, sightings, &others, window_ms);
+        let vehicles = self.passing_vehicles(traffic, sightings, &other_scanners, window_ms);
         // If this scanner already identified the vehicle in another record, this record is probably of a different
         // vehicle.
         let is_already_identified = |vehicle: &Vehicle<'_>| {
@@ -239,9 +249,9 @@ impl Ledger {
         let times = Vec::from_iter(same_scanner.iter().map(|((at, _), _)| *at));
         let position = same_scanner.iter().position(|(other, _)| **other == key)?;
         let duplicate_window_ms = if record.has_image { 0 } else { REPEAT_TRIGGER_MS };
-        (position..times.len()).find_map(|last| {
+        (position..times.len()).find_map(|last_index| {
             let (vehicle, is_contested) = match match_by_time(
-                &times[..=last],
+                &times[..=last_index],
                 &vehicles,
                 Tolerance {
                     window_ms,
@@ -254,9 +264,9 @@ impl Ledger {
                 VehicleMatch::Contested(index) => (&vehicles[index], true),
             };
             let has_competing_record = times
-                .get(last + 1)
+                .get(last_index + 1)
                 .is_some_and(|next| next.millis_since(vehicle.last_seen()) <= window_ms);
-            let depends_until = vehicle.last_seen().max(times[last]).plus_millis(window_ms);
+            let depends_until = vehicle.last_seen().max(times[last_index]).plus_millis(window_ms);
             (!has_competing_record).then(|| {
                 self.attribution_to(
                     traffic,
@@ -268,8 +278,8 @@ impl Ledger {
         })
     }
 
-    /// Groups `sightings` into vehicles, and adds the unidentified ones that an image or a failed camera read among
-    /// `unnumbered` proves.
+    /// Groups `sightings` into vehicles. Also adds unidentified vehicles, whose passage is shown only by a record in
+    /// `unnumbered`: an image, or a camera's failed attempt to read a container number.
     fn passing_vehicles<'a>(
         &self,
         traffic: &LaneTraffic,
@@ -343,13 +353,13 @@ impl Ledger {
     /// Returns the open visit to copy a record from when joining: its unidentified inspection, or else a visit whose
     /// join was retracted.
     ///
-    /// Images are never rejoined, because officers have been alerted to them. Nor are records that have since been
-    /// assigned or given a number.
+    /// After a retraction, an image is never joined again, because officers have been alerted to it. Nor is a record
+    /// that has since been assigned by an officer or revised to include a container number.
     fn join_source(&self, id: Digest, record: &UnnumberedRecord) -> Option<&Inspection> {
         if let Some(source) = self.cases.get(record.source) {
             return Some(source);
         }
-        let copies = record.joined.iter().filter_map(|no| {
+        let detached_copies = record.joined.iter().filter_map(|no| {
             let case: &Inspection = self.cases.get(*no)?;
             Some((
                 case,
@@ -358,12 +368,12 @@ impl Ledger {
                     .entry,
             ))
         });
-        let (case, _) = copies.max_by_key(|(_, entry)| *entry)?;
-        let by_lane = self
+        let (case, _) = detached_copies.max_by_key(|(_, entry)| *entry)?;
+        let slots_joined_by_lane = self
             .scans
             .joined_slots(id)
             .filter(|slot| record.joined.contains(&slot.inspection));
-        (!record.has_image && by_lane.count() == self.scans.slots_of(id).count()).then_some(case)
+        (!record.has_image && slots_joined_by_lane.count() == self.scans.slots_of(id).count()).then_some(case)
     }
 
     /// Returns the joins that are still missing for the containers on a record's vehicle.
@@ -441,12 +451,12 @@ impl Ledger {
         scan: &Arc<Scan>,
         analysis: &Analysis,
     ) -> Result<Decision, Refusal> {
-        let without_copies = |scan: &Scan| Scan {
+        let normalised = |scan: &Scan| Scan {
             files: scan.normalised_files().collect(),
             ..scan.clone()
         };
         let mut joins = self.pending_joins(lane, scan).into_iter();
-        let Some(join) = joins.find(|join| join.inspection == no && without_copies(&join.scan) == without_copies(scan))
+        let Some(join) = joins.find(|join| join.inspection == no && normalised(&join.scan) == normalised(scan))
         else {
             let detail = format!("the traffic of {lane} does not assign this record to {no}");
             return refuse(RefusalReason::StalePlan, "scan", detail);
@@ -508,12 +518,12 @@ impl Ledger {
     /// Returns the next event that closes a joined record's unidentified inspection or retracts a join.
     pub(in crate::ledger) fn next_join_event(&mut self) -> Option<Event> {
         while let Some(&check) = self.scans.traffic.join_checks.front() {
-            let due = match check {
+            let event = match check {
                 JoinCheck::CloseSource(lane, key) => self.close_source_event(lane, key),
                 JoinCheck::Revalidate(lane, key) => self.join_retraction(lane, key),
             };
-            if due.is_some() {
-                return due;
+            if event.is_some() {
+                return event;
             }
             self.scans.traffic.join_checks.pop_front();
         }
@@ -558,6 +568,7 @@ impl Ledger {
 
 fn is_unremarkable_evidence(evidence: &Evidence) -> bool {
     match evidence.modality {
+        // `Shielded` means that the measurement was inconclusive.
         Modality::Radiation => {
             evidence
                 .final_step()

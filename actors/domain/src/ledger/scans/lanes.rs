@@ -1,8 +1,9 @@
 //! Assigns installed scanners to lanes. Applies from cluster version 6.
 //!
-//! The registry records each scanner's lane, because the encoding of [`LaneSpec`] is fixed and requires a key for every device. Lanes are
-//! created and removed by ordinary lane events, which the ledger appends after the entry that needs them. Activating version 6 gives the
-//! existing scanners their lanes in the same way.
+//! A scanner's lane is stored in the scanner registry instead of in the [`LaneSpec`], because the encoding of
+//! `LaneSpec` cannot change and requires a signing key for every device. Lanes are created and removed by ordinary lane
+//! events, which the ledger appends after the entry that needs them. Activating version 6 gives the existing scanners
+//! their lanes in the same way.
 
 use std::sync::Arc;
 
@@ -47,7 +48,8 @@ pub(super) struct Installation {
 
 canonical!(struct Installation { lane, declared_sensors, timing, reopened_at, heartbeat });
 
-/// Marks that scanners have changed during the current command, so that their lanes may need further entries.
+/// Marks that scanners have changed during the current command, so that their lanes may have to be created, moved or
+/// removed by follow-up log entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct LaneCheck {
     /// The lane that a scanner has left.
@@ -165,15 +167,16 @@ impl Ledger {
         self.is_rule_active(Rule::ScannersBelongToLanes) && lane.spec.devices.is_empty()
     }
 
-    /// Sets the lane of a submitted scan. A revised or reassigned scan keeps its lane, even if its scanner has moved since.
+    /// Sets the lane of a submitted scan. A revised or reassigned scan keeps its lane, even if its scanner has moved
+    /// since.
     pub(super) fn with_lane(&self, mut scan: Arc<Scan>) -> Arc<Scan> {
         let Some(id) = scan.origin.scanner().cloned() else {
             return scan;
         };
-        let recorded = self
+        let original_lane = self
             .inspections_with_scan(scan.id)
             .find_map(|no| self.cases.get(no)?.scan(scan.id)?.scan.origin.lane());
-        if let Some(lane) = recorded.or_else(|| self.scanner(&id)?.lane()) {
+        if let Some(lane) = original_lane.or_else(|| self.scanner(&id)?.lane()) {
             let signed = scan.origin.is_signed_by_gateway();
             Arc::make_mut(&mut scan).origin = Origin::LaneScanner { id, signed, lane };
         }
@@ -256,7 +259,8 @@ impl Ledger {
         refuse(RefusalReason::InvalidArgument, "lane", detail)
     }
 
-    /// Returns the first automatic lane id that is neither in use nor has a placement left by a removed lane.
+    /// Returns the first automatic lane id that is free: no lane uses it, and no actor placement of a removed lane
+    /// still refers to it.
     fn unused_lane(&self) -> LaneId {
         let mut id = FIRST_AUTOMATIC_LANE;
         while self.lanes.contains_key(&id) || self.placements.contains_key(&ActorKey::Lane(id)) {
@@ -288,8 +292,8 @@ impl Ledger {
             heartbeat: previous.and_then(|installation| installation.heartbeat),
         });
         self.schedule_lane_check(previous_lane);
-        // Operators may not change a lane's mode. Moving a scanner to an observe-only lane has the same effect, so it
-        // raises an alarm.
+        // Operators may not switch a lane between enforcing and observe-only mode. Moving a scanner to an observe-only
+        // lane stops its scans from being enforced, just as a mode change would, so it raises an alarm.
         let is_in_service = self.closed_count > 0 || self.cases.len() > 0;
         if previous_lane != Some(lane) && self.is_observe_only(lane) && is_in_service {
             let action = format!("put the scanner {} on {lane}, which is observe-only", spec.id);
@@ -308,15 +312,15 @@ impl Ledger {
     /// devices.
     pub(in crate::ledger) fn next_lane_event(&mut self) -> Option<Event> {
         let LaneCheck { vacated } = self.scans.lane_check?;
-        let due = self
+        let event = self
             .scanners()
             .find_map(|scanner| self.lane_definition_for(scanner))
             .or_else(|| self.lane_removal_for(vacated?))
             .or_else(|| self.next_automatic_installation());
-        if due.is_none() {
+        if event.is_none() {
             self.scans.lane_check = None;
         }
-        due
+        event
     }
 
     fn lane_definition_for(&self, scanner: &Scanner) -> Option<Event> {
@@ -366,8 +370,8 @@ impl Ledger {
         (target != Some(id) && self.is_removed_with_last_scanner(id) && self.scanners_of(id).count() == 1).then_some(id)
     }
 
-    /// Returns the event that gives the first scanner without a lane an automatic lane, and declares the sensors seen
-    /// in its past scans.
+    /// Finds the first scanner without a lane, and returns the event that installs it on a new automatic lane. The
+    /// event declares the sensors seen in the scanner's past scans.
     fn next_automatic_installation(&self) -> Option<Event> {
         let scanner = self.scanners().find(|scanner| scanner.lane().is_none())?;
         Some(Event::ScannerInstalled {

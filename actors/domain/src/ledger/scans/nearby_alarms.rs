@@ -1,14 +1,15 @@
 //! Handles radiation portal alarms that have no container number. Applies from cluster version 6.
 //!
 //! Most portals have no camera. Such an alarm opens its own case, which holds the files. It also blocks every container
-//! that another record or pass places on the same lane at about that time. Each of these candidates gets a notice: a
-//! scan without evidence that refers to the alarm's case.
+//! that passed the same lane at about that time, according to another record or a lane pass. Each of these candidates
+//! gets a notice: a scan without evidence that refers to the alarm's case.
 //!
-//! A match only ever adds scrutiny, so arrival order does not matter: the command that records the later of the two
-//! records creates the match. Matches are also independent of the alarm's case, which a single officer can close.
+//! Matching an alarm to a container can only block the container, so it does not matter whether the alarm or the
+//! container's record arrives first. The command that stores the second of them creates the match. A match stays in
+//! force when the alarm's own case is closed, because a single officer can close that case.
 //!
-//! Matching does not wait for `joining`, which later moves the record itself if only one truck could have caused the
-//! alarm.
+//! Matching does not wait for the `joining` module. That module later attaches the portal's record to a container, if
+//! only one truck could have caused the alarm.
 
 use std::sync::Arc;
 
@@ -35,8 +36,10 @@ const ALARMS_MAX: usize = 1_000;
 pub(super) struct Alarm {
     /// The unidentified inspection opened for this alarm.
     source: InspectionNo,
+    /// Containers that passed within this time before or after the alarm are blocked.
     window_ms: u64,
-    /// The scan that each candidate gets, without its `ALARM_NEARBY` finding. Its `revision` is the id of the portal's record.
+    /// The scan that each candidate gets, without its `ALARM_NEARBY` finding. Its `revision` is the id of the portal's
+    /// record.
     notice: Arc<Scan>,
 }
 
@@ -116,8 +119,8 @@ impl Ledger {
     /// Returns the next event that blocks a container because of an unnumbered alarm.
     pub(in crate::ledger) fn next_nearby_alarm_event(&mut self) -> Option<Event> {
         while let Some(next) = self.scans.traffic.pending_alarm_matches.front() {
-            if let due @ Some(_) = self.nearby_alarm_event(next) {
-                return due;
+            if let event @ Some(_) = self.nearby_alarm_event(next) {
+                return event;
             }
             self.scans.traffic.pending_alarm_matches.pop_front();
         }
@@ -128,13 +131,14 @@ impl Ledger {
     /// alarm's record.
     fn nearby_alarm_event(&self, alarm_match: &AlarmMatch) -> Option<Event> {
         let (notice, case) = (&alarm_match.alarm.notice, self.cases.get(alarm_match.candidate)?);
-        // A joined record may be an earlier revision, without this alarm.
+        // Skip a container that already has the portal's record. A copy attached by `joining` does not count, because
+        // it may be an earlier revision without this alarm.
         let has_record = case
             .scan(notice.revision)
             .is_some_and(|recorded| !recorded.detached && !recorded.scan.is_joined());
-        let is_full_and_stopped =
+        let is_blocked_at_scan_limit =
             case.scans.len() >= SCANS_MAX && case.radiation_alarm().is_some() && !self.is_revocable(case);
-        if has_record || is_full_and_stopped {
+        if has_record || is_blocked_at_scan_limit {
             return None;
         }
         let (source, seconds) = (alarm_match.alarm.source, alarm_match.apart_ms / 1000);
@@ -170,7 +174,8 @@ impl Alarm {
         let (scan, evidence) = (&*recorded.scan, case.scan_evidence(recorded));
         let has_portal_evidence = evidence.iter().any(|item| item.modality == Modality::Radiation);
         let radiation = case.radiation_alarm().filter(|_| has_portal_evidence);
-        // The vendor's record may report an alarm although its N42 file is missing or unreadable.
+        // The vendor's record may report an alarm although its file of radiation measurements (N42 format) is missing
+        // or unreadable.
         let is_portal = has_portal_evidence
             || scan.has_file(FileKind::Portal)
             || scanner.is_some_and(|scanner| scanner.sensors() == [Modality::Radiation]);
@@ -192,11 +197,11 @@ impl Alarm {
         // A revision with a different severity is a new alarm, so that it also blocks candidates released in the
         // meantime.
         let id = Digest::of(&to_bytes(&(scan.id, findings.first().map(|item| item.code))));
-        let measured = evidence
+        let evidence_findings = evidence
             .iter()
             .flat_map(|item| &item.findings)
-            .map(|noted| &noted.finding);
-        findings.extend(measured.filter(|item| item.code == FindingCode::NuclideFound).cloned());
+            .map(|sample_finding| &sample_finding.finding);
+        findings.extend(evidence_findings.filter(|item| item.code == FindingCode::NuclideFound).cloned());
         findings.truncate(FINDINGS_MAX - 1);
         Some(Self {
             source: case.no,

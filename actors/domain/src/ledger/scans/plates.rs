@@ -1,7 +1,10 @@
 //! Links between the records of a lane that have the same licence plate, from cluster version 6.
 //!
-//! Plates are personal data, so the ledger stores only salted commitments to them. The node that receives a record
-//! compares its plates with those from [`Ledger::nearby_name_commitments`], and logs only which records match.
+//! Plates are personal data, so the ledger stores only salted hashes (*commitments*) of them. The node that receives a
+//! record compares its plates with those from [`Ledger::nearby_name_commitments`], and logs only which records match.
+//!
+//! *Lane time* is a record's capture time minus its scanner's configured offset, which makes the times of a lane's
+//! devices comparable.
 
 use super::traffic::{ENTRIES_MAX, LaneTraffic, entries_around, insert_bounded};
 use crate::base::id::{Digest, Timestamp};
@@ -16,11 +19,11 @@ impl LaneTraffic {
     /// arrival order.
     pub(super) fn records_with_same_plate(&self, id: Digest, at: Timestamp, span_ms: u64) -> Vec<Digest> {
         let mut linked = Vec::new();
-        for ((_, later), earlier) in entries_around(&self.same_plate, at, span_ms) {
-            if *later == id {
-                linked.extend(earlier);
-            } else if earlier.contains(&id) {
-                linked.push(*later);
+        for ((_, later_id), earlier_ids) in entries_around(&self.same_plate, at, span_ms) {
+            if *later_id == id {
+                linked.extend(earlier_ids);
+            } else if earlier_ids.contains(&id) {
+                linked.push(*later_id);
             }
         }
         linked

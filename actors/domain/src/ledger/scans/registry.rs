@@ -35,7 +35,7 @@ pub struct Scanner {
     pub since: Timestamp,
     /// When the latest new scan was recorded.
     pub last_recorded: Option<Timestamp>,
-    /// The value of `last_recorded` at the latest restore.
+    /// The value of `last_recorded` when the cluster was last restored from a backup.
     pub restored_until: Option<Timestamp>,
     /// The modalities seen in this scanner's scans.
     pub modalities: Vec<Modality>,
@@ -57,8 +57,8 @@ pub struct Downtime {
 }
 
 impl Scanner {
-    /// Whether the scanner's inactivity limit has passed since its last delivery or its lane's last reopening,
-    /// whichever is later.
+    /// Whether the scanner's inactivity limit (`spec.quiet_ms`) has passed since its last delivery or its lane's last
+    /// reopening, whichever is later.
     pub fn is_inactive(&self, now: Timestamp) -> bool {
         let reopened_at = self
             .installation
@@ -132,6 +132,7 @@ pub(in crate::ledger) struct Registry {
     pub(super) scanners: OrdMap<DeviceId, Scanner>,
     /// Keyed by scan id and the container number that the scan names.
     slots: OrdMap<(Digest, EquipmentId), Slot>,
+    /// The keys of `slots`, in eviction order.
     oldest_first: Vector<(Digest, EquipmentId)>,
     /// Empty before cluster version 6.
     pub(in crate::ledger) traffic: Traffic,
@@ -142,18 +143,18 @@ pub(in crate::ledger) struct Registry {
 canonical!(struct Registry { scanners, slots, oldest_first } besides { traffic, lane_check });
 
 impl Registry {
-    pub(super) fn slot(&self, id: Digest, named: &EquipmentId) -> Option<&Slot> {
-        self.slots.get(&(id, named.clone()))
+    pub(super) fn slot(&self, id: Digest, scanned_number: &EquipmentId) -> Option<&Slot> {
+        self.slots.get(&(id, scanned_number.clone()))
     }
 
     pub(super) fn slots_of(&self, id: Digest) -> impl Iterator<Item = (&EquipmentId, &Slot)> {
         let min_id = EquipmentId::new("0").expect("a digit is an id");
-        let from = self.slots.range((id, min_id)..);
-        from.take_while(move |((scan, _), _)| *scan == id)
-            .map(|((_, named), slot)| (named, slot))
+        let entries = self.slots.range((id, min_id)..);
+        entries.take_while(move |((scan_id, _), _)| *scan_id == id)
+            .map(|((_, scanned_number), slot)| (scanned_number, slot))
     }
 
-    /// Returns the slots created by joining an unnumbered record.
+    /// Returns the slots of a record without a container number that its lane has matched (joined) to containers.
     pub(super) fn joined_slots(&self, id: Digest) -> impl Iterator<Item = &Slot> {
         (0..CONTAINERS_MAX as u8).filter_map(move |position| self.slot(id, &joined_placeholder_number(id, position)))
     }
@@ -184,7 +185,8 @@ impl Registry {
         let fingerprint = scan.fingerprint.as_ref()?;
         let is_same = |slot: &Slot| slot.fingerprint.is_some_and(|other| other.matches(fingerprint));
         let mut matching: Vec<_> = self.slots.iter().filter(|(_, slot)| is_same(slot)).collect();
-        // Only originals keep their fingerprint.
+        // Only originals are indexed with a fingerprint. A match with this record or this inspection therefore means
+        // that `scan` is itself an original.
         if matching
             .iter()
             .any(|((id, _), slot)| *id == scan.id || slot.inspection == no)
@@ -290,8 +292,8 @@ impl Registry {
 
     pub(in crate::ledger) fn detach(&mut self, id: Digest, no: InspectionNo) {
         let attached = self.slots_of(id).filter(|(_, slot)| slot.inspection == no);
-        for named in Vec::from_iter(attached.map(|(named, _)| named.clone())) {
-            self.slots.remove(&(id, named));
+        for scanned_number in Vec::from_iter(attached.map(|(scanned_number, _)| scanned_number.clone())) {
+            self.slots.remove(&(id, scanned_number));
         }
     }
 }

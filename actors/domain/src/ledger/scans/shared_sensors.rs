@@ -15,9 +15,10 @@ impl Ledger {
         lanes.any(|lane| lane.spec.terminal == case.terminal && self.lane_has_sensors(lane, sensors))
     }
 
-    /// Returns the sensors that one more pass needs in order to complete a container's evidence.
+    /// Returns the required sensors that the container's next pass must supply, because its scans do not cover them.
     pub(in crate::ledger) fn remaining_sensors(&self, case: &Inspection, policy: &Policy) -> Vec<Modality> {
         let mut required = case.required_modalities(policy);
+        // Earlier scans do not count towards a rescan (`second_look`).
         if case.second_look.is_none() {
             // Scans from before cluster version 6 have no lane, and cannot be combined with a pass.
             for scan in case.usable_scans().filter(|item| item.scan.origin.lane().is_some()) {
@@ -28,9 +29,9 @@ impl Ledger {
         required
     }
 
-    /// Whether a lane should scan a waiting container without a call-up, because no single lane has all required
-    /// sensors and other lanes must supply the rest. The pass is recorded as a scan, and the container continues to
-    /// wait.
+    /// Whether a lane should scan a waiting container that was not called up to it. This applies if no single lane has
+    /// all required sensors, so that the container has to pass several lanes. The pass is recorded as a scan, and the
+    /// container continues to wait.
     pub fn accepts_partial_pass(&self, lane: &Lane, case: &Inspection) -> bool {
         let Some((_, policy)) = self.policy().filter(|_| self.is_rule_active(Rule::AllPassesCount)) else {
             return false;

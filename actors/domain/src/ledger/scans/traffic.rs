@@ -1,5 +1,8 @@
 //! Tracks recent traffic on lanes with installed scanners: sightings of identified containers, and records without a
 //! container number. `nearby_alarms` and `joining` match records to sightings. Applies from cluster version 6.
+//!
+//! *Lane time* is a record's capture time minus its scanner's configured offset, which makes the times of a lane's
+//! devices comparable.
 
 use imbl::{OrdMap, OrdSet, Vector};
 
@@ -23,7 +26,8 @@ use crate::sensing::scan::{FileKind, PassTiming, Scan, is_container_number, plac
 /// gateway can catch up.
 pub(super) const ENTRIES_MAX: usize = 5_000;
 
-/// Traffic state of all lanes. The follow-up queues, from `notice_changes` down, are empty between commands.
+/// Traffic state of all lanes. `notice_changes` and the fields after it queue follow-up work for the current command,
+/// and are empty between commands.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(in crate::ledger) struct Traffic {
     pub(super) inbox: Inbox,
@@ -92,8 +96,8 @@ impl LaneTraffic {
             .range(first..=(at.plus_millis(span_ms), InspectionNo(u64::MAX)))
     }
 
-    /// Returns an unnumbered record's key. Its time comes from the first revision and the scanner's offset at that
-    /// point.
+    /// Returns an unnumbered record's key. The key has to be searched for, because its time was computed from the
+    /// record's first revision and from the offset that the scanner had then.
     pub(super) fn key_of(&self, scan: &Scan) -> Option<RecordKey> {
         let mut keys = entries_around(&self.unnumbered, scan.captured_at, PassTiming::MAX_MS).map(|(key, _)| *key);
         keys.find(|(_, id)| *id == scan.id)
@@ -194,13 +198,13 @@ impl Ledger {
         let is_new_record = record.is_some();
         sighted.records.extend(record);
         if insert_bounded(sightings, (at, no), sighted, ENTRIES_MAX) {
-            // The barrier follows the latest truck. Ignore late records of earlier trucks, and do not let a far-future
-            // timestamp block updates.
-            let next = sightings
+            // The barrier acts on the truck that passed last, so a late record of an earlier truck must not update it.
+            // Sightings dated far in the future are disregarded, because they would make every real truck look earlier.
+            let next_at = sightings
                 .range((at.plus_millis(1), InspectionNo(0))..)
                 .next()
-                .map(|((next, _), _)| *next);
-            let is_latest = next.is_none_or(|next| next.millis_since(position.at) > MAX_DEVICE_CLOCK_SKEW_MS);
+                .map(|((next_at, _), _)| *next_at);
+            let is_latest = next_at.is_none_or(|next_at| next_at.millis_since(position.at) > MAX_DEVICE_CLOCK_SKEW_MS);
             if is_latest && has_barrier {
                 self.scans.traffic.at_barrier.insert(lane, (no, Some(position.entry)));
             }
@@ -209,17 +213,18 @@ impl Ledger {
         } else if is_new_record {
             self.recheck_joins(lane, at);
         }
-        // A barrier order covers one container, but would also let through a second container on the same trailer.
+        // An order to open the barrier is based on one container's clearance, but would also let through a second
+        // container on the same trailer. So no container is tracked at the barrier for such a trailer.
         let mut scans = self
             .cases
             .get(no)
             .into_iter()
             .flat_map(|case| &case.scans)
             .map(|recorded| &recorded.scan);
-        let is_shared =
+        let shares_trailer =
             scans.any(|scan| scan.containers > 1 && scan.captured_at.0.abs_diff(at.0) <= PassTiming::MAX_MS);
         let barriers = &mut self.scans.traffic.at_barrier;
-        if has_barrier && is_shared && barriers.get(&lane).is_some_and(|(last, _)| *last == no) {
+        if has_barrier && shares_trailer && barriers.get(&lane).is_some_and(|(last, _)| *last == no) {
             barriers.remove(&lane);
         }
     }
@@ -229,7 +234,7 @@ impl Ledger {
             return;
         };
         let evidence = case.scan(scan.id).map(|recorded| case.scan_evidence(recorded));
-        let is_portal = evidence
+        let has_only_radiation = evidence
             .iter()
             .flatten()
             .all(|item| item.modality == Modality::Radiation);
@@ -240,7 +245,7 @@ impl Ledger {
             scanner: scanner.clone(),
             source,
             has_image,
-            is_portal: is_portal && !has_image,
+            is_portal: has_only_radiation && !has_image,
             joined: traffic
                 .unnumbered
                 .remove(&key)

@@ -18,7 +18,7 @@ impl Ledger {
             .iter()
             .filter(|attached| case.flaw_of(attached).is_none())
             .map(|attached| &*attached.scan);
-        let shared = recorded.chain(inbox.records_of(case.no)).find(|other| {
+        let two_container_scan = recorded.chain(inbox.records_of(case.no)).find(|other| {
             let apart_ms = self.timing_of(other).lane_time(other.captured_at).0.abs_diff(at.0);
             other.id != scan.id
                 && other.containers == 2
@@ -26,14 +26,15 @@ impl Ledger {
                 && apart_ms <= 2 * timing.window_ms
         })?;
         let no = self
-            .inspections_with_scan(shared.id)
-            .chain(inbox.visits_of(shared.id))
+            .inspections_with_scan(two_container_scan.id)
+            .chain(inbox.visits_of(two_container_scan.id))
             .find(|no| *no != case.no)?;
         self.inspection(no).map(AsRef::as_ref)
     }
 
-    /// Whether `analysis` replaces a weighing's suspicion, because the only new information is the trailer's second
-    /// container. A rewritten ticket or an amended declaration never clears the suspicion.
+    /// Whether `analysis` re-evaluates an overweight ticket only because the trailer turned out to carry a second
+    /// container. If so, the new verdict replaces the earlier suspicion. A rewritten ticket or an amended declaration
+    /// never clears the suspicion.
     pub(super) fn is_trailer_reanalysis(
         &self,
         case: &Inspection,

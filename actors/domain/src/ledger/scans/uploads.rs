@@ -1,5 +1,5 @@
-//! Manually uploaded scans. Anybody could upload a clean image, so a second person must review it and decide the case
-//! (invariant P15).
+//! Manually uploaded scans. Anybody could upload a clean image, so a second person must review it and decide the case.
+//! One person alone must not be able to bypass a control (invariant P15).
 
 use std::sync::Arc;
 
@@ -13,8 +13,8 @@ use crate::screening::inspection::Inspection;
 use crate::screening::policy::Tier;
 use crate::sensing::scan::Scan;
 
-/// 90 days, which is longer than the review of an ended visit. For an open visit, the scan itself records the uploader
-/// permanently.
+/// How long an [`Upload`] is retained: 90 days, which is longer than an image review stays open after its visit has
+/// ended. For an open visit, the scan itself records the uploader permanently.
 const UPLOAD_RETENTION_MS: u64 = 90 * 24 * 3600 * 1000;
 
 /// The uploader's origins (the identities that could have acted under their name) at upload time. Stored here because a
@@ -48,7 +48,8 @@ impl Ledger {
         uploads.insert(scan.id, Upload { at, origins });
     }
 
-    /// Whether a scan is an upload that no officer's release has covered yet.
+    /// Whether a scan is an upload that still needs a decision, because no officer has released the container since
+    /// this revision was recorded.
     pub(super) fn is_undecided_upload(&self, case: &Inspection, scan: &Scan) -> bool {
         self.is_rule_active(Rule::UploadsNeedSecondPerson)
             && scan.uploader().is_some()

@@ -27,8 +27,9 @@ use crate::sensing::scan::{is_container_number, placeholder_number};
 const DEPARTURE_GRACE_MS: u64 = 3600 * 1000;
 /// How long an unannounced visit waits for documents: 7 days.
 pub(super) const DOCUMENT_TIMEOUT_MS: u64 = 7 * 24 * 3600 * 1000;
-/// The minimum lifetime of a visit without a valid container number, during which its record can still be joined,
-/// rewritten or assigned. Applies only if the record needs no review.
+/// The minimum lifetime of a visit without a valid container number, during which its record can still be matched to a
+/// container by its lane, revised by its scanner, or assigned by an officer. Applies only if the record needs no
+/// review.
 const UNIDENTIFIED_TIMEOUT_MS: u64 = 3600 * 1000;
 /// A number is a likely misreading of another if at most this many characters differ.
 pub(super) const MISREAD_CHARS_MAX: usize = 2;
@@ -52,13 +53,13 @@ impl Ledger {
         &self,
         (id, revision): (Digest, Digest),
         position: u8,
-        named: &EquipmentId,
+        scanned_number: &EquipmentId,
         captured_at: Timestamp,
     ) -> ScanTarget {
-        if let Some((no, equipment)) = self.scans.traffic.inbox.visit_of(id, revision, named) {
+        if let Some((no, equipment)) = self.scans.traffic.inbox.visit_of(id, revision, scanned_number) {
             return ScanTarget::Recorded(no, equipment.clone());
         }
-        match self.scans.slot(id, named) {
+        match self.scans.slot(id, scanned_number) {
             Some(slot) if slot.revision == revision => {
                 return ScanTarget::Recorded(slot.inspection, slot.equipment.clone());
             }
@@ -70,16 +71,16 @@ impl Ledger {
         if let Some(slot) = self
             .scans
             .joined_slots(id)
-            .find(|slot| slot.revision == revision && !is_container_number(named))
+            .find(|slot| slot.revision == revision && !is_container_number(scanned_number))
         {
             return ScanTarget::Recorded(slot.inspection, slot.equipment.clone());
         }
-        self.visit_at(named, captured_at).unwrap_or_else(|| {
-            // Use a placeholder if the text is not a number (NOREAD covers many containers), or if an exercise is using
-            // the number.
+        self.visit_at(scanned_number, captured_at).unwrap_or_else(|| {
+            // Use a placeholder if the text is not a container number (many containers would share the text "NOREAD"),
+            // or if a training exercise is using the number.
             ScanTarget::Unannounced(
-                match is_container_number(named) && self.open_inspection(named).is_none() {
-                    true => named.clone(),
+                match is_container_number(scanned_number) && self.open_inspection(scanned_number).is_none() {
+                    true => scanned_number.clone(),
                     false => placeholder_number(id, position),
                 },
             )
@@ -89,8 +90,8 @@ impl Ledger {
     /// Returns the container's open or recently ended visit that covers time `at`.
     pub fn visit_at(&self, equipment: &EquipmentId, at: Timestamp) -> Option<ScanTarget> {
         let open = self.open_inspection(equipment).filter(|case| !case.is_exercise());
-        let ended = self.departures_of(equipment).find(|(_, left_at, reported)| match open {
-            Some(_) => *reported && at <= *left_at,
+        let ended = self.departures_of(equipment).find(|(_, left_at, exit_was_reported)| match open {
+            Some(_) => *exit_was_reported && at <= *left_at,
             None => at <= left_at.plus_millis(DEPARTURE_GRACE_MS),
         });
         let no = ended.map(|(no, ..)| no).or(open.map(|case| case.no))?;
@@ -107,17 +108,18 @@ impl Ledger {
         self.inspection(self.inspections_with_scan(id).find(|other| *other != no)?)
     }
 
-    /// Returns the visits that scan `id` is attached to but that match none of `named`, the container numbers in its
+    /// Returns the visits that scan `id` is attached to but that match none of `numbers`, the container numbers in its
     /// latest revision.
-    pub fn misattached_visits(&self, id: Digest, named: &[EquipmentId]) -> Vec<(InspectionNo, EquipmentId)> {
+    pub fn misattached_visits(&self, id: Digest, numbers: &[EquipmentId]) -> Vec<(InspectionNo, EquipmentId)> {
         let (current, outdated): (Vec<_>, Vec<_>) =
-            self.scans.slots_of(id).partition(|(number, _)| named.contains(number));
+            self.scans.slots_of(id).partition(|(number, _)| numbers.contains(number));
         let outdated = outdated.into_iter().map(|(_, slot)| slot);
-        // A revision that still has no number does not contradict a join.
+        // The lane may have matched (joined) a record without a container number to a visit. That match stands as long
+        // as the latest revision still has no number.
         let joined = Vec::from_iter(
             self.scans
                 .joined_slots(id)
-                .filter(|_| !named.iter().any(is_container_number)),
+                .filter(|_| !numbers.iter().any(is_container_number)),
         );
         outdated
             .filter(|slot| !joined.contains(slot))
@@ -133,8 +135,9 @@ impl Ledger {
     /// Returns the announced containers that an unannounced case's scans may show, each with the number of characters
     /// by which its container number differs.
     ///
-    /// Containers blocked by the case's alarm come first. Next are mentioned and similar numbers, including containers
-    /// that have since left. Last are containers waiting for a scan at the same terminal.
+    /// Containers blocked by the case's alarm come first. Next are containers whose number appears in a scan or
+    /// resembles the scanned number, including those that have since left. Last are containers waiting for a scan at
+    /// the same terminal.
     pub fn scan_candidates(&self, case: &Inspection) -> Vec<(InspectionNo, EquipmentId, Option<usize>)> {
         let captured_at = case.scans.iter().map(|recorded| recorded.scan.captured_at).min();
         let Some(captured_at) = captured_at.filter(|_| case.is_unannounced()) else {
@@ -153,28 +156,28 @@ impl Ledger {
             .iter_from(InspectionNo(0))
             .filter(|other| !other.is_unannounced() && !other.is_exercise());
         let departed = self.containers_archived_since(Timestamp(captured_at.0.saturating_sub(DEPARTURE_GRACE_MS)));
-        let mut found: Vec<_> = open
+        let mut candidates: Vec<_> = open
             .map(|other| (&other.equipment, awaits_scan(other).then_some(other.ready_at)))
             .chain(departed.map(|other| (other, None)))
-            .map(|(other, due)| (other, distance(other), due))
-            .filter(|(_, distance, due)| distance.is_some() || due.is_some())
+            .map(|(other, scan_due_at)| (other, distance(other), scan_due_at))
+            .filter(|(_, distance, scan_due_at)| distance.is_some() || scan_due_at.is_some())
             .collect();
-        found.sort_by_key(|(_, distance, due)| (distance.unwrap_or(usize::MAX), due.is_none(), *due));
+        candidates.sort_by_key(|(_, distance, scan_due_at)| (distance.unwrap_or(usize::MAX), scan_due_at.is_none(), *scan_due_at));
         let mut listed = BTreeSet::from([case.no]);
-        let visits = found
+        let visits = candidates
             .into_iter()
             .filter_map(|(other, distance, _)| match self.visit_at(other, captured_at)? {
                 ScanTarget::Visit(no, equipment) if listed.insert(no) => Some((no, equipment, distance)),
                 _ => None,
             });
-        let stopped = self
+        let blocked = self
             .cases
             .iter_from(InspectionNo(0))
             .filter(|other| other.has_nearby_alarm_of(case));
-        let stopped =
-            Vec::from_iter(stopped.map(|other| (other.no, other.equipment.clone(), distance(&other.equipment))));
-        let others = visits.filter(|(no, ..)| stopped.iter().all(|(known, ..)| known != no));
-        stopped.iter().cloned().chain(others).take(CANDIDATES_MAX).collect()
+        let blocked =
+            Vec::from_iter(blocked.map(|other| (other.no, other.equipment.clone(), distance(&other.equipment))));
+        let others = visits.filter(|(no, ..)| blocked.iter().all(|(known, ..)| known != no));
+        blocked.iter().cloned().chain(others).take(CANDIDATES_MAX).collect()
     }
 
     /// Opens a visit at the terminal of the scanner or lane that saw a container. An error in `terminal` is ignored if
@@ -239,9 +242,9 @@ impl Ledger {
     /// Whether a visit consists only of scans, so that ending it cannot exempt a container from a control.
     pub(in crate::ledger) fn is_scan_only_visit(&self, case: &Inspection) -> bool {
         let targeting = &case.targeting;
-        let is_untouched = case.adjudications.is_empty() && targeting.examinations.is_empty();
-        let is_stopped = targeting.selection.is_some() || targeting.hold.is_some() || !case.visit.stops.is_empty();
-        case.is_unannounced() && is_untouched && !is_stopped && !case.left_unreleased()
+        let has_no_officer_action = case.adjudications.is_empty() && targeting.examinations.is_empty();
+        let has_selection_or_hold = targeting.selection.is_some() || targeting.hold.is_some() || !case.visit.stops.is_empty();
+        case.is_unannounced() && has_no_officer_action && !has_selection_or_hold && !case.left_unreleased()
     }
 
     /// Whether a scan-only visit may end without an officer's decision.
@@ -270,7 +273,7 @@ impl Ledger {
     /// Returns the event that ends a scan-only visit when its container leaves, so that the exit is handled like that
     /// of any unannounced container.
     pub(in crate::ledger) fn lapse_at_exit(&self, body: &ExternalBody) -> Option<Event> {
-        let (equipment, latest) = match body {
+        let (equipment, latest_exit_at) = match body {
             ExternalBody::RecordExit { equipment, .. }
             | ExternalBody::Visit(VisitCommand::RecordExit { equipment, .. }) => (equipment, None),
             ExternalBody::Document(
@@ -278,18 +281,19 @@ impl Ledger {
             ) => (equipment, *latest),
             _ => return None,
         };
-        self.lapse_if_left(equipment, latest)
+        self.lapse_if_left(equipment, latest_exit_at)
     }
 
-    /// Like `lapse_at_exit`, for an exit no later than `latest`. Returns `None` if the exit predates one of the scans.
-    pub(in crate::ledger) fn lapse_if_left(&self, equipment: &EquipmentId, latest: Option<Timestamp>) -> Option<Event> {
+    /// Like `lapse_at_exit`, for an exit no later than `latest_exit_at`. Returns `None` if the exit predates one of the
+    /// scans.
+    pub(in crate::ledger) fn lapse_if_left(&self, equipment: &EquipmentId, latest_exit_at: Option<Timestamp>) -> Option<Event> {
         let case = self.open_inspection(equipment).filter(|case| self.may_lapse(case))?;
         let recorded = case.scans.iter().map(|attached| &*attached.scan);
-        let mut captured = recorded
+        let mut capture_times = recorded
             .chain(self.scans.traffic.inbox.records_of(case.no))
             .map(|scan| scan.captured_at);
         let exit_predates_scan =
-            latest.is_some_and(|left_at| captured.any(|at| at.millis_since(left_at) > MAX_DEVICE_CLOCK_SKEW_MS));
+            latest_exit_at.is_some_and(|left_at| capture_times.any(|at| at.millis_since(left_at) > MAX_DEVICE_CLOCK_SKEW_MS));
         (!exit_predates_scan).then(|| self.close_unannounced_event(case, Closure::Unannounced))
     }
 

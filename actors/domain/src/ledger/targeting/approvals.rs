@@ -1,4 +1,5 @@
-//! Validates holds and the actions that need four-eyes approval (invariant P15).
+//! Validates holds and the actions that need four-eyes approval: only two different officers may waive a control or
+//! lift a hold (invariant P15).
 
 use super::{HOLDS_MAX, refuse};
 use crate::base::id::{Digest, InspectionNo, Principal};
@@ -34,7 +35,7 @@ impl Ledger {
 
     /// Whether a request is still valid: it has not expired, and the selection or hold that it refers to is unchanged.
     fn is_request_valid(&self, action: &Action, request: &ApprovalRequest) -> bool {
-        let since = match action {
+        let last_change = match action {
             Action::Waive { inspection } => {
                 let case = self.cases.get(*inspection);
                 case.and_then(|case| case.targeting.selected).map(|(entry, _)| entry)
@@ -42,7 +43,7 @@ impl Ledger {
             Action::LiftHold { equipment } => self.hold_on(equipment).map(|hold| hold.entry),
             Action::ReverseSeizure { .. } | Action::DismissHit { .. } => Some(request.entry),
         };
-        self.now < request.ends && since.is_some_and(|since| since <= request.entry)
+        self.now < request.ends && last_change.is_some_and(|last_change| last_change <= request.entry)
     }
 
     pub(in crate::ledger) fn place_hold(&self, equipment: EquipmentId, note: Digest) -> Result<Decision, Refusal> {
@@ -99,6 +100,8 @@ impl Ledger {
             return Decision::with_response(event, Answer::AwaitsOfficer);
         };
         self.check_two_people(&request.by, by)?;
+        // A shared origin is an identity that could have acted under both officers' names. `mutant!` injects a
+        // deliberate bug for mutation tests. Production builds evaluate only its last argument.
         if let Some(origin) = mutant!(OneOfficerIsEnough, None, self.shared_origin(&request.by, by)) {
             let origin: String = origin;
             let detail = format!("{origin} made the request to {action}; another officer has to approve it");
@@ -184,10 +187,11 @@ impl Ledger {
             return wrong_stage("has no selection that could be waived");
         };
         let policy_scans_all = selection.grounds.contains(&Ground::Everything);
-        let waivable = (selection.controls.scan && !policy_scans_all) || !selection.controls.sensors.is_empty();
-        if !(targeting.review_due || targeting.examination_due || (waivable && case.conclusion.is_none())) {
+        let has_waivable_scan = (selection.controls.scan && !policy_scans_all) || !selection.controls.sensors.is_empty();
+        if !(targeting.review_due || targeting.examination_due || (has_waivable_scan && case.conclusion.is_none())) {
             return wrong_stage("has no outstanding control that could be waived");
         }
+        // `passive` lists the sensors that every container must pass. They cannot be waived.
         let needs_lane = policy_scans_all || !selection.passive.is_empty();
         let changes_stage = case.is_waiting() || case.is_decided_without_lane_or_officer();
         let was_inspected =

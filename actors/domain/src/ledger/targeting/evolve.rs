@@ -28,7 +28,7 @@ impl Ledger {
             Actor::External { principal, .. } => Some(principal.clone()),
             Actor::Placed { .. } | Actor::Cluster => None,
         };
-        let targets = &mut self.targeting;
+        let targeting = &mut self.targeting;
         match (&event, by) {
             (
                 Event::Selected {
@@ -37,13 +37,13 @@ impl Ledger {
                 _,
             ) => self.count_selection(*inspection, selection, at),
             (Event::RuleAdded { rule, spec }, Some(by)) => {
-                let ended = targets
+                let ended = targeting
                     .rules
                     .iter()
                     .find(|(_, stored)| stored.has_ended(at))
                     .map(|(no, _)| *no);
-                if let Some(oldest) = ended.filter(|_| targets.rules.len() >= STORED_RULES_MAX) {
-                    targets.rules.remove(&oldest);
+                if let Some(oldest) = ended.filter(|_| targeting.rules.len() >= STORED_RULES_MAX) {
+                    targeting.rules.remove(&oldest);
                 }
                 let record = RuleRecord {
                     spec: Arc::clone(spec),
@@ -54,18 +54,18 @@ impl Ledger {
                     examined: 0,
                     finds: 0,
                 };
-                targets.rules.insert(*rule, record);
+                targeting.rules.insert(*rule, record);
             }
             (Event::RuleRetired { rule, .. }, _) => self.update_rule(*rule, |rule| rule.retired = Some(at)),
             (Event::ListImported { list }, Some(by)) => {
                 let (name, list) = (list.name.clone(), list.clone());
-                targets.watch_lists.insert(name.clone(), WatchList { list, by, at });
+                targeting.watch_lists.insert(name.clone(), WatchList { list, by, at });
                 self.reinstate_cause(&Cause::List(name));
             }
             (Event::ListRemoved { name, .. }, _) => self.delete_watch_list(name),
             (Event::HoldPlaced { equipment, note, .. }, Some(by)) => {
                 let note = *note;
-                targets
+                targeting
                     .holds
                     .insert(equipment.clone(), Arc::new(Hold { by, at, entry, note }));
             }
@@ -79,8 +79,8 @@ impl Ledger {
                 },
                 Some(by),
             ) => {
-                let current = self.approval_requests();
-                self.targeting.approval_requests = current
+                let valid_requests = self.approval_requests();
+                self.targeting.approval_requests = valid_requests
                     .map(|(action, stored)| (action.clone(), stored.clone()))
                     .collect();
                 let request = ApprovalRequest {
@@ -93,7 +93,7 @@ impl Ledger {
                 self.targeting.approval_requests.insert(action.clone(), request);
             }
             (Event::Approved { action, .. }, _) => {
-                targets.approval_requests.remove(action);
+                targeting.approval_requests.remove(action);
                 match action {
                     Action::LiftHold { equipment } => self.end_hold(equipment),
                     Action::ReverseSeizure { inspection } => drop(self.authorized_removals.remove(inspection)),
@@ -101,7 +101,7 @@ impl Ledger {
                 }
             }
             (&Event::DrawKeySet { public, secret }, _) => {
-                let replaced = targets.draw_key.replace(DrawKey { public, secret, entry });
+                let replaced = targeting.draw_key.replace(DrawKey { public, secret, entry });
                 if replaced.is_some() {
                     let detail = format!("the key of the random draw was lost and replaced at entry {entry}");
                     self.raise_or_renew_alarm(AlarmKey::Draw, entry, at, detail);
@@ -154,7 +154,7 @@ impl Ledger {
         let carried = self
             .carried_selection(&case)
             .map(|previous| Arc::clone(&previous.selection));
-        let counted = earlier
+        let already_counted = earlier
             .or(carried.as_deref())
             .filter(|previous| previous.draw.is_some());
         self.targeting.carried_selections.remove(&case.equipment);
@@ -163,47 +163,52 @@ impl Ledger {
         let Some(selection_policy) = selection_policy.filter(|_| selection.draw.is_some()) else {
             return;
         };
-        let targets = &mut self.targeting;
-        if DailyCounts::for_day(at).start != targets.today.start {
-            targets.earlier_day = std::mem::replace(&mut targets.today, DailyCounts::for_day(at));
+        let targeting = &mut self.targeting;
+        if DailyCounts::for_day(at).start != targeting.today.start {
+            targeting.earlier_day = std::mem::replace(&mut targeting.today, DailyCounts::for_day(at));
         }
-        match counted.map(Selection::budget_category) {
+        match already_counted.map(Selection::budget_category) {
             None => {
-                targets
+                targeting
                     .budget
                     .record_container(selection_policy, selection.risk, selection.budget_category());
-                targets.today.containers += 1;
-                targets.today.budget_ppm += u64::from(selection_policy.budget_ppm);
+                targeting.today.containers += 1;
+                targeting.today.budget_ppm += u64::from(selection_policy.budget_ppm);
             }
-            Some(None) => targets.budget.spend(selection.budget_category()),
+            // The container was counted before, but had no scan or examination then.
+            Some(None) => targeting.budget.spend(selection.budget_category()),
+            // The container's scan or examination was already charged to the budget.
             Some(Some(_)) => return,
         }
-        targets.today.add(selection.budget_category());
+        targeting.today.add(selection.budget_category());
     }
 
     /// Saves the selection of an inspection that is being withdrawn, for the container's next announcement to inherit.
     /// Also prunes expired selections.
     pub(in crate::ledger) fn carry_over_selection(&mut self, no: InspectionNo, at: Timestamp) {
+        // A deliberate bug for mutation tests. Production builds omit this statement.
         mutant!(DrawsAgain, return);
         let case = self.cases.get(no).filter(|case| !case.is_exercise());
         let Some(case) = case else { return };
         // A scan's suspicion is inherited even if the container was never selected.
         let suspected = case.suspicion() > Tier::Release && !case.is_unidentified();
-        let unselected = self
+        let fallback_selection = self
             .policy
             .filter(|_| suspected)
             .map(|policy| match self.carried_selection(case) {
                 Some(earlier) => Arc::clone(&earlier.selection),
                 None => Arc::new(empty_selection(policy)),
             });
-        let Some(mut selection) = case.targeting.selection.clone().or(unselected) else {
+        let Some(mut selection) = case.targeting.selection.clone().or(fallback_selection) else {
             return;
         };
-        // Withdrawal must not clear anything: waived controls and open disputes carry over too.
+        // Withdrawal must not clear anything: waived controls (`suspended`) and open disputes carry over too.
         let controls = &mut Arc::make_mut(&mut selection).controls;
         controls.add(&case.targeting.suspended);
+        // `reconciles_reports()` is a version gate: it is true from cluster version 5.
         controls.review |= match self.reconciles_reports() {
-            // The next announcement requires a manifest anyway.
+            // A missing manifest or house bill needs no review, because the next announcement requires a manifest
+            // anyway.
             true => case
                 .persistent_blockers()
                 .any(|item| !matches!(item, Blocker::Manifest | Blocker::HouseBills)),
@@ -213,31 +218,31 @@ impl Ledger {
         controls.examine |= case.needs_follow_up(ImageVerdict::Suspicious);
         controls.scan |= case.needs_follow_up(ImageVerdict::Unreadable);
         if self.is_rule_active(Rule::ReleasesAreGated) {
-            let dismissed =
+            let is_dismissed =
                 |ground: &Ground| matches!(ground, Ground::List(hit) if case.targeting.dismissed.contains(&hit.record));
             Arc::make_mut(&mut selection)
                 .grounds
-                .retain(|ground| !dismissed(ground));
+                .retain(|ground| !is_dismissed(ground));
         }
-        let targets = &mut self.targeting;
+        let targeting = &mut self.targeting;
         let carried = CarriedSelection {
             inspection: no,
             selection,
             at,
         };
-        targets.carried_selections.insert(case.equipment.clone(), carried);
-        targets.withdrawals.push_back((at, case.equipment.clone()));
-        while let Some((withdrawn_at, equipment)) = targets.withdrawals.front()
+        targeting.carried_selections.insert(case.equipment.clone(), carried);
+        targeting.withdrawals.push_back((at, case.equipment.clone()));
+        while let Some((withdrawn_at, equipment)) = targeting.withdrawals.front()
             && at.millis_since(*withdrawn_at) > SELECTION_CARRY_OVER_MS
         {
-            if targets
+            if targeting
                 .carried_selections
                 .get(equipment)
                 .is_some_and(|item| item.at == *withdrawn_at)
             {
-                targets.carried_selections.remove(equipment);
+                targeting.carried_selections.remove(equipment);
             }
-            targets.withdrawals.pop_front();
+            targeting.withdrawals.pop_front();
         }
     }
 
@@ -245,7 +250,8 @@ impl Ledger {
         self.targeting.holds.remove(equipment);
     }
 
-    /// Raises an alarm if the policy being activated selects fewer containers than before (invariant P15).
+    /// Raises an alarm if the policy being activated selects fewer containers than before, so that one person cannot
+    /// reduce controls unnoticed (invariant P15).
     pub(in crate::ledger) fn alert_if_coverage_drops(&mut self, position: LogPosition, policy: Digest, by: &Actor) {
         let Some(new) = self.policies.get(&policy).and_then(|policy| policy.selection.clone()) else {
             return;

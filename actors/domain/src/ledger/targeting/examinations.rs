@@ -22,14 +22,14 @@ impl Ledger {
         closed_summary: Option<InspectionSummary>,
     ) -> Result<Decision, Refusal> {
         examination.check()?;
-        for (at, find) in examination.finds.iter().enumerate() {
+        for (index, find) in examination.finds.iter().enumerate() {
             let mut policies = self.policies.values();
             if find.family.custom_name().is_some() && !policies.any(|policy| policy.family_rule(find.family).is_some())
             {
                 let detail = format!("no policy defines the family {}; see `policy show`", find.family);
                 return refuse(
                     RefusalReason::InvalidArgument,
-                    &format!("finds[{at}].custom_family"),
+                    &format!("finds[{index}].custom_family"),
                     detail,
                 );
             }
@@ -41,14 +41,15 @@ impl Ledger {
             return refuse(RefusalReason::InvalidArgument, "examined_at_ms", "it is in the future");
         }
         let summary = self.inspection_summary(no, closed_summary)?;
-        let due = self.cases.get(no).is_some_and(|case| case.targeting.examination_due);
+        let is_examination_due = self.cases.get(no).is_some_and(|case| case.targeting.examination_due);
+        // `summary.found` is whether the latest examination record has a find, or `None` if there is no record.
         match (&correction, summary.found) {
             (Some(reason), Some(_)) => check_reason(reason)?,
             (Some(_), None) => {
                 let detail = format!("{no} has no examination record to correct");
                 return refuse(RefusalReason::WrongStage, "correction", detail);
             }
-            (None, Some(_)) if !due => {
+            (None, Some(_)) if !is_examination_due => {
                 let detail = format!("{no} has an examination record; correct it, or refer the container again");
                 return refuse(RefusalReason::WrongStage, "correction", detail);
             }
@@ -89,7 +90,8 @@ impl Ledger {
         })
     }
 
-    /// Checks that an examination can be recorded: the container must be held, seized or observed, or have departed.
+    /// Checks that an examination can be recorded: the container must be held or seized, have been scanned on an
+    /// observe-only lane, or have departed.
     fn check_examinable(&self, no: InspectionNo, summary: &InspectionSummary) -> Result<(), Refusal> {
         let detail = match self.cases.get(no) {
             None if summary.withdrawn => "was withdrawn, so there was no container to examine".to_owned(),
@@ -124,6 +126,7 @@ impl Ledger {
                     });
                 }
                 let is_new_find = !examination.finds.is_empty() && found_before != Some(true);
+                // `Rule::VisitsAreTracked` is the feature gate for cluster version 4, not a targeting rule.
                 if is_new_find && self.is_rule_active(Rule::VisitsAreTracked) && self.cases.get(inspection).is_none() {
                     self.handle_late_find(position, inspection, equipment);
                 }

@@ -32,9 +32,9 @@ impl Ledger {
                 let detail = "the signing key of the log cannot be erased";
                 return refuse(RefusalReason::InvalidArgument, "records", detail);
             }
-            let key = self.draw_key().map(|key| key.secret);
-            let shared = self.shares().any(|(_, share)| share.terms.secret == *record);
-            if shared || key == Some(*record) || self.watch_lists().any(|watch_list| watch_list.list.record == *record)
+            let sampling_secret = self.draw_key().map(|key| key.secret);
+            let is_sharing_secret = self.shares().any(|(_, share)| share.terms.secret == *record);
+            if is_sharing_secret || sampling_secret == Some(*record) || self.watch_lists().any(|watch_list| watch_list.list.record == *record)
             {
                 let detail = "a current watch list and the keys of the draw and of a share cannot be erased";
                 return refuse(RefusalReason::InvalidArgument, "records", detail);
@@ -48,6 +48,8 @@ impl Ledger {
 
     pub(super) fn set_legal_hold(&self, no: InspectionNo, held: bool, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
+        // An inspection is numbered after the command that opened it. A lower number may be a closed inspection, which
+        // the ledger no longer stores, so it is accepted unchecked.
         if no.0 >= self.command_no.0 {
             self.require_inspection(no)?;
         }
@@ -71,6 +73,7 @@ impl Ledger {
         reason: String,
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
+        // `found_days` is the retention period for inspections with a find or a seizure.
         if retention.days > retention.found_days || retention.found_days > RETENTION_DAYS_MAX {
             let detail = format!(
                 "it must be between the ordinary period of {} days and {RETENTION_DAYS_MAX}",

@@ -34,14 +34,14 @@ impl Ledger {
                 "the rule would never apply; give a time after its start and after now",
             );
         }
-        let current: Vec<_> = self.rules().filter(|(_, rule)| !rule.has_ended(self.now)).collect();
-        if let Some((no, _)) = current.iter().find(|(_, rule)| rule.spec.name == spec.name) {
+        let current_rules: Vec<_> = self.rules().filter(|(_, rule)| !rule.has_ended(self.now)).collect();
+        if let Some((no, _)) = current_rules.iter().find(|(_, rule)| rule.spec.name == spec.name) {
             return invalid(
                 "name",
                 &format!("{no} has this name; retire it first, or choose another name"),
             );
         }
-        if current.len() >= ACTIVE_RULES_MAX {
+        if current_rules.len() >= ACTIVE_RULES_MAX {
             let detail = format!("there are {ACTIVE_RULES_MAX} rules; retire one first");
             return refuse(RefusalReason::TooMany, "", detail);
         }
@@ -94,6 +94,8 @@ impl Ledger {
         Decision::event(Event::ListRemoved { name, reason })
     }
 
+    /// Sets the random sampling key. `secret` identifies the stored secret key, and `replaces` is the key that the
+    /// proposer expects to be active.
     pub(in crate::ledger) fn set_draw_key(
         &self,
         public: PublicKey,

@@ -1,5 +1,9 @@
-//! Computes a container's selection: the controls that it needs and the grounds for them. Grounds and controls only
-//! accumulate, so no amendment or later policy can deselect a container (invariant P15).
+//! Computes a container's selection: the controls that it needs (document check, scan or examination) and the grounds
+//! (reasons) for them. Grounds and controls only accumulate, so no amendment or later policy can deselect a container
+//! (invariant P15).
+//!
+//! The *draw* is a visit's verifiable random number, used for random sampling. A `Channel` is a level of control, from
+//! release up to examination. `Rule::…` values are cluster version gates, unrelated to targeting rules.
 
 use std::sync::Arc;
 
@@ -25,6 +29,7 @@ use crate::sensing::evidence::{Modality, Weights};
 /// A selection under construction.
 struct Draft {
     selection: Selection,
+    /// The controls that this change newly requires.
     added: Controls,
 }
 
@@ -47,6 +52,7 @@ impl Draft {
         self.added.add(controls);
     }
 
+    /// Records that the container was certain to get these controls, whatever the outcome of its draw.
     fn set_full_probability(&mut self, controls: &Controls) {
         if controls.scan {
             self.selection.scan_ppm = CERTAIN_PPM;
@@ -58,7 +64,8 @@ impl Draft {
 }
 
 impl Ledger {
-    /// Whether any source of selections is configured: a selective policy, a rule, a watch list or a partner.
+    /// Whether any source of selections is configured: a selective policy, a rule, a watch list, or a partner agency
+    /// whose lists this port queries.
     pub fn is_selective(&self) -> bool {
         self.is_rule_active(Rule::ContainersAreSelected)
             && (self.policy().is_some_and(|(_, policy)| policy.selection.is_some())
@@ -69,6 +76,8 @@ impl Ledger {
 
     /// Whether a container gets a selection once its manifest has been scored.
     pub(in crate::ledger) fn is_subject_to_selection(&self, case: &Inspection) -> bool {
+        // `mutant!(Name, bug, correct)` injects a deliberate bug for mutation tests. Production builds evaluate only
+        // `correct`, or nothing if that argument is absent, as it is here.
         mutant!(GateOverlooksScreening, return false);
         let unattached_hold = || case.targeting.hold.is_none() && self.hold_on(&case.equipment).is_some();
         case.targeting.selection.is_some()
@@ -80,18 +89,18 @@ impl Ledger {
 
     /// Whether a container must wait for its selection. Can be true even if [`Self::is_selective`] is false.
     pub fn awaits_selection(&self, case: &Inspection) -> bool {
-        let current = case.targeting.selection.is_some() && !case.targeting.stale;
-        case.stage == Stage::Profiled && !current && self.is_subject_to_selection(case)
+        let is_up_to_date = case.targeting.selection.is_some() && !case.targeting.stale;
+        case.stage == Stage::Profiled && !is_up_to_date && self.is_subject_to_selection(case)
     }
 
     /// Returns the input for the container's random draw, if a draw is due now.
     pub fn draw_input(&self, case: &Inspection) -> Option<Vec<u8>> {
         let selective = self.policy().is_some_and(|(_, policy)| policy.selection.is_some());
-        let drawn = self
+        let inherits_draw = self
             .carried_selection(case)
             .is_some_and(|carried| carried.selection.draw.is_some());
-        let due = self.awaits_selection(case) && !self.defers_selection(case);
-        (selective && !drawn && case.targeting.selection.is_none() && due)
+        let is_due = self.awaits_selection(case) && !self.defers_selection(case);
+        (selective && !inherits_draw && case.targeting.selection.is_none() && is_due)
             .then(|| draw::input(&case.equipment, case.no))
     }
 
@@ -126,12 +135,12 @@ impl Ledger {
         let awaits_selection = self.awaits_selection(case);
         let mut draft = self.start_draft(case, digest, policy);
         let previous_grounds = draft.selection.grounds.clone();
-        let inherits = draft.added != Controls::default();
+        let inherits_controls = draft.added != Controls::default();
         self.add_mandatory_grounds(&mut draft, case, policy, inputs);
         if let Some(selection_policy) = policy.selection.as_ref().filter(|_| awaits_selection) {
             self.add_risk_and_random_grounds(&mut draft, case, (policy, selection_policy), (inputs, verified_draw))?;
         }
-        let changed = awaits_selection || inherits || draft.selection.grounds != previous_grounds;
+        let changed = awaits_selection || inherits_controls || draft.selection.grounds != previous_grounds;
         Ok(changed.then(|| self.selected_event(case, policy, draft, String::new())))
     }
 
@@ -195,8 +204,8 @@ impl Ledger {
         if already_required {
             return Decision::no_change(Answer::Done);
         }
-        // A referral happens after the draw and the scan, so bypass `Draft::add`, which would change their
-        // probabilities.
+        // Bypass `Draft::add`, which would record the control as certain. The recorded probabilities describe the
+        // container's chances before the draw, and a referral happens after the draw and the scan.
         if !draft.selection.grounds.contains(&Ground::Referral(channel)) {
             draft.selection.grounds.push(Ground::Referral(channel));
         }
@@ -211,8 +220,8 @@ impl Ledger {
     /// inherits nothing.
     pub(super) fn carried_selection(&self, case: &Inspection) -> Option<&CarriedSelection> {
         let carried = self.targeting.carried_selections.get(&case.equipment)?;
-        let current = self.now.millis_since(carried.at) <= super::SELECTION_CARRY_OVER_MS;
-        (current && case.targeting.selection.is_none() && !case.is_exercise()).then_some(carried)
+        let is_unexpired = self.now.millis_since(carried.at) <= super::SELECTION_CARRY_OVER_MS;
+        (is_unexpired && case.targeting.selection.is_none() && !case.is_exercise()).then_some(carried)
     }
 
     /// Starts a draft from the container's existing or inherited selection.
@@ -243,12 +252,13 @@ impl Ledger {
             self.inherit_selection(&mut draft, *inspection, selection);
         }
         if awaits_selection {
+            // Waived controls (`suspended`) apply again when the container is selected anew.
             draft.require(&case.targeting.suspended);
         }
         match &policy.selection {
             Some(section) if awaits_selection => draft.selection.passive.clone_from(&section.passive),
             _ if awaits_selection => draft.add(Ground::Everything, &Controls::for_channel(Channel::Scan)),
-            // The container was queued while every container was scanned, so its scan is not a new control.
+            // The container was queued under a policy that scanned every container, so its scan is not a new control.
             _ if case.targeting.selection.is_none() => {
                 draft.add(Ground::Everything, &Controls::for_channel(Channel::Scan));
                 draft.added = Controls::default();
@@ -345,28 +355,29 @@ impl Ledger {
 
     /// Whether a document finding forbids a release, or the manifest alone reaches an examination threshold.
     fn is_held_by_documents(&self, case: &Inspection, policy: &Policy) -> bool {
-        let unscanned = Policy {
+        let documents_only_policy = Policy {
             required: Vec::new(),
             ..policy.clone()
         };
         let evidence = Vec::from_iter(case.manifest_evidence());
-        let verdict = FusionRule::AllEvidence.judge(&unscanned, &case.as_fusion_case(&evidence, self.now, &[]));
-        // A lower score only ranks the container for the scan budget, because review thresholds are calibrated for
-        // post-scan evidence.
-        let by_finding = verdict
+        let verdict = FusionRule::AllEvidence.judge(&documents_only_policy, &case.as_fusion_case(&evidence, self.now, &[]));
+        // A score below the examination threshold does not hold the container, because the review thresholds are
+        // calibrated for evidence that includes a scan. Such a score only ranks the container for the scan budget.
+        let has_blocking_finding = verdict
             .reasons
             .iter()
             .any(|reason| matches!(reason, Reason::Found { .. }));
-        by_finding || verdict.tier == Tier::Exam
+        has_blocking_finding || verdict.tier == Tier::Exam
     }
 
     /// Whether the documents or the budget require a scan. Recomputed here, because neither is recorded as a ground if
     /// another ground already requires a scan.
     pub(in crate::ledger) fn documents_or_budget_require_scan(&self, case: &Inspection, selection: &Selection) -> bool {
         self.policy().is_none_or(|(_, policy)| {
-            let by_budget = policy.selection.as_ref().zip(selection.draw.as_ref());
+            let policy_and_draw = policy.selection.as_ref().zip(selection.draw.as_ref());
             self.is_held_by_documents(case, policy)
-                || by_budget.is_none_or(|(selection_policy, draw)| {
+                || policy_and_draw.is_none_or(|(selection_policy, draw)| {
+                    // `tie` is a random number below one million that breaks ties between containers of equal risk.
                     draw.tie < self.targeting.budget.probability_ppm(selection_policy, selection.risk)
                 })
         })
@@ -411,29 +422,30 @@ impl Ledger {
                 draft.add(Ground::Risk(channel), &Controls::for_channel(channel));
             }
         }
-        let Some(Draw { lot, tie, .. }) = draft.selection.draw else {
+        let Some(Draw { lot: sampling_number, tie: tie_breaker, .. }) = draft.selection.draw else {
             return Ok(());
         };
         let scan = Controls::for_channel(Channel::Scan);
         let competes_for_budget = risk_increased && !draft.selection.controls.examine;
         let budget_ppm = match competes_for_budget {
-            // Exercises must always be scanned. The budget ground keeps an unmarked exercise from standing out.
+            // Exercises (simulated containers) must always be scanned. Giving the budget as the ground makes an
+            // exercise that is not marked as such look like any other container.
             _ if case.is_exercise() => CERTAIN_PPM,
             true => self.targeting.budget.probability_ppm(selection_policy, risk),
             false => 0,
         };
-        if let Some(channel) = draw::sampled_channel(selection_policy, lot) {
+        if let Some(channel) = draw::sampled_channel(selection_policy, sampling_number) {
             let controls = Controls {
                 scan: true,
                 ..Controls::for_channel(channel)
             };
             draft.add(Ground::Random(channel), &controls);
         }
-        if !draft.selection.controls.scan && tie < budget_ppm {
+        if !draft.selection.controls.scan && tie_breaker < budget_ppm {
             draft.add(Ground::Budget, &scan);
         }
-        let undrawn = u64::from(CERTAIN_PPM - selection_policy.random_ppm());
-        let budget_ppm = u32::try_from(undrawn * u64::from(budget_ppm) / u64::from(CERTAIN_PPM)).unwrap_or(0);
+        let not_sampled_ppm = u64::from(CERTAIN_PPM - selection_policy.random_ppm());
+        let budget_ppm = u32::try_from(not_sampled_ppm * u64::from(budget_ppm) / u64::from(CERTAIN_PPM)).unwrap_or(0);
         let selection = &mut draft.selection;
         selection.scan_ppm = selection.scan_ppm.max(selection_policy.random_ppm() + budget_ppm);
         selection.examine_ppm = selection.examine_ppm.max(selection_policy.random_examination_ppm);
@@ -471,8 +483,8 @@ impl Ledger {
                 self.stage_for_controls(case, true, false, false)
             }
             Stage::Released | Stage::Observed | Stage::UnderReview | Stage::Held => {
-                // An inspection is concluded only once, so an examination replaces a scan that is required after the
-                // conclusion.
+                // An inspection is concluded only once. If a new scan becomes necessary after the conclusion, the
+                // container is examined instead.
                 if draft.added.scan && !was_scanned(case, policy, &draft.added) {
                     draft.require(&Controls::for_channel(Channel::Examination));
                 }
@@ -503,6 +515,7 @@ impl Ledger {
         review: bool,
         held: bool,
     ) -> Stage {
+        // `second_look` is a rescan that the policy granted before the conclusion.
         if needs_lane || case.second_look.is_some() {
             match case.ready_at <= self.now {
                 true => Stage::Queued,

@@ -1,4 +1,7 @@
 //! Watch list sharing with other agencies: grants shares, charges queries to their quotas, and registers partners.
+//!
+//! A *share* is another agency's permission to query one of this port's watch lists. A *partner* is an agency whose
+//! list this port queries.
 
 use imbl::OrdMap;
 
@@ -106,7 +109,7 @@ impl Ledger {
         })
     }
 
-    /// Refuses the removal of a list that a partner relies on.
+    /// Refuses the removal of a list that is shared with another agency.
     pub(in crate::ledger) fn check_unshared(&self, list: &ListName) -> Result<(), Refusal> {
         match self.shares().find(|(_, share)| share.terms.list == *list) {
             Some((name, _)) => {

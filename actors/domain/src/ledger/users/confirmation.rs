@@ -1,9 +1,9 @@
-//! Account confirmation, which determines when an account counts as a separate person for four-eyes approval (invariant
-//! P15).
+//! Account confirmation, which determines when an account counts as a separate person for four-eyes approval, which
+//! needs two different officers (invariant P15).
 //!
-//! An administrator who invites, resets, binds or promotes an account could be the one using it. The account therefore
-//! inherits that administrator's origins (the identities that could have acted under their name) as its *sponsors*,
-//! until an independent officer or root confirms it.
+//! An administrator who invites, resets, binds or promotes an account could be the one using it. A name's *origins* are
+//! the identities that could have acted under that name. The administrator's origins become the account's *sponsors*.
+//! The account counts as the same person as its sponsors until an independent officer or root confirms it.
 
 use crate::auth::access::{Name, NameKind, Role};
 use crate::base::id::Principal;
@@ -41,7 +41,8 @@ impl Ledger {
         name.kind == NameKind::Person && self.grant_for(name, OFFICER_ROLES, None).is_some()
     }
 
-    /// Validates a confirmation and returns whether it changes anything. `officer` is `None` for root.
+    /// Validates a confirmation and returns whether it changes anything. `officer` is `None` for root. `revision` is
+    /// the account revision that the confirming person saw, or 0 to skip that check.
     pub(super) fn check_confirmation(
         &self,
         officer: Option<&Principal>,
@@ -63,7 +64,7 @@ impl Ledger {
         if user.sponsors.is_empty() {
             return Ok(false);
         }
-        // Witnessing a login with one method does not show who controls the other method.
+        // The account has two login methods. Seeing its owner use one of them does not show who controls the other.
         if user.credential.is_some() && self.accounts.contains_key(name) {
             let detail = format!("{name} has both a password and a provider account; run `access unbind {name}` first");
             return refuse(RefusalReason::NotConfirmable, "name", detail);
@@ -104,7 +105,7 @@ impl Ledger {
     }
 
     /// Saves an account's sponsors as origins before its credentials are revoked. A sponsor may have made requests with
-    /// them, and confirming the next owner must not make those requests count as independent.
+    /// those credentials, and confirming the next owner must not make those requests count as independent.
     pub(super) fn remember_sponsors(&mut self, name: &Name) {
         if self.is_enrolled(name) {
             let sponsors = self.sponsors_of(&name.to_string());
@@ -122,12 +123,12 @@ impl Ledger {
 
     /// Updates sponsors before an identity provider account is bound or unbound. If local accounts are not in use, a
     /// first binding needs no confirmation.
-    pub(in crate::ledger) fn before_binding_change(&mut self, actor: &Actor, name: &Name, bound: bool) {
+    pub(in crate::ledger) fn before_binding_change(&mut self, actor: &Actor, name: &Name, is_binding: bool) {
         if !self.is_rule_active(Rule::AccountsAreLocal) {
             return;
         }
         self.detect_non_local_officers();
-        if !bound {
+        if !is_binding {
             self.remember_sponsors(name);
             // Create an empty user entry, so that the next binding is recognised as a rebinding.
             self.user_mut(name);
@@ -137,8 +138,8 @@ impl Ledger {
     }
 
     /// Records whether any officer logs in by certificate, identity provider or link. Must be called before any change
-    /// that could hide such an officer. In a port that has them, even one exempt account would let an administrator act
-    /// as two people.
+    /// that could hide such an officer. If a port has such officers, even one account that is exempt from confirmation
+    /// would let an administrator act as two people.
     pub(in crate::ledger) fn detect_non_local_officers(&mut self) {
         let has_non_local_officers = self.grants.keys().any(|grant| {
             grant.name.kind == NameKind::Person
@@ -152,8 +153,8 @@ impl Ledger {
 
     pub(super) fn exempt_if_first_officer(&mut self, name: &Name) {
         self.detect_non_local_officers();
-        let first = &self.users.first_officers;
-        let is_first = !self.users.had_non_local_officers && first.len() < EXEMPT_OFFICERS && !first.contains(name);
+        let first_officers = &self.users.first_officers;
+        let is_first = !self.users.had_non_local_officers && first_officers.len() < EXEMPT_OFFICERS && !first_officers.contains(name);
         if is_first && self.credential_of(name).is_some() && self.has_officer_role(name) {
             self.users.first_officers.push(name.clone());
             self.user_mut(name).sponsors.clear();

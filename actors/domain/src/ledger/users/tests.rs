@@ -16,6 +16,7 @@ const DAY_MS: u64 = 24 * 3_600_000;
 
 type Reply = Result<Answer, RefusalReason>;
 
+/// Test fixture: a customs office's ledger and clock.
 struct Office {
     ledger: Ledger,
     now: u64,
@@ -95,7 +96,7 @@ impl Office {
         self.submit(by, ExternalBody::User(Box::new(command)))
     }
 
-    /// Without a role, this is a reset.
+    /// Invites `who` and returns the invitation. If `role` is `None`, the invitation resets an existing account.
     fn invite(&mut self, by: &str, who: &str, role: Option<Role>) -> Result<Digest, RefusalReason> {
         let invitation = self.fresh_digest();
         let change = UserChange::Invited {
@@ -183,8 +184,8 @@ impl Office {
         }
     }
 
-    fn log_in(&mut self, who: &str, step: Option<u64>, recovery_code: Option<u8>) -> Reply {
-        self.change_user(who, who, self.login_change(who, step, recovery_code, false), None)
+    fn log_in(&mut self, who: &str, totp_step: Option<u64>, recovery_code: Option<u8>) -> Reply {
+        self.change_user(who, who, self.login_change(who, totp_step, recovery_code, false), None)
     }
 
     /// Places a hold and requests its lifting. Returns the command that approves it.
@@ -207,19 +208,19 @@ impl Office {
         lift
     }
 
-    /// Whether `second` can approve `first`'s request to lift a hold. Also asserts that `names_of_same_person`, which the web
-    /// console uses, predicts the result.
-    fn can_lift_hold(&mut self, first: &str, second: &str) -> bool {
-        let lift = self.request_lift(first);
-        let is_same = self
+    /// Whether `approver` can approve `requester`'s request to lift a hold. Also asserts that `names_of_same_person`,
+    /// which the web console uses, predicts the result.
+    fn can_lift_hold(&mut self, requester: &str, approver: &str) -> bool {
+        let lift = self.request_lift(requester);
+        let is_same_person = self
             .ledger
-            .names_of_same_person(&name(second))
-            .contains(&name(first).to_string());
+            .names_of_same_person(&name(approver))
+            .contains(&name(requester).to_string());
         assert_eq!(
-            self.submit(second, lift),
-            if is_same { Err(OwnRuling) } else { Ok(Answer::Done) }
+            self.submit(approver, lift),
+            if is_same_person { Err(OwnRuling) } else { Ok(Answer::Done) }
         );
-        !is_same
+        !is_same_person
     }
 
     fn alarms(&self) -> Vec<String> {
@@ -284,10 +285,10 @@ fn an_administrator_cannot_confirm_through_a_link_another_name_or_a_reset_accoun
 #[test]
 fn promotion_resets_confirmation_except_for_existing_officers() {
     let mut office = Office::new();
-    for (spare, officer) in [("x", "ana"), ("y", "ben")] {
-        office.add_user("it", spare, Viewer);
-        office.confirm(officer, spare).unwrap();
-        office.grant(spare, Officer);
+    for (promoted, officer) in [("x", "ana"), ("y", "ben")] {
+        office.add_user("it", promoted, Viewer);
+        office.confirm(officer, promoted).unwrap();
+        office.grant(promoted, Officer);
         office.grant(officer, ImageAnalyst);
     }
     assert!(!office.can_lift_hold("x", "y") && office.can_lift_hold("ana", "ben"));
@@ -513,6 +514,7 @@ fn a_restore_ends_sessions_and_invitations_and_two_officers_can_end_its_freeze()
     assert!(office.ledger.sessions().is_empty());
     assert_eq!(office.enrol("x", invitation), Err(UnknownLink));
 
+    // The recovery checklist has three items, one for each enrolled account. Each officer must accept them all.
     let confirm = |accepted: &[u16]| {
         ExternalBody::Recovery(RecoveryCommand::Confirm {
             reason: reason(),

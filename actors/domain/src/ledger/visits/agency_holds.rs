@@ -1,5 +1,5 @@
-//! The registry of agency holds (`Stop`) on containers and bills of lading. Also tracks examination finds, each of
-//! which blocks the other containers on the same bill.
+//! The registry of agency holds (`Stop`) on containers and bills of lading. Also tracks *finds*: contraband found in an
+//! examination. A find blocks the other containers on the same bill.
 //!
 //! A command first updates the registry in this module. Before the next command, the ledger logs an entry for each
 //! affected container, so that an inspection can be rebuilt from its own entries alone.
@@ -130,6 +130,7 @@ impl Ledger {
 
     /// Returns the holds on a bill. From cluster version 5, numbers match even if one of them omits the carrier code.
     pub fn holds_on_bill<'a>(&'a self, bill: &BillNo) -> impl Iterator<Item = &'a StopKey> + use<'a> {
+        // `reconciles_reports()` is a version gate: it is true from cluster version 5.
         let mut numbers = self.bill_number_variants(bill);
         numbers.extend(
             self.agency_holds
@@ -155,8 +156,9 @@ impl Ledger {
             .collect()
     }
 
-    /// Adds a held bill to a container's routing. The leader finds such bills in personal data fields, which the ledger
-    /// cannot read.
+    /// Adds a bill that is under a hold to a container's routing. The bill's number appeared in a personal data field
+    /// of the container's documents. The ledger cannot read those fields, so the leader searches them and proposes this
+    /// change.
     pub(in crate::ledger) fn add_held_bill(&self, no: InspectionNo, number: &BillNo) -> Result<Decision, Refusal> {
         let case = self.require_inspection(no)?;
         if case.routing().has_bill(number) || self.holds_on_bill(number).next().is_none() {
@@ -195,15 +197,15 @@ impl Ledger {
             return Ok(());
         };
         let has_any_role = |roles: &[Role]| self.grant_for(&name, roles, None).is_some();
-        let (own, foreign): (&[Role], &[Role]) = match agency {
+        let (agency_roles, other_roles): (&[Role], &[Role]) = match agency {
             Agency::Customs => (&[Role::Officer, Role::SeniorOfficer], &[Role::FoodSafety, Role::Police]),
             Agency::FoodSafety => (&[Role::FoodSafety], Role::ALL),
             Agency::Police => (&[Role::Police], Role::ALL),
         };
-        if has_any_role(foreign) && !has_any_role(own) {
+        if has_any_role(other_roles) && !has_any_role(agency_roles) {
             let detail = format!(
                 "a {agency} hold is placed and lifted with the role {}, which {by} does not have",
-                own[0]
+                agency_roles[0]
             );
             return refuse(RefusalReason::OtherAgency, "agency", detail);
         }
@@ -254,6 +256,7 @@ impl Ledger {
             return Decision::with_response(Event::StopLiftRequested { key, reason, ends }, Answer::AwaitsOfficer);
         };
         self.check_two_people(&request.by, by)?;
+        // A shared origin is an identity that could have acted under both people's names.
         if let Some(origin) = self.shared_origin(&request.by, by) {
             let detail = format!("{origin} made the request to lift the {key}; a colleague has to approve it");
             return refuse(RefusalReason::OwnRuling, "context.principal", detail);
@@ -262,7 +265,8 @@ impl Ledger {
         Decision::event(Event::StopLifted { key, first, reason })
     }
 
-    /// Queues an inspection for a check against the registry before the next command, because its bills may have changed.
+    /// Queues an inspection for a check against the registry before the next command, because its bills may have
+    /// changed.
     pub(in crate::ledger) fn recheck_agency_holds(&mut self, no: InspectionNo) {
         if !self.agency_holds.records.is_empty() || !self.agency_holds.finds.is_empty() {
             self.agency_holds.pending_checks.insert(no);
@@ -296,8 +300,8 @@ impl Ledger {
             at: position.at,
         };
         let numbers = BTreeSet::from_iter(bills.iter().flat_map(|bill| self.bill_number_variants(&bill.number)));
-        let reconciles = self.reconciles_reports();
-        if reconciles {
+        let is_v5_active = self.reconciles_reports();
+        if is_v5_active {
             self.reinstate_cause(&Cause::Find(inspection));
             let AgencyHolds {
                 finds, earlier_finds, ..
@@ -307,17 +311,17 @@ impl Ledger {
                 .filter_map(|bill| Some((bill.clone(), *finds.get(bill)?)));
             let all = std::mem::take(earlier_finds).into_iter().chain(displaced);
             *earlier_finds = all
-                .filter(|(_, one)| position.at.millis_since(one.at) <= SELECTION_CARRY_OVER_MS)
+                .filter(|(_, old)| position.at.millis_since(old.at) <= SELECTION_CARRY_OVER_MS)
                 .collect();
         }
         let current = std::mem::take(&mut self.agency_holds.finds).into_iter();
-        let current = current.filter(|(_, one)| position.at.millis_since(one.at) <= SELECTION_CARRY_OVER_MS);
+        let current = current.filter(|(_, old)| position.at.millis_since(old.at) <= SELECTION_CARRY_OVER_MS);
         self.agency_holds.finds = current.chain(numbers.iter().map(|bill| (bill.clone(), find))).collect();
         self.recheck_agency_holds_where(|other| {
-            let mut others = other.routing().bills.into_iter();
-            others.any(|one| {
-                numbers.contains(&one.number)
-                    || (reconciles && one.number.spellings().any(|bill| numbers.contains(&bill)))
+            let mut other_bills = other.routing().bills.into_iter();
+            other_bills.any(|other_bill| {
+                numbers.contains(&other_bill.number)
+                    || (is_v5_active && other_bill.number.spellings().any(|bill| numbers.contains(&bill)))
             })
         });
     }
@@ -337,8 +341,8 @@ impl Ledger {
     pub(in crate::ledger) fn next_follow_up_event(&mut self) -> Option<Event> {
         while let Some(no) = self.agency_holds.pending_checks.get_min().copied() {
             let case = self.cases.get(no).filter(|case| !case.is_exercise());
-            if let due @ Some(_) = case.and_then(|case| self.agency_hold_event_for(case)) {
-                return due;
+            if let event @ Some(_) = case.and_then(|case| self.agency_hold_event_for(case)) {
+                return event;
             }
             self.agency_holds.pending_checks.remove(&no);
         }
@@ -356,16 +360,16 @@ impl Ledger {
     }
 
     fn agency_hold_event_for(&self, case: &Inspection) -> Option<Event> {
-        let (inspection, equipment, stops) = (case.no, case.equipment.clone(), &self.agency_holds);
+        let (inspection, equipment, registry) = (case.no, case.equipment.clone(), &self.agency_holds);
         let bills = match self.reconciles_reports() {
             true => case.possible_bills(),
             false => case.routing().bills.into_iter().map(|bill| bill.number).collect(),
         };
         let bill_holds = bills.iter().flat_map(|bill| self.holds_on_bill(bill)).cloned();
-        let container_holds = stops.by_container.get(&equipment).into_iter().flatten().cloned();
+        let container_holds = registry.by_container.get(&equipment).into_iter().flatten().cloned();
         let mut applicable = container_holds
             .chain(bill_holds)
-            .filter_map(|key| stops.records.get(&key));
+            .filter_map(|key| registry.records.get(&key));
         if let Some(record) = applicable.find(|record| !case.visit.stops.contains(&record.stop)) {
             return Some(Event::StopApplied {
                 inspection,
@@ -377,7 +381,7 @@ impl Ledger {
             .visit
             .stops
             .iter()
-            .find(|stop| !stops.records.contains_key(&stop.key))
+            .find(|stop| !registry.records.contains_key(&stop.key))
         {
             return Some(Event::StopRemoved {
                 inspection,
@@ -393,8 +397,8 @@ impl Ledger {
     pub(in crate::ledger) fn related_find_event_for(&self, case: &Inspection) -> Option<Event> {
         let is_unreviewed = |find: &&BillFind| {
             let related = case.visit.related_find.as_ref();
-            let unseen = related.is_none_or(|one| one.reviewed.is_some_and(|reviewed| reviewed < find.entry));
-            unseen && find.inspection != case.no && self.now.millis_since(find.at) <= SELECTION_CARRY_OVER_MS
+            let is_new = related.is_none_or(|noted| noted.reviewed.is_some_and(|reviewed| reviewed < find.entry));
+            is_new && find.inspection != case.no && self.now.millis_since(find.at) <= SELECTION_CARRY_OVER_MS
         };
         let mut bills = case.routing().bills.into_iter().filter(|_| case.stage != Stage::Seized);
         bills.find_map(|bill| {
@@ -404,7 +408,7 @@ impl Ledger {
                 find: self
                     .bill_number_variants(&bill.number)
                     .iter()
-                    .filter_map(|one| self.agency_holds.finds.get(one))
+                    .filter_map(|number| self.agency_holds.finds.get(number))
                     .find(is_unreviewed)?
                     .inspection,
                 bill: bill.number,
@@ -483,18 +487,18 @@ impl Ledger {
     }
 
     fn remove_agency_hold(&mut self, key: &StopKey) {
-        let stops = &mut self.agency_holds;
-        stops.records.remove(key);
-        stops.rebuild_bill_index();
-        let affected = stops.by_container.iter().filter(|(_, keys)| keys.contains(key));
-        for (equipment, mut keys) in Vec::from_iter(affected.map(|(one, keys)| (one.clone(), keys.clone()))) {
-            stops
+        let registry = &mut self.agency_holds;
+        registry.records.remove(key);
+        registry.rebuild_bill_index();
+        let affected = registry.by_container.iter().filter(|(_, keys)| keys.contains(key));
+        for (equipment, mut keys) in Vec::from_iter(affected.map(|(container, keys)| (container.clone(), keys.clone()))) {
+            registry
                 .pending_checks
                 .extend(self.cases.get_by_equipment(&equipment).map(|case| case.no));
-            keys.retain(|one| one != key);
+            keys.retain(|other| other != key);
             match keys.is_empty() {
-                true => stops.by_container.remove(&equipment),
-                false => stops.by_container.insert(equipment, keys),
+                true => registry.by_container.remove(&equipment),
+                false => registry.by_container.insert(equipment, keys),
             };
         }
     }

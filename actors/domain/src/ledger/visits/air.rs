@@ -14,7 +14,8 @@ use crate::screening::selection::Channel;
 use crate::sensing::gas::GasReading;
 
 impl Ledger {
-    /// Returns the referral for examination to log before a measurement that suggests people are inside.
+    /// If a measurement suggests that people are inside, returns the event that refers the container for examination.
+    /// That event is logged before the measurement.
     pub(super) fn air_referral(&self, no: InspectionNo, check: &AirCheck) -> Result<Option<Event>, Refusal> {
         let case = self.require_inspection(no)?;
         if case.stage == Stage::Seized || !CarbonDioxideResult::assess(&check.gases, &case.manifest).suggests_people() {

@@ -45,13 +45,14 @@ impl Ledger {
         }
     }
 
-    /// Returns the reason why a visit cannot be closed, if any. The next visit inherits controls, hits and holds, but
-    /// would lose the blockers checked here.
+    /// Returns the reason why a visit cannot be closed, if any. The container's next visit inherits its outstanding
+    /// checks, watch list hits and holds. It does not inherit the blockers checked here, so closing the visit would
+    /// drop them.
     fn obstacle_to_closing(&self, case: &Inspection) -> Option<String> {
         if case.stage.lane().is_some() {
             return Some("It is called up or in a lane; retry when that has ended.".to_owned());
         }
-        let blocker = self.release_blockers(case).into_iter().find(|one| match one {
+        let blocker = self.release_blockers(case).into_iter().find(|blocker| match blocker {
             Blocker::Seizure => self.awaits_removal_order(case) || !is_exit_allowed(self, case),
             // An unidentified container can be neither released nor reported as departed, so closing must stay
             // possible.
@@ -75,7 +76,7 @@ impl Ledger {
         let Some(case) = self.cases.get(no).cloned() else {
             return;
         };
-        let is_real = !case.is_exercise();
+        let is_real_container = !case.is_exercise();
         let has_left = cleared || case.left_unreleased();
         self.archive_documents(
             no,
@@ -92,11 +93,11 @@ impl Ledger {
                 self.scans.detach(recorded.scan.id, no);
             }
         } else if *closure == Closure::LeftEarly && !cleared {
-            // Two officers resolved the exit during a recovery, so the next visit inherits nothing.
+            // Two officers resolved the exit during the recovery from a backup, so the next visit inherits nothing.
             self.departures.add(case.equipment.clone(), no, position.at);
         } else if !cleared {
             self.carry_over_selection(no, position.at);
-        } else if is_real {
+        } else if is_real_container {
             self.end_holds(&case.equipment);
             if *closure == Closure::LaterVisit {
                 // The gate-out report may still arrive.
@@ -105,8 +106,8 @@ impl Ledger {
         }
         let has_hold_or_hit =
             case.targeting.is_on_hold() || !case.visit.stops.is_empty() || case.open_hits().next().is_some();
-        // For an unannounced visit, review-level suspicion needs no alarm: one officer may decide a review anyway, and
-        // the scan alone blocks no container.
+        // Closing an unannounced visit whose suspicion is only `Tier::Review` needs no alarm. A single officer may
+        // decide such a review anyway, and the scan alone blocks no container.
         let was_flagged = match case.is_unannounced() {
             true => {
                 case.suspicion() == Tier::Exam
@@ -117,8 +118,9 @@ impl Ledger {
             false => case.was_physically_present() || case.suspicion() > Tier::Release,
         };
         let needs_alarm = if case.left_unreleased() {
-            // An exit after a suspicious scan on an observe-only lane raised no alarm, so raise it here (invariant
-            // P15). The lane's mode is not checked, as it may have changed since.
+            // If the suspicious scan came from an observe-only lane, the container's exit raised no alarm. Raise one
+            // now, so that a single officer cannot close, unnoticed, a case that needs two officers (invariant P15).
+            // The lane's mode is not checked, as it may have changed since.
             self.is_rule_active(Rule::ObservedExitsAreExpected)
                 && (case.suspicion() > Tier::Release || case.has_suspicious_conclusion())
                 && (has_hold_or_hit || self.release_needs_two_officers(&case))
@@ -127,13 +129,13 @@ impl Ledger {
             was_flagged || has_hold_or_hit
         };
         if let (Closure::Officer(reason), Actor::External { principal, .. }) = (closure, by)
-            && is_real
+            && is_real_container
             && !cleared
             && needs_alarm
         {
             let detail = format!("{principal} closed {no} while it was {}, because {reason}", case.stage);
             self.raise_single_officer_alarm(position, &case.equipment, &[principal], detail);
         }
-        self.close_inspection(no, is_real && cleared);
+        self.close_inspection(no, is_real_container && cleared);
     }
 }

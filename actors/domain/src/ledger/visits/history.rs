@@ -57,7 +57,7 @@ struct Documents {
     declarations: Vec<PackedManifest>,
     /// The visit's terminal and reports. Empty before cluster version 5.
     terminal_and_reports: (Option<TerminalId>, Vec<RecordedReport>),
-    /// `None` before cluster version 6.
+    /// The cargo data that the visit's release was based on. `None` before cluster version 6.
     baseline: Option<Baseline>,
 }
 
@@ -127,8 +127,8 @@ impl Documents {
     /// Whether `other` belongs to the same visit. Compares vessel calls if possible, and otherwise bills or document
     /// references.
     fn is_same_visit(&self, other: &PackedManifest) -> bool {
-        let by_call = self.routing.same_call(&other.routing);
-        by_call.unwrap_or_else(|| self.routing.shares_bill(&other.routing) || self.earlier_version_of(other).is_some())
+        let is_same_call = self.routing.same_call(&other.routing);
+        is_same_call.unwrap_or_else(|| self.routing.shares_bill(&other.routing) || self.earlier_version_of(other).is_some())
     }
 
     fn earlier_version_of(&self, other: &PackedManifest) -> Option<&PackedManifest> {
@@ -138,11 +138,11 @@ impl Documents {
     }
 
     fn conflicts_with(&self, other: &PackedManifest) -> bool {
-        let all = merge_declarations(&self.declarations);
+        let merged = merge_declarations(&self.declarations);
         let difference = match self.earlier_version_of(other) {
-            _ if DocumentKind::of(other) == DocumentKind::Plan => plan_differences(other, &all),
+            _ if DocumentKind::of(other) == DocumentKind::Plan => plan_differences(other, &merged),
             Some(earlier) if declares_goods(other) => change_of_goods(other, earlier),
-            _ => contradiction(other, &all),
+            _ => contradiction(other, &merged),
         };
         difference.is_some()
     }
@@ -159,10 +159,10 @@ impl History {
         max_reports: usize,
     ) {
         let mut records = self.records.get_mut(equipment).into_iter().flatten();
-        if let Some(record) = records.find(|one| one.inspection == no && one.end_reason != EndReason::Retracted)
+        if let Some(record) = records.find(|stored| stored.inspection == no && stored.end_reason != EndReason::Retracted)
             && let Some(mut documents) = record
                 .documents()
-                .filter(|one| one.terminal_and_reports.1.len() < max_reports)
+                .filter(|stored| stored.terminal_and_reports.1.len() < max_reports)
         {
             documents.terminal_and_reports.1.push(report);
             record.documents = to_bytes(&documents);
@@ -172,7 +172,7 @@ impl History {
     fn add(&mut self, equipment: &EquipmentId, record: Record, now: Timestamp) {
         let records = self.records.entry(equipment.clone()).or_default();
         if matches!(record.end_reason, EndReason::Left | EndReason::PresumedLeft) {
-            records.retain(|one| one.end_reason != EndReason::Retracted);
+            records.retain(|stored| stored.end_reason != EndReason::Retracted);
         }
         if records.len() >= RECORDS_MAX {
             records.remove(0);
@@ -180,13 +180,14 @@ impl History {
         records.reserve_exact(1);
         records.push(record);
         self.expiry_queue.push_back((now, equipment.clone()));
-        // A time far ahead came from a wrong clock, and must not block the queue.
+        // A timestamp far in the future came from a wrong clock. It also counts as expired, so that it cannot block the
+        // queue.
         let has_expired = |at: Timestamp| at.0.abs_diff(now.0) > RETENTION_MS;
         while self.expiry_queue.front().is_some_and(|(at, _)| has_expired(*at))
             && let Some((_, equipment)) = self.expiry_queue.pop_front()
         {
             let mut records = self.records.remove(&equipment).unwrap_or_default();
-            records.retain(|one| !has_expired(one.at));
+            records.retain(|stored| !has_expired(stored.at));
             if !records.is_empty() {
                 self.records.insert(equipment, records);
             }
@@ -202,31 +203,34 @@ impl Ledger {
         end_reason: EndReason,
         only_index: Option<u32>,
     ) {
-        let tracked = self.is_rule_active(Rule::VisitsAreTracked);
+        let keeps_history = self.is_rule_active(Rule::VisitsAreTracked);
         let Some(case) = self
             .cases
             .get(no)
-            .filter(|case| tracked && !case.is_exercise() && !self.is_scan_only_visit(case))
+            .filter(|case| keeps_history && !case.is_exercise() && !self.is_scan_only_visit(case))
         else {
             return;
         };
-        // The successor of a retracted declaration is compared with its first version, as an amendment would be.
+        // Archive the first version of a retracted declaration. A document that replaces the declaration is then
+        // compared with that version, just as an amendment would be.
         let (declarations, baseline) = match self.declared_load_baseline(no) {
             Some(baseline) if end_reason == EndReason::Retracted => {
                 (baseline.originals(case.individual_declarations()), None)
             }
             baseline => (case.individual_declarations(), baseline.cloned()),
         };
-        // Later moves belong to the next visit, however long this one stayed open.
+        // If the container left before its release, date the record at that exit. Moves after the exit belong to the
+        // next visit, however long this visit stayed open.
         let (at, end_reason) = match self.early_exit_at(no) {
             Some(left_at) if end_reason == EndReason::PresumedLeft => (left_at, EndReason::Left),
             _ => (self.now, end_reason),
         };
         let indexed = (0..).zip(declarations);
-        let kept = indexed.filter(|(at, _)| only_index.is_none_or(|only_index| only_index == *at));
+        let kept = indexed.filter(|(index, _)| only_index.is_none_or(|only_index| only_index == *index));
         let mut documents = to_bytes(&Documents {
             routing: case.routing(),
             declarations: kept.map(|(_, declaration)| declaration.clone()).collect(),
+            // `reconciles_reports()` is a version gate: it is true from cluster version 5.
             terminal_and_reports: match self.reconciles_reports() && end_reason != EndReason::Retracted {
                 true => (Some(case.terminal.clone()), case.reports.clone()),
                 false => Default::default(),
@@ -307,7 +311,7 @@ impl Ledger {
         let no = self.recent_departure(equipment)?;
         let record = self
             .history_records(equipment, &[EndReason::Left])
-            .find(|one| one.inspection == no)?;
+            .find(|stored| stored.inspection == no)?;
         Some(record.documents()?.routing)
     }
 
@@ -332,7 +336,7 @@ impl Ledger {
             .departed_documents(equipment)
             .filter(|visit| visit.is_same_visit(manifest))
             .last()?;
-        // The sender may be another terminal, so the difference is not spelled out.
+        // The sender may be another terminal, so the message does not reveal what the earlier documents declared.
         let detail = "it contradicts the documents that the container has left with; see its previous inspection";
         let contradicts = visit.conflicts_with(manifest);
         contradicts.then(|| Finding::new(FindingCode::GoodsLate, "manifest", detail))
@@ -354,12 +358,13 @@ impl Ledger {
             .filter_map(Record::documents);
         let retracted = retracted
             .filter(|old| old.routing.same_call(&new.routing) != Some(false) || old.routing.shares_bill(&new.routing));
-        let mut missing: Vec<PackedManifest> = Vec::new();
+        let mut unreplaced: Vec<PackedManifest> = Vec::new();
         for Documents { mut declarations, .. } in retracted {
-            // A series of cancellations is compared with its first document.
+            // If the same goods were declared and cancelled several times, compare `new` only with the first of those
+            // declarations.
             let is_successor = |old: &PackedManifest| {
                 self.is_rule_active(Rule::ReleasesCoverOneLoad)
-                    && missing
+                    && unreplaced
                         .iter()
                         .any(|first| has_same_goods(old, first) && !are_different_consignments(old, first))
             };
@@ -368,11 +373,11 @@ impl Ledger {
                     && !is_successor(old)
                     && !in_force.iter().any(|current| has_same_goods(current, old))
             });
-            missing.extend(declarations);
+            unreplaced.extend(declarations);
         }
-        let differs = !missing.is_empty()
+        let differs = !unreplaced.is_empty()
             && (declares_goods(new) || new.empty)
-            && !missing.iter().any(|old| has_same_goods(new, old));
+            && !unreplaced.iter().any(|old| has_same_goods(new, old));
         let detail = "it declares other goods than a cancelled or withdrawn document did";
         differs.then(|| Finding::new(FindingCode::GoodsDiffer, "manifest", detail))
     }
