@@ -7,8 +7,8 @@
 //! records (leaves). [`fusion`] turns evidence into a verdict under a [`policy`]. Two planners propose commands for the
 //! ledger to accept or refuse: [`placement`] assigns actors to nodes, and [`schedule`] assigns containers to lanes.
 //!
-//! Each source directory imports only from those listed above it. Public modules are re-exported at the crate root, so
-//! public paths omit the directory.
+//! Each source directory imports only from the directories above it in the following table. Public modules are
+//! re-exported at the crate root, so public paths omit the directory.
 //!
 //! | Directory | Subject | Public modules |
 //! |---|---|---|

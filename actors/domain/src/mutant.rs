@@ -17,11 +17,11 @@ pub struct MutantInfo {
 }
 
 macro_rules! mutants {
-    ($($variant:ident $name:literal $promise:literal $broken:literal;)*) => {
+    ($($variant:ident $name:literal $invariant:literal $description:literal;)*) => {
         /// A deliberate bug that can be activated for mutation testing.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum Mutant {
-            $(#[doc = $broken] $variant,)*
+            $(#[doc = $description] $variant,)*
         }
 
         impl Mutant {
@@ -31,13 +31,14 @@ macro_rules! mutants {
             /// Returns the mutant's description.
             pub const fn about(self) -> MutantInfo {
                 match self {
-                    $(Self::$variant => MutantInfo { name: $name, broken: $broken, promise: $promise },)*
+                    $(Self::$variant => MutantInfo { name: $name, broken: $description, promise: $invariant },)*
                 }
             }
         }
     };
 }
 
+// Columns: variant, command-line name, id of the invariant that the bug violates, description of the bug.
 mutants! {
     SpokenTooSoon "spoken-too-soon" "P1" "The log reports an entry as durable before it is synced.";
     VoteForgotten "vote-forgotten" "raft" "A vote is not written to disk.";
@@ -123,7 +124,7 @@ pub fn activate(mutant: Mutant) {
     ACTIVE_MUTANT.store(mutant as usize, Ordering::Relaxed);
 }
 
-pub(crate) fn is_any_planted() -> bool {
+pub(crate) fn is_any_active() -> bool {
     ACTIVE_MUTANT.load(Ordering::Relaxed) != usize::MAX
 }
 

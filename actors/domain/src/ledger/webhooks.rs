@@ -37,8 +37,8 @@ impl Ledger {
     /// Whether a logged event is a release that no longer applies, because the container was blocked again or its visit
     /// has ended.
     pub fn is_superseded_release(&self, event: &Event) -> bool {
-        let released = |no| self.inspection(no).is_some_and(|case| self.may_leave(case));
-        event.clearance_change() == Some(true) && !event.subjects().inspections.into_iter().any(released)
+        let is_still_released = |no| self.inspection(no).is_some_and(|case| self.may_leave(case));
+        event.clearance_change() == Some(true) && !event.subjects().inspections.into_iter().any(is_still_released)
     }
 
     pub(super) fn decide_webhook(&self, name: WebhookName, command: WebhookCommand) -> Result<Decision, Refusal> {
@@ -110,7 +110,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// Advances the delivery cursors. Ignores progress that is from an earlier delivery run or not ahead of the cursor.
+    /// Advances the delivery cursors. Ignores progress that is not ahead of the cursor, or that is from an earlier
+    /// delivery run. A new run starts whenever a webhook is added or replayed.
     pub(super) fn advance_webhooks(&self, progress: &[Progress]) -> Result<Decision, Refusal> {
         let new_cursor = |(name, webhook): (&WebhookName, &Webhook)| {
             let updates = progress
@@ -126,9 +127,9 @@ impl Ledger {
         }
     }
 
-    pub(super) fn suspend_webhook(&self, name: &WebhookName, run: EntryNo) -> Result<Decision, Refusal> {
+    pub(super) fn suspend_webhook(&self, name: &WebhookName, delivery_run: EntryNo) -> Result<Decision, Refusal> {
         match self.webhooks.get(name) {
-            Some(webhook) if webhook.run == run && webhook.suspended.is_none() => {
+            Some(webhook) if webhook.run == delivery_run && webhook.suspended.is_none() => {
                 Decision::event(Event::WebhookChanged {
                     name: name.clone(),
                     change: WebhookChange::Suspended,
@@ -201,7 +202,8 @@ impl Ledger {
         if let Some(webhook) = self.webhooks.by_name.get_mut(&name) {
             webhook.suspended = Some(cause);
             let (detail, alarm) = (cause.explain(&name), AlarmKey::Webhook(name));
-            // An acknowledged alarm about a stall must not hide that the retries have ended.
+            // Remove any existing alarm first. It may be an acknowledged alarm about stalled deliveries, which would
+            // hide that deliveries are now no longer retried.
             self.alarms.remove(&alarm);
             self.raise_or_renew_alarm(alarm, position.entry, position.at, detail);
         }

@@ -1,4 +1,7 @@
 //! The events of the decision log.
+//!
+//! A *commitment* is a salted hash. The log holds it in place of the content, which is in the erasable personal data
+//! store. A personal field is *sealed* when it has been replaced by its commitment.
 
 mod clearance;
 mod contents;
@@ -70,7 +73,8 @@ events! {
             /// The initial policy.
             policy: Arc<Policy>,
         },
-        /// A node's process started. The actors of its previous process lose their placements, and their passes are aborted.
+        /// A node's process started. The actors of its previous process lose their placements, and their passes are
+        /// aborted.
         2 => NodeUp as "node_up" about [aborted] {
             /// The node.
             node: NodeId,
@@ -229,7 +233,7 @@ events! {
             inspection: InspectionNo,
             /// The announcement, with personal fields sealed.
             announcement: Announcement,
-            /// All findings, both the source's and our own.
+            /// All findings, both those submitted with the announcement and those that the ledger added.
             findings: Vec<Finding>,
         },
         /// A container with an open inspection was announced again, with new findings.
@@ -299,7 +303,7 @@ events! {
     }
 
     Movement {
-        /// A container arrived or was rolled to another vessel call, or its routing was updated.
+        /// A container arrived or was rebooked on another vessel call, or its routing was updated.
         140 => Moved as { if arrived.is_some() { "arrived" } else { "routing_changed" } } about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
@@ -350,7 +354,8 @@ events! {
             /// The gate; may be empty.
             gate: String,
         },
-        /// A gate reported who collected a container. The entry for the exit follows, unless that was reported before.
+        /// A gate reported who collected a container. The entry for the exit follows, unless the exit was already
+        /// reported.
         144 => Collected as "collected" about [inspection, equipment] personal [collector] {
             /// The inspection, open or just closed. `None` if the container has no inspection at the gate's terminal.
             inspection: Option<InspectionNo>,
@@ -359,7 +364,7 @@ events! {
             /// The collector, with personal fields sealed.
             collector: Arc<Collector>,
         },
-        /// An officer ordered an NQR check, or reported the result for one package.
+        /// An officer ordered a nuclear quadrupole resonance (NQR) check, or reported the result for one package.
         152 => NqrReported as "nqr_reported" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
@@ -422,7 +427,7 @@ events! {
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
-            /// The hold.
+            /// The agency's hold.
             stop: Arc<Stop>,
         },
         /// An agency's hold no longer stops a container.
@@ -433,10 +438,11 @@ events! {
             equipment: EquipmentId,
             /// Its target and agency.
             key: StopKey,
-            /// Whether this releases the container, because no other release condition is open.
+            /// Whether this releases the container, because nothing else blocks its release.
             released: bool,
         },
-        /// A container was stopped because of a find in another container on the same bill.
+        /// A container was stopped because an examination found something in another container on the same bill of
+        /// lading.
         151 => RelatedFindNoted as "related_find" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
@@ -464,7 +470,7 @@ events! {
             /// The inspection.
             inspection: InspectionNo,
         },
-        /// A container was called up.
+        /// A container was called up: told to drive to a lane.
         24 => Assigned as "assigned" about [inspection, lane] {
             /// The inspection.
             inspection: InspectionNo,
@@ -528,7 +534,8 @@ events! {
             /// The verdict.
             verdict: Verdict,
         },
-        /// A container was scanned on an observe-only lane. The verdict is a proposal, which neither releases nor holds it.
+        /// A container was scanned on an observe-only lane. The verdict is a proposal, which neither releases nor holds
+        /// the container.
         95 => Observed as "observed" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
@@ -536,9 +543,9 @@ events! {
             equipment: EquipmentId,
             /// The digest of the policy used.
             policy: Digest,
-            /// The evidence set.
+            /// The evidence used, as indices into the inspection's evidence.
             evidence: Vec<u32>,
-            /// The proposal.
+            /// The proposed verdict.
             verdict: Verdict,
         },
         /// Evidence arrived after the conclusion. A released container that is still in the port goes back under
@@ -596,7 +603,7 @@ events! {
             equipment: EquipmentId,
             /// The record.
             scan: Arc<Scan>,
-            /// The interpreters' output.
+            /// The evidence derived from the scan's files.
             analysis: Analysis,
             /// The scan's verdict and its effect on the inspection.
             result: ScanResult,
@@ -647,7 +654,7 @@ events! {
             evidence: Vec<u32>,
             /// The verdict on that set.
             verdict: Verdict,
-            /// Whether this releases the container, because no other release condition is open.
+            /// Whether this releases the container, because nothing else blocks its release.
             released: bool,
         },
     }
@@ -684,7 +691,7 @@ events! {
             /// When the sealed ruling expires.
             ends: Timestamp,
         },
-        /// The second officer disagreed with the first, so a third one decides.
+        /// The second officer disagreed with the first, so a third officer decides.
         38 => RulingsDiffer as "rulings_differ" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
@@ -724,7 +731,8 @@ events! {
     }
 
     Alarm {
-        /// A drift chart reached its limit. Follows the conclusion that raised it, under the same command number.
+        /// A drift chart reached its limit. This entry follows the conclusion that raised the alarm, and has the same
+        /// command number.
         50 => DriftAlarmed as "drift_alarmed" about [alarm] {
             /// The chart and its observations.
             alarm: DriftAlarm,
@@ -932,7 +940,7 @@ events! {
         },
         /// The checkpoint signing key was marked for replacement.
         133 => LogKeyRetired as "log_key_retired" about [] {
-            /// Whether the key was lost, in which case its successor needs no endorsement.
+            /// Whether the key was lost, in which case it does not have to sign its successor.
             lost: bool,
             /// The stated reason.
             reason: String,
@@ -940,7 +948,8 @@ events! {
     }
 
     Targeting {
-        /// A container was selected, selected again, or referred by an officer.
+        /// A container's controls (document check, scan or examination) were determined or updated, either
+        /// automatically or by an officer's referral.
         80 => Selected as "selected" about [inspection, equipment] personal [selection, hold] {
             /// The inspection.
             inspection: InspectionNo,
@@ -1020,7 +1029,7 @@ events! {
             /// The inspection's new stage, if changed.
             stage: Option<Stage>,
         },
-        /// The key of the random draw was published.
+        /// The key used to select containers at random was published.
         90 => DrawKeySet as "draw_key_set" about [] personal [secret] {
             /// The public key.
             public: PublicKey,
@@ -1153,7 +1162,7 @@ events! {
             review: EntryNo,
             /// The submitted verdict and its details.
             reading: ImageReading,
-            /// The random number that determined whether a second reading is required.
+            /// The random number that determined whether a second analyst must review the image.
             lot: u32,
         },
         /// A review ended.
@@ -1225,7 +1234,8 @@ events! {
             /// `None` retracts the earlier result.
             outcome: Option<ReferenceOutcome>,
         },
-        /// An observed container came under review, because its lane starts to enforce or is removed.
+        /// A container that was scanned on an observe-only lane came under review, because the lane started to enforce
+        /// its verdicts or was removed.
         241 => ObservationEnded as "observation_ended" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
@@ -1258,7 +1268,8 @@ events! {
             /// The approver's description of the checks made.
             reason: String,
         },
-        /// A candidate began to run in shadow or as a canary.
+        /// A trial of a candidate policy began. In a shadow run its verdicts are only compared with the active
+        /// policy's. In a canary run it decides some of the containers.
         98 => RolloutStarted as "rollout_started" about [] {
             /// Its digest.
             policy: Digest,
@@ -1292,8 +1303,8 @@ events! {
             /// The container, and its tiers under both policies.
             comparison: Comparison,
         },
-        /// The canary's hold rate left its allowed range. Follows the triggering assessment, under the same command
-        /// number.
+        /// The canary was stopped, because the fraction of containers that it held left the allowed range. This entry
+        /// follows the triggering assessment, and has the same command number.
         102 => CanaryRolledBack as "canary_rolled_back" about [] {
             /// The candidate.
             policy: Digest,
@@ -1332,7 +1343,7 @@ events! {
             /// Whether the container must be scored and selected again before it may leave.
             selects_again: bool,
         },
-        /// A standing permit was issued or cancelled.
+        /// A standing permit, which allows moves from one terminal to another, was issued or cancelled.
         158 => StandingPermitSet as "standing_permit_set" about [] {
             /// The terminal of origin.
             from: TerminalId,
@@ -1384,7 +1395,7 @@ events! {
     }
 
     Recovery {
-        /// A restored cluster froze its releases.
+        /// A cluster that was restored from a backup froze all container releases.
         163 => RecoveryStarted as "recovery_started" about [] {
             /// The cluster that was backed up.
             former: ClusterId,
@@ -1393,11 +1404,11 @@ events! {
             /// The time of the last restored entry.
             until: Timestamp,
         },
-        /// State of the former cluster that the restore lost was reported.
+        /// A report listed changes that the former cluster made after the backup, and that the restore therefore lost.
         164 => RecoveryReported as "recovery_reported" about [] {
             /// The lost items that were not already listed.
             lost: Vec<Lost>,
-            /// The terminal whose report this completes.
+            /// The terminal that has now reported all of its lost items, if any.
             completes: Option<TerminalId>,
         },
         /// A scanner's records from before the restore are all delivered and interpreted.

@@ -53,12 +53,12 @@ pub enum Answer {
         /// Whether the inspection already existed.
         known: bool,
     },
-    /// An actor was placed.
+    /// An actor was assigned to a node.
     Placed {
         /// Its epoch.
         epoch: Epoch,
     },
-    /// A pass was started.
+    /// A lane started a pass: one attempt to scan a container.
     Pass {
         /// Its number.
         pass: PassNo,
@@ -145,7 +145,7 @@ impl Answer {
 pub enum AnnouncedField {
     /// The terminal.
     Terminal,
-    /// The earliest call-up time.
+    /// The earliest time at which the container can be called to a lane.
     ReadyAt,
     /// The departure deadline.
     DueAt,

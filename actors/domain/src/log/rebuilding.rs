@@ -7,7 +7,7 @@ use crate::log::event::{Event, Leaf};
 use crate::log::transitions::LogPosition;
 use crate::screening::inspection::Inspection;
 
-/// The given leaves are not a valid history of one inspection.
+/// The given log entries (leaves) are not a valid history of one inspection.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum RebuildError {
     /// No leaves were given.
@@ -46,15 +46,15 @@ pub enum RebuildError {
 /// Fails if the entries are not a valid history of one inspection. Missing intermediate entries are not detected.
 pub fn rebuild(leaves: impl IntoIterator<Item = (EntryNo, Leaf)>) -> Result<Inspection, RebuildError> {
     let mut leaves = leaves.into_iter();
-    let (first, leaf) = leaves.next().ok_or(RebuildError::Nothing)?;
+    let (first_entry, leaf) = leaves.next().ok_or(RebuildError::Nothing)?;
     let kind = leaf.event.kind();
-    let mut case = open_inspection(first, leaf).ok_or(RebuildError::NotAnnounced { entry: first, kind })?;
-    let mut last = first;
+    let mut case = open_inspection(first_entry, leaf).ok_or(RebuildError::NotAnnounced { entry: first_entry, kind })?;
+    let mut previous_entry = first_entry;
     for (entry, leaf) in leaves {
-        if entry <= last || leaf.number <= case.version {
+        if entry <= previous_entry || leaf.number <= case.version {
             return Err(RebuildError::Disorder { entry });
         }
-        last = entry;
+        previous_entry = entry;
         let opens_another = matches!(leaf.event, Event::Announced { .. });
         if opens_another || !leaf.event.subjects().inspections.contains(&case.no) {
             return Err(RebuildError::NotAbout {

@@ -1,5 +1,5 @@
-//! State transitions: the effect of each event on its inspection. The ledger applies them live and [`crate::rebuilding`] replays
-//! them later; both call this code, so they cannot diverge.
+//! State transitions: the effect of each event on its inspection. The ledger applies them live and
+//! [`crate::rebuilding`] replays them later; both call this code, so they cannot diverge.
 
 mod image_review;
 mod lane_work;
@@ -29,7 +29,8 @@ use crate::screening::selection::Targeting;
 use crate::screening::visit::Visit;
 use crate::sensing::evidence::Evidence;
 
-/// The delay before a no-show container is called up again, in milliseconds of log time.
+/// The delay before a container that was called to a lane but never arrived is called again, in milliseconds of log
+/// time.
 pub const NO_SHOW_BACKOFF_MS: u64 = 15 * 60 * 1000;
 
 /// An event's position and timestamp in the log.
@@ -93,9 +94,11 @@ impl Inspection {
 
     /// Applies an event that concerns only this inspection; other events change only the version.
     pub(crate) fn apply_event_at(&mut self, position: LogPosition, actor: &Actor, event: Event) {
-        // Unlike a complete pass, the set of usable scans can change between a canary's assessment and the conclusion.
-        let may_change = !self.pass_complete || matches!(event, events_in!(Scanner));
-        let assessed_evidence = (self.rollout.assessment.is_some() && may_change).then(|| self.evidence_set());
+        // A canary (a policy on trial) assesses the evidence before the conclusion. Its assessment must be discarded if
+        // the evidence changes in between. The evidence of a complete pass is fixed, but the set of usable scans can
+        // still change.
+        let evidence_may_change = !self.pass_complete || matches!(event, events_in!(Scanner));
+        let assessed_evidence = (self.rollout.assessment.is_some() && evidence_may_change).then(|| self.evidence_set());
         self.dispatch_event(position, actor, event);
         if !self.is_waiting() && !self.awaits_rescan() {
             self.visit.lane_work.advised_lane = None;
@@ -109,7 +112,8 @@ impl Inspection {
         let facts_version = self.facts_version();
         self.version = position.number;
         if self.apply_casework(position, actor, &event) {
-            // Casework does not change the facts of the case, so officers' signatures remain valid.
+            // `attention.facts` is the last command that changed the facts that officers rule on, and `None` means the
+            // latest command. Casework does not change those facts, so officers' signatures remain valid.
             self.attention.facts = Some(facts_version);
             return;
         }
@@ -160,16 +164,16 @@ impl Inspection {
                 reopened,
                 ..
             } => {
-                let first = declaration.as_ref().filter(|_| self.is_unannounced());
-                let needs_profiling = first.is_some_and(|first| self.apply_first_declaration(actor, first));
+                let first_declaration = declaration.as_ref().filter(|_| self.is_unannounced());
+                let needs_profiling = first_declaration.is_some_and(|first| self.apply_first_declaration(actor, first));
                 self.merge_announcement(actor, findings);
                 self.amend(position, amendment);
                 if declaration.is_some() || replaces.is_some() {
-                    let relabelled =
+                    let same_content =
                         has_unchanged_content(self.individual_declarations(), declaration.as_ref(), replaces);
                     self.update_declarations(declaration, replaces);
                     if needs_profiling
-                        || (!relabelled && (self.is_waiting() || self.is_decided_without_lane_or_officer()))
+                        || (!same_content && (self.is_waiting() || self.is_decided_without_lane_or_officer()))
                     {
                         // The manifest must be scored again.
                         self.stage = Stage::Announced;
@@ -209,17 +213,18 @@ impl Inspection {
                 let called_up = matches!(self.stage, Stage::Assigned { .. });
                 self.requeue_aborted(position);
                 if called_up && cause == AbortCause::TimedOut {
-                    // A no-show. As the oldest in the queue it would be called up again at once and block the lanes indefinitely.
-                    // It backs off instead, and can still be claimed when it arrives.
+                    // The container never arrived. As the oldest in the queue it would be called up again at once and
+                    // block the lanes indefinitely. It backs off instead, and a lane can still accept it when it
+                    // arrives.
                     self.stage = Stage::Profiled;
                     self.ready_at = position.at.plus_millis(NO_SHOW_BACKOFF_MS);
                 }
             }
             Event::SecondLookGranted {
-                with, verdict, ends, ..
+                with: rescan_modality, verdict, ends, ..
             } => {
                 self.second_look = Some(GrantedRescan {
-                    with,
+                    with: rescan_modality,
                     after: self.passes,
                     verdict,
                     at: position.at,
@@ -302,7 +307,7 @@ impl Inspection {
     }
 
     fn record_unreleased_exit(&mut self, position: LogPosition, gate: &str) {
-        // A released container can only be reported here during a release freeze.
+        // The exit of a released container counts as unreleased only while releases are frozen after a restore.
         if self.stage == Stage::Released {
             self.stage = Stage::UnderReview;
         }
@@ -338,7 +343,8 @@ impl Inspection {
         }));
     }
 
-    /// Applies officers' casework that precedes a decision. Returns false for every other event.
+    /// Applies casework: what officers do before a decision, such as reserving the case, adding notes or giving the
+    /// first of two rulings. Returns false for every other event.
     fn apply_casework(&mut self, position: LogPosition, by: &Actor, event: &Event) -> bool {
         let Actor::External { principal, .. } = by else {
             return false;

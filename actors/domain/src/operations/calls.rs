@@ -1,4 +1,5 @@
-//! Groups open inspections by vessel call and reports each container's clearance progress.
+//! Groups open inspections by vessel call (one stay of a vessel in the port) and reports each container's clearance
+//! progress.
 
 use std::collections::BTreeMap;
 
@@ -47,7 +48,8 @@ pub struct CallContainer {
     pub expected: bool,
     /// Whether the container is missing from the vessel's discharge report.
     pub shortlanded: bool,
-    /// Whether the container was discharged either unannounced by any manifest or plan, or without declared goods.
+    /// Whether the container was discharged although no manifest or plan had announced it, or although its goods are
+    /// not declared.
     pub overlanded: bool,
     /// The clearance progress.
     pub progress: ClearanceProgress,
@@ -71,14 +73,14 @@ impl Call {
         let query = search_key(text);
         let [id, name, voyage] =
             [&self.call.vessel_id, &self.call.vessel_name, &self.call.voyage].map(|field| search_key(field));
-        let exact = [format!("{name}{voyage}"), format!("{id}{voyage}"), id, voyage];
-        name.contains(&query) || exact.contains(&query)
+        let exact_keys = [format!("{name}{voyage}"), format!("{id}{voyage}"), id, voyage];
+        name.contains(&query) || exact_keys.contains(&query)
     }
 }
 
 fn is_overlanded(case: &Inspection) -> bool {
-    let discharged = case.visit.arrival.is_some_and(|one| one.mode == ArrivalMode::Discharge);
-    discharged && (case.lacks_goods_declaration() || case.documents().all(|one| one.routing().arrived.is_some()))
+    let discharged = case.visit.arrival.is_some_and(|arrival| arrival.mode == ArrivalMode::Discharge);
+    discharged && (case.lacks_goods_declaration() || case.documents().all(|document| document.routing().arrived.is_some()))
 }
 
 /// Returns the vessel calls of the open inspections that `visible` accepts, earliest first. A transhipment appears in
@@ -120,8 +122,8 @@ pub fn vessel_calls(ledger: &Ledger, visible: impl Fn(&Inspection) -> bool) -> V
     }
     let mut calls = Vec::from_iter(by_voyage.into_values().flatten());
     calls.sort_by_key(|entry| {
-        let index = entry.call.arrives_at.or(entry.call.departs_at);
-        (index.is_none(), index, entry.containers[0].inspection)
+        let call_time = entry.call.arrives_at.or(entry.call.departs_at);
+        (call_time.is_none(), call_time, entry.containers[0].inspection)
     });
     calls
 }

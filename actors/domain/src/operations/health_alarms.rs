@@ -1,5 +1,5 @@
-//! Health alarms for conditions that no command reports: clock skew, full disks, damaged stores, archive failures, lost readings
-//! and lanes that no node runs.
+//! Health alarms for conditions that no command reports: clock skew, full disks, damaged stores, archive failures, lost
+//! readings and lanes that no node runs.
 
 use std::collections::BTreeMap;
 
@@ -35,9 +35,9 @@ pub fn host_and_lane_alarm_causes(
     let mut causes = BTreeMap::new();
     for (node, _) in ledger.nodes().filter(|(_, record)| record.up) {
         let HostHealth { clock_error_ms, disk } = host_health(node);
-        if let Some(error) = clock_error_ms.filter(|error| error.unsigned_abs() > MAX_CLOCK_SKEW_MS) {
-            let direction = if error > 0 { "ahead" } else { "behind" };
-            let detail = format!("the clock of {node} is {} s {direction}", error.unsigned_abs() / 1000);
+        if let Some(skew_ms) = clock_error_ms.filter(|skew_ms| skew_ms.unsigned_abs() > MAX_CLOCK_SKEW_MS) {
+            let direction = if skew_ms > 0 { "ahead" } else { "behind" };
+            let detail = format!("the clock of {node} is {} s {direction}", skew_ms.unsigned_abs() / 1000);
             causes.insert(AlarmKey::Clock(node), detail);
         }
         if let Some((free, total)) = disk.filter(|(free, total)| is_disk_nearly_full(*free, *total)) {
@@ -59,7 +59,8 @@ pub fn host_and_lane_alarm_causes(
 /// The health of a node's storage of raw readings.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct ReadingStorageHealth {
-    /// The number of readings that this node reports as lost. Only one node counts each reading.
+    /// The number of readings that this node reports as lost. Each lost reading is reported by only one node, so the
+    /// nodes' counts can be added up.
     pub lost: u64,
     /// Whether the node's last archive write failed.
     pub archive_fails: bool,
@@ -90,7 +91,8 @@ pub fn reading_alarm_causes(
     causes
 }
 
-/// The current alarm conditions of the nodes' stores, each with a description. A node reports at most one fault for each store.
+/// The current alarm conditions of the nodes' stores, each with a description. A node reports at most one fault for
+/// each store.
 pub fn store_fault_alarm_causes(
     ledger: &Ledger,
     faults: impl Fn(NodeId) -> Vec<StoreFault>,
@@ -128,7 +130,8 @@ pub fn alarm_commands(
                 | AlarmKey::Archive(_)
                 | AlarmKey::Store { .. }
         );
-        is_health_alarm && alarm.returned_at.is_none() && !current.contains_key(key) && !previous.contains_key(key)
+        let is_uncleared = alarm.returned_at.is_none();
+        is_health_alarm && is_uncleared && !current.contains_key(key) && !previous.contains_key(key)
     });
     let cleared = resolved.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() });
     raised.chain(cleared).collect()

@@ -1,5 +1,5 @@
 //! Alarms for overdue work: missing manifests or house bills, storage deadlines, late transfers, unattended suspicious
-//! scans, silent scanners, undelivered holds and unread images.
+//! scans, silent scanners, holds that have not reached their terminal, and images that no analyst has reviewed.
 
 use std::collections::BTreeMap;
 
@@ -15,10 +15,11 @@ use crate::screening::policy::Tier;
 /// Limit on unacknowledged alarms per kind, so that one vessel without a manifest cannot flood the alarm list. More are
 /// raised as these are acknowledged or cleared.
 const UNACKNOWLEDGED_MAX: usize = 20;
-/// Limit on all alarms per kind. Leaves capacity for exit alarms.
+/// Limit on all alarms per kind. Leaves room in the alarm list for alarms about containers that left without a release.
 const ALARMS_PER_KIND_MAX: usize = ALARMS_MAX / 4;
 
-/// Limit on expiries per check. Applies separately to unannounced visits and to waits for house bills.
+/// The maximum number of unannounced visits that one check expires. The same limit applies separately to the containers
+/// that have waited too long for their house bills of lading.
 const EXPIRIES_PER_CHECK_MAX: usize = 256;
 
 /// How long a record may wait in its lane's inbox before an alarm is raised.
@@ -52,8 +53,8 @@ pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> V
         is_managed_here && !key.is_incident() && ledger.alarms().is_raised(key) && !causes.contains_key(key)
     });
     let mut commands = Vec::from_iter(resolved.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() }));
-    let new = causes.into_iter().filter(|(key, _)| !ledger.alarms().is_raised(key));
-    commands.extend(new.map(|(alarm, detail)| ClusterCommand::RaiseAlarm { alarm, detail }));
+    let new_causes = causes.into_iter().filter(|(key, _)| !ledger.alarms().is_raised(key));
+    commands.extend(new_causes.map(|(alarm, detail)| ClusterCommand::RaiseAlarm { alarm, detail }));
     let lapsed = ledger
         .inspections_from(InspectionNo(0))
         .filter(|case| ledger.has_lapsed(case, now) && !ledger.may_still_be_joined(case, now));
@@ -62,11 +63,11 @@ pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> V
             .map(|case| ClusterCommand::LapseVisit { inspection: case.no })
             .take(EXPIRIES_PER_CHECK_MAX),
     );
-    let incomplete = ledger
+    let without_house_bills = ledger
         .inspections_from(InspectionNo(0))
         .filter(|case| is_manifest_deadline_past(case, deadlines, now) && ledger.awaits_house_bills(case));
     commands.extend(
-        incomplete
+        without_house_bills
             .map(|case| ClusterCommand::ExpireHouseBills { inspection: case.no })
             .take(EXPIRIES_PER_CHECK_MAX),
     );
@@ -79,6 +80,7 @@ fn is_manifest_deadline_past(case: &Inspection, deadlines: Deadlines, now: Times
 
 fn alarm_causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<AlarmKey, String> {
     let mut causes = BTreeMap::new();
+    // None of these alarms exist before cluster version 4, which this gate stands for.
     if !ledger.is_rule_active(Rule::ReleasesAreGated) {
         return causes;
     }
@@ -175,10 +177,10 @@ fn alarm_causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeM
 fn capped_alarms(
     ledger: &Ledger,
     overdue: &[&Inspection],
-    key: fn(EquipmentId) -> AlarmKey,
+    alarm_key: fn(EquipmentId) -> AlarmKey,
     problem: &str,
 ) -> Vec<(AlarmKey, String)> {
-    let alarm = |case: &Inspection| ledger.alarms().get(&key(case.equipment.clone()));
+    let alarm = |case: &Inspection| ledger.alarms().get(&alarm_key(case.equipment.clone()));
     let (existing, new): (Vec<&Inspection>, Vec<&Inspection>) = overdue.iter().partition(|case| alarm(case).is_some());
     let unacknowledged = existing.iter().filter_map(|case| alarm(case));
     let unacknowledged = unacknowledged.filter(|alarm| alarm.acknowledged.is_none()).count();
@@ -189,7 +191,7 @@ fn capped_alarms(
     let cause = |case: &Inspection| {
         let (equipment, no, terminal, total) = (&case.equipment, case.no, &case.terminal, overdue.len());
         let detail = format!("{equipment} ({no}) at {terminal} {problem}; containers overdue for this reason: {total}");
-        (key(equipment.clone()), detail)
+        (alarm_key(equipment.clone()), detail)
     };
     cases.map(cause).collect()
 }

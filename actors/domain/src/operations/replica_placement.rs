@@ -1,8 +1,8 @@
-//! Replica placement of raw readings: the nodes with the highest rendezvous hash for the inspection, spread across zones,
-//! regardless of which node ran the lane.
+//! Replica placement of raw readings: the nodes with the highest rendezvous hash for the inspection, spread across
+//! zones, regardless of which node ran the lane.
 //!
-//! Every node computes the placement from the ledger alone, so there is no location table. Removing or adding a node moves only
-//! the replicas that it held or takes over.
+//! Every node computes the placement from the ledger alone, so there is no location table. Removing or adding a node
+//! moves only the replicas that it held or takes over.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -16,8 +16,8 @@ use crate::log::event::{Actor, Event};
 
 pub use crate::cluster::replicas::{DEFAULT_REPLICAS, MAX_REPLICAS, check_zone};
 
-/// A node that is down for longer than this, in milliseconds of the port's clock, loses its replicas to other nodes. Shorter than
-/// the time to a second disk failure, longer than a reboot.
+/// A node that is down for longer than this, in milliseconds of the port's clock, loses its replicas to other nodes.
+/// The limit is longer than a reboot, but short enough to restore the replicas before a second disk is likely to fail.
 pub const MAX_DOWNTIME_MS: u64 = 10 * 60 * 1000;
 
 /// The version of the first binary that accepts replicas of readings.
@@ -67,9 +67,9 @@ impl Default for Layout {
 impl Layout {
     /// Returns the cluster's layout at `now`.
     pub fn of(ledger: &Ledger, now: Timestamp) -> Self {
-        let zoned = |node| (node, ledger.zone(node).to_owned());
+        let with_zone = |node| (node, ledger.zone(node).to_owned());
         Self {
-            nodes: eligible_nodes(ledger, now).into_iter().map(zoned).collect(),
+            nodes: eligible_nodes(ledger, now).into_iter().map(with_zone).collect(),
             copies: ledger.replication_factor() as u64,
         }
     }
@@ -116,22 +116,22 @@ impl Layout {
         zones.len()
     }
 
-    /// The preference list for an inspection's readings: the best node of each zone, then the second best of each, and so on. The
-    /// first [`copies`](Self::copies) hold the replicas; the others are fallbacks.
+    /// The preference list for an inspection's readings: the best node of each zone, then the second best of each, and
+    /// so on. The first [`copies`](Self::copies) hold the replicas; the others are fallbacks.
     pub fn preference_list(&self, inspection: InspectionNo) -> Vec<NodeId> {
-        let mut seen = BTreeMap::new();
-        let round = |node: NodeId| {
+        let mut last_rank_by_zone = BTreeMap::new();
+        let with_rank_in_zone = |node: NodeId| {
             (
-                *seen
+                *last_rank_by_zone
                     .entry(self.failure_domain(node))
                     .and_modify(|count| *count += 1)
                     .or_insert(0_u32),
                 node,
             )
         };
-        let mut rounds: Vec<(u32, NodeId)> = rank_nodes(inspection, &self.nodes()).into_iter().map(round).collect();
-        rounds.sort_by_key(|(round, _)| *round);
-        rounds.into_iter().map(|(_, node)| node).collect()
+        let mut ranked: Vec<(u32, NodeId)> = rank_nodes(inspection, &self.nodes()).into_iter().map(with_rank_in_zone).collect();
+        ranked.sort_by_key(|(rank_in_zone, _)| *rank_in_zone);
+        ranked.into_iter().map(|(_, node)| node).collect()
     }
 
     /// Returns whether `nodes` could hold all replicas of a reading, given their number and zones. If so, a reading may
@@ -313,7 +313,7 @@ mod tests {
             };
             apply(&mut ledger, 1, CommandBody::Cluster(enrol));
         }
-        let up = |ledger: &mut Ledger, node: u64| {
+        let start_node = |ledger: &mut Ledger, node: u64| {
             let command = ClusterCommand::NodeUp {
                 node: NodeId(node),
                 boot: BootId(node),
@@ -323,10 +323,10 @@ mod tests {
             };
             apply(ledger, 1, CommandBody::Cluster(command));
         };
-        up(&mut ledger, 1);
-        up(&mut ledger, 2);
+        start_node(&mut ledger, 1);
+        start_node(&mut ledger, 2);
         assert_eq!(eligible_nodes(&ledger, Timestamp(1)), nodes(&[1, 2]), "3 never came up");
-        up(&mut ledger, 3);
+        start_node(&mut ledger, 3);
         let down = ClusterCommand::NodeDown {
             node: NodeId(2),
             boot: BootId(2),
@@ -376,8 +376,8 @@ mod tests {
                 weights: Weights::ZERO,
             }],
         };
-        let leaf = |event| {
-            let leaf = Leaf {
+        let round_trip = |event| {
+            let entry = Leaf {
                 number: CommandNo(3),
                 at: Timestamp(9),
                 actor: Actor::External {
@@ -387,7 +387,7 @@ mod tests {
                 },
                 event,
             };
-            decode_reading_event(&leaf.bytes())
+            decode_reading_event(&entry.bytes())
         };
         let inspection = InspectionNo(4);
         let recorded = Event::EvidenceRecorded {
@@ -397,21 +397,21 @@ mod tests {
             completes_pass: true,
         };
         let digests = vec![Digest([1; 32]), Digest([3; 32])];
-        assert_eq!(leaf(recorded), Ok(Some(ReadingEvent::Recorded(inspection, digests))));
+        assert_eq!(round_trip(recorded), Ok(Some(ReadingEvent::Recorded(inspection, digests))));
         let late = Event::EvidenceAfterConclusion {
             inspection,
             evidence: vec![evidence(6, true)],
             reopened: false,
         };
         assert_eq!(
-            leaf(late),
+            round_trip(late),
             Ok(Some(ReadingEvent::Recorded(inspection, vec![Digest([6; 32])])))
         );
         let departed = Event::Departed {
             inspection,
             equipment: "MSKU1234565".parse().unwrap(),
         };
-        assert_eq!(leaf(departed), Ok(Some(ReadingEvent::Closed(inspection, Timestamp(9)))));
+        assert_eq!(round_trip(departed), Ok(Some(ReadingEvent::Closed(inspection, Timestamp(9)))));
         let deleted = Event::ReadingsDeleted {
             fate: Fate::Released,
             rule: DeletionRule::Age { days: 30 },
@@ -423,8 +423,8 @@ mod tests {
             inspections: vec![inspection],
             archived: false,
         };
-        assert_eq!(leaf(deleted), Ok(Some(expected)));
-        assert_eq!(leaf(Event::Enqueued { inspection }), Ok(None));
+        assert_eq!(round_trip(deleted), Ok(Some(expected)));
+        assert_eq!(round_trip(Event::Enqueued { inspection }), Ok(None));
         assert!(decode_reading_event(&[1, 2, 3]).is_err());
     }
 }

@@ -17,9 +17,10 @@ pub use declared::{add_gas_hazard_references, gas_hazards_in};
 
 /// The maximum number of measurements that officers can record per inspection.
 pub const AIR_CHECKS_MAX: usize = 64;
-/// How long a safe reading remains valid, given that cargo keeps emitting gas. Shorter after venting, as the gas builds
-/// up again.
+/// How long a safe reading remains valid, given that cargo keeps emitting gas.
 const READING_TTL_MS: u64 = 24 * 3600 * 1000;
+/// How long a safe reading remains valid once the container has been vented. It is shorter, because the gas builds up
+/// again.
 const READING_TTL_AFTER_VENTING_MS: u64 = 2 * 3600 * 1000;
 
 /// A measurement with an officer's meter.
@@ -48,7 +49,8 @@ canonical!(struct RecordedAirCheck { check, by, at });
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct AirChecks(pub(crate) Vec<RecordedAirCheck>);
 
-/// Unambiguous because the visit's next field is an `Option`, whose encoding starts with 0 or 1.
+/// The byte that precedes a non-empty list of air checks. It cannot be mistaken for the start of the visit's next
+/// field, which is an `Option` and so starts with 0 or 1.
 const AIR_CHECKS_TAG: u8 = 2;
 
 impl Canonical for AirChecks {
@@ -105,11 +107,12 @@ pub struct GasResult<'a> {
     pub limit: Option<Score>,
     /// The result of comparing the reading with the limit.
     pub exposure: Exposure,
-    /// The effective reading and the measurement that it came from.
+    /// The reading that determines `exposure`, and the measurement that it came from.
     pub reading: Option<(GasReading, Measurement<'a>)>,
     /// The threat family that this gas indicates, if any.
     pub marker_of: Option<ThreatFamily>,
-    /// The calibrated weight of that marker's highest reading in milli-decibans.
+    /// How strongly the highest reading indicates the `marker_of` threat, as a calibrated log-likelihood ratio in
+    /// milli-decibans.
     pub weight: Option<i32>,
 }
 
@@ -122,7 +125,7 @@ pub struct AirAssessment<'a> {
     pub gases: Vec<GasResult<'a>>,
     /// All measurements, oldest first.
     pub measurements: Vec<Measurement<'a>>,
-    /// A document has UN 3359, or a goods description or remark mentions fumigation.
+    /// Whether a document lists UN 3359 (fumigated unit), or a goods description or remark mentions fumigation.
     pub fumigation_declared: bool,
     /// The most significant carbon dioxide result. Unaffected by later venting.
     pub carbon_dioxide: CarbonDioxideResult,
@@ -153,25 +156,26 @@ impl<'a> GasResult<'a> {
     /// Assesses one gas. The latest reading wins, with three exceptions:
     ///
     /// - A hazard persists until a reading after venting is within the limit.
-    /// - A non-detection by an insufficiently sensitive instrument does not override a more sensitive reading.
+    /// - If an instrument is too insensitive to detect the gas at its limit, finding nothing does not override a more
+    ///   sensitive reading.
     /// - A detected gas without a limit persists like a hazard, until it is no longer detected after venting.
     fn assess(gas: Gas, measurements: &[Measurement<'a>], policy: &Policy, now: Timestamp) -> Self {
         let (limit, marker_of) = (policy.exposure_limit(gas), policy.family_indicated_by(gas));
         let (mut exposure, mut effective) = (Exposure::NotMeasured, None::<(GasReading, Measurement<'a>)>);
-        let (mut ever_vented, mut vented_since, mut expires) = (false, false, now);
+        let (mut ever_vented, mut vented_since_reading, mut expires_at) = (false, false, now);
         for measurement in measurements {
             ever_vented |= measurement.vented;
-            vented_since |= measurement.vented;
-            let Some(reading) = measurement.gases.iter().find(|one| one.gas == gas) else {
+            vented_since_reading |= measurement.vented;
+            let Some(reading) = measurement.gases.iter().find(|reading| reading.gas == gas) else {
                 continue;
             };
-            let next = Exposure::classify(reading, limit, measurement.unreliable);
+            let new_exposure = Exposure::classify(reading, limit, measurement.unreliable);
             // Compare recording times, so that a mistyped measurement time cannot let an earlier clean reading clear a
             // hazard.
             let may_clear =
-                vented_since && effective.is_some_and(|(_, hazard)| hazard.recorded_at <= measurement.recorded_at);
+                vented_since_reading && effective.is_some_and(|(_, hazard)| hazard.recorded_at <= measurement.recorded_at);
             let previous = effective.and_then(|(previous, _)| previous.detected());
-            let replaces = match (exposure, next) {
+            let replaces = match (exposure, new_exposure) {
                 (Exposure::Hazardous, Exposure::WithinLimit) => may_clear,
                 (Exposure::Hazardous, Exposure::NotRuledOut) => false,
                 (Exposure::WithinLimit, Exposure::NotRuledOut) => reading.over_range || reading.concentration > limit,
@@ -181,25 +185,25 @@ impl<'a> GasResult<'a> {
                 _ => true,
             };
             if replaces {
-                (exposure, effective, vented_since) = (next, Some((*reading, *measurement)), false);
-                expires = measurement.at.plus_millis(if ever_vented {
+                (exposure, effective, vented_since_reading) = (new_exposure, Some((*reading, *measurement)), false);
+                expires_at = measurement.at.plus_millis(if ever_vented {
                     READING_TTL_AFTER_VENTING_MS
                 } else {
                     READING_TTL_MS
                 });
             }
         }
-        if exposure == Exposure::WithinLimit && now > expires {
+        if exposure == Exposure::WithinLimit && now > expires_at {
             exposure = Exposure::Expired;
         }
         // Use the highest reading: a marker gas is evidence about the load even after it has been vented.
         let readings = measurements
             .iter()
-            .flat_map(|one| one.gases)
-            .filter(|one| one.gas == gas);
+            .flat_map(|measurement| measurement.gases)
+            .filter(|reading| reading.gas == gas);
         let weight = readings
-            .max_by_key(|one| one.detected())
-            .and_then(|one| policy.marker_weight(one));
+            .max_by_key(|reading| reading.detected())
+            .and_then(|reading| policy.marker_weight(reading));
         Self {
             gas,
             limit,
@@ -255,18 +259,18 @@ impl Inspection {
     /// Assesses the container's air at `now` against the active policy's limits.
     pub fn assess_air(&self, policy: &Policy, now: Timestamp) -> AirAssessment<'_> {
         let measurements = self.air_measurements();
-        let measured = measurements.iter().flat_map(|one| one.gases).map(|one| one.gas);
+        let measured = measurements.iter().flat_map(|measurement| measurement.gases).map(|reading| reading.gas);
         let mut seen = std::collections::BTreeSet::new();
         let gases = policy.required_gases().chain(measured).filter(|gas| seen.insert(*gas));
         let mut gases = Vec::from_iter(gases.map(|gas| GasResult::assess(gas, &measurements, policy, now)));
-        gases.sort_by_key(|one| std::cmp::Reverse((one.is_safety_relevant(), one.exposure)));
-        let worst = gases.first().filter(|one| one.is_safety_relevant());
+        gases.sort_by_key(|result| std::cmp::Reverse((result.is_safety_relevant(), result.exposure)));
+        let worst = gases.first().filter(|result| result.is_safety_relevant());
         let carbon_dioxide = measurements
             .iter()
-            .map(|one| CarbonDioxideResult::assess(one.gases, &self.manifest));
-        let carbon_dioxide = carbon_dioxide.max_by_key(|one| (*one == CarbonDioxideResult::Explained, one.excess()));
+            .map(|measurement| CarbonDioxideResult::assess(measurement.gases, &self.manifest));
+        let carbon_dioxide = carbon_dioxide.max_by_key(|result| (*result == CarbonDioxideResult::Explained, result.excess()));
         AirAssessment {
-            exposure: worst.map_or(Exposure::NotMeasured, |one| one.exposure),
+            exposure: worst.map_or(Exposure::NotMeasured, |result| result.exposure),
             fumigation_declared: self.declares_fumigation(),
             carbon_dioxide: carbon_dioxide.unwrap_or(CarbonDioxideResult::Unknown),
             gases,

@@ -9,13 +9,13 @@ use crate::screening::visit::{Cause, StopKey};
 /// Identifies an approval request by the requested action.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RequestKey {
-    /// A waiver, the lifting of customs' hold, the reversal of a seizure or the dismissal of a hit.
+    /// Waiving a container's checks, lifting a customs hold, reversing a seizure, or dismissing a watch list hit.
     Action(Action),
     /// The lifting of an agency hold or of a hold on a bill of lading.
     LiftStop(StopKey),
-    /// The withdrawal of a find or a watch list.
+    /// The withdrawal of a mistaken examination find or a faulty watch list.
     Withdrawal(Cause),
-    /// The end of the freeze after a restore.
+    /// Ending the freeze on container releases that follows a restore from a backup.
     Recovery,
 }
 

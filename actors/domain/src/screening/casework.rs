@@ -9,13 +9,14 @@ use crate::sensing::evidence::Modality;
 pub const NOTES_MAX: usize = 200;
 /// The maximum length of a note or safety instruction, in bytes.
 pub const NOTE_BYTES_MAX: usize = 4000;
-/// The width and the height of an image in the coordinates of a mark.
+/// The largest coordinate of a mark. Coordinates run from 0 to this value on both axes, whatever the image's size in
+/// pixels.
 pub const IMAGE_EXTENT: u32 = 10_000;
 
 /// A rectangle on an X-ray image, in ten-thousandths of its width and height from the top left.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ImageMark {
-    /// The image.
+    /// The X-ray view that is marked.
     pub view: Modality,
     /// Left edge.
     pub left: u32,
@@ -38,7 +39,7 @@ pub struct Note {
     pub by: Principal,
     /// When it was added.
     pub at: Timestamp,
-    /// The commitment to its text; none for a mark without text.
+    /// The salted hash that identifies its text in the personal data store, or `None` for a mark without text.
     pub text: Option<Digest>,
     /// The image location that the note refers to.
     pub mark: Option<ImageMark>,

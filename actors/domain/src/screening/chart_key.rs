@@ -1,4 +1,7 @@
 //! The key that identifies a drift chart in verdicts, alarms and commands.
+//!
+//! A drift chart is a statistical control chart that detects when a quantity departs from its distribution in the
+//! policy's training data.
 
 use std::fmt;
 use std::str::FromStr;
@@ -15,7 +18,7 @@ pub enum ChartKey {
     Device(DeviceId),
     /// The evidence weights of declarations, port-wide.
     Declarations,
-    /// The share of containers with a given outcome, port-wide.
+    /// The fraction of containers with a given outcome, port-wide.
     Share(Share),
     /// The evidence weights of an external X-ray image algorithm, port-wide. Identified by its sensor kind.
     Algorithm(CustomName),

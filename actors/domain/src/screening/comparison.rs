@@ -1,9 +1,13 @@
 //! Compares a new document with a visit's existing documents. The [policy](crate::policy::Difference) determines the
 //! effect of each difference.
 //!
-//! A *conflict* is a difference between current documents, and is detected regardless of their arrival order (invariant
-//! P19). A *change* is a difference between a document and the [`Baseline`]. Each is reported only once, so repeating a
-//! difference that an officer has accepted does not stop the container again.
+//! A *conflict* is a difference between current documents, and is detected regardless of their arrival order, so that
+//! it cannot slip past the release checks (invariant P19). A *change* is a difference between a document and the
+//! [`Baseline`], the cargo data that a release was based on. Each conflict or change is reported only once, so
+//! repeating a difference that an officer has accepted does not stop the container again.
+//!
+//! A *plan* is an operational document, such as a stowage plan or a discharge list, as opposed to a declaration of the
+//! goods.
 
 mod baseline;
 mod goods;
@@ -66,6 +70,8 @@ impl Discrepancy {
         })
     }
 
+    /// Whether this is the same difference as `known`. A mass difference counts as the same if it is no more severe and
+    /// is within the tolerance of the known amount.
     fn repeats(&self, known: &Self) -> bool {
         match self.excess_g.zip(known.excess_g) {
             Some((new, old)) => self.kind <= known.kind && new.abs_diff(old) <= u128::from(MASS_TOLERANCE_G),
@@ -81,7 +87,8 @@ pub(crate) struct VisitDocuments<'a> {
     pub(crate) reports: &'a [RecordedReport],
     /// Seals applied by officers after an examination.
     pub(crate) customs_seals: Vec<&'a str>,
-    /// Whether selection is final, because a lane or an officer has handled the container or it has left.
+    /// Whether the choice of the container's checks is final, because a lane or an officer has handled the container or
+    /// it has left.
     pub(crate) is_selection_final: bool,
     /// Whether the declared goods determine if the container is checked at all.
     pub(crate) selection_depends_on_goods: bool,
@@ -93,15 +100,15 @@ impl VisitDocuments<'_> {
     /// Returns the differences caused by adding `new`, replacing the declaration at `index` with `new`, or removing the
     /// declaration at `index`.
     pub(crate) fn compare_revision(&self, new: Option<&PackedManifest>, index: Option<u32>) -> Vec<Discrepancy> {
-        let after = revise_declarations(self.declarations, new.cloned(), index);
+        let revised = revise_declarations(self.declarations, new.cloned(), index);
         let old = index.and_then(|index| self.declarations.get(index as usize));
         // A replaced plan still takes part in the comparison.
-        let displaced =
+        let replaced_plan =
             old.filter(|old| is_plan(old) && new.is_some_and(|new| !is_plan(new) || old.empty != new.empty));
-        let mut discrepancies = self.new_conflicts(&after, displaced);
-        let has_goods = |documents: &[PackedManifest]| documents.iter().any(|one| declares_goods(one));
+        let mut discrepancies = self.new_conflicts(&revised, replaced_plan);
+        let has_goods = |documents: &[PackedManifest]| documents.iter().any(|document| declares_goods(document));
         if self.is_selection_final {
-            let (new_load, old_load) = (merge_as_one_load(&after), merge_as_one_load(self.declarations));
+            let (new_load, old_load) = (merge_as_one_load(&revised), merge_as_one_load(self.declarations));
             let strictness = if old.is_some_and(|old| declares_goods(old)) {
                 Strictness::Strict
             } else {
@@ -114,8 +121,8 @@ impl VisitDocuments<'_> {
                 strictness,
                 "a later document declares",
             ));
-            if has_goods(&after) != has_goods(self.declarations) && !new_load.empty && !old_load.empty {
-                let description = if has_goods(&after) {
+            if has_goods(&revised) != has_goods(self.declarations) && !new_load.empty && !old_load.empty {
+                let description = if has_goods(&revised) {
                     "goods where none were declared"
                 } else {
                     "no goods any more"
@@ -150,8 +157,8 @@ impl VisitDocuments<'_> {
                     "an amendment declares",
                 )),
                 // Declaring other goods and then cancelling the first document counts as a replacement.
-                None if has_goods(&after) && !has_goods(&self.declarations[..index.unwrap_or(0) as usize]) => {
-                    let changed = goods::worst_difference(&merge_as_one_load(&after), old, Strictness::Loose);
+                None if has_goods(&revised) && !has_goods(&self.declarations[..index.unwrap_or(0) as usize]) => {
+                    let changed = goods::worst_difference(&merge_as_one_load(&revised), old, Strictness::Loose);
                     discrepancies.extend(changed.map(|(kind, description)| {
                         Discrepancy::declared(kind, format!("a cancellation leaves {description}"))
                     }));
@@ -160,12 +167,12 @@ impl VisitDocuments<'_> {
             }
         }
         discrepancies.extend(new.into_iter().flat_map(|new| self.seal_and_route_discrepancies(new)));
-        let has_new_seal = discrepancies.iter().any(|one| one.kind == Difference::Seal);
+        let has_new_seal = discrepancies.iter().any(|discrepancy| discrepancy.kind == Difference::Seal);
         discrepancies.extend(self.detect_reload_after_revision(new, index, has_new_seal));
         dedup_by_kind(discrepancies)
     }
 
-    /// Returns the differences in a document that changes no declaration. `earlier_version_index` is the existing declaration
+    /// Returns the differences in a document that changes no declaration. `earlier_version` is the existing declaration
     /// with the same reference, if any.
     pub(crate) fn compare_report(
         &self,
@@ -225,6 +232,7 @@ impl VisitDocuments<'_> {
                 .filter(|document| !is_plan(document) && !lacks_cargo_info(document)),
         );
         let mut discrepancies = Vec::new();
+        // For the plans and for the manifests: (any document says empty, any document says laden).
         let [planned, declared] = [&plans, &manifests].map(|documents| {
             (
                 documents.iter().any(|document| document.empty),
@@ -250,12 +258,12 @@ impl VisitDocuments<'_> {
             )),
             _ => {}
         }
-        for heavy in plans
+        for overweight in plans
             .iter()
             .chain(&manifests)
             .filter(|document| document.empty && exceeds_empty_mass(document))
         {
-            let mass = heavy.declared_mass_g().unwrap_or(0);
+            let mass = overweight.declared_mass_g().unwrap_or(0);
             let detail = format!("it is called empty, and weighs {} kg", mass / 1000);
             discrepancies.push(Discrepancy {
                 excess_g: Some(mass.into()),
@@ -276,7 +284,7 @@ impl VisitDocuments<'_> {
                 load.declared_mass_g().or_else(|| masses().next())
             };
             discrepancies.extend(masses().filter_map(|mass| Discrepancy::from_masses(mass, stated?)));
-            // An empty tank may hold a residue.
+            // Ignore dangerous goods in plans that call the container empty, because an empty tank may hold a residue.
             let laden = plans.iter().filter(|document| !document.empty);
             let planned = BTreeSet::from_iter(laden.flat_map(|document| un_numbers(document)));
             discrepancies.extend(planned.difference(&un_numbers(&load)).map(|number| {
@@ -284,8 +292,8 @@ impl VisitDocuments<'_> {
                 Discrepancy::observed(Difference::DangerousGoods, detail)
             }));
         }
-        // A list with parties but no goods only states masses. Its lots arrive one at a time, so a total below the
-        // declared mass is not a conflict.
+        // A list with parties but no goods only states masses. Its consignments are submitted one at a time, so a total
+        // below the declared mass is not a conflict.
         let is_weight_list =
             |document: &&PackedManifest| DocumentKind::of(document) == DocumentKind::List && document.goods.is_empty();
         if manifests.iter().any(is_weight_list) {
@@ -298,10 +306,10 @@ impl VisitDocuments<'_> {
                 ))
                 .declared_mass_g()
             };
-            let both = mass_of(true)
+            let conflicting_masses = mass_of(true)
                 .zip(mass_of(false))
                 .filter(|(mass, stated)| (1..*mass).contains(stated));
-            discrepancies.extend(both.and_then(|(mass, stated)| Discrepancy::from_masses(mass, stated)));
+            discrepancies.extend(conflicting_masses.and_then(|(mass, stated)| Discrepancy::from_masses(mass, stated)));
         }
         discrepancies
             .extend(goods::disagreements(declarations).map(|detail| Discrepancy::declared(Difference::Goods, detail)));
@@ -426,6 +434,8 @@ fn load_changes(new: &Manifest, old: &Manifest, strictness: Strictness, detail_p
     )
 }
 
+/// Classifies the difference between two masses, in grams. Up to 10 % of `stated` is ignored. A further difference that
+/// the container's tare could explain is `Mass`. Anything larger is `Load`: probably different cargo.
 fn mass_difference(mass: u64, stated: u64) -> Option<Difference> {
     match mass.abs_diff(stated).saturating_sub(stated / 10) {
         0 => None,
@@ -465,7 +475,7 @@ fn exceeds_empty_mass(document: &Manifest) -> bool {
     let is_net = document
         .document
         .iter()
-        .any(|one| one.format.starts_with("edifact/") || one.format.starts_with(MANIFEST_FORMAT_PREFIX));
+        .any(|source| source.format.starts_with("edifact/") || source.format.starts_with(MANIFEST_FORMAT_PREFIX));
     document.declared_mass_g()
         > Some(if is_net && document.empty {
             MASS_TOLERANCE_G

@@ -6,11 +6,14 @@
 //! Let x be an observation's distance from the mean in standard deviations, and s the shift to detect. The increment is
 //! s x - ln E\[e^(s x)\], the log ratio of the exponentially tilted distribution to the training distribution, whatever
 //! its shape. For independent containers, the mean run length between false alarms is therefore at least e^limit (Page,
-//! Biometrika 41, 1954; Lorden, Annals of Mathematical Statistics 42, 1971), and no test with that rate has a smaller
-//! worst-case delay to first order.
+//! Biometrika 41, 1954; Lorden, Annals of Mathematical Statistics 42, 1971), and, to first order, no test with the same
+//! false alarm rate detects a shift sooner in the worst case.
 //!
-//! All values are integers in micro-nats, rounded down, so the sums are deterministic. The ledger stores a running
-//! cluster's charts, and offline evaluation uses the same code.
+//! All values are integers in micro-nats (millionths of a natural-log unit), rounded down, so the sums are
+//! deterministic. The ledger stores a running cluster's charts, and offline evaluation uses the same code.
+//!
+//! A chart monitors either the evidence weights of a source, or a *share*: the fraction of containers with a given
+//! outcome, such as being sent to examination.
 
 use std::fmt;
 
@@ -65,11 +68,11 @@ pub struct Cusum {
 canonical!(struct Cusum { nats, run, since });
 
 impl Cusum {
-    fn add(&mut self, step: i64, at: Timestamp) {
+    fn add(&mut self, increment: i64, at: Timestamp) {
         if self.run == 0 {
             self.since = at;
         }
-        self.nats = self.nats.saturating_add_signed(step);
+        self.nats = self.nats.saturating_add_signed(increment);
         self.run = if self.nats == 0 { 0 } else { self.run + 1 };
     }
 }
@@ -160,8 +163,8 @@ impl Charts {
         self.observe_with_sensor_kinds(baseline, &[], observation)
     }
 
-    /// Like [`Self::observe`], for a policy with custom sensor kinds. Their charts count the calibrated weight once,
-    /// however many families receive it.
+    /// Like [`Self::observe`], for a policy with custom sensor kinds. A custom sensor can add the same calibrated
+    /// weight to several threat families, but its chart counts that weight only once.
     pub fn observe_with_sensor_kinds(
         &mut self,
         baseline: &DriftBaseline,
@@ -171,16 +174,16 @@ impl Charts {
         let mut alarms = Vec::new();
         for evidence in observation.evidence {
             let kind = kinds.iter().find(|kind| kind.accepts(evidence));
-            let sum = charted_weight(evidence, observation.verdict).and_then(|sum| match evidence.modality {
+            let weight = charted_weight(evidence, observation.verdict).and_then(|weight| match evidence.modality {
                 Modality::Custom(_) => kind.map(|kind| kind.weight_of(evidence)),
-                _ => Some(sum),
+                _ => Some(weight),
             });
-            let (Some(reference), Some(sum)) = (baseline.weight_baseline(evidence.modality), sum) else {
+            let (Some(reference), Some(weight)) = (baseline.weight_baseline(evidence.modality), weight) else {
                 continue;
             };
             // An image algorithm gets its own chart, because the device's chart already tracks the imager.
             let image_algorithm = kind.filter(|kind| kind.sensor() != kind.modality());
-            let [rise, fall] = increments(baseline, reference, sum);
+            let [rise, fall] = increments(baseline, reference, weight);
             let (key, lane, modality) = match (image_algorithm, &evidence.readings) {
                 (Some(kind), _) => (ChartKey::Algorithm(kind.name), None, Some(evidence.modality)),
                 (None, Some(range)) => (
@@ -200,12 +203,14 @@ impl Charts {
             matches!(chart, ChartKey::Device(_) | ChartKey::Algorithm(_))
         });
         for reference in baseline.shares.iter().filter(|_| !uses_drifting_source) {
-            let step = match reference.share.includes(observation.evidence, observation.verdict) {
+            // The sum rises by `hit` for a container with the monitored outcome, and falls by `toll` for any other
+            // container.
+            let increment = match reference.share.includes(observation.evidence, observation.verdict) {
                 true => i64::from(reference.hit),
                 false => -i64::from(reference.toll),
             };
             let key = ChartKey::Share(reference.share);
-            alarms.extend(self.update_chart(baseline, observation, key, (None, None), (step, None)));
+            alarms.extend(self.update_chart(baseline, observation, key, (None, None), (increment, None)));
         }
         alarms.sort_by(|a, b| a.chart.cmp(&b.chart));
         alarms
@@ -236,17 +241,17 @@ impl Charts {
         if let Some(fall) = fall {
             chart.falls.add(fall, observation.at);
         }
-        let (trend, sum) = [(Trend::Rises, chart.rises), (Trend::Falls, chart.falls)]
+        let (trend, cusum) = [(Trend::Rises, chart.rises), (Trend::Falls, chart.falls)]
             .into_iter()
-            .find(|(_, sum)| sum.nats >= u64::from(baseline.limit))?;
+            .find(|(_, cusum)| cusum.nats >= u64::from(baseline.limit))?;
         Some(DriftAlarm {
             chart: key,
             trend,
             lane,
             modality,
             after: chart.seen,
-            run: sum.run,
-            since: sum.since,
+            run: cusum.run,
+            since: cusum.since,
             inspection: observation.inspection,
         })
     }
@@ -341,8 +346,8 @@ fn suggests_threat(evidence: &[&Evidence], verdict: &Verdict) -> bool {
 }
 
 /// Returns the value charted for `evidence`, in milli-decibans: its weights at the verdict's sample, summed over all
-/// families. Returns `None` if the source had not reported by then or was shielded. A separate share chart tracks those
-/// cases.
+/// families. Returns `None` if the source had not reported by then or was shielded (its measurement was inconclusive).
+/// A separate share chart tracks those cases.
 pub fn charted_weight(evidence: &Evidence, verdict: &Verdict) -> Option<i32> {
     let weights = usable_weights(evidence, verdict)?;
     Some(weights.0.iter().fold(0_i32, |sum, weight| sum.saturating_add(*weight)))
@@ -354,9 +359,10 @@ fn usable_weights(evidence: &Evidence, verdict: &Verdict) -> Option<Weights> {
     (step.ability != Ability::Shielded).then_some(step.weights)
 }
 
-/// Returns one container's increments to the upward and downward sums, in micro-nats.
-fn increments(baseline: &DriftBaseline, reference: &WeightBaseline, sum: i32) -> [i64; 2] {
-    let clamped = i64::from(sum.clamp(reference.low, reference.high));
+/// Returns one container's increments to the upward and downward sums, in micro-nats. `rise_toll` and `fall_toll` are
+/// the CUSUM allowances: the term ln E\[e^(s x)\] for each direction.
+fn increments(baseline: &DriftBaseline, reference: &WeightBaseline, weight: i32) -> [i64; 2] {
+    let clamped = i64::from(weight.clamp(reference.low, reference.high));
     let scaled_offset = (clamped - i64::from(reference.mean)) * i64::from(baseline.shift_permille) * 1000;
     let deviation = i64::from(reference.deviation.max(1));
     [

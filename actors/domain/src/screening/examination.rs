@@ -87,7 +87,7 @@ pub struct Examination {
     pub finds: Vec<Find>,
     /// The number of the new seal; may be empty.
     pub new_seal: String,
-    /// The commitment to the officer's notes.
+    /// The salted hash that identifies the officer's notes in the personal data store.
     pub notes: Option<Digest>,
 }
 
@@ -100,7 +100,7 @@ impl Examination {
     /// Fails with the name of the first invalid field.
     pub fn check(&self) -> Result<(), Refusal> {
         let invalid = |field: String, detail: &str| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
-        let text = |field: String, text: &str, required: bool| match text.trim().is_empty() {
+        let check_text = |field: String, text: &str, required: bool| match text.trim().is_empty() {
             true if required => invalid(field, "it is required"),
             _ if text.len() > TEXT_MAX => invalid(field, &format!("it has more than {TEXT_MAX} bytes; use the notes")),
             _ => Ok(()),
@@ -109,22 +109,22 @@ impl Examination {
             return invalid("finds".to_owned(), &format!("at most {FINDS_MAX} are allowed"));
         }
         for (index, find) in self.finds.iter().enumerate() {
-            text(format!("finds[{index}].goods"), &find.goods, true)?;
-            text(format!("finds[{index}].hiding_place"), &find.hiding_place, false)?;
+            check_text(format!("finds[{index}].goods"), &find.goods, true)?;
+            check_text(format!("finds[{index}].hiding_place"), &find.hiding_place, false)?;
             if let Some(quantity) = &find.quantity {
-                text(format!("finds[{index}].unit"), &quantity.unit, true)?;
+                check_text(format!("finds[{index}].unit"), &quantity.unit, true)?;
             }
-            let is_code = |code: &str| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase());
+            let is_currency_code = |code: &str| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase());
             if find
                 .value
                 .as_ref()
-                .is_some_and(|amount| amount.hundredths < 0 || !is_code(&amount.currency))
+                .is_some_and(|amount| amount.hundredths < 0 || !is_currency_code(&amount.currency))
             {
                 let detail = "give an amount of 0 or more and an ISO 4217 currency code, such as EUR";
                 return invalid(format!("finds[{index}].value"), detail);
             }
         }
-        text("new_seal".to_owned(), &self.new_seal, false)
+        check_text("new_seal".to_owned(), &self.new_seal, false)
     }
 }
 

@@ -1,14 +1,16 @@
 //! Evidence fusion: combines a set of evidence into a verdict. Uses integer arithmetic so that results are bit-for-bit
 //! reproducible.
 //!
-//! A threat family's score is prior + sum over sources of floor(coefficient x weight / (1000 x n)), where n is the
-//! number of sources with the same modality. Such sources have correlated errors, so they are averaged instead of
-//! added. Officers see the individual terms, which add up exactly to the score.
+//! Each threat family has a score, `prior + sum over sources of floor(coefficient * weight / (1000 * n))`, where `n` is
+//! the number of sources with the same modality. Scores are log odds in milli-decibans (10,000 for a factor of ten).
+//! Sources with the same modality have correlated errors, so they are averaged instead of added. Officers see the
+//! individual terms, which add up exactly to the score.
 //!
 //! [`FusionRule`] determines when a pass may stop and which samples are scored.
 //!
-//! The weight of a custom sensor kind is its recorded score under the policy's calibration. Custom families have the same
-//! formula; [`Verdict::scores`] holds only the built-in ones, and [`family_scores`] gives all.
+//! A policy can define custom sensor kinds and threat families. A custom sensor records a raw score, which the policy's
+//! calibration converts into a weight. Custom families are scored with the same formula. [`Verdict::scores`] holds only
+//! the built-in families, and [`family_scores`] returns all families.
 //!
 //! Drift affects neither scores nor early stopping. It only adds a reason, which imposes a minimum tier.
 
@@ -28,14 +30,15 @@ pub use stopping::{FusionRule, first_stop, judge};
 /// How far a device's clock may be ahead of log time, in milliseconds of the port's clock.
 pub const MAX_DEVICE_CLOCK_SKEW_MS: u64 = 10 * 60 * 1000;
 
-/// Applies unless the policy has its own rule for this finding, which is emitted since cluster version 3.
+/// The default rule for unexplained gamma radiation, a finding that is emitted since cluster version 3. It applies
+/// unless the policy has its own rule for the finding.
 const DEFAULT_GAMMA_RULE: FindingRule = FindingRule {
     code: FindingCode::GammaUnexplained,
     tier: Tier::Review,
 };
 
-/// Applies unless the policy calibrates the gas analyser or has its own rule for this finding, which is emitted since
-/// cluster version 5.
+/// The default rule for high carbon dioxide, a finding that is emitted since cluster version 5. It applies unless the
+/// policy calibrates the gas analyser or has its own rule for the finding.
 const DEFAULT_CO2_RULE: FindingRule = FindingRule {
     code: FindingCode::CarbonDioxideHigh,
     tier: Tier::Review,
@@ -48,7 +51,7 @@ pub struct Contribution {
     pub modality: Modality,
     /// Position of the evidence in the set that was fused.
     pub index: u32,
-    /// The measurement quality: clear, degraded or shielded.
+    /// The measurement quality: clear, degraded or shielded (inconclusive).
     pub ability: Ability,
     /// The amount added to each built-in family's score, in milli-decibans.
     pub adds: Weights,
@@ -222,10 +225,11 @@ fn rescan_settings(policy: &Policy, case: &FusionCase<'_>) -> Option<RescanPolic
     policy.look_again.filter(|rescan| rescan.has_rescan_in(case.evidence))
 }
 
-fn meets_requirement(requirement: &Requirement, ability: Ability) -> bool {
-    match ability {
+fn meets_requirement(requirement: &Requirement, quality: Ability) -> bool {
+    match quality {
         Ability::Clear => true,
         Ability::Degraded => requirement.degraded_is_enough,
+        // `mutant!` injects a deliberate bug for mutation tests. Production builds evaluate only its last argument.
         Ability::Shielded => mutant!(ShieldedIsEnough, true, false),
     }
 }
@@ -290,8 +294,8 @@ fn calibrated_weights(policy: &Policy, evidence: &Evidence) -> Option<Weights> {
     }
     let weight = kind.weight_of(evidence);
     Some(Weights(ThreatFamily::ALL.map(|family| {
-        let scored = if kind.families.contains(&family) { weight } else { 0 };
-        scored.saturating_add(policy.weight_of_markers(evidence, family))
+        let score_weight = if kind.families.contains(&family) { weight } else { 0 };
+        score_weight.saturating_add(policy.weight_of_markers(evidence, family))
     })))
 }
 
@@ -304,11 +308,13 @@ fn score_term(permille: i32, weight: i32, source_count: usize) -> i32 {
 /// Returns a source's contribution to each score, given `source_count` sources of its modality: floor(permille x weight
 /// / (1000 x `source_count`)).
 fn score_terms(permille: i32, weights: Weights, source_count: usize) -> Weights {
-    /// Within these bounds, a product is at most [`SHIFT`] in magnitude and fits in 32 bits.
+    /// The largest coefficient magnitude for the fast path.
     const FAST_PERMILLE_MAX: u32 = 2000;
+    /// The largest weight magnitude for the fast path. With both limits, `permille * weight` is at most [`BIAS`] in
+    /// magnitude and fits in 32 bits.
     const FAST_WEIGHT_MAX: u32 = 500_000;
     /// A multiple of the divisor that makes every product non-negative, so that truncating division rounds down.
-    const SHIFT: i32 = 1_000_000_000;
+    const BIAS: i32 = 1_000_000_000;
     let fits_i32 = weights
         .0
         .iter()
@@ -319,8 +325,8 @@ fn score_terms(permille: i32, weights: Weights, source_count: usize) -> Weights 
     // instruction, and the six 32-bit values vectorise.
     if fits_i32 && source_count <= 1 {
         return Weights(weights.0.map(|weight| {
-            let shifted = (permille * weight + SHIFT).unsigned_abs();
-            (shifted / 1000).cast_signed() - SHIFT / 1000
+            let biased = (permille * weight + BIAS).unsigned_abs();
+            (biased / 1000).cast_signed() - BIAS / 1000
         }));
     }
     Weights(weights.0.map(|weight| score_term(permille, weight, source_count)))
@@ -378,22 +384,22 @@ fn verdict_at(policy: &Policy, case: &FusionCase<'_>, sample: SampleNo, stopped:
             .is_some_and(|kind| kind.families.contains(&ThreatFamily::People));
         source.gases.is_empty() || (detects_people && policy.accepts_evidence(source))
     };
-    let defaults = [
+    let default_rules = [
         Some(&DEFAULT_GAMMA_RULE),
         (!case.evidence.iter().all(is_calibrated)).then_some(&DEFAULT_CO2_RULE),
     ];
-    let defaults = defaults
+    let default_rules = default_rules
         .into_iter()
         .flatten()
         .filter(|rule| policy.tier_for_finding(rule.code).is_none());
-    for rule in policy.findings.iter().chain(defaults) {
-        let found = case
+    for rule in policy.findings.iter().chain(default_rules) {
+        let has_finding = case
             .evidence
             .iter()
             .filter(|evidence| evidence.step_at(sample).is_some())
             .flat_map(|evidence| &evidence.findings)
             .any(|item| item.sample <= sample && item.finding.code == rule.code);
-        if found {
+        if has_finding {
             reasons.push(Reason::Found {
                 code: rule.code,
                 tier: rule.tier,
@@ -436,7 +442,8 @@ fn verdict_at(policy: &Policy, case: &FusionCase<'_>, sample: SampleNo, stopped:
 /// Returns the reason that a drift alarm adds, if any. Device and algorithm alarms apply only if that source has
 /// reported. Port-wide alarms always apply.
 fn drift_reason(policy: &Policy, case: &FusionCase<'_>, chart: &ChartKey, sample: SampleNo) -> Option<Reason> {
-    let tier = policy.watch.as_ref()?.min_tier_for(chart);
+    let drift_baseline = policy.watch.as_ref()?;
+    let tier = drift_baseline.min_tier_for(chart);
     let is_affected = match chart {
         ChartKey::Device(device) => case.evidence.iter().any(|evidence| {
             evidence.step_at(sample).is_some()
@@ -463,7 +470,7 @@ fn unmet_requirement(
 ) -> Option<Reason> {
     let modality = requirement.modality;
     let tier = requirement.otherwise;
-    let limit_s = policy.maximum_age_s(modality).unwrap_or(u32::MAX);
+    let max_age_s = policy.maximum_age_s(modality).unwrap_or(u32::MAX);
     let age_s = |evidence: &Evidence| {
         // A capture time in the future makes the age unknown, so treat the evidence as stale.
         if evidence.captured_at.millis_since(case.now) > MAX_DEVICE_CLOCK_SKEW_MS {
@@ -471,6 +478,7 @@ fn unmet_requirement(
         }
         u32::try_from(case.now.millis_since(evidence.captured_at) / 1000).unwrap_or(u32::MAX)
     };
+    // Evidence from the rescan's modality (`with`) can replace one required modality (`makes_up_for`).
     let is_substitute = |other: Modality| {
         policy
             .look_again
@@ -483,8 +491,8 @@ fn unmet_requirement(
         .filter(|evidence| policy.accepts_evidence(evidence))
         .filter_map(|evidence| Some((*evidence, evidence.step_at(sample)?.ability)))
         .collect();
-    let best = reported.iter().map(|(_, ability)| *ability).min();
-    match best {
+    let best_quality = reported.iter().map(|(_, ability)| *ability).min();
+    match best_quality {
         None => mutant!(MissingIsEnough, None, Some(Reason::Missing { modality, tier })),
         Some(ability) if !meets_requirement(requirement, ability) => Some(Reason::NotSeen {
             modality,
@@ -498,7 +506,7 @@ fn unmet_requirement(
                 .map(|(evidence, _)| age_s(evidence))
                 .min()
                 .unwrap_or(u32::MAX);
-            mutant!(StaleIsEnough, false, min_age_s > limit_s).then_some(Reason::Stale {
+            mutant!(StaleIsEnough, false, min_age_s > max_age_s).then_some(Reason::Stale {
                 modality,
                 age_s: min_age_s,
                 tier,

@@ -1,4 +1,6 @@
 //! Determines whether a document belongs to a container's open visit or to its next visit.
+//!
+//! A *visit* is one stay of a container in the port. A *call* is one stay of a vessel.
 
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::version::Rule;
@@ -15,9 +17,11 @@ use crate::screening::inspection::Inspection;
 
 /// A container that was due more than 7 days ago is presumed to have been in the port.
 const PRESUMED_STAY_MS: u64 = 7 * 24 * 3600 * 1000;
-/// After 14 days, a release is reviewed if a new document may belong to a different visit.
+/// Once a released container has been idle for 14 days, a new document that may belong to a different visit sends the
+/// release back for review.
 const RELEASE_TRUSTED_MS: u64 = 2 * PRESUMED_STAY_MS;
-/// Until 1 day after the vessel was due, a change of vessel counts as a rollover rather than a new visit.
+/// Until 1 day after the vessel was due, a change of vessel counts as a rollover (the same cargo, rebooked on another
+/// vessel) rather than a new visit.
 const ROLLOVER_WINDOW_MS: u64 = 24 * 3600 * 1000;
 
 /// How a document relates to the open visit of its container.
@@ -39,13 +43,13 @@ impl Ledger {
         open: &Inspection,
         announcement: &Announcement,
     ) -> VisitMatch {
-        let (manifest, new) = (&announcement.manifest, announcement.manifest.routing());
-        let exercise = open.is_exercise() || is_exercise(&announcement.findings);
-        if !exercise && self.follows_early_exit(open, announcement) && self.may_be_superseded(open) {
+        let (manifest, new_routing) = (&announcement.manifest, announcement.manifest.routing());
+        let involves_exercise = open.is_exercise() || is_exercise(&announcement.findings);
+        if !involves_exercise && self.follows_early_exit(open, announcement) && self.may_be_superseded(open) {
             VisitMatch::Later
-        } else if !self.is_rule_active(Rule::VisitsAreTracked) || exercise || new.is_empty() {
+        } else if !self.is_rule_active(Rule::VisitsAreTracked) || involves_exercise || new_routing.is_empty() {
             VisitMatch::Same
-        } else if self.may_be_superseded(open) && self.is_return_visit(open, announcement, &new) {
+        } else if self.may_be_superseded(open) && self.is_return_visit(open, announcement, &new_routing) {
             VisitMatch::Later
         } else if rolled_manifest_index(open, manifest).is_some() {
             VisitMatch::Rolled
@@ -60,7 +64,7 @@ impl Ledger {
         if self.early_exit_at(open.no).is_none() || announcement.terminal != open.terminal {
             return false;
         }
-        let (new, known) = (&announcement.manifest, open.routing());
+        let (new_manifest, known_routing) = (&announcement.manifest, open.routing());
         let seals = Vec::from_iter(
             open.individual_declarations()
                 .iter()
@@ -68,12 +72,12 @@ impl Ledger {
                 .map(|seal| search_key(seal)),
         );
         let is_resealed = !seals.is_empty()
-            && !new.seals.is_empty()
-            && new.seals.iter().all(|seal| !seals.contains(&search_key(seal)));
+            && !new_manifest.seals.is_empty()
+            && new_manifest.seals.iter().all(|seal| !seals.contains(&search_key(seal)));
         is_resealed
-            && declares_goods(new)
-            && !known.shares_bill(&new.routing)
-            && known.same_call(&new.routing) != Some(true)
+            && declares_goods(new_manifest)
+            && !known_routing.shares_bill(&new_manifest.routing)
+            && known_routing.same_call(&new_manifest.routing) != Some(true)
     }
 
     /// Returns the event that revokes the release of a container that arrives a second time. No new visit is opened,
@@ -98,7 +102,9 @@ impl Ledger {
         new: &Routing,
         has_document: bool,
     ) -> Option<Event> {
-        // Declarations and yard lists routinely follow an arrival, but a bare announcement does not.
+        // Declarations and yard lists routinely follow an arrival, but an announcement without a document does not, so
+        // it casts doubt on the release sooner. `reconciles_reports()` is a version gate: it is true from cluster
+        // version 5.
         let is_repeat = self.reconciles_reports() && !has_document && open.visit.arrival.is_some();
         let trusted_ms = if is_repeat {
             ROLLOVER_WINDOW_MS
@@ -109,14 +115,15 @@ impl Ledger {
             return None;
         }
         let known = open.routing();
-        let is_next_step = (new.outbound.is_some() && known.inbound.is_some())
+        let continues_journey = (new.outbound.is_some() && known.inbound.is_some())
             || (new.arrived.is_some() && !open.was_physically_present());
-        let belongs_to_visit = known.shares_bill(new) || known.same_call(new).unwrap_or(is_next_step);
+        let belongs_to_visit = known.shares_bill(new) || known.same_call(new).unwrap_or(continues_journey);
         self.dispute_release(open, "it is announced again long after its release")
             .filter(|_| !belongs_to_visit)
     }
 
-    /// Returns the time since a container was last due, arrived, was scanned or was ruled on.
+    /// Returns the time since the latest activity of a visit: its announcement, due time, arrival, conclusion or last
+    /// ruling.
     fn idle_ms(&self, open: &Inspection) -> u64 {
         let times = [
             open.routing()
@@ -146,11 +153,11 @@ impl Ledger {
     fn is_return_visit(&self, open: &Inspection, announcement: &Announcement, new: &Routing) -> bool {
         let manifest = &announcement.manifest;
         let (known, arrival) = (open.routing(), open.visit.arrival);
-        let expected = known.call().and_then(|call| call.arrives_at.or(call.departs_at));
-        let known_date = arrival.map(|one| one.at).or(expected);
-        let since = known_date.unwrap_or(open.ready_at).max(open.announced_at);
-        let long_ago = self.now.millis_since(since) > PRESUMED_STAY_MS;
-        let discharged = arrival.is_some_and(|one| one.mode == ArrivalMode::Discharge);
+        let expected_at = known.call().and_then(|call| call.arrives_at.or(call.departs_at));
+        let known_date = arrival.map(|arrival| arrival.at).or(expected_at);
+        let presumed_arrival_at = known_date.unwrap_or(open.ready_at).max(open.announced_at);
+        let was_due_long_ago = self.now.millis_since(presumed_arrival_at) > PRESUMED_STAY_MS;
+        let discharged = arrival.is_some_and(|arrival| arrival.mode == ArrivalMode::Discharge);
         if open.has_moved_since(manifest) {
             return false;
         }
@@ -158,29 +165,30 @@ impl Ledger {
             (Some(ArrivalMode::GateIn), _) => {
                 // A mistyped number at another terminal's gate must not end a visit.
                 let was_here = (discharged && announcement.terminal == open.terminal)
-                    || (long_ago && (arrival.is_some() || known.inbound.is_some()));
+                    || (was_due_long_ago && (arrival.is_some() || known.inbound.is_some()));
                 was_here && open.visit.valid_permit(self.now).is_none()
             }
-            // A terminal that reports discharges would have reported an earlier one. So this is the same visit, unless
-            // the container was seen or was due long ago.
+            // A terminal that reports discharges would also have reported the discharge of an earlier visit. So this is
+            // the same visit, unless the container was seen or was due long ago.
             (Some(ArrivalMode::Discharge), _)
-                if !(open.was_physically_present() || long_ago && known_date.is_some()) =>
+                if !(open.was_physically_present() || was_due_long_ago && known_date.is_some()) =>
             {
                 false
             }
             (_, Some(call)) => {
-                let overdue = long_ago && (known_date.is_some() || open.was_physically_present());
+                let overdue = was_due_long_ago && (known_date.is_some() || open.was_physically_present());
                 let arrives_again =
                     arrival.is_some_and(|first| new.arrived.is_some() || call.arrives_at > Some(first.at));
-                let due = known.inbound.as_ref().and_then(|first| first.arrives_at);
-                // Without a stated arrival, nothing shows that the first vessel is still to come.
-                let due = due.or((self.reconciles_reports() && declares_goods(manifest)).then_some(open.ready_at));
+                let first_vessel_due_at = known.inbound.as_ref().and_then(|first| first.arrives_at);
+                // If no arrival time is known for the first vessel, nothing shows that it is still to come. The
+                // container's ready time is then used instead.
+                let first_vessel_due_at = first_vessel_due_at.or((self.reconciles_reports() && declares_goods(manifest)).then_some(open.ready_at));
                 let first_vessel_has_called =
-                    due.is_some_and(|at| self.now.millis_since(at.max(open.announced_at)) > ROLLOVER_WINDOW_MS);
-                (open.was_physically_present() || long_ago || first_vessel_has_called)
+                    first_vessel_due_at.is_some_and(|at| self.now.millis_since(at.max(open.announced_at)) > ROLLOVER_WINDOW_MS);
+                (open.was_physically_present() || was_due_long_ago || first_vessel_has_called)
                     && is_other_call(open, &known, manifest, call, overdue || arrives_again)
             }
-            (Some(ArrivalMode::Discharge), None) => arrival.is_some() && long_ago,
+            (Some(ArrivalMode::Discharge), None) => arrival.is_some() && was_due_long_ago,
             (_, None) => {
                 let import_became_export =
                     (known.direction, new.direction) == (Some(Direction::Import), Some(Direction::Export));
@@ -188,7 +196,7 @@ impl Ledger {
                 let mut loads = open.individual_declarations().iter().chain([&open.manifest]);
                 let is_same_cargo = manifest.same_cargo(&open.manifest)
                     || loads.any(|old| declares_goods(old) && self.is_harmless_correction(manifest, old));
-                import_became_export && (long_ago || discharged) && declares_goods(manifest) && !is_same_cargo
+                import_became_export && (was_due_long_ago || discharged) && declares_goods(manifest) && !is_same_cargo
             }
         }
     }
@@ -204,27 +212,27 @@ fn is_other_call(
     known_call_ended: bool,
 ) -> bool {
     let declarations = open.individual_declarations().iter();
-    let declared = Vec::from_iter(declarations.filter_map(|one| Some((one, one.routing().inbound?))));
+    let declared = Vec::from_iter(declarations.filter_map(|document| Some((document, document.routing().inbound?))));
     let reported = known.inbound.iter().chain(&known.outbound);
-    let calls = Vec::from_iter(declared.iter().map(|(_, one)| one).chain(reported));
+    let calls = Vec::from_iter(declared.iter().map(|(_, known_call)| known_call).chain(reported));
     if calls.is_empty() {
-        // Manifests from before cluster version 4 have their voyage in the reference only.
+        // Manifests from before cluster version 4 state their voyage only in their document reference.
         return is_for_another_voyage(open, manifest)
             || (known_call_ended && declares_goods(manifest) && !manifest.same_cargo(&open.manifest));
     }
-    let same_sender = declared.iter().any(|(one, _)| have_same_sender(one, manifest));
-    let other_vessel = calls.iter().all(|one| one.same_vessel(call) == Some(false));
-    calls.iter().all(|one| !one.is_compatible_with(call)) && (same_sender || other_vessel || known_call_ended)
+    let same_sender = declared.iter().any(|(document, _)| have_same_sender(document, manifest));
+    let other_vessel = calls.iter().all(|known_call| known_call.same_vessel(call) == Some(false));
+    calls.iter().all(|known_call| !known_call.is_compatible_with(call)) && (same_sender || other_vessel || known_call_ended)
 }
 
 /// Whether two documents have the same sender. Lists and plain announcements always come from the terminal, whereas
 /// declarations come from many traders.
-fn have_same_sender(one: &PackedManifest, other: &PackedManifest) -> bool {
-    let kind = DocumentKind::of(one);
-    let messages = [one, other].map(|manifest| document_reference(manifest).and_then(MessageReference::parse));
-    kind == DocumentKind::of(other)
+fn have_same_sender(left: &PackedManifest, right: &PackedManifest) -> bool {
+    let kind = DocumentKind::of(left);
+    let messages = [left, right].map(|manifest| document_reference(manifest).and_then(MessageReference::parse));
+    kind == DocumentKind::of(right)
         && match messages {
-            [Some(one), Some(other)] => one.same_sender(other),
-            _ => kind != DocumentKind::Declaration || (one.document.is_none() && other.document.is_none()),
+            [Some(left), Some(right)] => left.same_sender(right),
+            _ => kind != DocumentKind::Declaration || (left.document.is_none() && right.document.is_none()),
         }
 }

@@ -1,4 +1,4 @@
-//! Handles arrivals, permits to move, and the collectors who pick containers up.
+//! Handles arrivals, permits to move, and *collectors*: the hauliers and drivers who pick containers up.
 
 use std::sync::Arc;
 
@@ -29,12 +29,13 @@ const GATE_IN_REPORTING_TTL_MS: u64 = 7 * 24 * 3600 * 1000;
 /// The routing and movement information in a request.
 pub(super) struct RoutingReport {
     pub(super) routing: Routing,
-    /// Whether the source is a plan or movement report, which cannot correct a manifest or declaration.
+    /// Whether the source is a stowage plan or movement report, which cannot correct a manifest or declaration.
     pub(super) is_plan: bool,
-    /// The mass of a laden container according to such a source, in grams.
+    /// The mass of a laden container according to a plan or movement report, in grams.
     pub(super) planned_mass_g: Option<u64>,
     pub(super) terminal: Option<TerminalId>,
     pub(super) ready_at: Option<Timestamp>,
+    /// Whether the same cargo was rebooked on another vessel.
     pub(super) is_rollover: bool,
     /// Whether the source is a document, which can arrive hours after the move that it reports.
     pub(super) may_be_late: bool,
@@ -79,8 +80,8 @@ impl Ledger {
         })
     }
 
-    /// Whether an arrival is the container's first discharge. This moves the visit without a permit if the vessel
-    /// called at a different terminal than announced.
+    /// Whether an arrival is the container's first discharge. If the vessel called at a different terminal than
+    /// announced, such a discharge transfers the visit to that terminal without a permit.
     pub(in crate::ledger) fn is_first_discharge(&self, case: &Inspection, mode: Option<ArrivalMode>) -> bool {
         self.is_rule_active(Rule::DischargesMoveVisits)
             && mode == Some(ArrivalMode::Discharge)
@@ -103,18 +104,19 @@ impl Ledger {
     /// Whether the container is an export whose gate-in has yet to be reported. The result does not depend on the
     /// current time.
     pub(in crate::ledger) fn expects_gate_in(&self, case: &Inspection) -> bool {
-        let last = self.history.last_export_gate_ins.get(&case.terminal);
-        let is_manifested = || {
+        let last_gate_in_at = self.history.last_export_gate_ins.get(&case.terminal);
+        let has_cargo_manifest = || {
             case.individual_declarations()
                 .iter()
                 .any(|declaration| DocumentKind::of(declaration) == DocumentKind::CargoManifest)
         };
-        let is_required = || {
+        // `reconciles_reports()` is a version gate: it is true from cluster version 5.
+        let is_required_by_policy = || {
             self.reconciles_reports()
                 && self.response_to_difference(Difference::MissingGateIn) == Response::Stop
-                && (last.is_some() || is_manifested())
+                && (last_gate_in_at.is_some() || has_cargo_manifest())
         };
-        (last.is_some_and(|at| case.announced_at <= at.plus_millis(GATE_IN_REPORTING_TTL_MS)) || is_required())
+        (last_gate_in_at.is_some_and(|at| case.announced_at <= at.plus_millis(GATE_IN_REPORTING_TTL_MS)) || is_required_by_policy())
             && !case.was_handled()
             && is_export(case)
     }
@@ -128,7 +130,8 @@ impl Ledger {
     /// Returns a `Moved` event with the new information in `report`, if there is any.
     pub(super) fn moved_event(&self, case: &Inspection, report: &RoutingReport) -> Option<Event> {
         let other_terminal = report.terminal.as_ref().filter(|terminal| **terminal != case.terminal);
-        // Only a caller with a role at both terminals can report a first arrival at another one.
+        // A first arrival at a terminal other than the announced one needs no permit, because only a caller with a role
+        // at both terminals can report it.
         let may_arrive_at = |to| {
             self.is_permitted_destination(case, to) || (self.reconciles_reports() && !case.was_physically_present())
         };
@@ -147,13 +150,13 @@ impl Ledger {
                 // Ignore a late discharge report if the container has since passed through a gate.
                 (None, Some(earlier)) => *mode == ArrivalMode::GateIn && earlier.mode != *mode,
             });
-        let rolled = report.is_rollover && !case.was_physically_present();
+        let is_rebooked = report.is_rollover && !case.was_physically_present();
         let ready_at = match arrived {
             Some(_) => Some(self.now).filter(|now| *now < case.ready_at),
-            None => report.ready_at.filter(|at| rolled && *at != case.ready_at),
+            None => report.ready_at.filter(|at| is_rebooked && *at != case.ready_at),
         };
         let amendment = Amendment {
-            terminal: other_terminal.filter(|_| transferred || rolled).cloned(),
+            terminal: other_terminal.filter(|_| transferred || is_rebooked).cloned(),
             ready_at,
             ..Amendment::default()
         };
@@ -183,10 +186,10 @@ impl Ledger {
         arrived: Option<ArrivalMode>,
     ) -> Option<Event> {
         let modes = (case.visit.arrival?.mode, arrived?);
-        let excused = is_exit_allowed(self, case) || case.left_unreleased() || case.visit.is_in_transit();
-        let left =
+        let is_exit_accounted_for = is_exit_allowed(self, case) || case.left_unreleased() || case.visit.is_in_transit();
+        let must_have_left =
             modes == (ArrivalMode::Discharge, ArrivalMode::GateIn) && !self.is_permitted_destination(case, terminal);
-        (left && !excused && !case.is_exercise()).then(|| Event::LeftUnreleased {
+        (must_have_left && !is_exit_accounted_for && !case.is_exercise()).then(|| Event::LeftUnreleased {
             inspection: Some(case.no),
             equipment: case.equipment.clone(),
             gate: format!("{UNREPORTED_GATE_PREFIX} it came back at {terminal})"),
@@ -299,16 +302,16 @@ fn routing_update(case: &Inspection, report: &RoutingReport) -> Option<Routing> 
     let mut known = case.routing();
     let mut new = report.routing.clone();
     if report.is_plan {
-        // Plans are authoritative for the loading, and discharge reports for the discharge. Otherwise they only fill
-        // gaps and update times.
+        // A plan may replace the outbound vessel call, and a discharge report may replace the inbound call. Apart from
+        // that, these sources only fill gaps and update times.
         let inbound_calls = known.inbound.as_ref().zip(new.inbound.as_ref());
         if inbound_calls.is_some_and(|(known, new)| !known.is_compatible_with(new))
             && new.arrived != Some(ArrivalMode::Discharge)
         {
             new.inbound = None;
         }
-        let on_board = known.direction == Some(Direction::RemainingOnBoard) && new.arrived.is_some();
-        new.direction = new.direction.filter(|_| known.direction.is_none() || on_board);
+        let landed_unexpectedly = known.direction == Some(Direction::RemainingOnBoard) && new.arrived.is_some();
+        new.direction = new.direction.filter(|_| known.direction.is_none() || landed_unexpectedly);
     }
     if report.is_plan || (new.is_outbound() && known.inbound.is_some()) {
         for (port, known) in [
@@ -334,7 +337,8 @@ fn routing_update(case: &Inspection, report: &RoutingReport) -> Option<Routing> 
             call.departs_at = stated.departs_at.or(known.departs_at);
         }
     }
-    // Transhipment is derived from the vessel calls, and remaining on board is reported as a finding.
+    // Do not update the direction in these two cases. Transhipment is derived from the vessel calls, and a claim that
+    // the container remains on board is reported as a finding instead.
     if known.direction == Some(Direction::Transhipment) || new.direction == Some(Direction::RemainingOnBoard) {
         new.direction = None;
     }

@@ -9,8 +9,8 @@ use crate::screening::selection::Channel;
 use crate::screening::visit::NqrStatus;
 
 impl Ledger {
-    /// Returns the referral for examination to log before an NQR order or alarm, or `None` if an examination is already
-    /// due.
+    /// For an NQR order or alarm, returns the event that refers the container for examination. That event is logged
+    /// before the NQR event. Returns `None` if an examination is already due.
     pub(super) fn nqr_referral(&self, no: InspectionNo, status: NqrStatus) -> Result<Option<Event>, Refusal> {
         let reason = match status {
             NqrStatus::Ordered => "NQR check of unloaded goods ordered",

@@ -1,4 +1,5 @@
-//! Commands from actors that hold a placement.
+//! Commands from actors. An actor may send them only while it holds a *placement*: its assignment to a node, which has
+//! an epoch number.
 
 use std::sync::Arc;
 
@@ -25,7 +26,8 @@ pub struct ActorCommand {
 
 canonical!(struct ActorCommand { key, epoch, sequence, body });
 
-/// The operations that actors can request. Each variant's description starts with the actor that sends it.
+/// The operations that actors can request. Each variant's description starts with the actor that sends it: a lane, a
+/// terminal's scheduler, or a fusion actor, which combines evidence into verdicts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ActorBody {
     /// Fusion: records the risk assessment of a manifest.
@@ -35,12 +37,13 @@ pub enum ActorBody {
         /// The evidence derived from the manifest.
         evidence: Evidence,
     },
-    /// Scheduler: queues a profiled container that has become due.
+    /// Scheduler: queues a container once its manifest has been assessed and its ready time has come.
     Enqueue {
         /// The inspection.
         inspection: InspectionNo,
     },
-    /// Scheduler: calls a container up to a lane, provided that neither has changed since planning.
+    /// Scheduler: summons a container to a lane (a *call-up*), provided that neither the inspection nor the lane's
+    /// epoch has changed since planning.
     Assign {
         /// The inspection.
         inspection: InspectionNo,
@@ -107,19 +110,20 @@ pub enum ActorBody {
         /// The advised lane, or `None` to withdraw the advice.
         lane: Option<LaneId>,
     },
-    /// Lane: records the evidence from a scanner record that was in its inbox, or that it joined to this visit. Needs
-    /// cluster version 6.
+    /// Lane: records the evidence from a scanner record. The record either comes from the lane's inbox, or has no
+    /// container number and was matched to this visit by the lane. Needs cluster version 6.
     RecordPass {
         /// The visit, open or ended.
         inspection: InspectionNo,
-        /// The [`RecordTask::scan`](crate::ledger::RecordTask::scan) as decoded, with the visit's own copies of the files.
+        /// The [`RecordTask::scan`](crate::ledger::RecordTask::scan) as decoded, with the visit's own copies of the
+        /// files.
         scan: Arc<Scan>,
         /// The record's evidence, compared with the visit's declarations.
         analysis: Analysis,
     },
-    /// Lane: opens a visit for a container that was seen without one. Needs cluster version 6.
+    /// Lane: opens a visit for a container that was scanned but has no open visit. Needs cluster version 6.
     OpenVisit {
-        /// The container, or a placeholder.
+        /// The container number, or a placeholder if it is unknown.
         equipment: EquipmentId,
     },
     /// Fusion: completes an ordered rescan after the wait for the lane's optional devices has timed out. Needs cluster

@@ -1,4 +1,7 @@
 //! Commands that the cluster issues internally.
+//!
+//! A *commitment* is a salted hash. The log holds it in place of the content, which is in the erasable personal data
+//! store.
 
 use std::sync::Arc;
 
@@ -20,7 +23,7 @@ use crate::sensing::evidence::Evidence;
 /// An internal cluster command. Guarded by compare-and-set against the state that the proposer observed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ClusterCommand {
-    /// Bootstraps a new cluster. This is its first command.
+    /// Founds (bootstraps) a new cluster. This is its first command.
     Found {
         /// The cluster id.
         cluster: ClusterId,
@@ -69,8 +72,9 @@ pub enum ClusterCommand {
         /// The target node's boot id.
         boot: BootId,
     },
-    /// Activates a cluster version. Never proposed, because the first release would decode it and continue under its
-    /// old rules. See [`ExternalBody::FinishUpgrade`](super::ExternalBody::FinishUpgrade).
+    /// Activates a cluster version. Never proposed: a binary of the first release can decode this command, so it would
+    /// carry on under its old rules instead of halting. See
+    /// [`ExternalBody::FinishUpgrade`](super::ExternalBody::FinishUpgrade).
     ActivateVersion {
         /// The version.
         version: u32,
@@ -138,7 +142,7 @@ pub enum ClusterCommand {
         /// The inputs.
         inputs: SelectionInputs,
     },
-    /// Publishes the key of the random draw.
+    /// Publishes the key used to select containers at random.
     SetDrawKey {
         /// The public key.
         public: PublicKey,
@@ -147,13 +151,13 @@ pub enum ClusterCommand {
         /// The expected current key.
         replaces: Option<PublicKey>,
     },
-    /// Charges a partner's query to the quota of a share, before the node responds.
+    /// Charges another agency's query of a shared watch list to that agency's quota, before the node responds.
     ChargeShare {
-        /// The share.
+        /// The name under which the list is shared.
         share: crate::base::id::ListName,
-        /// The secret that the node uses.
+        /// The commitment to the secret from which the node derived its key.
         secret: Digest,
-        /// The number of rotations that the node saw.
+        /// The number of key rotations that the node knew of. The command is refused if the key has been rotated since.
         rotations: u32,
         /// The number of identifiers in the query.
         identifiers: u32,
@@ -186,21 +190,23 @@ pub enum ClusterCommand {
         /// The delivery run that received the response.
         run: EntryNo,
     },
-    /// Records the shadow policy's verdicts for the next batch of concluded containers.
+    /// Records the verdicts of a shadow policy (a candidate policy that runs without effect) for the next batch of
+    /// concluded containers.
     CompareShadow {
         /// The entry that started the run.
         run: EntryNo,
         /// The comparisons, in log order of their conclusions.
         comparisons: Vec<Comparison>,
     },
-    /// Records the fairness check of a candidate.
+    /// Records the fairness check of a candidate policy.
     RecordFairness {
         /// The candidate.
         policy: Digest,
         /// The result.
         check: FairnessCheck,
     },
-    /// Records the evidence that the canary's models derive from a container's readings.
+    /// Records the evidence that the models of the canary policy (a candidate on trial) derive from a container's
+    /// readings.
     AssessCanary {
         /// The entry that started the run.
         run: EntryNo,
@@ -237,8 +243,8 @@ pub enum ClusterCommand {
         /// The bill.
         bill: crate::freight::routing::BillNo,
     },
-    /// Like [`Self::Restore`], but also freezes releases, and activates cluster version 5 to do so. Replaces `Restore`
-    /// from release 0.5.0.
+    /// Like [`Self::Restore`], but also freezes container releases. The freeze needs cluster version 5, so the command
+    /// activates that version. Replaces `Restore` from Portcullis 0.5.0.
     RestoreFrozen {
         /// The new cluster.
         cluster: ClusterId,

@@ -43,23 +43,23 @@ impl CommandBody {
         let by_text = declaration
             .filter(|manifest| manifest.has_long_description())
             .map(|_| Version::V3);
-        let newest = by_findings.max(by_policy).max(by_lane).max(by_text);
-        let newest = newest.max(
+        let by_content = by_findings.max(by_policy).max(by_lane).max(by_text);
+        let by_content = by_content.max(
             declaration
                 .filter(|manifest| needs_version_4(manifest))
                 .map(|_| Version::V4),
         );
-        let newest = newest.max(
+        let by_content = by_content.max(
             declaration
                 .filter(|manifest| manifest.has_details())
                 .map(|_| Version::V5),
         );
         let v6_declaration =
             declaration.filter(|manifest| manifest.has_manifest_format() || manifest.is_consolidated());
-        let newest = newest.max(v6_declaration.map(|_| Version::V6));
-        let newest = newest.max(self.has_custom_sensor_kind().then_some(Version::V3));
-        let newest = newest.max(self.has_gases().then_some(Version::V5));
-        by_kind.max(newest.unwrap_or(Version::V1))
+        let by_content = by_content.max(v6_declaration.map(|_| Version::V6));
+        let by_content = by_content.max(self.has_custom_sensor_kind().then_some(Version::V3));
+        let by_content = by_content.max(self.has_gases().then_some(Version::V5));
+        by_kind.max(by_content.unwrap_or(Version::V1))
     }
 
     fn variant_version(&self) -> Version {
@@ -130,7 +130,7 @@ impl CommandBody {
             ) => Version::V1,
             Self::External(ExternalCommand { body: E::User(_), .. }) => Version::V6,
             Self::Cluster(C::ExpireHouseBills { .. }) => Version::V6,
-            // Always admitted, because the proposer is the only member.
+            // Allowed at any version, because the node that restores a backup is the new cluster's only member.
             Self::Cluster(C::RestoreFrozen { .. }) => Version::V1,
             Self::External(ExternalCommand { body: E::Job(_), .. }) => Version::V6,
             Self::External(ExternalCommand {
@@ -253,7 +253,7 @@ impl CommandBody {
             Self::Actor(ActorCommand {
                 body: ActorBody::RecordEvidence { evidence, .. },
                 ..
-            }) => evidence.iter().any(|one| one.modality.custom_name().is_some()),
+            }) => evidence.iter().any(|item| item.modality.custom_name().is_some()),
             Self::External(ExternalCommand {
                 body: ExternalBody::ResetChart { chart, .. },
                 ..
@@ -267,7 +267,7 @@ impl CommandBody {
             Self::Actor(ActorCommand {
                 body: ActorBody::RecordEvidence { evidence, .. },
                 ..
-            }) => evidence.iter().any(|one| !one.gases.is_empty()),
+            }) => evidence.iter().any(|item| !item.gases.is_empty()),
             _ => false,
         }
     }
@@ -285,7 +285,7 @@ impl CommandBody {
 
     /// Returns the finding codes in the command's documents, evidence and policy rules.
     fn finding_codes(&self) -> impl Iterator<Item = FindingCode> {
-        let (announced, sources, policy): (&[Finding], &[Evidence], Option<&Policy>) = match self {
+        let (document_findings, sources, policy): (&[Finding], &[Evidence], Option<&Policy>) = match self {
             Self::External(command) => match &command.body {
                 ExternalBody::Announce(announcement)
                 | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => {
@@ -306,10 +306,10 @@ impl CommandBody {
         };
         let from_evidence = sources.iter().flat_map(|evidence| &evidence.findings);
         let policy_rules = policy.into_iter().flat_map(|policy| &policy.findings);
-        let found = announced
+        let all_findings = document_findings
             .iter()
-            .chain(from_evidence.map(|from_evidence| &from_evidence.finding));
-        found
+            .chain(from_evidence.map(|sample_finding| &sample_finding.finding));
+        all_findings
             .map(|finding| finding.code)
             .chain(policy_rules.map(|rule| rule.code))
     }
@@ -381,6 +381,7 @@ fn downgrade_manifest(version: Version, mut declaration: Option<&mut PackedManif
         .as_mut()
         .filter(|manifest| version < Version::V5 && manifest.has_details())
     {
+        // `routing()` returns the routing without its details.
         declaration.routing = declaration.routing();
     }
     let Some(declaration) = declaration.filter(|manifest| version < Version::V4 && needs_version_4(manifest)) else {
@@ -400,7 +401,7 @@ fn downgrade_manifest(version: Version, mut declaration: Option<&mut PackedManif
 /// Truncates goods descriptions before cluster version 3, where the limit is in bytes and older nodes would refuse
 /// longer text.
 fn truncate_descriptions(version: Version, declaration: Option<&mut PackedManifest>, findings: &mut Vec<Finding>) {
-    let Some(declaration) = declaration.filter(|one| version < Version::V3 && one.has_long_description()) else {
+    let Some(declaration) = declaration.filter(|manifest| version < Version::V3 && manifest.has_long_description()) else {
         return;
     };
     let mut manifest = Manifest::clone(declaration);
@@ -517,7 +518,7 @@ mod tests {
 
     #[test]
     fn downgrading_preserves_request_identity() {
-        let comparable = |version: Version| {
+        let identity_bytes = |version: Version| {
             let [mut command, ..] = commands_with_finding(FindingCode::ValueSpelling);
             command.downgrade_to(version);
             let mut bytes = Vec::new();
@@ -530,15 +531,15 @@ mod tests {
             }
             bytes
         };
-        assert!(!comparable(Version::V1).is_empty());
-        assert_eq!(comparable(Version::V1), comparable(Version::V2));
+        assert!(!identity_bytes(Version::V1).is_empty());
+        assert_eq!(identity_bytes(Version::V1), identity_bytes(Version::V2));
     }
 
     #[test]
     fn an_amendment_stays_readable_for_older_nodes_until_version_3_is_active() {
-        let amend = |letters, findings| {
+        let amend = |letter_count, findings| {
             let goods = vec![crate::freight::manifest::GoodsItem {
-                description: "ж".repeat(letters).into(),
+                description: "ж".repeat(letter_count).into(),
                 ..Default::default()
             }];
             CommandBody::External(ExternalCommand {
@@ -570,8 +571,8 @@ mod tests {
         command.downgrade_to(Version::V3);
         assert_eq!((&command, command.required_version()), (&sent, Version::V3));
         command.downgrade_to(Version::V2);
-        let cut = "cut at 512 bytes; the whole text needs cluster version 3";
-        let findings = [("", ""), ("description", cut)]
+        let truncation_detail = "cut at 512 bytes; the whole text needs cluster version 3";
+        let findings = [("", ""), ("description", truncation_detail)]
             .map(|(field, detail)| Finding::new(FindingCode::ValueUnreadable, field, detail));
         assert_eq!(
             (&command, command.required_version()),

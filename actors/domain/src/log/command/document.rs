@@ -1,4 +1,5 @@
-//! The commands that apply a document, one for each container.
+//! The commands that apply a submitted document to the ledger. A document yields one command for each of its
+//! containers.
 
 use crate::base::codec::canonical;
 use crate::base::finding::Finding;
@@ -17,7 +18,8 @@ use crate::screening::visit::Collector;
 /// it differently.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DocumentCommand {
-    /// Binds the caller's request id to its request. Changes nothing else.
+    /// Associates the caller's request id with the request's digest, so that the id cannot be reused for another
+    /// request. Changes nothing else.
     Begin {
         /// The terminal at which the caller must have a role.
         terminal: TerminalId,
@@ -49,7 +51,7 @@ pub enum DocumentCommand {
         /// The latest possible time of the move, if the report has a time.
         latest: Option<Timestamp>,
     },
-    /// A gate-out report that identifies the collector. Needs cluster version 4.
+    /// A gate-out report that also identifies who picked the container up. Needs cluster version 4.
     GateOut {
         /// The container.
         equipment: EquipmentId,
@@ -62,7 +64,7 @@ pub enum DocumentCommand {
         /// The haulier, driver and vehicle that collected the container.
         collector: Collector,
     },
-    /// Links the stored original to inspections.
+    /// Links the original document, which is in the personal data store, to its inspections.
     Store(StoredDocument),
     /// Marks the document, or a part of it, as processed. Changes nothing else.
     End,
@@ -98,8 +100,8 @@ canonical!(enum DocumentCommand {
     10 => CancelBills { equipment, reference, bills }, 11 => Refuse { terminal, document, what }
 });
 
-/// A report about a container: an exit, a status change, a move in another port, a short landing, or a mention in a
-/// refused document.
+/// A report about a container: an exit, a status change, a move in another port, a short landing (the container was not
+/// on board), or a mention in a refused document.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReportCommand {
     /// The container.
@@ -135,7 +137,7 @@ canonical!(enum Revision { 1 => Original, 2 => Replacement, 3 => Addition, 4 => 
 pub struct StoredDocument {
     /// The SHA-256 of the document, which is also its record id.
     pub digest: Digest,
-    /// The commitment to the record that lists the names in the document, if there are any.
+    /// The salted hash of the record that lists the names in the document, if there are any.
     pub names: Option<Digest>,
     /// The related inspections, which determine how long the document is retained.
     pub inspections: Vec<(InspectionNo, EquipmentId)>,

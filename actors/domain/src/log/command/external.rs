@@ -26,7 +26,8 @@ use crate::screening::retention::Retention;
 use crate::sensing::lane::LaneSpec;
 use crate::sensing::model::Model;
 
-/// A command from a client. Deduplicated by source and request id, and never fenced.
+/// A command from a client. Deduplicated by source and request id, and, unlike an actor's command, never refused for a
+/// stale epoch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExternalCommand {
     /// The sending system.
@@ -88,7 +89,7 @@ pub enum ExternalBody {
         /// The maximum duration, in milliseconds of log time.
         lasts_ms: u64,
     },
-    /// Approves a single run of a drill by another person.
+    /// Approves a single run of a drill, which a person other than the approver must start.
     ApproveDrill {
         /// The drill's name.
         name: String,
@@ -191,8 +192,8 @@ pub enum ExternalBody {
     AddNode {
         /// The requested id. If `None`, the ledger allocates an unused id.
         wanted: Option<NodeId>,
-        /// An allocated id must exceed this one: the highest member id known to the proposer, even if that node was
-        /// never up.
+        /// The exclusive lower bound for an allocated id. It is the highest member id known to the proposer, even if
+        /// that member was never up.
         above: NodeId,
         /// The identity of the data directory.
         incarnation: Incarnation,
@@ -203,7 +204,7 @@ pub enum ExternalBody {
     AddStandby {
         /// The requested id. If `None`, the ledger allocates an unused id.
         wanted: Option<NodeId>,
-        /// An allocated id must exceed this one.
+        /// The exclusive lower bound for an allocated id.
         above: NodeId,
         /// The identity of the data directory.
         incarnation: Incarnation,
@@ -242,8 +243,8 @@ pub enum ExternalBody {
         amendment: Amendment,
         /// The new declaration, or `None` to leave the declarations unchanged.
         declaration: Option<PackedManifest>,
-        /// The reference of the declaration to replace. Defaults to the only declaration, or to the one with the same
-        /// reference as the new one.
+        /// The reference of the declaration to replace. If `None`, the container's only declaration is replaced, or
+        /// else the declaration with the same reference as `declaration`.
         replaces: Option<Text>,
         /// Findings from parsing the document.
         findings: Vec<Finding>,
@@ -343,7 +344,7 @@ pub enum ExternalBody {
     },
     /// Orders the replacement of the key that signs checkpoints.
     RetireLogKey {
-        /// Whether the key was lost, in which case its successor needs no endorsement.
+        /// Whether the key was lost, in which case it does not have to sign its successor.
         lost: bool,
         /// The reason for the replacement.
         reason: String,

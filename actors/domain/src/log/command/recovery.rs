@@ -7,8 +7,8 @@ use crate::cluster::recovery::Lost;
 /// A command to a restored cluster. All need cluster version 5.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RecoveryCommand {
-    /// Reports state of the former cluster that the backup may lack. If the recovery is already confirmed, also places
-    /// the resulting holds.
+    /// Reports changes, such as holds, that the former cluster may have made after the backup was taken. If officers
+    /// have already confirmed the recovery, also places the resulting holds.
     Report {
         /// The terminal that the report covers.
         terminal: Option<TerminalId>,
@@ -17,9 +17,10 @@ pub enum RecoveryCommand {
         /// Whether this is the terminal's final report.
         complete: bool,
     },
-    /// Places holds for the unresolved recovery items with these numbers, or for all of them if the list is empty.
+    /// Places holds for reported items that are still unresolved. The list has the items' numbers, and an empty list
+    /// means all unresolved items.
     PlaceHolds(Vec<u16>),
-    /// Records one officer's confirmation that releases may resume.
+    /// Records one officer's confirmation that container releases may resume.
     Confirm {
         /// A description of the checks that the officer made.
         reason: String,

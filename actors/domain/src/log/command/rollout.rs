@@ -24,7 +24,8 @@ pub enum RolloutCommand {
         /// The approver's description of the checks made.
         reason: String,
     },
-    /// Starts a shadow or canary run of a candidate.
+    /// Starts a trial of a candidate. In a shadow run its verdicts are only compared with the active policy's. In a
+    /// canary run it decides some of the containers.
     Start {
         /// The candidate's digest.
         policy: Digest,

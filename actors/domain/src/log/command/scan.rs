@@ -20,7 +20,7 @@ pub enum ScanCommand {
     OpenVisit {
         /// The scanner.
         scanner: DeviceId,
-        /// The container, or a placeholder.
+        /// The container number, or a placeholder if it is unknown.
         equipment: EquipmentId,
     },
     /// Records an already interpreted scan for one container. Used for scans that an officer assigns, and for all scans
@@ -32,7 +32,7 @@ pub enum ScanCommand {
         equipment: EquipmentId,
         /// The scan record.
         scan: Arc<Scan>,
-        /// The interpreters' output.
+        /// The evidence derived from the scan's files.
         analysis: Analysis,
     },
     /// Detaches a scan from the wrong visit after it has been recorded for the correct visit.
@@ -49,7 +49,7 @@ pub enum ScanCommand {
         /// The scanner.
         spec: ScannerSpec,
         /// The scanner's lane, created if missing. With `None`, an existing scanner stays on its lane and a new scanner
-        /// gets its own.
+        /// gets a new lane.
         lane: Option<LaneId>,
         /// The scanner's sensors. An empty list leaves them unchanged.
         sensors: Vec<Modality>,

@@ -1,4 +1,7 @@
 //! Commands about rules, watch lists, holds, examinations, notes and personal data.
+//!
+//! A *commitment* is a salted hash. The log holds it in place of the content, which is in the erasable personal data
+//! store.
 
 use std::sync::Arc;
 
@@ -46,7 +49,7 @@ pub enum TargetingCommand {
     Refer {
         /// The inspection.
         inspection: InspectionNo,
-        /// The required control.
+        /// The required check: a scan or an examination.
         channel: Channel,
         /// The stated reason.
         reason: String,
@@ -193,9 +196,9 @@ impl TargetingCommand {
     }
 }
 
-/// The inspection state that the ledger needs in order to change an outcome. The ledger does not store closed
-/// inspections, so the node that receives the request rebuilds the inspection from the log and attaches this summary to
-/// the command.
+/// The inspection state that the ledger needs to record an examination or a photo, reverse a seizure or dismiss a watch
+/// list hit. The ledger does not store closed inspections, so the node that receives the request rebuilds the
+/// inspection from the log and attaches this summary to the command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InspectionSummary {
     /// The container.
@@ -204,7 +207,7 @@ pub struct InspectionSummary {
     pub rules: Vec<RuleNo>,
     /// Its watch-list hits that are not dismissed.
     pub hits: Vec<Digest>,
-    /// Whether the latest examination record found something.
+    /// Whether the latest examination record found something, or `None` if there is no record.
     pub found: Option<bool>,
     /// The number of examination records.
     pub records: u32,
@@ -223,10 +226,10 @@ impl InspectionSummary {
     pub fn of(case: &Inspection) -> Self {
         let (targeting, disposition) = (&case.targeting, Disposition::of(case));
         let count = |len: usize| u32::try_from(len).unwrap_or(u32::MAX);
-        let counted = targeting.selection.iter().filter(|_| !case.is_exercise());
+        let counted_selection = targeting.selection.iter().filter(|_| !case.is_exercise());
         Self {
             equipment: case.equipment.clone(),
-            rules: counted.flat_map(|selection| selection.rules()).collect(),
+            rules: counted_selection.flat_map(|selection| selection.rules()).collect(),
             hits: case.open_hits().map(|hit| hit.record).collect(),
             found: targeting.examination_has_finds(),
             records: count(targeting.examinations.len()),

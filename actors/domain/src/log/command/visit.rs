@@ -21,7 +21,7 @@ pub enum VisitCommand {
         /// The mode of arrival.
         mode: ArrivalMode,
     },
-    /// Records a gate exit and the container's collector.
+    /// Records a gate exit and who picked the container up.
     RecordExit {
         /// The container.
         equipment: EquipmentId,
@@ -54,7 +54,7 @@ pub enum VisitCommand {
     PlaceStop {
         /// Its target and agency.
         key: StopKey,
-        /// The commitment to the reason.
+        /// A salted hash (commitment) of the reason, whose text is in the personal data store.
         note: Digest,
     },
     /// Requests that an agency hold be lifted, or approves a colleague's request.
@@ -71,8 +71,8 @@ pub enum VisitCommand {
         /// The stated reason.
         reason: String,
     },
-    /// Orders an NQR check, or reports the result for one package. An order or an alarm also refers the container for
-    /// examination.
+    /// Orders a nuclear quadrupole resonance (NQR) check of unloaded goods, or reports the result for one package. An
+    /// order or an alarm also refers the container for examination.
     ReportNqr {
         /// The inspection.
         inspection: InspectionNo,
@@ -81,7 +81,8 @@ pub enum VisitCommand {
     },
     /// Moves or cancels a vessel call. This and all later variants need cluster version 5.
     ChangeCall(CallChange),
-    /// Issues or cancels a standing permit.
+    /// Issues or cancels a standing permit: a permit to move that covers a route between two terminals instead of one
+    /// container.
     SetStandingPermit {
         /// The terminal of origin.
         from: TerminalId,
@@ -92,14 +93,15 @@ pub enum VisitCommand {
         /// The stated reason.
         reason: String,
     },
-    /// Requests that a wrong find or watch list be withdrawn, or approves a colleague's request.
+    /// Requests that a mistaken examination find or a faulty watch list be withdrawn, so that it no longer blocks
+    /// containers, or approves a colleague's request.
     WithdrawCause {
         /// The find or watch list to withdraw.
         cause: Cause,
         /// The stated reason.
         reason: String,
     },
-    /// A gateway has sent a terminal the statuses of its containers.
+    /// Records that a terminal's gateway has delivered the clearance statuses of that terminal's containers.
     ConfirmDelivery {
         /// The terminal.
         terminal: TerminalId,

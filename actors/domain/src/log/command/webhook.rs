@@ -11,7 +11,7 @@ pub enum WebhookCommand {
     Add {
         /// The destination and the events to deliver.
         target: Target,
-        /// The commitment to the record that stores the signing secret.
+        /// The salted hash that identifies the record that stores the signing secret.
         secret: Digest,
         /// The first entry to deliver. Defaults to the entry after this command's.
         from: Option<EntryNo>,
@@ -25,7 +25,7 @@ pub enum WebhookCommand {
     },
     /// Replaces the signing secret.
     RotateSecret {
-        /// The commitment to the new secret.
+        /// The salted hash that identifies the record of the new secret.
         secret: Digest,
         /// How long deliveries are also signed with the old secret, in milliseconds.
         overlap_ms: u64,

@@ -1,4 +1,4 @@
-//! The effect of an event on the clearance of its container.
+//! The effect of an event on its container's clearance: the permission to leave the port.
 
 use super::{Event, events_in};
 use crate::base::finding::FindingCode;
@@ -34,6 +34,7 @@ impl Event {
                 stage: Stage::Observed, ..
             } => None,
             Self::Selected { stage, .. } | Self::Approved { stage: Some(stage), .. } => Some(*stage == Stage::Released),
+            // The previous examination record found nothing, but this record has a find.
             Self::ExaminationRecorded {
                 examination,
                 found_before: Some(false),

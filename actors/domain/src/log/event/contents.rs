@@ -9,8 +9,9 @@ use crate::base::id::{CommandNo, Digest, InspectionNo, Timestamp};
 use crate::screening::policy::Policy;
 use crate::sensing::evidence::Evidence;
 
-/// `Founded`, `VersionActivated`, `LaneDefined`, `PolicyAdded`, `PolicyActivated`, `PolicyAdopted`, `RuleAdded`, `RuleRetired`,
-/// `DrawKeySet`, `PolicyProposed`, `ScannerDefined`, `RecoveryStarted`, `RecoveryConfirmed` and `ScannerInstalled`.
+/// The encoding tags of the events that change the configuration: `Founded`, `VersionActivated`, `LaneDefined`,
+/// `PolicyAdded`, `PolicyActivated`, `PolicyAdopted`, `RuleAdded`, `RuleRetired`, `DrawKeySet`, `PolicyProposed`,
+/// `ScannerDefined`, `RecoveryStarted`, `RecoveryConfirmed` and `ScannerInstalled`.
 const CONFIGURATION_TAGS: [u8; 14] = [1, 5, 10, 13, 14, 15, 81, 82, 90, 96, 153, 163, 165, 201];
 
 impl Event {
@@ -53,7 +54,7 @@ impl Event {
 
     /// Returns the digests of the raw readings that this event records.
     pub fn readings(&self) -> Vec<Digest> {
-        let originals = match self {
+        let scan_file_digests = match self {
             Self::EvidenceRecorded { .. } | Self::EvidenceAfterConclusion { .. } => None,
             Self::RecordReceived { scan, .. } | Self::ScanRecorded { scan, .. } => Some(scan.reading_digests()),
             _ => return Vec::new(),
@@ -61,12 +62,12 @@ impl Event {
         let measured = self.evidence().iter().filter(|evidence| evidence.readings.is_some());
         measured
             .map(|evidence| evidence.digest)
-            .chain(originals.into_iter().flatten())
+            .chain(scan_file_digests.into_iter().flatten())
             .collect()
     }
 
-    /// Returns whether an encoded leaf configures a cluster version, policy, lane, scanner, targeting rule, release
-    /// freeze or random draw key. Does not decode the event.
+    /// Returns whether an encoded log entry (leaf) configures a cluster version, policy, lane, scanner, targeting rule,
+    /// release freeze or random draw key. Does not decode the event.
     ///
     /// # Errors
     /// Fails if the bytes do not start with a valid leaf header.

@@ -1,4 +1,4 @@
-//! The encoding of an event as a leaf of the decision log.
+//! The encoding of an event as an entry of the decision log. Each entry is a leaf of the log's Merkle tree.
 
 use super::Event;
 use crate::auth::actor::Actor;
@@ -8,7 +8,7 @@ use crate::base::version::{Version, version_decode_error};
 
 /// The version byte that leaves start with.
 pub const LEAF_VERSION: u8 = 1;
-/// The maximum leaf size in bytes, imposed by C2SP entry bundles.
+/// The maximum leaf size in bytes, imposed by the entry bundles of the C2SP transparency log format.
 pub const LEAF_MAX: usize = 65_535;
 
 /// One leaf of the decision log.

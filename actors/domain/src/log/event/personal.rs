@@ -20,7 +20,7 @@ use crate::screening::targeting::{ListVersion, RuleSpec};
 use crate::screening::visit::Collector;
 use crate::sensing::scan::Scan;
 
-/// The type of a field that the event table lists under `personal`.
+/// Implemented by the type of every field that the `events!` table in `event.rs` lists under `personal`.
 pub(super) trait PersonalRecords {
     /// Appends this field's records. `inspection` is the event's inspection, if any.
     fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>);
@@ -28,6 +28,7 @@ pub(super) trait PersonalRecords {
 
 impl PersonalRecords for Digest {
     fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        // `HOLD_NOTE` is a sentinel for holds that were placed again after a restore. It refers to no record.
         records.extend((*self != HOLD_NOTE).then_some((inspection, *self)));
     }
 }
@@ -140,7 +141,8 @@ impl PersonalRecords for sharing::Change {
     }
 }
 
-/// A document ignores the event's inspection: its records are stored under each inspection that it lists.
+/// A document's records are stored under each inspection that the document lists, so the `inspection` argument is
+/// ignored.
 impl PersonalRecords for StoredDocument {
     fn add_records(&self, _: Option<InspectionNo>, records: &mut Vec<Record>) {
         let inspections = self.inspections.iter().map(|(no, _)| Some(*no));

@@ -21,7 +21,7 @@ pub struct Subjects {
     pub lane: Option<LaneId>,
 }
 
-/// The type of a field that the event table lists under `about`.
+/// Implemented by the type of every field that the `events!` table in `event.rs` lists under `about`.
 pub(super) trait Subject {
     fn add_to(&self, subjects: &mut Subjects);
 }

@@ -9,7 +9,8 @@
 /// }
 /// ```
 ///
-/// - `Area` selects the functions that apply the event to the ledger and convert it to protobuf. The enum itself is flat.
+/// - `Area` selects the functions that apply the event to the ledger and convert it to protobuf. The enum itself is
+///   flat.
 /// - The encoding is the tag byte, then the fields in order.
 /// - The name is a literal, or a block that computes it from the fields.
 /// - `about` lists the fields that name the event's subjects: see `subjects.rs`.
@@ -49,8 +50,9 @@ macro_rules! events {
                 subjects
             }
 
-            /// Returns the personal data records that this event commits to. A record can appear in several events.
-            /// Before cluster version 3, parties have commitments but no records.
+            /// Returns the personal data records that this event refers to by their hashes (commitments). A record can
+            /// appear in several events. Before cluster version 3, the parties named in a manifest have such hashes,
+            /// but no stored records.
             pub fn personal_records(&self) -> Vec<Record> {
                 let mut records = Vec::new();
                 match self {
@@ -67,12 +69,14 @@ macro_rules! events {
     };
 }
 
-/// Generates two pattern macros: `events_in!(Area)` matches the events of an area, and `events_outside!(Area)` all others.
+/// Generates two pattern macros: `events_in!(Area)` matches the events of an area, and `events_outside!(Area)` all
+/// others.
 ///
-/// A dispatcher matches on `events_in!`. The function for an area ends its match with `events_outside!` instead of a wildcard, so
-/// it does not compile until it handles every event of its area.
+/// A dispatcher matches on `events_in!`. The function for an area ends its match with `events_outside!` instead of a
+/// wildcard, so it does not compile until it handles every event of its area.
 ///
-/// Each step consumes one area. The three lists hold the variants of the earlier areas, and the rules of the two macros so far.
+/// The macro is recursive, and each step consumes one area. It carries three accumulators: `$earlier` has the variants
+/// of the areas consumed so far, `$inside` the rules of `events_in!`, and `$outside` the rules of `events_outside!`.
 macro_rules! area_patterns {
     (
         [$($earlier:ident)*] [$($inside:tt)*] [$($outside:tt)*]
@@ -88,7 +92,8 @@ macro_rules! area_patterns {
         );
     };
     ([$($all:ident)+] [$($inside:tt)+] [$($outside:tt)+]) => {
-        // Exported for `portcullis-wire` only. This crate cannot name a generated macro by its exported path, hence the aliases.
+        // Exported for `portcullis-wire` only. This crate cannot name a generated macro by its exported path, hence the
+        // aliases.
         #[doc(hidden)]
         #[macro_export]
         macro_rules! __events_in { $($inside)+ }

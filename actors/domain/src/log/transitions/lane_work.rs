@@ -1,4 +1,5 @@
-//! The effect of lane advice, ordered rescans and late evidence on an inspection.
+//! The effect of lane advice (the scheduler's recommendation of a lane), ordered rescans and late evidence on an
+//! inspection.
 
 use std::sync::Arc;
 
@@ -16,6 +17,7 @@ impl Inspection {
             Event::LaneAdvised { lane, .. } => self.visit.lane_work.advised_lane = lane.map(|lane| (lane, position.at)),
             Event::RescanOrdered { .. } => {
                 self.visit.lane_work.rescan_order = Some((position.entry, position.at));
+                // Scans from before the order cannot count as the rescan.
                 self.scans.iter_mut().for_each(|scan| scan.before_referral = true);
                 if matches!(self.stage, Stage::Released | Stage::Observed) {
                     self.stage = Stage::UnderReview;
@@ -55,8 +57,8 @@ impl Inspection {
         }
     }
 
-    /// Ends the wait for late evidence or a rescan. If a rescan image has its own review, earlier "unreadable" verdicts
-    /// are overruled.
+    /// Ends the wait for late evidence or a rescan. If an analyst's review was opened for the rescan's image, the
+    /// "unreadable" verdicts on earlier images are overruled.
     pub(crate) fn complete_evidence(&mut self, evidence: Vec<u32>, tier: Tier) {
         self.visit.lane_work.completion = Some(Arc::new(EvidenceCompletion {
             evidence,
@@ -67,7 +69,7 @@ impl Inspection {
         let Some((order_entry, _)) = self.visit.lane_work.rescan_order.take() else {
             return;
         };
-        let is_replacement = |review: &ImageReview| match review.task.source {
+        let is_review_of_rescan = |review: &ImageReview| match review.task.source {
             ImageSource::Scan(id) => {
                 review.id > order_entry
                     && self
@@ -76,7 +78,7 @@ impl Inspection {
             }
             ImageSource::Pass(_) => false,
         };
-        if self.image_reviews.iter().any(is_replacement) {
+        if self.image_reviews.iter().any(is_review_of_rescan) {
             for review in self.image_reviews.iter_mut().filter(|review| review.id < order_entry) {
                 review.overruled |= review.outcome == Some(ImageVerdict::Unreadable);
             }

@@ -1,4 +1,5 @@
-//! The effect of reports, and of withdrawn finds, scans and watch lists, on an inspection.
+//! The effect on an inspection of reports about its container, and of withdrawing a `Cause`: an examination find, a
+//! scan or a watch list that was blocking the container.
 
 use std::sync::Arc;
 
@@ -24,6 +25,7 @@ impl Inspection {
                     source: source.clone(),
                     at: position.at,
                 });
+                // Returning to the first stage makes the container go through risk scoring and selection again.
                 if selects_again {
                     self.stage = Stage::Announced;
                 }

@@ -14,8 +14,8 @@ use crate::screening::scans::{RecordedScan, ScanResult};
 use crate::screening::selection::{Channel, Ground};
 use crate::sensing::scan::{Analysis, Scan};
 
-/// Clock skew allowance: a rescan's timestamp may precede its order by this much. A larger margin would let late
-/// records of the first pass count as the rescan.
+/// Clock skew allowance: a rescan's timestamp may precede the officer's order for that rescan by this much. A larger
+/// margin would let late records of the first pass count as the rescan.
 const RESCAN_CLOCK_MARGIN_MS: u64 = 30_000;
 
 impl Inspection {
@@ -61,7 +61,7 @@ impl Inspection {
             .map_or(self.next_scan_pass(), |existing| existing.pass);
         let manifest = result.with_manifest.then_some(analysis.manifest);
         let manifest_index = self.evidence.iter().rposition(|item| item.pass == PassNo(0));
-        let mut evidence = Vec::from_iter(manifest_index.filter(|_| result.with_manifest).map(|at| at as u32));
+        let mut evidence = Vec::from_iter(manifest_index.filter(|_| result.with_manifest).map(|index| index as u32));
         match existing
             .as_ref()
             .filter(|existing| self.has_same_analysis(existing, &analysis))
@@ -70,29 +70,30 @@ impl Inspection {
                 existing
                     .evidence
                     .iter()
-                    .filter(|at| self.evidence[**at as usize].pass == pass),
+                    .filter(|index| self.evidence[**index as usize].pass == pass),
             ),
             None => {
                 evidence.extend((self.evidence.len() as u32..).take(analysis.evidence.len()));
                 self.append_evidence(position, pass, analysis.evidence);
             }
         }
-        // The latest selection's time is used as an upper bound for the referral's. A late scan may therefore be
-        // wrongly treated as predating the referral, which raises an alarm.
-        let referred = self
+        // A scan does not count if it was captured before an officer referred the container for a scan. The time of the
+        // referral is not stored, so the time of the latest selection is used as an upper bound. A scan that is
+        // delivered late may therefore be wrongly treated as predating the referral, which raises an alarm.
+        let referral = self
             .targeting
             .selected
             .filter(|_| self.is_referred_for_scan() && self.conclusion.is_none());
         let before_referral = match &existing {
             Some(existing) => existing.before_referral,
             None => {
-                let precedes = |at: Timestamp, margin_ms| at.millis_since(scan.captured_at) > margin_ms;
-                referred.is_some_and(|(_, at)| precedes(at, MAX_DEVICE_CLOCK_SKEW_MS))
+                let was_captured_before = |at: Timestamp, margin_ms| at.millis_since(scan.captured_at) > margin_ms;
+                referral.is_some_and(|(_, at)| was_captured_before(at, MAX_DEVICE_CLOCK_SKEW_MS))
                     || self
                         .visit
                         .lane_work
                         .rescan_order
-                        .is_some_and(|(_, at)| precedes(at, RESCAN_CLOCK_MARGIN_MS))
+                        .is_some_and(|(_, at)| was_captured_before(at, RESCAN_CLOCK_MARGIN_MS))
             }
         };
         if existing.is_none() && scan.origin.lane() == self.visit.lane_work.advised_lane.map(|(lane, _)| lane) {
@@ -136,7 +137,7 @@ impl Inspection {
     }
 
     /// Applies the first declaration for a visit that a scan opened, which marks the container as announced. Returns
-    /// whether it must be profiled.
+    /// whether the manifest's risk must now be assessed.
     pub(super) fn apply_first_declaration(&mut self, actor: &Actor, declaration: &PackedManifest) -> bool {
         let can_reselect = self.is_waiting() || self.is_decided_without_lane_or_officer();
         // A case that officers have already handled is not selected again, so it stays unannounced until its goods are

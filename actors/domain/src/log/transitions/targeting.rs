@@ -28,11 +28,14 @@ impl Inspection {
             ) => {
                 targeting.selection = Some(selection);
                 targeting.selected = Some((position.entry, position.at));
+                // If the manifest was rescored since the last selection (`stale`), any waiver ends. `suspended` holds
+                // the waived controls.
                 if std::mem::take(&mut targeting.stale) {
                     (targeting.waived, targeting.suspended) = Default::default();
                 }
                 targeting.review_due |= added.review;
                 targeting.examination_due |= added.examine;
+                // A deliberate bug for mutation tests. Production builds omit this statement.
                 mutant!(SelectionLowered, targeting.examination_due = added.examine);
                 targeting.hold = hold.or(targeting.hold.take());
                 self.stage = stage;
@@ -56,14 +59,14 @@ impl Inspection {
             (
                 Event::Approved {
                     action,
-                    first,
+                    first: requester,
                     reason,
                     stage,
                     ..
                 },
                 Actor::External { principal, .. },
             ) => {
-                self.apply_approved_action(position, action, [first, principal.clone()], &reason);
+                self.apply_approved_action(position, action, [requester, principal.clone()], &reason);
                 self.stage = stage.unwrap_or(self.stage);
             }
             (
@@ -100,6 +103,7 @@ impl Inspection {
                 if let Some(selection) = targeting.selection.as_mut().map(Arc::make_mut) {
                     targeting.suspended.add(&selection.controls);
                     selection.controls = Controls {
+                        // The scan cannot be waived if the policy scans every container.
                         scan: selection.grounds.contains(&Ground::Everything),
                         ..Controls::default()
                     };

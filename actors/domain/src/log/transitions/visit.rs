@@ -1,4 +1,4 @@
-//! The effect of movements, agency holds and closures on an inspection.
+//! The effect of movements, agency holds (`Stop`) and the closing of a visit on an inspection.
 
 use std::sync::Arc;
 
@@ -141,14 +141,14 @@ impl Inspection {
     /// Consumes the permit on arrival, or converts it into a permit for the return trip. An arrival before the move
     /// starts leaves the permit unchanged.
     fn end_transit(&mut self, position: LogPosition, at_destination: bool) {
-        let used = self
+        let used_permit = self
             .visit
             .permit
             .take_if(|current| at_destination || current.left_at.is_some());
-        if used.is_some() && at_destination {
+        if used_permit.is_some() && at_destination {
             self.visit.transferred = Some((position.at, self.terminal.clone()));
         }
-        if let Some(permit) = used.filter(|current| current.returns && at_destination) {
+        if let Some(permit) = used_permit.filter(|current| current.returns && at_destination) {
             self.visit.permit = Some(Arc::new(Permit {
                 destination: self.terminal.clone(),
                 returns: false,

@@ -6,12 +6,13 @@ use crate::sensing::gas::{GasReading, PPM};
 
 /// Carbon dioxide in outdoor air.
 const AMBIENT_CO2: i64 = 450 * PPM;
-/// The excess that suggests people inside. One person at rest, exhaling 15 l per hour, reaches it in 3.3 hours in an
-/// airtight 33 m³ container.
+/// The excess over outdoor air that suggests people inside. One person at rest, exhaling 15 l per hour, reaches it in
+/// 3.3 hours in an airtight 33 m³ container.
 const PEOPLE_THRESHOLD: Score = Score(1_500 * PPM);
 
-/// Harmonised System prefixes of goods that respire, ferment, oxidise or are packed in carbon dioxide: animals, plants and
-/// fresh food, cocoa, yeast, drinks, feed, tobacco, coal and peat, manure, natural rubber, raw hides, wood, waste paper, raw fibres.
+/// Harmonised System prefixes of goods that respire, ferment, oxidise or are packed in carbon dioxide: animals, plants
+/// and fresh food, cocoa, yeast, drinks, feed, tobacco, coal and peat, manure, natural rubber, raw hides, wood, waste
+/// paper, raw fibres.
 const EMITTING_CODES: &str = "01 02 03 04 05 06 07 08 09 10 11 12 14 1801 1802 2102 2201 2202 2203 2204 2206 23 2401 \
     2701 2702 2703 2704 281121 3101 4001 4101 4102 4103 44 4501 46 4707 5101 5201 53";
 /// Description keywords for the same goods, used for items without a commodity code.
@@ -38,7 +39,7 @@ pub enum CarbonDioxideResult {
 impl CarbonDioxideResult {
     /// Compares a measurement with the declared goods.
     pub fn assess(gases: &[GasReading], manifest: &Manifest) -> Self {
-        let Some(reading) = gases.iter().find(|one| one.gas.as_str() == "carbon_dioxide") else {
+        let Some(reading) = gases.iter().find(|reading| reading.gas.as_str() == "carbon_dioxide") else {
             return Self::Unknown;
         };
         let excess = match reading.detected() {
@@ -52,7 +53,7 @@ impl CarbonDioxideResult {
         }
     }
 
-    /// The unexplained excess in ppm, which is the score of a gas analyser.
+    /// The unexplained excess in ppm, which also serves as the score in a gas analyser's evidence.
     pub fn excess(self) -> Option<Score> {
         match self {
             Self::Excess(excess) => Some(excess),

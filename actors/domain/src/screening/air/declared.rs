@@ -1,4 +1,5 @@
-//! Gas hazards that documents declare: fumigation, and dangerous goods that emit gas. Each is identified by its UN number.
+//! Gas hazards that documents declare: fumigation, and dangerous goods that emit gas. Each is identified by its UN
+//! number.
 
 use std::collections::BTreeSet;
 
@@ -28,7 +29,7 @@ const GAS_EMITTING_UN_NUMBERS: [&[u16]; 6] = [
     &[1361, 1374, 1386, 2216, 2217],
 ];
 
-/// The fumigants among the known gases. Their aliases count too.
+/// The fumigants among the known gases. Their alternative names, from [`aliases`], are also recognised.
 const FUMIGANTS: [&str; 9] = [
     "chloropicrin",
     "dibromoethane",
@@ -40,7 +41,8 @@ const FUMIGANTS: [&str; 9] = [
     "phosphine",
     "sulfuryl_fluoride",
 ];
-/// Names that are common in ordinary goods descriptions. They count only in a text that mentions a treatment.
+/// Fumigant names that are also common in ordinary goods descriptions. They indicate fumigation only in a text that
+/// mentions a treatment.
 const AMBIGUOUS_NAMES: [&str; 4] = ["edb", "edc", "eto", "formaldehyde"];
 const TREATMENT_STEMS: [&str; 6] = ["treat", "steril", "disinfe", "residu", "behandel", "applied"];
 /// Word prefixes that indicate fumigation, including foreign and trade names of fumigants.
@@ -92,21 +94,21 @@ fn is_gas_hazard(number: u16) -> bool {
 pub fn gas_hazards_in(text: &str) -> BTreeSet<u16> {
     let text = text.to_lowercase().replace('₂', "2").replace('₃', "3");
     let tokens = Vec::from_iter(words(&text));
-    let numbers = (0..tokens.len()).filter_map(|at| match tokens[at..] {
+    let un_numbers = (0..tokens.len()).filter_map(|index| match tokens[index..] {
         ["un", "no" | "nr" | "number", number, ..] | ["un" | "unno" | "undg", number, ..] => number.parse().ok(),
-        _ => tokens[at].strip_prefix("un")?.parse().ok(),
+        _ => tokens[index].strip_prefix("un")?.parse().ok(),
     });
     let is_treated = tokens
         .iter()
         .any(|word| TREATMENT_STEMS.iter().any(|stem| word.starts_with(stem)));
-    let names = FUMIGANTS.iter().flat_map(|name| aliases(name).iter().chain([name]));
-    let names = names.chain(&FUMIGATION_PHRASES).copied();
-    let names = Vec::from_iter(names.filter(|name| is_treated || !AMBIGUOUS_NAMES.contains(name)));
+    let fumigant_names = FUMIGANTS.iter().flat_map(|name| aliases(name).iter().chain([name]));
+    let fumigant_names = fumigant_names.chain(&FUMIGATION_PHRASES).copied();
+    let fumigant_names = Vec::from_iter(fumigant_names.filter(|name| is_treated || !AMBIGUOUS_NAMES.contains(name)));
     let mut clauses = text
         .split([',', ';', '.', '/', '(', '\n'])
         .flat_map(|part| part.split(" - "));
-    let is_fumigated = has_cjk_term(&text) || clauses.any(|clause| mentions_fumigation(clause, &names));
-    numbers
+    let is_fumigated = has_cjk_term(&text) || clauses.any(|clause| mentions_fumigation(clause, &fumigant_names));
+    un_numbers
         .filter(|number| is_gas_hazard(*number))
         .chain(is_fumigated.then_some(FUMIGATED_UNIT))
         .collect()
@@ -125,20 +127,20 @@ fn has_cjk_term(text: &str) -> bool {
 
 fn mentions_fumigation(clause: &str, names: &[&str]) -> bool {
     let tokens = Vec::from_iter(words(clause));
-    tokens.iter().enumerate().any(|(at, word)| {
+    tokens.iter().enumerate().any(|(index, word)| {
         let is_stem = FUMIGATION_STEMS.iter().any(|stem| word.starts_with(stem));
-        let rest = names.iter().find_map(|name| strip_name(&tokens[at..], name));
-        rest.or(is_stem.then(|| &tokens[at + 1..])).is_some_and(|rest| {
-            let is_negated = tokens[..at]
+        let words_after = names.iter().find_map(|name| strip_name(&tokens[index..], name));
+        words_after.or(is_stem.then(|| &tokens[index + 1..])).is_some_and(|words_after| {
+            let is_negated = tokens[..index]
                 .last()
                 .is_some_and(|before| words(NEGATIONS).any(|negation| negation == *before));
-            !is_negated && !matches!(rest, ["free"] | ["not", "required", ..])
+            !is_negated && !matches!(words_after, ["free"] | ["not", "required", ..])
         })
     })
 }
 
 /// Returns the words after `name` if `text` starts with it. The underscore-separated parts of `name` may be run
-/// together in `text`.
+/// together in `text`: `methyl_bromide` matches both "methyl bromide" and "methylbromide".
 fn strip_name<'a>(text: &'a [&'a str], name: &str) -> Option<&'a [&'a str]> {
     let (mut word, mut rest) = ("", text);
     for part in name.split('_') {
@@ -152,8 +154,9 @@ fn strip_name<'a>(text: &'a [&'a str], name: &str) -> Option<&'a [&'a str]> {
 
 /// Adds the gas hazards from a document's remarks, plus `additional`, to its references in the form `UN3359`.
 ///
-/// Remarks are stored as parties, which the ledger holds only in sealed form. Call this before sealing, so that the
-/// warning is independent of the personal data store and survives erasure.
+/// A remark may contain personal data, so it is stored as an entry of `parties`, and is sealed (replaced by a hash)
+/// before it reaches the ledger. Call this before sealing, so that the warning is independent of the personal data
+/// store and survives erasure.
 pub fn add_gas_hazard_references(document: &mut PackedManifest, additional: impl IntoIterator<Item = u16>) {
     let mut numbers = BTreeSet::from_iter(additional);
     for party in &document.parties {

@@ -13,20 +13,22 @@ use crate::freight::routing::search_key;
 use crate::screening::policy::Difference;
 use crate::screening::report::ReportKind;
 
-/// A weighed load is its gross mass minus a tare that is often estimated. For a light load, that error exceeds 10 %.
+/// The error allowed for an estimated tare, in grams. A load's mass is the weighed gross mass minus a tare that is
+/// often estimated. For a light load, this error exceeds the usual tolerance of 10 %.
 const TARE_ERROR_G: u64 = 1_000_000;
 
-/// The load at the time of the conclusion or of the last release by an officer. Before either, the load as first
-/// declared.
+/// The load at the time of the conclusion or of the last release by an officer. If the visit has had neither a
+/// conclusion nor such a release, it is the load as first declared.
 ///
 /// Stores only data that cannot be derived from the current declarations, so most visits have the default value.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(crate) struct Baseline {
-    /// Each current declaration with its baseline cargo. Empty if none has changed.
+    /// A copy of each current declaration, with the cargo that it had at the time of the baseline. Empty if no
+    /// declaration has changed.
     originals: Vec<PackedManifest>,
     /// The total mass, recorded once new declarations can no longer trigger reselection.
     locked_mass_g: Option<u64>,
-    /// Search keys of the seals in the plans, reports and examinations available at the time of the conclusion or
+    /// The normalised seal numbers in the plans, reports and examinations available at the time of the conclusion or
     /// ruling.
     accepted_seals: Vec<String>,
     /// The masses in those plans and reports.
@@ -74,7 +76,8 @@ impl VisitDocuments<'_> {
             .then(|| self.released_load().declared_mass_g())
             .flatten();
         next.originals.clear();
-        // Originals are not needed otherwise: every container is scanned and compared with the latest declarations.
+        // If neither condition holds, the originals are not needed: the container will be scanned in any case, and the
+        // scan is compared with the latest declarations.
         if self.is_selection_final || self.selection_depends_on_goods {
             let originals = revise_declarations(self.originals(), new.map(|new| self.original_of(new, index)), index);
             if originals != revise_declarations(self.declarations, new.cloned(), index) {
@@ -106,11 +109,11 @@ impl VisitDocuments<'_> {
                 original.goods.extend(added.goods);
             }
         }
-        let declared = self.declared_seals();
+        let declared_seals = self.declared_seals();
         if let Some(first) = first.filter(|first| !is_plan(first) && !first.seals.is_empty()) {
             original.seals.clone_from(&first.seals);
-        } else if !declared.is_empty() {
-            original.seals.retain(|seal| declared.contains(&search_key(seal)));
+        } else if !declared_seals.is_empty() {
+            original.seals.retain(|seal| declared_seals.contains(&search_key(seal)));
         }
         original
     }
@@ -148,31 +151,31 @@ impl VisitDocuments<'_> {
         (discrepancy.kind == Difference::Load && !is_accepted).then_some(discrepancy)
     }
 
-    /// Returns a difference if there is a new seal and the declared or last reported mass differs from the released
-    /// mass.
+    /// Detects that the container may have been opened and reloaded: there is a new seal, and the declared or last
+    /// reported mass differs from the released mass.
     ///
     /// The seal and the mass may come from different documents. `incoming` is a report that has not been recorded yet.
     pub(super) fn detect_reload(&self, incoming: Option<&PackedManifest>) -> Option<Discrepancy> {
         let baseline = self.baseline?;
         let seal = self.new_seal(baseline, incoming)?;
-        let released = self.released_mass_g()?;
-        let reported = self
+        let released_g = self.released_mass_g()?;
+        let reported_g = self
             .plans_and_reports()
             .chain(incoming)
             .filter_map(|item| self.whole_load_mass_g(item));
-        let reported = reported.last().filter(|mass| mass.abs_diff(released) > TARE_ERROR_G);
-        let declared = merge_as_one_load(self.declarations).declared_mass_g();
+        let reported_g = reported_g.last().filter(|mass| mass.abs_diff(released_g) > TARE_ERROR_G);
+        let declared_g = merge_as_one_load(self.declarations).declared_mass_g();
         let is_new = |mass: &u64| {
-            let mut known = baseline.accepted_masses_g.iter().chain([&released]);
+            let mut known = baseline.accepted_masses_g.iter().chain([&released_g]);
             *mass > 0 && known.all(|known| mass_difference(*mass, *known).is_some())
         };
-        let mass = declared.into_iter().chain(reported).find(is_new)?;
+        let mass = declared_g.into_iter().chain(reported_g).find(is_new)?;
         let detail = format!(
             "it has the new seal {seal}, and {} kg instead of {} kg",
             mass / 1000,
-            released / 1000
+            released_g / 1000
         );
-        Some(match Some(mass) == declared {
+        Some(match Some(mass) == declared_g {
             true => Discrepancy::declared(Difference::Reloaded, detail),
             false => Discrepancy::observed(Difference::Reloaded, detail),
         })
@@ -190,13 +193,13 @@ impl VisitDocuments<'_> {
         if has_new_seal && self.selection_depends_on_goods {
             baseline.locked_mass_g = self.released_mass_g();
         }
-        let after = VisitDocuments {
+        let revised = VisitDocuments {
             declarations: &revise_declarations(self.declarations, new.cloned(), index),
             baseline: Some(&baseline),
             customs_seals: self.customs_seals.clone(),
             ..*self
         };
-        after.detect_reload(None)
+        revised.detect_reload(None)
     }
 
     /// Returns the baseline mass, or `None` if the container is empty or has only plans so far.
@@ -236,6 +239,7 @@ impl VisitDocuments<'_> {
     /// Returns the plans and accepted reports, oldest first.
     fn plans_and_reports(&self) -> impl Iterator<Item = &PackedManifest> {
         let plans = self.declarations.iter().filter(|item| is_plan(item));
+        // A `Displaced` report is an older document that a different document has replaced, so it comes first.
         let later = self.reported_documents(|kind| kind.is_accepted() && kind != ReportKind::Displaced);
         self.reported_documents(|kind| kind == ReportKind::Displaced)
             .chain(plans)

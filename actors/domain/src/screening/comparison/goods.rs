@@ -1,4 +1,7 @@
 //! Distinguishes a real change of declared goods from a minor correction.
+//!
+//! Commodity codes follow the Harmonised System (HS): the first two digits are the *chapter*, and the first four the
+//! *heading*.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +16,8 @@ use crate::screening::policy::Difference;
 
 /// Tobacco, chemicals, medicines, explosives and arms. In these HS chapters, two senders have to agree on the heading.
 const SENSITIVE_CHAPTERS: [&str; 6] = ["24", "28", "29", "30", "36", "93"];
-/// Shorter words often match, or differ by one letter, by chance.
+/// The minimum length of a word for a match or near match to be meaningful. Shorter words often match, or differ by one
+/// letter, by chance.
 const MIN_SIGNIFICANT_WORD_LEN: usize = 5;
 /// At most this many new words are treated as typos. Also bounds the running time.
 const TYPOS_MAX: usize = 8;
@@ -37,22 +41,22 @@ pub(super) fn worst_difference(
 ) -> Option<(Difference, String)> {
     let codes = BTreeSet::from_iter(codes(known));
     let vocabulary = BTreeSet::from_iter(known.goods.iter().flat_map(description_words));
-    let agrees = |code: &str, digits: usize| {
-        let same = |other: &&str| code.bytes().zip(other.bytes()).take(digits).all(|(a, b)| a == b);
-        codes.iter().any(same)
+    let matches_known_code = |code: &str, digits: usize| {
+        let has_same_prefix = |other: &&str| code.bytes().zip(other.bytes()).take(digits).all(|(a, b)| a == b);
+        codes.iter().any(has_same_prefix)
     };
     let mut typo_budget = 0..TYPOS_MAX;
-    let mut kind_of = |item: &GoodsItem| {
+    let mut classify = |item: &GoodsItem| {
         let code = item.commodity_code.as_str();
         if !code.is_empty() && !codes.is_empty() {
             let is_loose =
                 strictness == Strictness::Loose && !SENSITIVE_CHAPTERS.iter().any(|chapter| code.starts_with(chapter));
-            let kind = if agrees(code, if is_loose { 2 } else { 4 }) {
+            let kind = if matches_known_code(code, if is_loose { 2 } else { 4 }) {
                 Difference::Correction
             } else {
                 Difference::Goods
             };
-            return (!agrees(code, usize::MAX)).then_some(kind);
+            return (!matches_known_code(code, usize::MAX)).then_some(kind);
         }
         let (shared, unknown): (Vec<_>, Vec<_>) = description_words(item).partition(|word| vocabulary.contains(word));
         let mut is_typo = |word: &String| {
@@ -75,7 +79,7 @@ pub(super) fn worst_difference(
             _ => Some(Difference::Goods),
         }
     };
-    let differences = Vec::from_iter(new.goods.iter().filter_map(|item| Some((kind_of(item)?, item))));
+    let differences = Vec::from_iter(new.goods.iter().filter_map(|item| Some((classify(item)?, item))));
     let (worst, first) = *differences.iter().rev().max_by_key(|(kind, _)| *kind)?;
     let worst_items = differences
         .iter()
@@ -124,10 +128,10 @@ fn is_misspelling_of(word: &str, known: &str) -> bool {
         || (long >= MIN_SIGNIFICANT_WORD_LEN && (common_prefix + common_suffix).min(short) + 1 >= long)
 }
 
-/// Describes each disagreement of a declaration or outbound manifest with the carrier's manifests.
+/// Compares each declaration and outbound manifest with the carrier's manifests, and describes each disagreement.
 ///
-/// Carriers often code only the main goods, and imprecisely, so one shared HS chapter counts as agreement. Goods
-/// without a code match anything.
+/// Carriers often give a code only for the main goods, and that code is often imprecise, so one shared HS chapter
+/// counts as agreement. Goods without a code match anything.
 pub(super) fn disagreements(documents: &[PackedManifest]) -> impl Iterator<Item = String> {
     documents.iter().filter_map(|document| {
         let is_declaration = match DocumentKind::of(document) {
@@ -147,14 +151,14 @@ pub(super) fn disagreements(documents: &[PackedManifest]) -> impl Iterator<Item 
             hs_classes(documents.iter().filter(covers_same_cargo))?,
             hs_classes([document].into_iter())?,
         );
-        let agree = |left: &&str| {
+        let is_stated = |class: &&str| {
             stated_classes
                 .iter()
-                .any(|other| left.starts_with(other) || other.starts_with(left))
+                .any(|other| class.starts_with(other) || other.starts_with(class))
         };
-        (!carrier_classes.iter().any(agree)).then(|| {
+        (!carrier_classes.iter().any(is_stated)).then(|| {
             let [carrier_classes, stated_classes] =
-                [&carrier_classes, &stated_classes].map(|each| Vec::from_iter(each.iter().copied()).join(", "));
+                [&carrier_classes, &stated_classes].map(|classes| Vec::from_iter(classes.iter().copied()).join(", "));
             let other = if is_declaration {
                 "a declaration"
             } else {
@@ -181,8 +185,8 @@ fn hs_classes<'a>(documents: impl Iterator<Item = &'a PackedManifest>) -> Option
         .filter(|document| declares_goods(document))
         .flat_map(|document| &document.goods);
     // Skip items that only carry an additional UN number.
-    let named = goods.filter(|item| !item.commodity_code.is_empty() || !item.description.is_empty());
-    named
+    let described_goods = goods.filter(|item| !item.commodity_code.is_empty() || !item.description.is_empty());
+    described_goods
         .map(class)
         .collect::<Option<BTreeSet<_>>>()
         .filter(|all| !all.is_empty())

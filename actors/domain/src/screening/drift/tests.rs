@@ -37,12 +37,14 @@ fn drift_baseline() -> DriftBaseline {
                 high: 0,
                 mean: -3_000,
                 deviation: 1_000,
-                // For a normal distribution, the allowance is half the squared shift.
+                // For a normal distribution, the CUSUM allowance (`toll`, subtracted for each container) is half the
+                // squared shift.
                 rise_toll: 31_250,
                 fall_toll: 31_250,
             })
             .to_vec(),
-        // ln 1.5 and ln (0.97 / 0.98).
+        // Detects a rise of the examination rate from 2 % to 3 %. In micro-nats, an examined container adds `hit` = ln
+        // 1.5, and any other container subtracts `toll` = ln (0.98 / 0.97).
         shares: vec![ShareBaseline {
             share: Share::Examined,
             ppm: 20_000,
@@ -54,7 +56,9 @@ fn drift_baseline() -> DriftBaseline {
     }
 }
 
-fn evidence(device: Option<&str>, sum: i32, ability: Ability) -> Evidence {
+/// Builds evidence whose weights at sample 1 add up to `total_weight`. `ability` is the measurement quality at sample
+/// 9, which comes after the sample that the test verdicts use.
+fn evidence(device: Option<&str>, total_weight: i32, ability: Ability) -> Evidence {
     Evidence {
         modality: match device {
             Some(_) => Modality::Radiation,
@@ -76,7 +80,7 @@ fn evidence(device: Option<&str>, sum: i32, ability: Ability) -> Evidence {
             Step {
                 sample: SampleNo(1),
                 ability: Ability::Clear,
-                weights: Weights([sum + 500, 0, 0, 0, 0, -500]),
+                weights: Weights([total_weight + 500, 0, 0, 0, 0, -500]),
             },
             Step {
                 sample: SampleNo(9),
@@ -140,6 +144,8 @@ fn alarm_reports_direction_and_fires_sooner_for_larger_shifts() {
             (-250, 150, 2_000, Trend::Falls),
         ] {
             let alarm = first_alarm(shift, max_delay, seed).unwrap();
+            // `after` is the number of containers observed until the alarm. `run` is the number since the sum was last
+            // 0.
             assert!((min_delay..=max_delay).contains(&alarm.after), "{shift}: {alarm:?}");
             assert_eq!(alarm.trend, trend);
             assert!(alarm.run <= alarm.after && alarm.since == NOW);

@@ -11,7 +11,7 @@ use crate::sensing::evidence::{Evidence, Weights};
 /// version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FusionRule {
-    /// Cluster versions 1 and 2: a single suspicious family stops the pass, and later samples are ignored.
+    /// Cluster versions 1 and 2: a high score for a single threat family stops the pass, and later samples are ignored.
     UpToFirstStop,
     /// From cluster version 3: a pass stops only when radiation and imaging are complete and every family's score is
     /// decisive. All recorded samples are scored, including those that arrived after the stop.
@@ -46,15 +46,15 @@ impl FusionRule {
     /// Judges a finished pass.
     pub fn judge(self, policy: &Policy, case: &FusionCase<'_>) -> Verdict {
         let end = self.last_sample(case.evidence.iter().copied());
-        // Early stopping does not apply: the two passes number their samples independently, and a rescan always runs to
-        // completion.
+        // Early stopping does not apply after a rescan: the first pass and the rescan number their samples
+        // independently, and a rescan always runs to completion.
         if rescan_settings(policy, case).is_some() {
             return verdict_at(policy, case, end, false);
         }
         match self {
             Self::UpToFirstStop => {
-                // Only changes are recorded, so a pass that stopped at the minimum sample count may have its last step
-                // earlier than that.
+                // Evidence has a step only at the samples where it changed. If a pass stopped at the minimum sample
+                // count, its last step may be earlier, so search at least up to that count.
                 let through = match end {
                     SampleNo(0) => end,
                     end => end.max(SampleNo(policy.stopping.least_samples)),
@@ -73,8 +73,8 @@ impl FusionRule {
         }
     }
 
-    /// Returns the verdict that a lane with no stopping latency would reach, given the evidence of a full pass. Used
-    /// for training and evaluation.
+    /// Given the evidence of a full pass, returns the verdict that a lane would have reached by stopping at the first
+    /// possible sample, without any delay. Used for training and evaluation.
     pub fn simulate(self, policy: &Policy, case: &FusionCase<'_>) -> Verdict {
         let end = self.last_sample(case.evidence.iter().copied());
         let stop = match rescan_settings(policy, case) {
@@ -122,14 +122,14 @@ impl FusionRule {
     /// Returns the earliest sample at which the pass may stop.
     fn earliest_stop(self, policy: &Policy, case: &FusionCase<'_>) -> SampleNo {
         let min_sample = SampleNo(policy.stopping.least_samples);
-        let scanning = case
+        let full_pass_sources = case
             .evidence
             .iter()
             .copied()
             .filter(|source| source.modality.needs_full_pass());
         match self {
             Self::UpToFirstStop => min_sample,
-            Self::AllEvidence | Self::Gated => min_sample.max(self.last_sample(scanning)),
+            Self::AllEvidence | Self::Gated => min_sample.max(self.last_sample(full_pass_sources)),
         }
     }
 
@@ -172,7 +172,8 @@ impl StopThresholds {
             let exam = &mut thresholds.exam[rule.family.index()];
             *exam = (i64::from(rule.exam) + i64::from(exam_margin)).min(*exam);
             let release = &mut thresholds.release[rule.family.index()];
-            // Do not release early at a score that may call for a rescan.
+            // Do not release early at a score that may call for a rescan. `look_again` has the rescan settings, and
+            // `from` is the lowest such score.
             let lowest_threshold = policy
                 .look_again
                 .map_or(rule.review, |rescan| rescan.from.min(rule.review));
@@ -190,9 +191,9 @@ impl StopThresholds {
             .0
             .iter()
             .zip(thresholds)
-            .fold((false, true), |(any, all), (score, (exam, release))| {
+            .fold((false, true), |(any_exam, all_decisive), (score, (exam, release))| {
                 let score = i64::from(*score);
-                (any | (score >= *exam), all & ((score >= *exam) | (score <= release)))
+                (any_exam | (score >= *exam), all_decisive & ((score >= *exam) | (score <= release)))
             })
     }
 }
