@@ -1,5 +1,6 @@
 //! Parses the direction, vessel and ports of a declaration.
 
+use chrono::NaiveDateTime;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::routing::{Direction, NAME_MAX, Routing, VesselCall};
@@ -120,20 +121,32 @@ fn parse_timestamp(text: &str) -> Option<Timestamp> {
         "{:0<14}",
         Some(digits).filter(|digits| matches!(digits.len(), 8 | 12 | 14))?
     );
-    let parse_digits = |start: usize, length: usize, max: i64| {
-        digits[start..start + length].parse().ok().filter(|value| *value <= max)
-    };
-    let (year, month, day): (i64, i64, i64) = (parse_digits(0, 4, 9_999)?, parse_digits(4, 2, 12)?, parse_digits(6, 2, 31)?);
+    let local_time = NaiveDateTime::parse_from_str(&digits, "%Y%m%d%H%M%S").ok()?;
     let offset_minutes = match (zone.len(), zone.parse::<i64>()) {
         _ if matches!(zone, "" | "Z") => 0,
-        (3, Ok(hours)) => hours * 60,
-        (5, Ok(hhmm)) => hhmm / 100 * 60 + hhmm % 100,
+        (3, Ok(hours @ -23..=23)) => hours * 60,
+        (5, Ok(hhmm @ -2359..=2359)) if hhmm.abs() % 100 < 60 => hhmm / 100 * 60 + hhmm % 100,
         _ => return None,
     };
-    // Count years from March, so that the leap day comes last.
-    let (years, months) = (year - i64::from(month <= 2), (month + 9) % 12);
-    let days = years * 365 + years / 4 - years / 100 + years / 400 + (153 * months + 2) / 5 + day - 719_469;
-    let minutes = (days * 24 + parse_digits(8, 2, 23)?) * 60 + parse_digits(10, 2, 59)? - offset_minutes;
-    let ms = u64::try_from((minutes * 60 + parse_digits(12, 2, 59)?) * 1_000).ok();
-    ms.filter(|_| month > 0 && day > 0).map(Timestamp)
+    let unix_ms = local_time.and_utc().timestamp_millis() - offset_minutes * 60_000;
+    u64::try_from(unix_ms).ok().map(Timestamp)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn timestamps_convert_to_utc() {
+        for text in ["20240229", "202402290000Z", "20240229020000+02", "202402282030-0330"] {
+            assert_eq!(parse_timestamp(text), Some(Timestamp(1_709_164_800_000)), "{text}");
+        }
+    }
+
+    #[test]
+    fn impossible_dates_and_offsets_are_rejected() {
+        for text in ["20260229", "20260431", "20260100", "202601012400", "20260101+99", "20260101-0175"] {
+            assert_eq!(parse_timestamp(text), None, "{text}");
+        }
+    }
 }
