@@ -1,4 +1,5 @@
-//! Accumulates a source's per-sample interpretations during a pass into the steps and findings of its evidence.
+//! Records how a detector's evidence develops while a container passes it. Each change in the interpretation becomes a
+//! step, and the findings of all samples are collected.
 
 use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, STEPS_MAX, SampleFinding, Step, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -6,10 +7,10 @@ use portcullis_domain::id::SampleNo;
 
 use crate::Interpretation;
 
-/// The field of a finding about a whole image file.
+/// The value of `Finding::field` for a finding about a whole image file.
 const IMAGE_FILE: &str = "file";
 
-/// The history of a source's interpretations, bounded by the size limits of one evidence record.
+/// The history of a detector's interpretations, bounded by the size limits of one evidence record.
 #[derive(Debug, Clone)]
 pub struct Trajectory {
     steps: Vec<Step>,
@@ -38,15 +39,15 @@ impl Trajectory {
         }
     }
 
-    /// Returns the finding for an image file that could have failed to show a threat. Once it is recorded, all later
-    /// steps are shielded and keep only positive weights.
+    /// Returns the finding for an image file with a defect that could hide a threat. Once the finding is recorded, all
+    /// later steps are inconclusive (`Shielded`), and their negative weights are replaced by zero.
     pub fn unusable_image(detail: String) -> Finding {
         Finding::new(FindingCode::ImageUnusable, IMAGE_FILE, detail)
     }
 
-    /// Records a finding first observed at `sample`, deduplicated by code and field. At the size limits, a finding that
-    /// can decide a case evicts the latest less important ones, such as data quality notes. Any other finding is
-    /// dropped.
+    /// Records a finding first observed at `sample`, deduplicated by code and field. If the size limits leave no room,
+    /// less important findings are evicted, newest first. For example, an alarm evicts data quality notes. The new
+    /// finding is dropped if there is nothing less important to evict.
     pub fn add_finding(&mut self, sample: SampleNo, finding: Finding) {
         self.is_unusable |= finding.code == FindingCode::ImageUnusable && finding.field == IMAGE_FILE;
         let is_duplicate =
@@ -72,22 +73,23 @@ impl Trajectory {
         self.findings.push(SampleFinding { sample, finding });
     }
 
-    /// Records the interpretation of all data up to `sample`. `best_ability` caps the reported data quality, for
+    /// Records the interpretation of all data up to `sample`. `quality_cap` caps the reported data quality, for
     /// callers with other reasons to doubt the data.
-    pub fn record(&mut self, sample: SampleNo, interpretation: Interpretation, best_ability: Ability) {
+    pub fn record(&mut self, sample: SampleNo, interpretation: Interpretation, quality_cap: Ability) {
         for finding in interpretation.findings {
             self.add_finding(sample, finding);
         }
         let mut step = Step {
             sample,
-            ability: interpretation.ability.max(best_ability),
+            // Qualities are ordered from best to worst, so `max` picks the worse one.
+            ability: interpretation.ability.max(quality_cap),
             weights: interpretation.weights,
         };
         if self.is_unusable {
             step.ability = Ability::Shielded;
             step.weights = Weights(step.weights.0.map(|weight| weight.max(0)));
         }
-        let full = self.steps.len() >= self.steps_max;
+        let at_step_limit = self.steps.len() >= self.steps_max;
         match self.steps.last_mut() {
             Some(last) if (last.ability, last.weights) == (step.ability, step.weights) => {}
             Some(last) if last.sample >= sample => {
@@ -97,7 +99,7 @@ impl Trajectory {
                 }
             }
             // At the step limit, overwrite the last step.
-            Some(last) if full => *last = step,
+            Some(last) if at_step_limit => *last = step,
             _ => self.steps.push(step),
         }
     }

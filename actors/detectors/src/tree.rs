@@ -49,8 +49,8 @@ impl Tree {
         while let Some(node) = current {
             let Some(split) = node.split else { break };
             let feature = usize::from(split.feature);
-            let left = values.get(feature).is_some_and(|value| *value <= split.threshold);
-            let next = self.nodes.get(usize::from(if left { split.left } else { split.right }));
+            let goes_left = values.get(feature).is_some_and(|value| *value <= split.threshold);
+            let next = self.nodes.get(usize::from(if goes_left { split.left } else { split.right }));
             if let (Some(next), Some(contribution)) = (next, contributions.get_mut(feature)) {
                 *contribution += next.value - value;
                 value = next.value;
@@ -62,7 +62,7 @@ impl Tree {
 
     /// Like [`walk`](Self::walk), but allows unknown values. A split on an unknown value contributes nothing and
     /// follows both branches, weighted by their share of the training rows. The shares are recovered from the node
-    /// values, since each is the weighted mean of its children's.
+    /// values, since a node's value is the weighted mean of its children's values.
     pub(crate) fn walk_averaging(&self, values: &[Option<i32>], contributions: &mut [f64]) {
         let node = |index: u16| self.nodes.get(usize::from(index));
         let mut stack = Vec::from_iter(node(0).map(|root| (root, 1.0)));
@@ -92,7 +92,7 @@ impl Tree {
     }
 
     /// Validates the tree and returns the largest sum of absolute contributions on any path from the root.
-    pub(crate) fn check(&self, features: usize) -> Result<i64, String> {
+    pub(crate) fn check(&self, feature_count: usize) -> Result<i64, String> {
         let count = self.nodes.len();
         match self.nodes.first() {
             None => return Err("a tree has no nodes".to_owned()),
@@ -116,7 +116,7 @@ impl Tree {
             };
             max_sum = max_sum.max(path_sum);
             let Some(split) = node.split else { continue };
-            if usize::from(split.feature) >= features {
+            if usize::from(split.feature) >= feature_count {
                 return Err(format!(
                     "node {index} refers to feature {}, which does not exist",
                     split.feature

@@ -135,8 +135,8 @@ impl RadiographyInterpreter {
         Some((ImageFeatures::extract(&analysis), self.signature(&analysis)))
     }
 
-    /// Returns the windows that a site model would classify, filtered by `should_include`. Returns `None` if site models do not
-    /// apply to this image.
+    /// Returns the windows that a site model would classify, filtered by `should_include`. Returns `None` if site
+    /// models do not apply to this image.
     pub fn candidates(&self, manifest: &Manifest, should_include: &dyn Fn(Bounds) -> bool) -> Option<Vec<Candidate>> {
         let grid = self.grid.as_ref()?;
         let load = Load::find(grid, self.view, manifest, &DeclaredGoods::from_manifest(manifest));

@@ -2,7 +2,8 @@
 //!
 //! # Model
 //! - The spectrum is Kramers' law of a thick target: photons N(E) in proportion to (E0 - E) / E up to
-//!   the endpoint E0 (H. A. Kramers, Phil. Mag. 46 (1923) 836), filtered by the target itself, taken as 3 mm of tungsten.
+//!   the endpoint E0 (H. A. Kramers, Phil. Mag. 46 (1923) 836), filtered by the target itself, taken as 3 mm of
+//!   tungsten.
 //! - Detectors integrate energy. Their scintillator, 25 mm of cadmium tungstate, attenuates nearly like tungsten.
 //! - Narrow-beam geometry: scattered photons are not detected. Collimated detector lines meet this to within about 1 %.
 //! - Mass attenuation coefficients come from NIST (J. H. Hubbell and S. M. Seltzer, NISTIR 5632; XCOM), with log-log

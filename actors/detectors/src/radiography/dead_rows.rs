@@ -29,7 +29,8 @@ struct DipDetector {
 }
 
 impl DipDetector {
-    /// Flags matching runs of up to `max_run` rows in `dead`. `value_above_image` is the value assumed above the first row.
+    /// Flags matching runs of up to `max_run` rows in `dead`. `value_above_image` is the value assumed above the first
+    /// row.
     fn mark(&self, values: &[u16], value_above_image: u16, max_run: usize, dead: &mut [bool]) {
         let neighbour_min = self.neighbour_min * f32::from(TRANSMISSION_FULL);
         let mut first = 0;

@@ -98,8 +98,8 @@ pub(super) fn declared_chapters(manifest: &Manifest) -> Vec<(u8, f64)> {
         .collect()
 }
 
-/// Chapters of the Harmonised System whose goods fill a container evenly: cereals, flour, seeds, sugar, coffee, cocoa beans,
-/// feed, salt and stone, ores, mineral fuels, fertilisers, wood pulp.
+/// Chapters of the Harmonised System whose goods fill a container evenly: cereals, flour, seeds, sugar, coffee, cocoa
+/// beans, feed, salt and stone, ores, mineral fuels, fertilisers, wood pulp.
 fn is_bulk(chapter: u8) -> bool {
     matches!(chapter, 9..=12 | 17 | 18 | 23 | 25..=27 | 31 | 47)
 }

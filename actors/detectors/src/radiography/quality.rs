@@ -14,11 +14,13 @@ use super::{
 const MAX_INTERPOLATED_FRACTION: f64 = 0.05;
 
 impl RadiographyInterpreter {
-    /// Returns whether the pass has ended and covers the whole load, as whole-image models require.
+    /// Returns whether the pass has ended and covers the whole load, as required by models that score the image as a
+    /// whole.
     pub(super) fn is_fully_imaged(&self, grid: &Grid, load: &Load) -> bool {
         self.finished && grid.is_located() && load.coverage >= MIN_CLEAR_COVERAGE && !load.truncated
     }
 
+    /// Returns how well the load could be observed. `Shielded` means that the image is inconclusive, for any reason.
     pub(super) fn ability(&self, grid: &Grid, load: &Load) -> Ability {
         let position_unknown = !grid.is_located() && grid.raster().reported_rows().is_none();
         if !self.finished
@@ -63,9 +65,9 @@ impl RadiographyInterpreter {
             let detail = "an end of the container is outside the image; scan it again".to_owned();
             report(FindingCode::ColumnsMissing, "image", detail);
         } else if let LengthCheck::Mismatch { imaged_mm, declared_mm } = load.length {
-            let (seen, declared) = (imaged_mm / 1_000.0, declared_mm / 1_000.0);
+            let (imaged_m, declared_m) = (imaged_mm / 1_000.0, declared_mm / 1_000.0);
             let detail = format!(
-                "the container is {seen:.1} m long in the image, but {declared:.1} m according to its size code"
+                "the container is {imaged_m:.1} m long in the image, but {declared_m:.1} m according to its size code"
             );
             report(FindingCode::OutlineUnknown, "size_type", detail);
         } else if grid.raster().has_column_gap()
@@ -124,22 +126,22 @@ fn describe_containers(vehicle: &Vehicle, grid: &Grid, load: &Load) -> String {
         .bodies
         .last()
         .map_or((0, 0), |body| grid.span_corners(&body.columns)[2]);
-    let boxes = match vehicle.bodies.as_slice() {
+    let containers = match vehicle.bodies.as_slice() {
         [body] => format!(
             "{:.1} m container",
             body.columns.len() as f64 * grid.cell_mm().0 / 1_000.0
         ),
         _ => "two containers".to_owned(),
     };
-    let unit = match (load.reefer_unit_columns, load.reefer_declared) {
+    let reefer_suffix = match (load.reefer_unit_columns, load.reefer_declared) {
         (None, _) => "",
         (Some(_), true) => " with a reefer unit",
         (Some(_), false) => " with an undeclared reefer unit",
     };
-    let front = if load.front == Side::Left {
+    let front_suffix = if load.front == Side::Left {
         ""
     } else {
         ", front at the right"
     };
-    format!("{boxes}{unit} (pixels {left},{top} to {right},{bottom}){front}")
+    format!("{containers}{reefer_suffix} (pixels {left},{top} to {right},{bottom}){front_suffix}")
 }

@@ -1,6 +1,8 @@
-//! Bins incoming strips into cells of about 3 cm. This resolves all objects of interest, and bounds the size regardless
-//! of pixel pitch. Pixels are corrected for dark and air references, dead rows and beam drift, and then converted to
-//! areal mass.
+//! Bins the strips (groups of pixel columns) that an X-ray scanner sends into cells of about 3 cm. This resolves all
+//! objects of interest, and bounds the size regardless of pixel pitch. Each pixel is calibrated against the scanner's
+//! readings with the beam off (dark reference) and with nothing in the beam (air reference, or open beam). The
+//! resulting transmission value is called a level. Levels are corrected for dead rows and beam drift, and then
+//! converted to areal mass.
 
 use std::borrow::Cow;
 use std::ops::{Range, RangeInclusive};
@@ -13,7 +15,8 @@ use super::dead_rows::{DeadRows, RowExtremes};
 
 /// The target cell size, in micrometres.
 const CELL_UM: u32 = 30_000;
-/// The minimum width of the fine columns that resolve a reefer unit's metal sheets, in micrometres.
+/// The image is also kept in fine columns, narrower than cells, to resolve a reefer unit's metal sheets. This is their
+/// minimum width, in micrometres.
 const MIN_FINE_COLUMN_UM: u32 = 4_000;
 /// The supported pixel pitch, in micrometres. Finer scanners do not exist, and coarser ones cannot resolve objects of
 /// interest.
@@ -22,8 +25,9 @@ pub const PITCH_UM: RangeInclusive<u32> = 1_000..=50_000;
 pub const LENGTH_MAX_UM: u64 = 30_000_000;
 /// The maximum image height, in micrometres: the height of a portal.
 pub const HEIGHT_MAX_UM: u64 = 8_000_000;
-/// Dead runs are interpolated up to this height in micrometres, or up to `INTERPOLATED_ROWS` rows if that is more.
+/// Runs of consecutive dead rows are interpolated up to this height, in micrometres.
 const MAX_INTERPOLATED_UM: u32 = 60_000;
+/// Runs of up to this many dead rows are interpolated even if they are taller than `MAX_INTERPOLATED_UM`.
 const INTERPOLATED_ROWS: u32 = 3;
 /// The minimum and maximum number of air rows at the top that are used to correct beam drift.
 const AIR_ROWS: RangeInclusive<usize> = 4..=32;
@@ -117,7 +121,8 @@ struct CellSums {
     dark: u16,
 }
 
-/// Adjacent rows of cells that are equally high and contain no lost pixel row.
+/// Adjacent rows of cells that are equally high and contain no lost pixel row (a dead row that could not be
+/// interpolated).
 struct RowRun {
     cell_rows: Range<usize>,
     /// Pixel rows in each cell.
@@ -163,7 +168,7 @@ pub(super) struct Raster {
     column_received: Vec<bool>,
     next_column: u32,
     columns_planned: Option<u32>,
-    /// Pixel columns whose top rows were flat like air, but too far from open beam for drift correction.
+    /// Pixel columns whose top rows were uniform like air, but too far from open beam for drift correction.
     uncorrected_pixel_columns: Vec<usize>,
     extremes: RowExtremes,
     /// Rows whose references showed no beam in at least one strip.
@@ -171,7 +176,7 @@ pub(super) struct Raster {
     dead_rows: DeadRows,
     /// The lowest non-zero level of any pixel.
     min_signal: u16,
-    /// A bitset of the sampled pixel values. Updates stop once there are more than 8 bits can represent.
+    /// A bitset of the sampled pixel values. Updates stop once more than 256 distinct values have been seen.
     seen_values: Vec<u64>,
     distinct_values: usize,
 }
@@ -224,12 +229,12 @@ impl Raster {
         }
         self.count_distinct_values(&strip.energies[0].pixels);
         let step_before = self.coarse_step();
-        let mut energies: Vec<Vec<u16>> = strip
+        let mut levels_by_energy: Vec<Vec<u16>> = strip
             .energies
             .iter()
             .map(|energy| self.pixels_to_levels(energy))
             .collect();
-        self.find_dead_rows(&energies[0]);
+        self.find_dead_rows(&levels_by_energy[0]);
         let runs = self.row_runs();
         let mut repeated = false;
         for column in first..end {
@@ -239,25 +244,25 @@ impl Raster {
             }
             let pixel_range = (column - first) * rows..(column - first + 1) * rows;
             let mut corrected = true;
-            for levels in &mut energies {
+            for levels in &mut levels_by_energy {
                 self.dead_rows.interpolate(&mut levels[pixel_range.clone()]);
                 corrected &= self.correct_drift(&mut levels[pixel_range.clone()]);
             }
             self.uncorrected_pixel_columns.extend((!corrected).then_some(column));
-            let (low, high) = (
-                &energies[0][pixel_range.clone()],
-                energies.get(1).map(|levels| &levels[pixel_range]),
+            let (low_energy, high_energy) = (
+                &levels_by_energy[0][pixel_range.clone()],
+                levels_by_energy.get(1).map(|levels| &levels[pixel_range]),
             );
             for run in &runs {
-                self.bin_column(column, run, low, high);
+                self.bin_column(column, run, low_energy, high_energy);
             }
         }
-        let changed = if self.coarse_step() == step_before {
+        let changed_cells = if self.coarse_step() == step_before {
             first / self.cell_pixels.0 * self.rows()..end.div_ceil(self.cell_pixels.0) * self.rows()
         } else {
             0..self.cells.len()
         };
-        for at in changed {
+        for at in changed_cells {
             self.cells[at] = self.cell_from_sums(self.sums[at]);
         }
         self.columns_planned = strip.columns_planned.or(self.columns_planned);
@@ -297,12 +302,12 @@ impl Raster {
     fn pixels_to_levels(&mut self, energy: &EnergyImage) -> Vec<u16> {
         let mut levels = energy.pixels.clone();
         if let Some(references) = &energy.references {
-            let open = references.air.iter().zip(&references.dark);
-            let open = open.map(|(air, dark)| air.saturating_sub(*dark));
+            let open_beam_signal = references.air.iter().zip(&references.dark);
+            let open_beam_signal = open_beam_signal.map(|(air, dark)| air.saturating_sub(*dark));
             let mut gains = Vec::with_capacity(references.air.len());
-            for (open, dead) in open.zip(&mut self.reported_dead) {
-                *dead |= open == 0;
-                gains.push(if open == 0 { 0.0 } else { 1.0 / f64::from(open) });
+            for (open_beam_signal, dead) in open_beam_signal.zip(&mut self.reported_dead) {
+                *dead |= open_beam_signal == 0;
+                gains.push(if open_beam_signal == 0 { 0.0 } else { 1.0 / f64::from(open_beam_signal) });
             }
             for column in levels.chunks_exact_mut(gains.len()) {
                 apply_references(column, &references.dark, &gains);
@@ -347,10 +352,10 @@ impl Raster {
     /// correct.
     fn correct_drift(&self, levels: &mut [u16]) -> bool {
         let reported = self.geometry.container_rows;
-        let above = reported.map_or(levels.len(), |rows| (rows.first as usize).saturating_sub(AIR_MARGIN));
-        let lost = self.dead_rows.lost.first().filter(|run| run.start == 0);
-        let top = levels.get(lost.map_or(0, |run| run.end)..above).unwrap_or_default();
-        match air_level(top) {
+        let air_end_row = reported.map_or(levels.len(), |rows| (rows.first as usize).saturating_sub(AIR_MARGIN));
+        let lost_top_rows = self.dead_rows.lost.first().filter(|run| run.start == 0);
+        let top_levels = levels.get(lost_top_rows.map_or(0, |run| run.end)..air_end_row).unwrap_or_default();
+        match air_level(top_levels) {
             Some(air) if (air / f64::from(TRANSMISSION_FULL) - 1.0).abs() > BEAM_CHANGE_MAX => return false,
             Some(air) if air != f64::from(TRANSMISSION_FULL) => scale(levels, 1.0 / air),
             _ => {}
@@ -376,14 +381,14 @@ impl Raster {
         runs
     }
 
-    /// Adds one pixel column to the cells of `run`. `low` and `high` are its levels at each energy.
-    fn bin_column(&mut self, column: usize, run: &RowRun, low: &[u16], high: Option<&[u16]>) {
+    /// Adds one pixel column to the cells of `run`. `low_energy` and `high_energy` are its levels at each energy.
+    fn bin_column(&mut self, column: usize, run: &RowRun, low_energy: &[u16], high_energy: Option<&[u16]>) {
         // A constant height unrolls the loops over a cell's few pixels. These heights cover pixels of 3 to 12 mm.
         macro_rules! unrolled_for {
             ($($height:literal)*) => {
                 match run.height {
-                    $($height => self.bin_rows(column, &run.cell_rows, $height, low, high),)*
-                    height => self.bin_rows(column, &run.cell_rows, height, low, high),
+                    $($height => self.bin_rows(column, &run.cell_rows, $height, low_energy, high_energy),)*
+                    height => self.bin_rows(column, &run.cell_rows, height, low_energy, high_energy),
                 }
             };
         }
@@ -391,7 +396,7 @@ impl Raster {
     }
 
     #[inline(always)]
-    fn bin_rows(&mut self, column: usize, cell_rows: &Range<usize>, height: usize, low: &[u16], high: Option<&[u16]>) {
+    fn bin_rows(&mut self, column: usize, cell_rows: &Range<usize>, height: usize, low_energy: &[u16], high_energy: Option<&[u16]>) {
         let (rows, fine_pixels, top) = (
             self.rows(),
             self.pixels_per_fine_column(),
@@ -400,20 +405,20 @@ impl Raster {
         let fine = &mut self.fine_mass[column / fine_pixels * rows..][cell_rows.clone()];
         let cells = &mut self.sums[column / self.cell_pixels.0 * rows..][cell_rows.clone()];
         let (beam, fine_area): (&Beam, _) = (&self.beams[0], (height * fine_pixels) as f32);
-        let high: Option<(&[u16], &Beam)> = high.zip(self.beams.get(1).map(AsRef::as_ref));
+        let high_energy: Option<(&[u16], &Beam)> = high_energy.zip(self.beams.get(1).map(AsRef::as_ref));
         for (row, cell) in cells.iter_mut().enumerate() {
             let first = top + row * height;
-            let low = &low[first..][..height];
-            let sum = beam.cellulose_mass_sum(low);
+            let low_energy = &low_energy[first..][..height];
+            let sum = beam.cellulose_mass_sum(low_energy);
             cell.pixels += height as u16;
             cell.areal_mass[0] += sum;
             fine[row] += sum / fine_area;
-            cell.dark += match high {
-                None => count_dark(low, low),
-                Some((high, beam)) => {
-                    let high = &high[first..][..height];
-                    cell.areal_mass[1] += beam.cellulose_mass_sum(high);
-                    count_dark(low, high)
+            cell.dark += match high_energy {
+                None => count_dark(low_energy, low_energy),
+                Some((high_energy, beam)) => {
+                    let high_energy = &high_energy[first..][..height];
+                    cell.areal_mass[1] += beam.cellulose_mass_sum(high_energy);
+                    count_dark(low_energy, high_energy)
                 }
             };
         }
@@ -434,18 +439,18 @@ impl Raster {
         if usize::from(sums.pixels) * 4 < self.cell_pixels.0 * self.cell_pixels.1 {
             return None;
         }
-        let (mut areal, mut dark) = (sums.areal_mass, sums.dark * 2 > sums.pixels);
+        let (mut mass, mut dark) = (sums.areal_mass, sums.dark * 2 > sums.pixels);
         if sums.dark > 0
             && let Some(step) = self.coarse_step()
         {
-            for (sum, beam) in areal.iter_mut().zip(&self.beams) {
+            for (sum, beam) in mass.iter_mut().zip(&self.beams) {
                 *sum -= f32::from(sums.dark) * (beam.cellulose_mass(0) - beam.cellulose_mass(step / 2));
             }
             dark = sums.dark == sums.pixels;
         }
         let pixels = f32::from(sums.pixels);
         Some(Cell {
-            areal_mass: [areal[0] / pixels, areal[1] / pixels],
+            areal_mass: [mass[0] / pixels, mass[1] / pixels],
             area_cm2: pixels * self.geometry.column_um as f32 * self.geometry.row_um as f32 * 1e-8,
             dark,
         })
@@ -480,12 +485,12 @@ impl Raster {
         if middle_mm < 0.0 || row >= rows {
             return 0.0;
         }
-        let at = |mm: f64| {
+        let mass_at = |mm: f64| {
             self.fine_mass
                 .get((mm / fine_mm) as usize * rows + row)
-                .map_or(0.0, |areal| *areal)
+                .map_or(0.0, |mass| *mass)
         };
-        at(middle_mm - width_mm / 4.0).midpoint(at(middle_mm + width_mm / 4.0))
+        mass_at(middle_mm - width_mm / 4.0).midpoint(mass_at(middle_mm + width_mm / 4.0))
     }
 
     pub(super) fn beam(&self, energy: usize) -> Option<&Beam> {
@@ -535,7 +540,7 @@ impl Raster {
 
     /// Returns the number of pixel columns received.
     pub(super) fn columns_received(&self) -> usize {
-        self.column_received.iter().filter(|covered| **covered).count()
+        self.column_received.iter().filter(|received| **received).count()
     }
 
     /// Returns the fraction of the planned columns received, or `None` if the scanner reports no planned length.
@@ -546,8 +551,8 @@ impl Raster {
 
     /// Whether columns between the first and the last are missing.
     pub(super) fn has_column_gap(&self) -> bool {
-        let first = self.column_received.iter().position(|covered| *covered);
-        first.is_some_and(|first| self.column_received[first..].iter().any(|covered| !covered))
+        let first = self.column_received.iter().position(|received| *received);
+        first.is_some_and(|first| self.column_received[first..].iter().any(|received| !received))
     }
 
     /// Returns the cell column of each pixel column whose beam drift could not be corrected.
@@ -567,21 +572,21 @@ impl Raster {
 
 /// Counts the pixels that are dark at both energies.
 #[inline(always)]
-fn count_dark(low: &[u16], high: &[u16]) -> u16 {
+fn count_dark(low_energy: &[u16], high_energy: &[u16]) -> u16 {
     let mut count = 0;
-    for (at, level) in low.iter().enumerate() {
-        count += u16::from(high[at].max(*level) < DARK_LEVEL);
+    for (at, level) in low_energy.iter().enumerate() {
+        count += u16::from(high_energy[at].max(*level) < DARK_LEVEL);
     }
     count
 }
 
-/// Returns the mean level of the flat run at the top of a column, or `None` if it is too short to be air.
+/// Returns the mean level of the uniform rows at the top of a column, or `None` if there are too few of them to be air.
 fn air_level(top: &[u16]) -> Option<f64> {
     let mut first: [u16; 3] = *top.first_chunk()?;
     first.sort_unstable();
     let reference = f64::from(first[1]);
-    let flat = |level: &&u16| (f64::from(**level) - reference).abs() <= AIR_SPREAD * reference;
-    let rows = top.iter().take(*AIR_ROWS.end()).take_while(flat).count();
+    let is_near_reference = |level: &&u16| (f64::from(**level) - reference).abs() <= AIR_SPREAD * reference;
+    let rows = top.iter().take(*AIR_ROWS.end()).take_while(is_near_reference).count();
     let sum: u32 = top[..rows].iter().map(|level| u32::from(*level)).sum();
     AIR_ROWS.contains(&rows).then(|| f64::from(sum) / rows as f64)
 }
@@ -605,10 +610,10 @@ fn scale(levels: &mut [u16], gain: f64) {
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
 fn min_signal(levels: &[u16]) -> u16 {
     // Subtracting 1 wraps 0 to `u16::MAX`, so the minimum ignores zeros.
-    let below = levels
+    let min_minus_one = levels
         .iter()
         .fold(u16::MAX, |least, level| least.min(level.wrapping_sub(1)));
-    below.saturating_add(1)
+    min_minus_one.saturating_add(1)
 }
 
 #[cfg(test)]

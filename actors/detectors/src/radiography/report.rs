@@ -1,12 +1,13 @@
 //! Converts a vendor's automatic threat recognition results (DICOS threat reports) into likelihood ratios.
 //!
 //! A reported probability is the posterior in the vendor's own test, so its odds divided by that test's prior odds give
-//! a likelihood ratio. An unstated test prevalence defaults to one half, as in a balanced test. An alarm without a
-//! probability uses the published operating point of 90 % detection at 6 % false alarms (arXiv 1609.02805).
+//! a likelihood ratio. If the report does not state the share of threats in that test (the prevalence), it defaults to
+//! one half, as in a balanced test. An alarm without a probability uses the published operating point of 90 % detection
+//! at 6 % false alarms (arXiv 1609.02805).
 //!
-//! A missing assessment never counts as a negative result. Shielded objects give no evidence. A cleared image gives no
-//! evidence on threat families without a reported object, because reports do not list the threats that were searched
-//! for.
+//! A missing assessment never counts as a negative result. Shielded objects give no evidence. Even if the vendor clears
+//! the image, that is no evidence against a threat family for which it reports no object, because reports do not list
+//! the threats that were searched for.
 
 use portcullis_domain::evidence::{Ability, ThreatFamily};
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -18,8 +19,10 @@ use portcullis_domain::reading::{
 const PROBABILITY_RANGE: std::ops::RangeInclusive<f64> = 0.005..=0.995;
 /// Assumed share of threats in the vendor's test if the report omits it.
 const DEFAULT_TEST_PREVALENCE: f64 = 0.5;
-/// Detection rate and false alarm rate, used when no probability is reported.
-const OPERATING_POINT: (f64, f64) = (0.90, 0.06);
+/// The assumed detection rate, used when no probability is reported.
+const DEFAULT_DETECTION_RATE: f64 = 0.90;
+/// The assumed false alarm rate, used when no probability is reported.
+const DEFAULT_FALSE_ALARM_RATE: f64 = 0.06;
 /// Cap on the natural-log likelihood ratio (a ratio of 200), so that a vendor's calibration alone cannot determine the
 /// verdict.
 const LOG_RATIO_MAX: f64 = 5.3;
@@ -29,6 +32,7 @@ const LOG_RATIO_MAX: f64 = 5.3;
 pub(super) struct VendorAssessment {
     /// Natural-log likelihood ratios by family, or `None` for a family without a reported object.
     pub(super) log_ratios: [Option<f64>; 6],
+    /// `Degraded` if the vendor's algorithm could not assess everything, otherwise `Clear`.
     pub(super) ability: Ability,
     pub(super) findings: Vec<Finding>,
 }
@@ -59,7 +63,7 @@ impl VendorAssessment {
         } else if report.decision == AlarmDecision::Unknown {
             mark_incomplete(format!("{recognizer} could not decide"));
         }
-        let count = |ability| report.objects.iter().filter(|object| object.ability == ability).count();
+        let count = |visibility| report.objects.iter().filter(|object| object.ability == visibility).count();
         let (shielded, unknown) = (count(AbilityAssessment::Shield), count(AbilityAssessment::Unknown));
         if shielded + unknown > 0 {
             mark_incomplete(format!(
@@ -96,11 +100,11 @@ impl VendorAssessment {
 }
 
 fn alarm_log_ratio() -> f64 {
-    (OPERATING_POINT.0 / OPERATING_POINT.1).ln()
+    (DEFAULT_DETECTION_RATE / DEFAULT_FALSE_ALARM_RATE).ln()
 }
 
 fn no_alarm_log_ratio() -> f64 {
-    ((1.0 - OPERATING_POINT.0) / (1.0 - OPERATING_POINT.1)).ln()
+    ((1.0 - DEFAULT_DETECTION_RATE) / (1.0 - DEFAULT_FALSE_ALARM_RATE)).ln()
 }
 
 /// Returns an object's log-likelihood ratio, or `None` if it has no probability and its flag is unknown.

@@ -2,13 +2,13 @@
 //!
 //! # Anomalies
 //! The top anomaly score of a compliant load and the score of a visible threat are both modelled as log-logistic
-//! (heavy-tailed). The weight is the ratio of their densities. Scores are already relative to the load's own clutter,
-//! so the declared goods have little effect. Some threats are never visible, and others lie where the beam did not
-//! reach, so a clean image is only weak evidence.
+//! (heavy-tailed). The weight is the ratio of their densities. Scores are already relative to the load's own clutter
+//! (its normal variation), so the declared goods have little effect. Some threats are never visible, and others lie
+//! where the beam did not reach, so a clean image is only weak evidence.
 //!
 //! For raw images, the distributions match the simulated port. 8-bit images hide most of a dense load and show the rest
-//! faintly, so their rules are tuned to hold more: about one compliant load in seven. Their weights therefore overstate
-//! the likelihood ratio in the simulated port.
+//! faintly, so their rules are tuned to hold more containers for inspection: about one compliant load in seven. Their
+//! weights therefore overstate the likelihood ratio in the simulated port.
 //!
 //! # Mass
 //! The mass check uses the weighbridge's hypotheses, since both measure the same quantity. Only the measurement error
@@ -62,7 +62,7 @@ impl ScoreModel {
             (GreyDepth::Coarse, Packing::Mixed) => (1.9, 8.0),
             (GreyDepth::Coarse, _) => (1.33, 10.0),
         };
-        let (threat, ratio_max) = match (grey_depth, packing) {
+        let (threat_median, ratio_max) = match (grey_depth, packing) {
             (GreyDepth::Fine, Packing::Empty | Packing::Homogeneous) => (5.0, 100.0),
             // A compliant package is occasionally much heavier than the others.
             (GreyDepth::Fine, Packing::Packed | Packing::Unknown) => (5.0, 25.0),
@@ -72,7 +72,7 @@ impl ScoreModel {
         Self {
             compliant: LogLogistic { median, shape },
             threat: LogLogistic {
-                median: threat,
+                median: threat_median,
                 shape: 2.5,
             },
             ratio_max,
@@ -87,33 +87,44 @@ impl ScoreModel {
     }
 }
 
-/// (Rank, score range). If the anomaly at this rank scores within the range, the anomalies are the load's texture (such
-/// as tyres) and all scores are scaled down in proportion. Higher scores indicate many real objects and cause no
-/// further reduction.
-const CLUTTER_RULE: (usize, std::ops::RangeInclusive<f64>) = (5, 1.7..=2.6);
-/// Start of the `CLUTTER_RULE` range for a load in an 8-bit image, where scores are lower.
+/// The index, in order of descending score, of the anomaly that measures clutter. If even this anomaly scores highly,
+/// the anomalies are probably just the texture of the load, such as tyres.
+const CLUTTER_ANOMALY_INDEX: usize = 5;
+/// If the anomaly at `CLUTTER_ANOMALY_INDEX` exceeds the start of this range by some factor, all scores are divided by
+/// that factor. A score beyond the end of the range indicates many real objects and causes no further reduction.
+const CLUTTER_SCORE_RANGE: std::ops::RangeInclusive<f64> = 1.7..=2.6;
+/// Replaces the start of `CLUTTER_SCORE_RANGE` for a load in an 8-bit image, where scores are lower.
 const CLUTTER_START_8_BIT: f64 = 1.4;
-/// Minimum likelihood ratio for marking an anomaly in (raw, 8-bit) images. Ratios are overstated in the latter.
-const MIN_RATIO_TO_MARK: (f64, f64) = (2.2, 5.0);
-/// Likelihood ratio for narcotics given a thick block in a reefer unit's evaporator section. Units vary by
-/// manufacturer.
+/// Minimum likelihood ratio for highlighting an anomaly in a raw image.
+const MIN_RATIO_TO_MARK_RAW: f64 = 2.2;
+/// Minimum likelihood ratio for highlighting an anomaly in an 8-bit image, where ratios are overstated.
+const MIN_RATIO_TO_MARK_8_BIT: f64 = 5.0;
+/// Likelihood ratio for narcotics given a thick block in a reefer unit's evaporator section. The ratio is moderate
+/// because units vary by manufacturer.
 pub(super) const REEFER_PACKETS_RATIO: f64 = 15.0;
 /// Score discount for a region that is lighter than the goods, which has many benign causes.
 const LIGHT_REGION_FACTOR: f64 = 0.5;
-/// Score discount for a free-standing object such as a single package: less than `PALLET_MM` above the floor, with
-/// surroundings thinner than `FREE_STANDING_MAX_BACKGROUND` times its own thickness.
+/// Score discount for a free-standing object, such as a single package.
 const FREE_STANDING_FACTOR: f64 = 0.5;
+/// A free-standing object starts less than this far above the floor, which allows for a pallet.
 const PALLET_MM: f64 = 200.0;
+/// The surroundings of a free-standing object are thinner than this fraction of its own thickness.
 const FREE_STANDING_MAX_BACKGROUND: f64 = 0.3;
-/// (Maximum rows, minimum columns, score discount) for a long thin anomaly, which is usually a step in the surface of
-/// the goods.
-const SLIVER_RULE: (usize, usize, f64) = (2, 8, 0.5);
-/// Height that chassis steelwork can reach above an estimated floor in millimetres, and the score discount for
-/// anomalies that resemble it.
-const STEELWORK_RULE: (f64, f64) = (260.0, 0.5);
-/// Minimum mass in kilograms and minimum goods-to-object thickness ratio at which an object in uniform goods cannot be
-/// a fitting or an edge.
-const BURIED_OBJECT_THRESHOLDS: (f64, f64) = (4.0, 10.0);
+/// The maximum thickness of a sliver: a long, thin anomaly, which is usually a step in the surface of the goods.
+const SLIVER_MAX_THICKNESS_CELLS: usize = 2;
+/// The minimum length of a sliver.
+const SLIVER_MIN_COLUMNS: usize = 8;
+/// Score discount for a sliver.
+const SLIVER_FACTOR: f64 = 0.5;
+/// If the floor's position is only estimated, the steelwork of the chassis can appear up to this far above it.
+const STEELWORK_MAX_HEIGHT_MM: f64 = 260.0;
+/// Score discount for an anomaly that resembles steelwork.
+const STEELWORK_FACTOR: f64 = 0.5;
+/// The minimum mass of an object that counts as buried in uniform goods. Such an object cannot be a container fitting
+/// or an edge of the goods, so its score need not allow for them.
+const BURIED_OBJECT_MIN_KG: f64 = 4.0;
+/// The goods around a buried object are at least this many times as thick as the object.
+const BURIED_OBJECT_MIN_BACKGROUND: f64 = 10.0;
 /// An anomaly with a larger share of the total mass is taken to be the declared load.
 const MASS_SHARE_MAX: f64 = 0.25;
 /// Maximum areal mass of a hidden organic block, in g/cm² (one metre of powder).
@@ -122,8 +133,10 @@ const MAX_ORGANIC_CONTRAST: f64 = 100.0;
 const MIN_DENSE_CONTRAST: f64 = 30.0;
 /// Minimum areal mass of shielding around nuclear material, in g/cm² (3 cm of lead on each side).
 const MIN_SHIELD_CONTRAST: f64 = 70.0;
-/// Probability of seeing a load in a container declared empty: (if compliant, if it holds undeclared goods).
-const LOAD_IN_EMPTY_PROBABILITIES: (f64, f64) = (0.005, 0.8);
+/// Probability of seeing a load in a container that is correctly declared empty.
+const LOAD_FALSE_POSITIVE_RATE: f64 = 0.005;
+/// Probability of seeing a load in a container that is declared empty but holds undeclared goods.
+const LOAD_DETECTION_RATE: f64 = 0.8;
 /// Relative mass error due to the fan beam, which magnifies objects closer to the source.
 const FAN_BEAM_SIGMA: f64 = 0.05;
 /// Mass error due to pallets, dunnage and the visible floor.
@@ -132,19 +145,19 @@ const FITTINGS_KG: f64 = 300.0;
 const COARSE_SIGMA: f64 = 0.5;
 
 impl Anomaly {
-    /// Returns whether the anomaly is metal or a thick block of lighter material. A single energy cannot distinguish
-    /// them.
+    /// Returns whether the anomaly is metal or a thick block of lighter material. An image taken at a single beam
+    /// energy cannot distinguish them.
     pub(super) fn is_dense(&self) -> bool {
         self.contrast >= MIN_DENSE_CONTRAST
     }
 
     fn is_sliver(&self) -> bool {
-        self.window.rows.len() <= SLIVER_RULE.0 && self.window.columns.len() >= SLIVER_RULE.1
+        self.window.rows.len() <= SLIVER_MAX_THICKNESS_CELLS && self.window.columns.len() >= SLIVER_MIN_COLUMNS
     }
 
-    /// Returns whether the anomaly resembles steelwork in an 8-bit image. There, a load hides the floor edge, so the
-    /// lowest rows may show twist locks and cross members. A tall anomaly one or two cells wide is an edge, a strap or
-    /// a post.
+    /// Returns whether the anomaly resembles steelwork in an 8-bit image. In such images, a load hides the floor edge,
+    /// so the lowest rows may show twist locks and cross members. A tall anomaly one or two cells wide is an edge, a
+    /// strap or a post.
     fn resembles_steelwork(&self, analysis: &ImageAnalysis<'_>) -> bool {
         let [_, _, _, height_mm] = analysis.scene.bounds_mm(&self.window);
         let (columns, rows) = (self.window.columns.len(), self.window.rows.len());
@@ -152,9 +165,9 @@ impl Anomaly {
             .grid
             .body_at(analysis.scene.bounds_mm(&self.window)[0] / analysis.grid.cell_mm().0);
         let in_floor = body.is_some_and(|body| body.floor_source == FloorSource::Estimated)
-            && self.clearance_mm + height_mm <= STEELWORK_RULE.0;
+            && self.clearance_mm + height_mm <= STEELWORK_MAX_HEIGHT_MM;
         analysis.scene.grey_depth == GreyDepth::Coarse
-            && (in_floor || (columns <= SLIVER_RULE.0 && rows >= 3 * columns))
+            && (in_floor || (columns <= SLIVER_MAX_THICKNESS_CELLS && rows >= 3 * columns))
     }
 
     fn could_be(&self, family: ThreatFamily, packing: Packing) -> bool {
@@ -182,35 +195,35 @@ impl Anomaly {
             {
                 FREE_STANDING_FACTOR * self.score
             }
-            () if has_goods && self.resembles_steelwork(analysis) => STEELWORK_RULE.1 * self.score,
-            () if has_goods && self.is_sliver() => SLIVER_RULE.2 * self.score,
+            () if has_goods && self.resembles_steelwork(analysis) => STEELWORK_FACTOR * self.score,
+            () if has_goods && self.is_sliver() => SLIVER_FACTOR * self.score,
             () if uniform
-                && self.excess_kg >= BURIED_OBJECT_THRESHOLDS.0
-                && self.background >= BURIED_OBJECT_THRESHOLDS.1 * self.contrast =>
+                && self.excess_kg >= BURIED_OBJECT_MIN_KG
+                && self.background >= BURIED_OBJECT_MIN_BACKGROUND * self.contrast =>
             {
                 self.score.max(self.raw_score)
             }
             () => self.score,
         };
-        let clutter = analysis
+        let clutter_score = analysis
             .search_results
             .anomalies
-            .get(CLUTTER_RULE.0)
+            .get(CLUTTER_ANOMALY_INDEX)
             .map_or(0.0, |other| other.score);
         let clutter_start = match analysis.scene.grey_depth {
             GreyDepth::Coarse if has_goods => CLUTTER_START_8_BIT,
-            _ => *CLUTTER_RULE.1.start(),
+            _ => *CLUTTER_SCORE_RANGE.start(),
         };
-        let clutter = clutter.clamp(clutter_start, *CLUTTER_RULE.1.end()) / clutter_start;
-        ScoreModel::new(analysis.packing, analysis.scene.grey_depth).likelihood_ratio(score / clutter)
+        let clutter_factor = clutter_score.clamp(clutter_start, *CLUTTER_SCORE_RANGE.end()) / clutter_start;
+        ScoreModel::new(analysis.packing, analysis.scene.grey_depth).likelihood_ratio(score / clutter_factor)
     }
 }
 
 /// Returns whether an anomaly is strong enough to show to an officer.
 pub(super) fn is_suspect(anomaly: &Anomaly, analysis: &ImageAnalysis<'_>) -> bool {
     let threshold = match analysis.scene.grey_depth {
-        GreyDepth::Fine => MIN_RATIO_TO_MARK.0,
-        GreyDepth::Coarse => MIN_RATIO_TO_MARK.1,
+        GreyDepth::Fine => MIN_RATIO_TO_MARK_RAW,
+        GreyDepth::Coarse => MIN_RATIO_TO_MARK_8_BIT,
     };
     anomaly.likelihood_ratio(analysis) >= threshold
 }
@@ -233,7 +246,7 @@ pub(super) fn family_log_ratio(family: ThreatFamily, analysis: &ImageAnalysis<'_
     match family {
         ThreatFamily::Undeclared => match &analysis.contents {
             Some(contents) if contents.is_load() => {
-                Some((LOAD_IN_EMPTY_PROBABILITIES.1 / LOAD_IN_EMPTY_PROBABILITIES.0).ln())
+                Some((LOAD_DETECTION_RATE / LOAD_FALSE_POSITIVE_RATE).ln())
             }
             Some(_) => searchable.then(|| anomaly_log_ratio(family, analysis)),
             None => analysis.mass_comparison.as_ref().map(|mass| mass.log_ratio),
@@ -269,7 +282,8 @@ pub(super) fn log_ratio_for_anomalies<'a>(
     let ratio = relevant
         .map(|anomaly| anomaly.likelihood_ratio(analysis))
         .fold(0.0, f64::max);
-    // Partial coverage weakens only negative evidence, because a threat may lie in the unseen part.
+    // If only part of the load is visible, finding nothing is weaker evidence, because a threat may lie in the unseen
+    // part. Evidence for a threat keeps its full weight.
     let visibility =
         threat_visibility(family, analysis.packing) * if ratio < 1.0 { analysis.visible_fraction() } else { 1.0 };
     (1.0 - visibility + visibility * ratio).ln()
@@ -287,20 +301,20 @@ pub(super) struct MassComparison {
 }
 
 impl MassComparison {
-    /// Compares the load's mass with the declared mass. Goods are unevenly distributed, so the declared mass of a
-    /// partial scan has a relative error of half the unscanned fraction. Opaque regions may hide as much mass as fits
-    /// in them.
+    /// Compares the load's mass with the declared mass. For a partial scan, the declared mass is reduced in proportion.
+    /// Goods are unevenly distributed, so the reduced mass has a relative error of half the unscanned fraction. Opaque
+    /// regions may hide as much mass as fits in them.
     pub(super) fn new(load: &Load, grey_depth: GreyDepth, declared_kg: f64) -> Self {
-        let part_kg = declared_kg * load.coverage;
+        let declared_scanned_kg = declared_kg * load.coverage;
         let relative_sigma = match grey_depth {
             GreyDepth::Fine => FAN_BEAM_SIGMA.hypot(load.dark_fraction),
             GreyDepth::Coarse => COARSE_SIGMA,
         };
         let sigma_kg = (load.sigma_kg)
-            .hypot(0.5 * (1.0 - load.coverage) * part_kg)
-            .hypot(relative_sigma * part_kg.max(load.goods_kg))
+            .hypot(0.5 * (1.0 - load.coverage) * declared_scanned_kg)
+            .hypot(relative_sigma * declared_scanned_kg.max(load.goods_kg))
             .hypot(FITTINGS_KG);
-        let difference_kg = load.goods_kg - part_kg;
+        let difference_kg = load.goods_kg - declared_scanned_kg;
         // A shortfall may be hidden in opaque regions.
         let excess_kg = if difference_kg < 0.0 {
             (difference_kg + load.hidden_kg_max).min(0.0)
@@ -308,10 +322,10 @@ impl MassComparison {
             difference_kg
         };
         Self {
-            declared_kg: part_kg,
+            declared_kg: declared_scanned_kg,
             excess_kg,
             sigma_kg,
-            log_ratio: weighbridge::log_likelihood_ratio(excess_kg, part_kg, sigma_kg),
+            log_ratio: weighbridge::log_likelihood_ratio(excess_kg, declared_scanned_kg, sigma_kg),
         }
     }
 

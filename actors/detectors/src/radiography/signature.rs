@@ -1,4 +1,4 @@
-//! A compact descriptor of a load's appearance, used for goods matching and similar-scan search.
+//! A compact descriptor of a load's appearance, used to check it against the declared goods and to find similar scans.
 
 use std::fmt;
 
@@ -14,8 +14,10 @@ pub const SIGNATURE_COMPONENTS: usize = 24;
 const QUANTIZED_SPREAD: f32 = 24.0;
 /// Minimum areal mass of goods, in g/cm². The roof and floor, seen at an angle, stay below it.
 const MIN_GOODS_MASS: f32 = 10.0;
-/// Minimum filled fraction of the side view (to count as a load) and of a column (to count as laden).
-const FILLED_MIN: (f32, f32) = (0.02, 0.1);
+/// Goods must fill this fraction of the side view to count as a load.
+const MIN_LOAD_FILL: f32 = 0.02;
+/// Goods must fill more than this fraction of a column for it to count as laden.
+const MIN_COLUMN_FILL: f32 = 0.1;
 /// Distances at which texture is measured.
 const LAGS_MM: [f64; 3] = [40.0, 120.0, 480.0];
 /// Shortest and longest repeat distance of packages along the container.
@@ -36,16 +38,18 @@ impl LoadSignature {
             .iter()
             .for_each(|cell| heights[cell.0] += 1.0 / gaps_filled.rows as f32);
         let laden_columns: Vec<usize> = (0..gaps_filled.columns)
-            .filter(|at| heights[*at] > FILLED_MIN.1)
+            .filter(|at| heights[*at] > MIN_COLUMN_FILL)
             .collect();
-        let filled = goods.len() as f32 / gaps_filled.values.len() as f32;
-        if filled < FILLED_MIN.0 || laden_columns.is_empty() {
+        let fill_fraction = goods.len() as f32 / gaps_filled.values.len() as f32;
+        if fill_fraction < MIN_LOAD_FILL || laden_columns.is_empty() {
             return None;
         }
         let sample_goods = |value: &dyn Fn(usize, usize) -> Option<f32>| -> Vec<f32> {
             let cells = goods.iter().step_by(3);
             cells.filter_map(|&(column, row)| value(column, row)).collect()
         };
+        // Measures the mass differences between cells at the given offset. Returns the logs of their 60th percentile
+        // and of their mean.
         let texture = |horizontal: usize, vertical: usize| {
             let mut steps = sample_goods(&|column, row| {
                 let other = (column + horizontal, row + vertical);
@@ -64,7 +68,7 @@ impl LoadSignature {
             let pairs = laden_columns
                 .iter()
                 .filter_map(|at| Some((heights[*at], *heights.get(at + lag)?)));
-            let steps = pairs.filter(|pair| pair.1 > FILLED_MIN.1).map(|(a, b)| (a - b).abs());
+            let steps = pairs.filter(|pair| pair.1 > MIN_COLUMN_FILL).map(|(a, b)| (a - b).abs());
             offset_log(mean(&steps.collect::<Vec<_>>()), 0.01)
         };
         let mut masses = sample_goods(&|column, row| Some(gaps_filled.at(column, row)));
@@ -80,17 +84,18 @@ impl LoadSignature {
             &profile[laden_columns[0]..=laden_columns[laden_columns.len() - 1]],
         );
         let cells_per_metre = scene.mm_to_cells((1_000.0, 0.0)).0 as f32;
+        // A seam is a narrow vertical gap between packages.
         let is_seam = |at: &&usize| {
             let around = &profile[at.saturating_sub(3)..(**at + 4).min(profile.len())];
             around.iter().all(|other| *other >= profile[**at]) && profile[**at] < 0.92 * mean(gaps_filled.column(**at))
         };
-        let seams = laden_columns.iter().filter(is_seam).count() as f32 * cells_per_metre / laden_columns.len() as f32;
+        let seams_per_metre = laden_columns.iter().filter(is_seam).count() as f32 * cells_per_metre / laden_columns.len() as f32;
         // Each entry is (value, typical value, spread).
         let components: [(f32, f32, f32); SIGNATURE_COMPONENTS] = [
-            (filled, 0.55, 0.25),
+            (fill_fraction, 0.55, 0.25),
             (laden_columns.len() as f32 / gaps_filled.columns as f32, 0.8, 0.25),
             (
-                filled * gaps_filled.columns as f32 / laden_columns.len() as f32,
+                fill_fraction * gaps_filled.columns as f32 / laden_columns.len() as f32,
                 0.65,
                 0.2,
             ),
@@ -102,7 +107,7 @@ impl LoadSignature {
             (thin / thick, 0.55, 0.2),
             (typical / thick, 0.8, 0.15),
             (offset_log(mean(&gaps), 0.005), -3.2, 0.7),
-            (offset_log(seams, 0.2), 0.0, 0.6),
+            (offset_log(seams_per_metre, 0.2), 0.0, 0.6),
             (offset_log(quantile(&mut abs_residuals, 0.5), 0.3), 0.5, 0.6),
             (offset_log(period / cells_per_metre, 0.0), -0.3, 0.6),
             (periodicity, 0.4, 0.3),
@@ -165,7 +170,7 @@ fn period(scene: &Scene, profile: &[f32]) -> (f32, f32) {
     let [shortest, longest] = [PERIODS_MM.0, PERIODS_MM.1].map(|mm| scene.mm_to_cells((mm, 0.0)).0);
     let slopes: Vec<f32> = profile
         .windows(5)
-        .map(|five| five[4] + five[3] - five[1] - five[0])
+        .map(|window| window[4] + window[3] - window[1] - window[0])
         .collect();
     let autocovariance = |lag: usize| -> f32 { slopes.iter().zip(slopes.iter().skip(lag)).map(|(a, b)| a * b).sum() };
     let zero_lag = autocovariance(0).max(f32::MIN_POSITIVE);

@@ -20,9 +20,10 @@ const MIN_SIZE_MM: (f64, f64) = (250.0, 600.0);
 const HEIGHT_MAX_MM: f64 = 1_950.0;
 /// Set low, because part of a child may be hidden by an adjacent pallet.
 const MASS_MIN_KG: f64 = 20.0;
-/// A region counts as goods if the ratio of the goods' thickness to its own is in this range.
+/// A region counts as goods if the ratio of the goods' thickness to the region's thickness is in this range.
 const GOODS_THICKNESS_RATIO: std::ops::Range<f32> = 0.6..1.6;
-/// A region counts as a soft edge if its lower third is more than this many times as thick as its upper third.
+/// A region counts as the gradually thinning top of the load (a soft edge) if its lower third is more than this many
+/// times as thick as its upper third.
 const SOFT_EDGE_RATIO: f32 = 1.6;
 const MAX_SILHOUETTES: usize = 16;
 
@@ -46,16 +47,16 @@ pub(super) fn find(scene: &Scene, packing: Packing) -> Vec<Silhouette> {
         AREAL_MASS.contains(&mass.at(column, row))
     });
     let sums = IntegralImage::new(mass);
-    let mut goods: Vec<f32> = mass
+    let mut goods_masses: Vec<f32> = mass
         .values
         .iter()
         .copied()
         .filter(|mass| *mass > scene.goods_threshold)
         .collect();
-    let goods = (packing != Packing::Empty).then(|| quantile(&mut goods, 0.5));
+    let median_goods_mass = (packing != Packing::Empty).then(|| quantile(&mut goods_masses, 0.5));
     let mut found: Vec<Silhouette> = regions
         .into_iter()
-        .filter_map(|region| silhouette(region, scene, &sums, goods))
+        .filter_map(|region| silhouette(region, scene, &sums, median_goods_mass))
         .collect();
     found.sort_by(|a, b| b.kg.total_cmp(&a.kg));
     found.truncate(MAX_SILHOUETTES);
@@ -63,8 +64,8 @@ pub(super) fn find(scene: &Scene, packing: Packing) -> Vec<Silhouette> {
 }
 
 /// Converts a region to a silhouette. Returns `None` if it resembles goods or their edge, or is too tall or too light.
-/// `goods` is the median thickness of the goods.
-fn silhouette(region: Region, scene: &Scene, sums: &IntegralImage, goods: Option<f32>) -> Option<Silhouette> {
+/// `median_goods_mass` is the median thickness of the goods.
+fn silhouette(region: Region, scene: &Scene, sums: &IntegralImage, median_goods_mass: Option<f32>) -> Option<Silhouette> {
     let Region { cells, bounds } = region;
     let mut masses: Vec<f32> = cells.iter().map(|&(column, row)| scene.mass.at(column, row)).collect();
     let median_of_third = |from: usize| {
@@ -77,11 +78,11 @@ fn silhouette(region: Region, scene: &Scene, sums: &IntegralImage, goods: Option
     let areal_mass = quantile(&mut masses, 0.5);
     let band = sums.band(&bounds.rows);
     let [left, right] = flanks(&bounds.columns, 2, 3).map(|side| band.mean(&side));
-    let mut others = [left, right].into_iter().chain(goods);
-    let distinct = !others.any(|other| GOODS_THICKNESS_RATIO.contains(&(other / areal_mass)));
+    let mut comparison_masses = [left, right].into_iter().chain(median_goods_mass);
+    let differs_from_goods = !comparison_masses.any(|other| GOODS_THICKNESS_RATIO.contains(&(other / areal_mass)));
     let kg = f64::from(areal_mass) * cells.len() as f64 * scene.cell_cm2() / 1_000.0;
-    let fits = kg >= MASS_MIN_KG && scene.bounds_mm(&bounds)[3] <= HEIGHT_MAX_MM;
-    (uniform && distinct && fits).then_some(Silhouette {
+    let has_human_size = kg >= MASS_MIN_KG && scene.bounds_mm(&bounds)[3] <= HEIGHT_MAX_MM;
+    (uniform && differs_from_goods && has_human_size).then_some(Silhouette {
         window: bounds,
         areal_mass,
         kg,

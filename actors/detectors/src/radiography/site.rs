@@ -20,10 +20,12 @@ use crate::tree::{self, Tree, check_count, put_trees, take_trees};
 
 /// Natural-log odds of one milli-deciban.
 const MILLI_DECIBAN: f64 = std::f64::consts::LN_10 / 10_000.0;
-/// Bound on the ranking weight, as a natural log (6 dB).
+/// Bound on the result of `SiteModelParts::rank_weight`, as a natural log (6 dB).
 const MAX_RANK_WEIGHT: f64 = 1.38;
-/// Maximum number of trees used to shortlist candidates, and the length of the shortlist.
-const SHORTLIST_LIMITS: (usize, usize) = (200, 48);
+/// Maximum number of trees used to shortlist candidates.
+const MAX_SHORTLIST_TREES: usize = 200;
+/// Number of candidates on the shortlist, unless the caller asks for more.
+const SHORTLIST_LEN: usize = 48;
 
 /// A linear map from a score to a natural-log likelihood ratio.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,7 +47,8 @@ impl LinearMap {
         (f64::from(self.offset) + f64::from(self.slope) * score) / 1_000.0
     }
 
-    /// Returns the likelihood ratio, which approaches `cap` asymptotically to preserve the order of scores.
+    /// Returns the likelihood ratio. It approaches `cap` asymptotically instead of being clamped, so a higher score
+    /// still gives a higher ratio.
     fn likelihood_ratio(self, score: f64, cap: f64) -> f64 {
         1.0 / (libm::exp(-self.evaluate(score)) + 1.0 / cap)
     }
@@ -72,7 +75,8 @@ pub struct Classifier {
 }
 
 impl Classifier {
-    /// Returns the natural-log odds that a candidate shows an object, at the prevalence of the training set.
+    /// Returns the natural-log odds that a candidate shows an object, assuming that objects are as common as in the
+    /// training set.
     pub fn score(&self, candidate: &Candidate) -> f64 {
         self.log_odds(self.trees.iter().filter_map(|tree| leaf_value(tree, candidate)).sum())
     }
@@ -80,8 +84,8 @@ impl Classifier {
     /// Returns the top `count` candidates with their scores, highest first. Shortlisting with a subset of the trees
     /// saves most of the run time.
     pub(super) fn top_candidates<T>(&self, candidates: Vec<(Candidate, T)>, count: usize) -> Vec<(f64, T)> {
-        let step = self.trees.len().div_ceil(SHORTLIST_LIMITS.0).max(1);
-        let shortlist = self.ranked(candidates, step).take(SHORTLIST_LIMITS.1.max(count));
+        let step = self.trees.len().div_ceil(MAX_SHORTLIST_TREES).max(1);
+        let shortlist = self.ranked(candidates, step).take(SHORTLIST_LEN.max(count));
         let best = self.ranked(shortlist.map(|(_, entry)| entry).collect(), 1).take(count);
         best.map(|(sum, (_, payload))| (self.log_odds(sum), payload)).collect()
     }
@@ -108,10 +112,10 @@ impl Classifier {
 fn leaf_value(tree: &Tree, candidate: &Candidate) -> Option<f64> {
     let mut node = tree.nodes.first()?;
     while let Some(split) = node.split {
-        let left = i32::from(*candidate.features.get(usize::from(split.feature))?) <= split.threshold;
+        let goes_left = i32::from(*candidate.features.get(usize::from(split.feature))?) <= split.threshold;
         node = tree
             .nodes
-            .get(usize::from(if left { split.left } else { split.right }))?;
+            .get(usize::from(if goes_left { split.left } else { split.right }))?;
     }
     Some(f64::from(node.value))
 }
@@ -129,7 +133,8 @@ pub struct SiteModelParts {
     pub shown: u16,
     /// Maps an image score to its rank among compliant scans: 0 near their median, 1 at their 90th percentile.
     pub ranking: LinearMap,
-    /// Reference data for goods matching, or `None` if too few scans had an HS heading.
+    /// Reference data for goods matching, or `None` if too few scans had a Harmonised System heading (the first four
+    /// digits of a commodity code).
     pub goods: Option<GoodsMatcher>,
 }
 
@@ -140,7 +145,8 @@ impl SiteModelParts {
             tree.check(CANDIDATE_FEATURE_COUNT)
                 .map_err(|reason| format!("tree {index}: {reason}"))?;
         }
-        if self.ratio_max == 0 || self.shown >= 1_000 {
+        let visible_permille = self.shown;
+        if self.ratio_max == 0 || visible_permille >= 1_000 {
             return Err("the calibration is out of range".to_owned());
         }
         let references = self.goods.as_ref().map_or(0, |goods| goods.references.len());
@@ -159,8 +165,9 @@ impl SiteModelParts {
 
     /// Returns a weight based only on rank: 0 for the median compliant scan, 3 dB at the 90th percentile, at most 6 dB.
     ///
-    /// A policy can hold a container only if its evidence has positive weight, but the likelihood ratio at a 10 % hold
-    /// rate is often below 1. Without the rank weight, no threshold could reach that rate.
+    /// A policy can only hold a container for inspection if its evidence has positive weight. A site may want to hold
+    /// the most suspicious 10 % of containers, but the likelihood ratio at that percentile is often below 1, which is a
+    /// negative weight. Without the rank weight, no threshold could hold that many.
     pub(super) fn rank_weight(&self, score: f64) -> f64 {
         let rank = self.ranking.evaluate(score);
         MAX_RANK_WEIGHT * rank / (1.0 + rank.abs())

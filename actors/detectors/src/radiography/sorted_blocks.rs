@@ -29,12 +29,12 @@ pub(super) fn median<'a>(blocks: impl Iterator<Item = &'a SortedBlock>) -> Optio
     for bit in (0..u32::BITS).rev() {
         let pivot = median_bits | 1 << bit;
         let mut count = 0;
-        for (part, below) in &mut parts {
-            *below = part.partition_point(|value| *value < pivot);
-            count += *below;
+        for (part, count_below) in &mut parts {
+            *count_below = part.partition_point(|value| *value < pivot);
+            count += *count_below;
         }
-        for (part, below) in &mut parts {
-            let (low, high) = part.split_at(*below);
+        for (part, count_below) in &mut parts {
+            let (low, high) = part.split_at(*count_below);
             *part = if count <= rank { high } else { low };
         }
         if count <= rank {

@@ -58,8 +58,8 @@ mod tests {
         ) {
             let mut window = SortedWindow::default();
             for (at, value) in values.iter().enumerate() {
-                let leaving = at.checked_sub(length).map_or(f32::NAN, |at| values[at]);
-                window.replace(leaving, *value);
+                let outgoing = at.checked_sub(length).map_or(f32::NAN, |at| values[at]);
+                window.replace(outgoing, *value);
                 let mut sorted: Vec<f32> = values[(at + 1).saturating_sub(length)..=at].to_vec();
                 sorted.retain(|value| !value.is_nan());
                 sorted.sort_by(f32::total_cmp);

@@ -22,8 +22,8 @@ const COLUMNS: u32 = 606 + 40;
 
 /// Returns the pixel value for the combined transmission of the container walls and `goods`.
 fn pixel(goods: &impl Fn(u32, u32) -> f64, column: u32, row: u32) -> u16 {
-    let in_box = (20..COLUMNS - 20).contains(&column) && row >= AIR_ROWS;
-    let transmission = if in_box { 0.87 * goods(column, row) } else { 1.0 };
+    let in_container = (20..COLUMNS - 20).contains(&column) && row >= AIR_ROWS;
+    let transmission = if in_container { 0.87 * goods(column, row) } else { 1.0 };
     (transmission * f64::from(TRANSMISSION_FULL)).round() as u16
 }
 
@@ -113,6 +113,7 @@ fn narcotics_weight(result: &Interpretation) -> i32 {
 
 #[test]
 fn detects_and_locates_block_in_uniform_goods() {
+    // A result's `ability` is how well the load could be observed: `Clear`, `Degraded` or `Shielded` (inconclusive).
     let uniform = interpret(&strips(half_full));
     assert_eq!(
         (uniform.ability, finding_codes(&uniform)),
@@ -166,7 +167,7 @@ fn shoes_manifest() -> Manifest {
 
 #[test]
 fn distinguishes_person_from_goods_and_empty_cavity() {
-    let people = |goods: fn(u32, u32) -> f64| {
+    let assess_for_people = |goods: fn(u32, u32) -> f64| {
         let mut interpreter = interpreter_with(&strips(goods));
         interpreter.finish();
         let result = interpreter.interpret(&shoes_manifest());
@@ -176,10 +177,10 @@ fn distinguishes_person_from_goods_and_empty_cavity() {
             .any(|finding| finding.detail.contains("possible person"));
         (result.weights.for_family(ThreatFamily::People), person_reported)
     };
-    let (weight, person_reported) = people(with_person);
+    let (weight, person_reported) = assess_for_people(with_person);
     assert!(weight > 10_000 && person_reported, "{weight}");
     for goods in [cartons, with_cavity, with_weapons] {
-        let (weight, person_reported) = people(goods);
+        let (weight, person_reported) = assess_for_people(goods);
         assert!(weight < 0 && !person_reported, "{weight}");
     }
 }
@@ -195,10 +196,11 @@ fn detects_weapons_denser_than_surrounding_goods() {
             .for_family(ThreatFamily::Weapons)
     };
     assert!(weapons_weight(with_weapons) > 6_000, "{}", weapons_weight(with_weapons));
-    // If some stacks lack a carton, the full stacks are denser than the rest of that row but no denser than the goods.
+    // Every third stack lacks its top carton. The top cartons of the other stacks then stand out against the gaps
+    // beside them. They must not count as weapons, because they are no denser than the rest of the load.
     let uneven: fn(u32, u32) -> f64 = |column, row| {
-        let lower = (column / 45).is_multiple_of(3) && row < 100;
-        if lower { 1.0 } else { cartons(column, row) }
+        let carton_missing = (column / 45).is_multiple_of(3) && row < 100;
+        if carton_missing { 1.0 } else { cartons(column, row) }
     };
     for goods in [cartons, with_cavity, uneven] {
         assert!(weapons_weight(goods) < 0, "{}", weapons_weight(goods));
@@ -260,6 +262,7 @@ fn beam_drift_is_corrected_and_beam_failure_is_reported() {
 
 #[test]
 fn unfinished_pass_is_inconclusive() {
+    // `Shielded` covers every inconclusive result, even where nothing blocks the beam.
     let interpreter = interpreter_with(&strips(half_full));
     assert_eq!(interpreter.interpret(&rice_manifest()).ability, Ability::Shielded);
     let no_strips = RadiographyInterpreter::new().interpret(&rice_manifest());
@@ -300,7 +303,7 @@ fn reports_and_tolerates_missing_duplicate_and_reordered_columns() {
 }
 
 #[test]
-fn opaque_area_degrades_or_shields_depending_on_size() {
+fn small_opaque_area_degrades_result_and_large_area_is_inconclusive() {
     let mut heavy = rice_manifest();
     heavy.goods[0].gross_mass_g = Some(25_000_000);
     let with_opaque_rows = |rows: u32| {
@@ -328,7 +331,7 @@ fn opaque_area_degrades_or_shields_depending_on_size() {
 #[test]
 fn invalid_strips_are_skipped_and_reported() {
     let good = strips(half_full);
-    let corrupt: [fn(&mut ImageStrip); 9] = [
+    let corruptions: [fn(&mut ImageStrip); 9] = [
         |strip| strip.column_um = 100,
         |strip| strip.row_um = 5_000_000,
         |strip| strip.width = 0,
@@ -339,7 +342,7 @@ fn invalid_strips_are_skipped_and_reported() {
         |strip| strip.energies[0].references = Some(FlatFieldCalibration::default()),
         |strip| strip.container_rows = Some(RowRange { first: 9, end: 9 }),
     ];
-    for corrupt in corrupt {
+    for corrupt in corruptions {
         let mut bad = good[1].clone();
         corrupt(&mut bad);
         let alone = interpret(&[bad.clone()]);
@@ -375,13 +378,13 @@ fn container_is_located_when_its_rows_are_not_given() {
 #[test]
 fn dual_energy_estimates_mass_without_commodity_code() {
     use beam::{Beam, Material};
-    let (six, nine) = (Beam::for_endpoint(6_000).unwrap(), Beam::for_endpoint(9_000).unwrap());
+    let (beam_6_mv, beam_9_mv) = (Beam::for_endpoint(6_000).unwrap(), Beam::for_endpoint(9_000).unwrap());
     let mut manifest = rice_manifest();
     manifest.goods[0].commodity_code = "".into();
-    for (material, areal) in [(Material::Iron, 90.0), (Material::Water, 60.0)] {
-        let energies = [(6_000, &six), (9_000, &nine)].map(|(endpoint_kev, beam)| {
+    for (material, areal_mass) in [(Material::Iron, 90.0), (Material::Water, 60.0)] {
+        let energies = [(6_000, &beam_6_mv), (9_000, &beam_9_mv)].map(|(endpoint_kev, beam)| {
             // Find the pixel value that corresponds to this areal mass of the material.
-            let target = beam.material_to_cellulose(areal, material);
+            let target = beam.material_to_cellulose(areal_mass, material);
             let full = f64::from(TRANSMISSION_FULL);
             let value = (1..60_000_u16)
                 .find(|pixel| f64::from(beam.cellulose_mass(Beam::pixel_level(f64::from(*pixel) / full))) <= target);
@@ -390,15 +393,15 @@ fn dual_energy_estimates_mass_without_commodity_code() {
         let mut interpreter = RadiographyInterpreter::new();
         for first in (0..COLUMNS).step_by(100) {
             let width = 100.min(COLUMNS - first);
-            let mut both = strip(first, width, |_, _| energies[0].1);
-            let mut other = strip(first, width, |_, _| energies[1].1);
-            other.energies[0].endpoint_kev = energies[1].0;
-            both.energies.append(&mut other.energies);
-            interpreter.push_strip(&both);
+            let mut dual_energy_strip = strip(first, width, |_, _| energies[0].1);
+            let mut high_energy_strip = strip(first, width, |_, _| energies[1].1);
+            high_energy_strip.energies[0].endpoint_kev = energies[1].0;
+            dual_energy_strip.energies.append(&mut high_energy_strip.energies);
+            interpreter.push_strip(&dual_energy_strip);
         }
         let (kg, _) = interpreter.goods_kg(&manifest).unwrap();
         // The expected mass excludes the container's ends and walls.
-        let expected = (areal - load::WALLS_MASS) * (606.0 - 24.0) * 220.0 / 1_000.0;
+        let expected = (areal_mass - load::WALLS_MASS) * (606.0 - 24.0) * 220.0 / 1_000.0;
         assert!((kg / expected - 1.0).abs() < 0.05, "{material:?}: {kg} {expected}");
     }
 }
@@ -434,18 +437,18 @@ fn interpret_with_report(report: &ThreatReport) -> Interpretation {
 
 #[test]
 fn vendor_probability_is_adjusted_for_test_prevalence() {
-    let weapons = |report: &ThreatReport| interpret_with_report(report).weights.for_family(ThreatFamily::Weapons);
+    let weapons_weight = |report: &ThreatReport| interpret_with_report(report).weights.for_family(ThreatFamily::Weapons);
     let weight_for = |probability, prevalence| {
         let mut report = report(vec![object(ThreatCategory::ProhibitedItem, probability)]);
         report.test_prevalence_ppm = prevalence;
-        weapons(&report)
+        weapons_weight(&report)
     };
     // 9 to 1 in a balanced test: 9.5 decibans.
     assert_eq!(weight_for(Some(900_000), None), 9_542);
     // At 90 % prevalence, the same probability is no evidence.
     assert_eq!(weight_for(Some(900_000), Some(900_000)), 0);
-    // Certainty is clamped. A missing probability uses the operating point of 90 % detection at 6 % false alarms: 11.8
-    // decibans.
+    // A probability of 100 % is clamped to give a finite weight. A missing probability uses the operating point of 90 %
+    // detection at 6 % false alarms: 11.8 decibans.
     assert!((20_000..WEIGHT_CAP).contains(&weight_for(Some(1_000_000), None)));
     assert!((weight_for(None, None) - 11_761).abs() < 2);
 }
@@ -523,17 +526,20 @@ proptest! {
         for (first_column, width, height, pitch, endpoint_kev, columns_planned, energies, rows, references, seed) in shapes {
             let count = (u64::from(width) * u64::from(height)).min(5_000) as usize;
             let mut state = seed | 1;
-            let mut word = || {
+            let mut random_pixel = || {
                 state ^= state << 13;
                 state ^= state >> 7;
                 state ^= state << 17;
                 (state >> 40) as u16
             };
-            let mut words = |count: usize| (0..count).map(|_| word()).collect::<Vec<u16>>();
+            let mut random_pixels = |count: usize| (0..count).map(|_| random_pixel()).collect::<Vec<u16>>();
             let energy = EnergyImage {
                 endpoint_kev,
-                references: (references > 0).then(|| FlatFieldCalibration { dark: words(references), air: words(references) }),
-                pixels: words(count),
+                references: (references > 0).then(|| FlatFieldCalibration {
+                    dark: random_pixels(references),
+                    air: random_pixels(references),
+                }),
+                pixels: random_pixels(count),
             };
             interpreter.push_strip(&ImageStrip {
                 first_column,

@@ -31,7 +31,7 @@ fn put_field(field: &Field, out: &mut Vec<u8>) {
 
 fn take_field(from: &mut Reader<'_>) -> Result<Field, CodecError> {
     let tag = u8::take(from)?;
-    Field::of_tag(tag).ok_or(CodecError::UnknownTag { what: "field", tag })
+    Field::from_tag(tag).ok_or(CodecError::UnknownTag { what: "field", tag })
 }
 
 fn put_table(table: &CategoryTable, out: &mut Vec<u8>) {
@@ -64,7 +64,8 @@ fn take_table(from: &mut Reader<'_>) -> Result<CategoryTable, CodecError> {
 
 fn put_prices(table: &PriceTable, out: &mut Vec<u8>) {
     put_list(&table.fields, out, put_field);
-    table.otherwise.put(out);
+    let fallback_median = table.otherwise;
+    fallback_median.put(out);
     put_list(&table.prices, out, |price, out| {
         price.key.put(out);
         price.median.put(out);

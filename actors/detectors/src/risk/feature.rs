@@ -9,7 +9,8 @@ use super::tables::{Category, CategoryTable, MISSING, PriceTable, log_quantity, 
 pub enum Feature {
     /// Historical odds of fraud for the item's category, or the prior if the category is unseen.
     Odds(u16),
-    /// Historical odds of critical fraud for the item's category, or the prior if the category is unseen.
+    /// Historical odds of critical fraud (drugs, weapons, counterfeit goods or false origin) for the item's category,
+    /// or the prior if the category is unseen.
     CriticalOdds(u16),
     /// Logarithm of the category's count in training, or [`MISSING`] if it is unseen.
     Count(u16),
@@ -17,7 +18,7 @@ pub enum Feature {
     Unseen(u16),
     /// Duty rate, in thousandths of a percent.
     TaxRate,
-    /// Logarithm of the price, in milli-decibans.
+    /// Logarithm of the price, in milli-decibans (`10,000 * log10`).
     Price,
     /// Logarithm of the mass, in milli-decibans.
     Mass,
@@ -53,7 +54,7 @@ impl Feature {
             .unwrap_or_default()
     }
 
-    /// Returns the inputs that this feature depends on. The feature is missing if any of them is.
+    /// Returns the inputs that this feature depends on. The feature is missing if any of those inputs is missing.
     pub fn inputs(self, categories: &[CategoryTable], prices: &[PriceTable]) -> Inputs {
         let quantities: &[Input] = match self {
             Self::Price => &[Input::Price],

@@ -45,7 +45,7 @@ pub struct DeclaredItem {
 }
 
 macro_rules! fields {
-    ($($(#[$doc:meta])* $tag:literal $name:ident $words:literal),* $(,)?) => {
+    ($($(#[$doc:meta])* $tag:literal $name:ident $label:literal),* $(,)?) => {
         /// A categorical field of a declared item.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Field {
@@ -60,13 +60,13 @@ macro_rules! fields {
                 match self { $(Self::$name => $tag,)* }
             }
 
-            pub(super) fn of_tag(tag: u8) -> Option<Self> {
+            pub(super) fn from_tag(tag: u8) -> Option<Self> {
                 match tag { $($tag => Some(Self::$name),)* _ => None }
             }
 
             /// Returns the field's name in explanations.
             pub fn words(self) -> &'static str {
-                match self { $(Self::$name => $words,)* }
+                match self { $(Self::$name => $label,)* }
             }
         }
     };
@@ -199,12 +199,12 @@ mod tests {
                 (heading, chapter)
             );
         }
-        let odd = DeclaredItem {
+        let multibyte_code = DeclaredItem {
             hs6: "1€2".to_owned(),
             ..Default::default()
         };
         assert_eq!(
-            odd.field_value(Field::Chapter),
+            multibyte_code.field_value(Field::Chapter),
             "1€2",
             "the cut would fall inside a character"
         );
@@ -213,8 +213,8 @@ mod tests {
     #[test]
     fn field_tags_round_trip() {
         for field in Field::ALL {
-            assert_eq!(Field::of_tag(field.tag()), Some(*field));
+            assert_eq!(Field::from_tag(field.tag()), Some(*field));
         }
-        assert_eq!(Field::of_tag(0), None);
+        assert_eq!(Field::from_tag(0), None);
     }
 }

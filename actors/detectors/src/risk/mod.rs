@@ -3,13 +3,13 @@
 //!
 //! The model is an ensemble of decision trees over table lookups and logarithms. Every node has a value in
 //! milli-decibans, and the difference between a node and the chosen child is attributed to the node's split feature.
-//! These differences telescope, so the bias and the per-feature contributions add up exactly to the score. The
-//! explanation shown to an officer is therefore complete.
+//! Along a path from the root, these differences add up to the leaf's value, so the bias and the per-feature
+//! contributions add up exactly to the score. The explanation shown to an officer is therefore complete.
 //!
 //! A category unseen in training gets the prior odds, has no count, and sets the "never seen" feature. A missing
 //! [`Input`] is handled differently. Models with [`TrainingData`] were trained with randomly dropped inputs and have
-//! branches for them. Other models average over both branches of a split on a missing feature. In both cases, the
-//! missing feature contributes zero.
+//! branches for missing values. Other models average over both branches of a split on a missing feature. In both cases,
+//! the missing feature contributes zero.
 //!
 //! This module does inference only.
 
@@ -120,7 +120,8 @@ impl RiskModel {
         })
     }
 
-    /// Attaches a summary of the training data, which also marks the model as trained with dropped inputs.
+    /// Attaches a summary of the training data, which also marks the model as trained with randomly dropped inputs, and
+    /// thus as having branches for missing values.
     pub fn with_training_data(mut self, data: TrainingData) -> Result<Self, InvalidModel> {
         data.check(&self.parts)?;
         for (feature, range) in self.coverage.iter_mut().zip(&data.ranges) {
@@ -141,7 +142,7 @@ impl RiskModel {
         })
     }
 
-    /// Returns whether the model has a training data summary. Models from 0.2.0 do not.
+    /// Returns whether the model has a training data summary. Models trained by version 0.2.0 do not.
     pub(crate) fn has_training_data(&self) -> bool {
         self.training_data.is_some()
     }
@@ -170,7 +171,8 @@ impl RiskModel {
         self.score_usable_features(item, |_, _, _| true)
     }
 
-    /// Scores an item by the features that are `usable`, averaging over the others.
+    /// Scores an item by the features that are `usable`. A split on any other feature is averaged over both of its
+    /// branches.
     fn score_usable_features(
         &self,
         item: &DeclaredItem,
@@ -195,7 +197,8 @@ impl RiskModel {
         };
         let values: Vec<Option<i32>> = features.iter().zip(&self.coverage).map(value).collect();
         let mut contributions = contributions(trees, &values);
-        // Training drops inputs at random, so the contribution of a missing-value branch is noise.
+        // Training drops inputs at random, so a missing input says nothing about fraud. Whatever the trees learned for
+        // it is noise.
         for (contribution, coverage) in contributions.iter_mut().zip(&self.coverage) {
             if coverage.inputs.intersects(missing) {
                 *contribution = 0;
@@ -223,8 +226,8 @@ impl RiskModel {
     }
 }
 
-/// Sums each feature's contribution over all trees. Averaging uses only basic arithmetic, which rounds identically on
-/// every platform.
+/// Sums each feature's contribution over all trees. A split on an unknown (`None`) value is averaged over both
+/// branches. The averaging uses only basic arithmetic, which rounds identically on every platform.
 fn contributions(trees: &[Tree], values: &[Option<i32>]) -> Vec<i32> {
     if let Some(values) = values.iter().copied().collect::<Option<Vec<i32>>>() {
         let mut sums = vec![0; values.len()];

@@ -2,8 +2,8 @@
 
 use super::item::{DeclaredItem, Field};
 
-/// Sentinel for a missing value, such as the logarithm of a zero mass. It is below every real value, so splits send it
-/// left.
+/// Sentinel for a missing value, such as the logarithm of a zero mass. It is below every real value, so it takes the
+/// left branch at every split of a decision tree.
 pub const MISSING: i32 = i32::MIN;
 
 /// Training statistics for one categorical value.
@@ -13,7 +13,7 @@ pub struct Category {
     pub key: String,
     /// Smoothed odds of fraud among declarations with this key, in milli-decibans.
     pub odds: i32,
-    /// Like `odds`, for critical fraud.
+    /// Like `odds`, for critical fraud: drugs, weapons, counterfeit goods or false origin.
     pub critical_odds: i32,
     /// Number of declarations with this key.
     pub count: u32,
@@ -77,11 +77,13 @@ impl PriceTable {
 
     /// Returns the median log unit price for an item's key in milli-decibans, falling back to the overall median.
     pub fn median_for(&self, item: &DeclaredItem) -> i32 {
-        self.look_up(item).map_or(self.otherwise, |price| price.median)
+        let overall_median = self.otherwise;
+        self.look_up(item).map_or(overall_median, |price| price.median)
     }
 }
 
-/// Returns `10,000 * log10(quantity)`, rounded, or [`MISSING`] for zero. One step is about 0.023 % of the quantity.
+/// Returns `10,000 * log10(quantity)`, rounded, or [`MISSING`] for zero. A difference of 1 in the result is a change of
+/// about 0.023 % in the quantity.
 ///
 /// Uses `libm`, so the result is identical on every platform.
 pub fn log_quantity(quantity: u64) -> i32 {

@@ -45,6 +45,7 @@ fn parts() -> ModelParts {
         }],
         prices: vec![PriceTable {
             fields: vec![Field::Hs6, Field::Origin],
+            // The median price for keys that are not in the table.
             otherwise: 500,
             prices: Vec::new(),
         }],
@@ -102,7 +103,8 @@ fn unseen_category_uses_prior_and_appears_in_explanation() {
 fn split_on_missing_input_averages_both_branches() {
     let model = RiskModel::new(parts()).unwrap();
     assert_eq!(model.score(&item("XX", 0)).contributions, [-700, 1_100, 0]);
-    // 12/19 of the training rows went left at the root, and 2/13 of those reached the price split.
+    // The node values imply that 12/19 of the training rows went left at the root, and 2/13 of those reached the price
+    // split.
     assert_eq!(model.score(&item("", 2_000)).contributions, [0, 0, 24]);
     assert_eq!(model.score(&item("", 0)).total, -5_500);
 }
@@ -138,9 +140,9 @@ fn training_data_and_currency_round_trip_and_are_validated() {
     let model = trained.with_currency("KRW").unwrap();
     let decoded: RiskModel = from_bytes(&to_bytes(&model)).unwrap();
     assert_eq!((decoded.currency(), &decoded), (Some("KRW"), &model));
-    let mut short = training_data();
-    short.ranges.pop();
-    let error = v1_model.with_training_data(short).unwrap_err();
+    let mut too_few_ranges = training_data();
+    too_few_ranges.ranges.pop();
+    let error = v1_model.with_training_data(too_few_ranges).unwrap_err();
     assert!(error.to_string().contains("2 ranges for 3 features"), "{error}");
 }
 
@@ -194,15 +196,15 @@ fn rejects_oversized_list_before_reading_it() {
 
 #[test]
 fn rejects_malformed_trees() {
-    let node = |index: usize, node: Node| validation_error(|parts| parts.trees[0].nodes[index] = node);
-    assert!(node(0, split(0, 0, 0, 0, 2)).contains("node 0 leads back to node 0"));
-    assert!(node(4, split(400, 2, 0, 3, 6)).contains("node 4 leads back to node 3"));
-    assert!(node(1, split(-700, 1, 0, 2, 4)).contains("node 1 leads back to node 2"));
-    assert!(node(4, split(400, 2, 0, 5, 7)).contains("node 7, which does not exist"));
-    assert!(node(4, leaf(400)).contains("no split leads to node 5"));
-    assert!(node(4, split(400, 3, 0, 5, 6)).contains("feature 3, which does not exist"));
-    assert!(node(0, split(1, 0, 0, 1, 2)).contains("root"));
-    assert!(node(5, leaf(100_001)).contains("exceeds 100000"));
+    let error_with_node = |index: usize, new_node: Node| validation_error(|parts| parts.trees[0].nodes[index] = new_node);
+    assert!(error_with_node(0, split(0, 0, 0, 0, 2)).contains("node 0 leads back to node 0"));
+    assert!(error_with_node(4, split(400, 2, 0, 3, 6)).contains("node 4 leads back to node 3"));
+    assert!(error_with_node(1, split(-700, 1, 0, 2, 4)).contains("node 1 leads back to node 2"));
+    assert!(error_with_node(4, split(400, 2, 0, 5, 7)).contains("node 7, which does not exist"));
+    assert!(error_with_node(4, leaf(400)).contains("no split leads to node 5"));
+    assert!(error_with_node(4, split(400, 3, 0, 5, 6)).contains("feature 3, which does not exist"));
+    assert!(error_with_node(0, split(1, 0, 0, 1, 2)).contains("root"));
+    assert!(error_with_node(5, leaf(100_001)).contains("exceeds 100000"));
     assert!(validation_error(|parts| parts.trees[0].nodes.clear()).contains("no nodes"));
 }
 
@@ -298,14 +300,14 @@ fn any_model() -> impl Strategy<Value = RiskModel> {
     };
     let prices = prop::collection::btree_map("[A-Z]{0,2}", any::<i32>(), 0..4);
     (rows, prices, any::<i32>(), prop::collection::vec(any_tree(), 0..8)).prop_map(
-        move |(rows, prices, otherwise, trees)| {
+        move |(rows, prices, fallback_median, trees)| {
             RiskModel::new(ModelParts {
                 name: String::new(),
                 prior: -6_000,
                 categories: vec![table(rows)],
                 prices: vec![PriceTable {
                     fields: vec![Field::Chapter],
-                    otherwise,
+                    otherwise: fallback_median,
                     prices: prices
                         .into_iter()
                         .map(|(key, median)| MedianPrice { key, median })

@@ -8,10 +8,11 @@ use super::{Feature, InvalidModel, ModelParts, RiskModel, Score};
 /// The currency of the simulator's prices.
 pub const SIMULATED_CURRENCY: &str = "EUR";
 
-/// Algorithm 1 models record no feature ranges, so ranges are estimated as the outermost split thresholds plus this
-/// margin, in milli-decibans (a factor of ten).
+/// Models in the oldest format (algorithm version 1) record no feature ranges, so ranges are estimated as the outermost
+/// split thresholds plus this margin, in milli-decibans (a factor of ten).
 const THRESHOLD_MARGIN: i32 = 10_000;
-/// Minimum number of categories seen exactly once for the model to have learned how to score unseen categories.
+/// If a table has at least this many categories that occurred exactly once, new categories were common in training. The
+/// model has then learned how to score a category that it has never seen.
 const MIN_SINGLETONS: usize = 100;
 
 /// A summary of a model's training data. Models that have one were trained with randomly dropped inputs.
@@ -25,10 +26,10 @@ pub struct TrainingData {
 
 impl TrainingData {
     pub(super) fn check(&self, parts: &ModelParts) -> Result<(), InvalidModel> {
-        let is_code = |code: &String| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase());
+        let is_currency_code = |code: &String| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase());
         let reason = if self.ranges.len() != parts.features.len() {
             format!("{} ranges for {} features", self.ranges.len(), parts.features.len())
-        } else if !self.currency.iter().all(is_code) {
+        } else if !self.currency.iter().all(is_currency_code) {
             "the currency is not an ISO 4217 code, such as EUR".to_owned()
         } else {
             return Ok(());
@@ -105,7 +106,7 @@ impl RiskModel {
 
     /// Returns whether the training data covers the item's value for `input`.
     pub(crate) fn training_data_covers(&self, input: Input, item: &DeclaredItem) -> bool {
-        let known = |field| {
+        let was_seen_in_training = |field| {
             self.table_for_field(field)
                 .is_none_or(|table| table.look_up(item).is_some())
         };
@@ -119,9 +120,9 @@ impl RiskModel {
                 })
         };
         match input {
-            Input::Code => known(Field::Hs6),
-            Input::Origin => known(Field::Origin),
-            Input::Departure => known(Field::Departure),
+            Input::Code => was_seen_in_training(Field::Hs6),
+            Input::Origin => was_seen_in_training(Field::Origin),
+            Input::Departure => was_seen_in_training(Field::Departure),
             Input::Mass => in_range(|feature| *feature == Feature::Mass),
             Input::Price => {
                 in_range(|feature| matches!(feature, Feature::Price | Feature::UnitPrice | Feature::Overprice(_)))
@@ -129,8 +130,8 @@ impl RiskModel {
         }
     }
 
-    /// Returns whether new commodity codes were common in training. If not, an unseen code indicates a different trade
-    /// from the one in the training data.
+    /// Returns whether new commodity codes were common in training. If not, an unseen code means that the goods are of
+    /// a kind that the training data does not cover.
     pub(crate) fn handles_unseen_commodity_codes(&self) -> bool {
         self.table_for_field(Field::Hs6).is_none_or(has_many_singletons)
     }
@@ -139,11 +140,11 @@ impl RiskModel {
     /// that have no matching table entry.
     pub(crate) fn score_manifest_item(&self, item: &DeclaredItem) -> Score {
         self.score_usable_features(item, |feature, coverage, lookups| {
-            let table = feature
+            let lookup = feature
                 .category_table()
                 .and_then(|index| lookups.get(usize::from(index)));
-            let seen = coverage.handles_unseen || table.is_none_or(|table| table.is_seen());
-            coverage.in_manifest && seen && self.has_reference_price(feature, item)
+            let category_is_usable = coverage.handles_unseen || lookup.is_none_or(|lookup| lookup.is_seen());
+            coverage.in_manifest && category_is_usable && self.has_reference_price(feature, item)
         })
     }
 

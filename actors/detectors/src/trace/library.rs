@@ -1,4 +1,5 @@
-//! The library of target ions and their reduced mobilities.
+//! The library of target ions and their reduced mobilities (ion mobility normalised to standard temperature and
+//! pressure).
 //!
 //! Explosives: R. G. Ewing, D. A. Atkinson, G. A. Eiceman, G. J. Ewing, A critical review of ion mobility spectrometry
 //! for the detection of explosives, Talanta 54 (2001) 515. Narcotics: Z. Karpas, Forensic science applications of ion
@@ -37,7 +38,7 @@ impl Ion {
         })
     }
 
-    /// Returns whether both are the same ion, allowing a 3 % difference between calibrations.
+    /// Returns whether `self` and `other` are the same ion, allowing a 3 % difference between calibrations.
     pub(super) fn is_same(&self, other: &Self) -> bool {
         self.polarity == other.polarity
             && (self.matches_name(&other.substance) || other.matches_name(&self.substance))
@@ -71,7 +72,8 @@ const fn narcotic(substance: &'static str, reduced_mobility: f64) -> Ion {
     }
 }
 
-/// The library: (M-H)- of TNT, chloride adducts of the other explosives, (M+H)+ of narcotics.
+/// The published mobilities. They are for the deprotonated molecule (M-H)- of TNT, the chloride adducts of the other
+/// explosives, and the protonated molecules (M+H)+ of narcotics.
 pub(super) const PUBLISHED_IONS: [Ion; 7] = [
     explosive("TNT", 1.451),
     explosive("RDX", 1.389),
@@ -82,7 +84,7 @@ pub(super) const PUBLISHED_IONS: [Ion; 7] = [
     narcotic("methamphetamine", 1.633),
 ];
 
-/// Lower-case substrings of vendors' alarm names.
+/// Lower-case substrings that identify a vendor's alarm name as a narcotic.
 const NARCOTICS: [&str; 15] = [
     "cocaine",
     "heroin",
@@ -100,6 +102,7 @@ const NARCOTICS: [&str; 15] = [
     "narcotic",
     "drug",
 ];
+/// Lower-case substrings that identify a vendor's alarm name as an explosive.
 const EXPLOSIVES: [&str; 16] = [
     "tnt",
     "rdx",

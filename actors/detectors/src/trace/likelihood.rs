@@ -12,22 +12,25 @@ use super::spectrum::{Peak, SEARCH_RADIUS};
 const CALIBRATED_SIGMA: f64 = 0.002;
 /// Relative standard deviation around a published mobility, which varies with temperature, drift gas and calibrant.
 const UNCALIBRATED_SIGMA: f64 = 0.01;
-/// Assumed discount on an uncalibrated ion's log-likelihood ratio, leaving less than 3 dB. Its wide window contains
-/// harmless ions in many real samples.
+/// Assumed multiplier for the log-likelihood ratio of an ion that the device has not calibrated. It keeps the weight
+/// below 3 dB, because the wide mobility window of such an ion contains harmless ions in many real samples.
 const UNCALIBRATED_DISCOUNT: f64 = 0.2;
 /// Maximum distance of a matching peak, in standard deviations.
 const MATCH_SIGMAS: f64 = 3.0;
 /// Assumed share of threats that leave a detectable trace on the outside.
 const THREAT_TRACE_RATE: f64 = 0.5;
-/// Assumed share of compliant containers with traces, by family. Narcotics are common on hands and banknotes, whereas
-/// explosives are rare.
+/// Assumed share of compliant containers with traces of narcotics, which are common on hands and banknotes.
 const NARCOTICS_BACKGROUND_RATE: f64 = 0.01;
+/// Assumed share of compliant containers with traces of explosives, which are rare.
 const EXPLOSIVES_BACKGROUND_RATE: f64 = 0.005;
-/// Assumed share of swabs with an interfering ion near the target, with and without a preceding blank.
+/// Assumed share of swabs with an interfering ion near the target's mobility, if a blank (a clean swab) was analysed
+/// first.
 const INTERFERENT_RATE: f64 = 0.02;
+/// Like `INTERFERENT_RATE`, if no blank was analysed first.
 const INTERFERENT_RATE_NO_BLANK: f64 = 0.06;
-/// Assumed alarm rates of an instrument that does not report its own.
+/// Assumed true alarm rate of an instrument that does not report its own.
 const DEFAULT_TRUE_ALARM_RATE: f64 = 0.8;
+/// Assumed false alarm rate of an instrument that does not report its own.
 const DEFAULT_FALSE_ALARM_RATE: f64 = 0.02;
 /// Lower reported rates are not credible.
 const MIN_FALSE_ALARM_RATE: f64 = 0.000_5;
@@ -64,25 +67,25 @@ pub(super) fn no_peak_log_ratio(ion: &Ion) -> f64 {
 /// Returns the natural-log likelihood ratio for an ion's family given a nearby peak, treating the family's ions as
 /// equally likely. `has_blank` is true if a blank was analysed first.
 pub(super) fn peak_log_ratio(ion: &Ion, peak: &Peak, has_blank: bool) -> f64 {
-    let (family, deviations) = (ion.family, peak.offset / mobility_sigma(ion));
-    let ions = PUBLISHED_IONS.iter().filter(|ion| ion.family == family).count().max(1);
+    let (family, z_score) = (ion.family, peak.offset / mobility_sigma(ion));
+    let family_ion_count = PUBLISHED_IONS.iter().filter(|ion| ion.family == family).count().max(1);
     let ion_density =
-        (-0.5 * deviations * deviations).exp() / (mobility_sigma(ion) * std::f64::consts::TAU.sqrt()) / ions as f64;
+        (-0.5 * z_score * z_score).exp() / (mobility_sigma(ion) * std::f64::consts::TAU.sqrt()) / family_ion_count as f64;
     let interferent_density = if has_blank {
         INTERFERENT_RATE
     } else {
         INTERFERENT_RATE_NO_BLANK
     } / (2.0 * SEARCH_RADIUS);
-    let compliant = background_rate(family) * ion_density + interferent_density;
-    discount(ion) * ((THREAT_TRACE_RATE * ion_density + (1.0 - THREAT_TRACE_RATE) * compliant) / compliant).ln()
+    let compliant_density = background_rate(family) * ion_density + interferent_density;
+    discount(ion) * ((THREAT_TRACE_RATE * ion_density + (1.0 - THREAT_TRACE_RATE) * compliant_density) / compliant_density).ln()
 }
 
 /// Returns the natural-log likelihood ratio of an alarm, using the instrument's reported rates or the defaults.
 pub(super) fn alarm_log_ratio(family: ThreatFamily, alarm: &TraceAlarm) -> f64 {
     let rate_or = |ppm: Option<u32>, fallback: f64| ppm.map_or(fallback, |ppm| f64::from(ppm) / 1e6);
-    let false_alarms = rate_or(alarm.false_alarm_ppm, DEFAULT_FALSE_ALARM_RATE).clamp(MIN_FALSE_ALARM_RATE, 1.0);
+    let false_alarm_rate = rate_or(alarm.false_alarm_ppm, DEFAULT_FALSE_ALARM_RATE).clamp(MIN_FALSE_ALARM_RATE, 1.0);
     // A true alarm rate below the false alarm rate yields no evidence rather than negative evidence.
-    let true_alarms = rate_or(alarm.true_alarm_ppm, DEFAULT_TRUE_ALARM_RATE).clamp(false_alarms, 1.0);
-    let alarm_rate = |share: f64| share * true_alarms + (1.0 - share) * false_alarms;
+    let true_alarm_rate = rate_or(alarm.true_alarm_ppm, DEFAULT_TRUE_ALARM_RATE).clamp(false_alarm_rate, 1.0);
+    let alarm_rate = |trace_rate: f64| trace_rate * true_alarm_rate + (1.0 - trace_rate) * false_alarm_rate;
     (alarm_rate(THREAT_TRACE_RATE) / alarm_rate(background_rate(family))).ln()
 }

@@ -10,9 +10,10 @@
 //! The probabilities in `likelihood` are assumptions: we know of no published measurements for container swabs.
 //!
 //! # Data quality
-//! A spectrum without a calibrant is unusable, because its drift times cannot be scaled. A peak is discounted if the
-//! preceding blank shows the same substance. The result is degraded if the instrument sends only alarms, for any
-//! substance, or analyses only one ion polarity.
+//! A spectrum without a calibrant (a reference ion of known mobility) is unusable, because its drift times cannot be
+//! converted to mobilities. A peak is discounted if the preceding blank (a clean swab) shows the same substance. The
+//! result is degraded if the instrument sends alarms without spectra, whichever substances they name, or if it analyses
+//! only one ion polarity.
 //!
 //! Mobilities come from the device's own calibration, with published values as a fallback. A peak near a published
 //! value has little weight and does not raise `SUBSTANCE_FOUND`.
@@ -37,7 +38,8 @@ pub const ANALYSES_MAX: usize = 64;
 
 /// Minimum signal-to-noise ratio of a peak.
 const MIN_PEAK_SNR: f64 = 5.0;
-/// A sample peak up to this multiple of the blank's peak is attributed to carry-over.
+/// A sample peak up to this multiple of the blank's peak is attributed to carry-over: residue in the instrument from
+/// earlier swabs.
 const MAX_CARRYOVER_RATIO: f64 = 3.0;
 
 /// Instrument contamination detected on a blank.
@@ -126,7 +128,7 @@ impl TraceInterpreter {
             self.add_finding(FindingCode::TraceUncalibrated, "calibration", detail.to_owned());
         }
         for published in PUBLISHED_IONS {
-            if published.polarity == polarity && !ions.iter().any(|own| published.matches_name(&own.substance)) {
+            if published.polarity == polarity && !ions.iter().any(|device_ion| published.matches_name(&device_ion.substance)) {
                 ions.push(published);
             }
         }
@@ -171,13 +173,13 @@ impl TraceInterpreter {
             let nearest = peaks.iter().min_by(|a, b| a.offset.abs().total_cmp(&b.offset.abs()));
             match nearest {
                 Some(peak) => self.process_peak(ion, peak, has_blank),
-                None => self.record_ratio(ion.family, likelihood::no_peak_log_ratio(ion)),
+                None => self.record_log_ratio(ion.family, likelihood::no_peak_log_ratio(ion)),
             }
         }
     }
 
     fn process_peak(&mut self, ion: &Ion, peak: &Peak, has_blank: bool) {
-        let ratio = likelihood::peak_log_ratio(ion, peak, has_blank);
+        let log_ratio = likelihood::peak_log_ratio(ion, peak, has_blank);
         let is_match = likelihood::is_match(ion, peak);
         if peak.saturated && is_match {
             self.degraded = true;
@@ -196,7 +198,7 @@ impl TraceInterpreter {
             self.add_finding(FindingCode::BlankContaminated, &ion.substance, detail);
             // The substance may still be present, so the absence of the family's other ions must not yield a negative
             // weight.
-            self.record_ratio(ion.family, 0.0);
+            self.record_log_ratio(ion.family, 0.0);
             return;
         }
         if is_match {
@@ -215,7 +217,7 @@ impl TraceInterpreter {
             };
             self.add_finding(code, &ion.substance, detail);
         }
-        self.record_ratio(ion.family, ratio);
+        self.record_log_ratio(ion.family, log_ratio);
     }
 
     fn process_alarm(&mut self, alarm: &TraceAlarm) {
@@ -225,15 +227,15 @@ impl TraceInterpreter {
         let detail = format!("{} ({family_name}), channel {}", alarm.substance, alarm.channel);
         self.add_finding(FindingCode::TraceAlarm, &alarm.substance, detail);
         if let Some(family) = family {
-            self.record_ratio(family, likelihood::alarm_log_ratio(family, alarm));
+            self.record_log_ratio(family, likelihood::alarm_log_ratio(family, alarm));
         }
     }
 
     /// Keeps the highest ratio per family instead of the sum, because substances and swabs share contamination sources
     /// and one instrument.
-    fn record_ratio(&mut self, family: ThreatFamily, ratio: f64) {
+    fn record_log_ratio(&mut self, family: ThreatFamily, log_ratio: f64) {
         let slot = &mut self.log_ratios[family.index()];
-        *slot = Some(slot.map_or(ratio, |current| current.max(ratio)));
+        *slot = Some(slot.map_or(log_ratio, |current| current.max(log_ratio)));
     }
 
     fn add_finding(&mut self, code: FindingCode, field: &str, detail: String) {
@@ -253,14 +255,15 @@ impl TraceInterpreter {
     pub fn interpret(&self) -> Interpretation {
         let mut findings = self.findings.clone();
         let single_polarity = self.usable_polarities.len() == 1;
-        if let ([only], true) = (self.analysed_polarities.as_slice(), self.finished) {
-            let (sign, missed) = match only {
+        if let ([only_polarity], true) = (self.analysed_polarities.as_slice(), self.finished) {
+            let (sign, untested_family) = match only_polarity {
                 Polarity::Positive => ("positive", ThreatFamily::Explosives),
                 Polarity::Negative => ("negative", ThreatFamily::Narcotics),
             };
-            let detail = format!("{sign} ions only: {} were not tested for", missed.as_str());
+            let detail = format!("{sign} ions only: {} were not tested for", untested_family.as_str());
             findings.push(Finding::new(FindingCode::ElementMissing, "polarity", detail));
         }
+        // How well the swabs could be analysed. `Shielded` means inconclusive.
         let ability = match (self.usable_polarities.is_empty(), self.has_alarms) {
             (true, false) => Ability::Shielded,
             (true, true) => Ability::Degraded,
@@ -269,8 +272,8 @@ impl TraceInterpreter {
         };
         let mut weights = Weights::ZERO;
         for family in ThreatFamily::ALL {
-            if let Some(ratio) = self.log_ratios[family.index()] {
-                weights = weights.with_weight(family, milli_decibans(ratio, -WEIGHT_CAP, WEIGHT_CAP));
+            if let Some(log_ratio) = self.log_ratios[family.index()] {
+                weights = weights.with_weight(family, milli_decibans(log_ratio, -WEIGHT_CAP, WEIGHT_CAP));
             }
         }
         Interpretation {

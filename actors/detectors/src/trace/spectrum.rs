@@ -1,8 +1,8 @@
 //! Noise estimation, mobility calibration and peak detection for drift spectra.
 //!
 //! Within one spectrum, all ions share the same field, pressure and temperature, so reduced mobility times drift time
-//! is constant (E. A. Mason and E. W. McDaniel, Transport Properties of Ions in Gases, 1988). The calibrant determines
-//! this constant, which compensates for ambient conditions.
+//! is constant (E. A. Mason and E. W. McDaniel, Transport Properties of Ions in Gases, 1988). The calibrant, a
+//! reference ion of known mobility, determines this constant, which compensates for ambient conditions.
 
 use portcullis_domain::reading::{DRIFT_POINTS_MAX, DriftSpectrum};
 
@@ -18,16 +18,18 @@ const CALIBRANT_SNR: f64 = 10.0;
 const RESOLVING_POWER: std::ops::RangeInclusive<f64> = 10.0..=250.0;
 /// Ratio of FWHM to standard deviation for a Gaussian peak.
 const FWHM_PER_SIGMA: f64 = 2.354_82;
-/// Relative search range on each side of an ion's mobility, covered in `SEARCH_STEPS` steps.
+/// Relative search range on each side of an ion's mobility.
 pub(super) const SEARCH_RADIUS: f64 = 0.04;
+/// Number of positions tried on each side of an ion's mobility.
 const SEARCH_STEPS: i32 = 54;
 /// Valid reduced mobilities in a calibration, in cm²/(V s).
 pub(super) const MOBILITIES: std::ops::RangeInclusive<f64> = 0.3..=4.0;
 /// Upper bound on reduced mobility in air. The spectrum before the corresponding drift time contains only noise.
 const MAX_ION_MOBILITY: f64 = 3.2;
-/// Initial fraction of the noise-only region that is disturbed by gate switching.
+/// Initial fraction of the noise-only region that is disturbed by the switching of the gate that lets ions into the
+/// drift tube.
 const GATE_TRANSIENT: f64 = 0.1;
-/// Half-width of the peak filter, in standard deviations.
+/// Half-width of the peak filter (the local Gaussian fit in `fit_gaussian`), in standard deviations of the peak.
 const FILTER_RADIUS: f64 = 3.5;
 /// Minimum number of filter outputs for a noise estimate.
 const NOISE_SAMPLES_MIN: usize = 12;
@@ -140,25 +142,25 @@ impl<'a> ScaledSpectrum<'a> {
             expected * (1.0 + CALIBRANT_TOLERANCE),
         );
         let points = &self.spectrum.intensities;
-        let (Some(top), Some(low)) = (
+        let (Some(peak_index), Some(min_intensity)) = (
             range.clone().max_by_key(|index| points[*index]),
             points[range].iter().min(),
         ) else {
             return Err(format!("no drift times near {:.2} ms", expected / 1e6));
         };
-        let base = f64::from(*low);
-        let height = f64::from(points[top]) - base;
+        let base = f64::from(*min_intensity);
+        let height = f64::from(points[peak_index]) - base;
         if height < CALIBRANT_SNR * self.noise {
             return Err(format!("no peak near {:.2} ms", expected / 1e6));
         }
-        let is_high = |index: &usize| f64::from(points[*index]) - base >= height / 2.0;
-        let first = (0..=top).rev().take_while(is_high).last().unwrap_or(top);
-        let last = (top..points.len()).take_while(is_high).last().unwrap_or(top);
+        let is_above_half_height = |index: &usize| f64::from(points[*index]) - base >= height / 2.0;
+        let first = (0..=peak_index).rev().take_while(is_above_half_height).last().unwrap_or(peak_index);
+        let last = (peak_index..points.len()).take_while(is_above_half_height).last().unwrap_or(peak_index);
         let (mut sum, mut moment) = (0.0, 0.0);
         for (index, point) in points.iter().enumerate().take(last + 1).skip(first) {
-            let above = f64::from(*point) - base;
-            sum += above;
-            moment += above * self.drift_time_ns(index);
+            let net_intensity = f64::from(*point) - base;
+            sum += net_intensity;
+            moment += net_intensity * self.drift_time_ns(index);
         }
         let (time, width) = (moment / sum, self.drift_time_ns(last + 1) - self.drift_time_ns(first));
         if !RESOLVING_POWER.contains(&(time / width)) {
@@ -171,14 +173,14 @@ impl<'a> ScaledSpectrum<'a> {
         Ok((time, width))
     }
 
-    /// Returns the peaks near `mobility` that reach `significance`, or `None` if the spectrum does not cover the search
-    /// range.
-    pub(super) fn peaks(&self, mobility: f64, significance: f64) -> Option<Vec<Peak>> {
-        let inside = self.index_range(
+    /// Returns the peaks near `mobility` that reach `min_significance`, or `None` if the spectrum does not cover the
+    /// search range.
+    pub(super) fn peaks(&self, mobility: f64, min_significance: f64) -> Option<Vec<Peak>> {
+        let search_range = self.index_range(
             self.drift_constant / mobility * (1.0 - SEARCH_RADIUS),
             self.drift_constant / mobility * (1.0 + SEARCH_RADIUS),
         );
-        if inside.len() < 6 || inside.start == 0 || inside.end == self.spectrum.intensities.len() {
+        if search_range.len() < 6 || search_range.start == 0 || search_range.end == self.spectrum.intensities.len() {
             return None;
         }
         let noise = self.filtered_noise(mobility);
@@ -197,7 +199,7 @@ impl<'a> ScaledSpectrum<'a> {
             .filter(|index| {
                 snr_at(*index) > snr_at(index - 1)
                     && snr_at(*index) >= snr_at(index + 1)
-                    && snr_at(*index) >= significance
+                    && snr_at(*index) >= min_significance
             })
             .filter_map(|index| fits[index])
             .collect();
@@ -210,17 +212,17 @@ impl<'a> ScaledSpectrum<'a> {
     fn filtered_noise(&self, mobility: f64) -> f64 {
         let sigma = self.drift_constant / mobility / self.resolving_power / FWHM_PER_SIGMA;
         let points = self.spectrum.intensities.len();
-        let outputs = |from: f64, to: f64| -> Vec<f64> {
+        let filter_outputs = |from: f64, to: f64| -> Vec<f64> {
             let centres = (0..points).map(|step| from + (FILTER_RADIUS + step as f64) * sigma);
             let centres = centres.take_while(|centre| centre + FILTER_RADIUS * sigma <= to);
             centres
                 .filter_map(|centre| Some(self.fit_gaussian(centre, sigma, 1.0)?.significance.abs()))
                 .collect()
         };
-        let first_ion = self.drift_constant / MAX_ION_MOBILITY;
-        let mut samples = outputs(self.drift_time_ns(0).max(GATE_TRANSIENT * first_ion), first_ion);
+        let earliest_ion_ns = self.drift_constant / MAX_ION_MOBILITY;
+        let mut samples = filter_outputs(self.drift_time_ns(0).max(GATE_TRANSIENT * earliest_ion_ns), earliest_ion_ns);
         if samples.len() < NOISE_SAMPLES_MIN {
-            samples = outputs(self.drift_time_ns(0), self.drift_time_ns(points));
+            samples = filter_outputs(self.drift_time_ns(0), self.drift_time_ns(points));
         }
         samples.sort_by(f64::total_cmp);
         let Some(median) = samples.get(samples.len() / 2).copied() else {
@@ -230,8 +232,9 @@ impl<'a> ScaledSpectrum<'a> {
         samples.retain(|sample| *sample <= 5.0 * 1.4826 * median);
         let count = samples.len() as f64;
         let deviation = (samples.iter().map(|sample| sample * sample).sum::<f64>() / count).sqrt();
-        // The deviation is only an estimate, so widen the threshold z = 5 to Student's t, by a factor of about 1 +
-        // (z² + 1) / 4n. Only every second output is independent.
+        // The deviation is only an estimate, so the detection threshold of z = 5 should follow Student's t
+        // distribution. For n independent samples, that raises it by a factor of about `1 + (z² + 1) / 4n`. Only every
+        // second output is independent, so n is `count / 2` and the factor is `1 + 13 / count`.
         (deviation * (1.0 + 13.0 / count)).max(self.noise)
     }
 

@@ -6,15 +6,16 @@ use super::*;
 const STEP_NS: u32 = 20_000;
 const EXPECTED_NS: u64 = 12_000_000;
 
-/// Builds a spectrum with `peaks` (reduced mobility, height) over a falling baseline. `stretch` scales all drift times.
-fn spectrum(calibrant: (&str, f64), peaks: &[(f64, f64)], stretch: f64) -> DriftSpectrum {
-    let constant = calibrant.1 * EXPECTED_NS as f64 * stretch;
+/// Builds a spectrum with `peaks` (reduced mobility, height) over a falling baseline. `drift_time_scale` scales all
+/// drift times.
+fn spectrum(calibrant: (&str, f64), peaks: &[(f64, f64)], drift_time_scale: f64) -> DriftSpectrum {
+    let drift_constant = calibrant.1 * EXPECTED_NS as f64 * drift_time_scale;
     let mut intensities = Vec::new();
     for point in 0..1_500_u32 {
         let time = f64::from(point * STEP_NS);
         let mut value = 200.0 + 300.0 * (-time / 5e6).exp();
         for (mobility, height) in peaks.iter().chain([&(calibrant.1, 4_000.0)]) {
-            let centre = constant / mobility;
+            let centre = drift_constant / mobility;
             let sigma = centre / 40.0 / 2.354_82;
             value += height * (-0.5 * ((time - centre) / sigma).powi(2)).exp();
         }
@@ -43,7 +44,7 @@ fn calibrated_ion(substance: &str, mobility: f64) -> CalibratedIon {
     }
 }
 
-fn analysis(purpose: SwabPurpose, polarity: Polarity, peaks: &[(f64, f64)], stretch: f64) -> IonMobility {
+fn analysis(purpose: SwabPurpose, polarity: Polarity, peaks: &[(f64, f64)], drift_time_scale: f64) -> IonMobility {
     let calibrant = match polarity {
         Polarity::Positive => ("nicotinamide", 1.860),
         Polarity::Negative => ("4-nitrobenzonitrile", 1.652),
@@ -58,7 +59,7 @@ fn analysis(purpose: SwabPurpose, polarity: Polarity, peaks: &[(f64, f64)], stre
         polarity,
         spectrum: Some(DriftSpectrum {
             calibration,
-            ..spectrum(calibrant, peaks, stretch)
+            ..spectrum(calibrant, peaks, drift_time_scale)
         }),
         alarms: Vec::new(),
     }
@@ -70,14 +71,14 @@ fn interpret(analyses: &[IonMobility]) -> Interpretation {
     interpreter.interpret()
 }
 
-/// Returns a blank and a sample analysis for each polarity.
-fn swabs(positive: &[(f64, f64)], negative: &[(f64, f64)], stretch: f64) -> Vec<IonMobility> {
+/// Returns a blank (clean swab) and a sample analysis for each polarity.
+fn swabs(positive: &[(f64, f64)], negative: &[(f64, f64)], drift_time_scale: f64) -> Vec<IonMobility> {
     use SwabPurpose::{Blank, Sample};
     vec![
-        analysis(Blank, Polarity::Positive, &[], stretch),
-        analysis(Blank, Polarity::Negative, &[], stretch),
-        analysis(Sample, Polarity::Positive, positive, stretch),
-        analysis(Sample, Polarity::Negative, negative, stretch),
+        analysis(Blank, Polarity::Positive, &[], drift_time_scale),
+        analysis(Blank, Polarity::Negative, &[], drift_time_scale),
+        analysis(Sample, Polarity::Positive, positive, drift_time_scale),
+        analysis(Sample, Polarity::Negative, negative, drift_time_scale),
     ]
 }
 
@@ -121,9 +122,9 @@ fn clean_swabs_are_weak_negative_evidence() {
 
 #[test]
 fn calibrant_compensates_for_scaled_drift_times() {
-    for stretch in [0.96, 0.985, 1.03, 1.05] {
-        let result = interpret(&swabs(&[(1.161, 600.0)], &[], stretch));
-        assert_eq!(codes(&result), [FindingCode::SubstanceFound], "{stretch}: {result:?}");
+    for drift_time_scale in [0.96, 0.985, 1.03, 1.05] {
+        let result = interpret(&swabs(&[(1.161, 600.0)], &[], drift_time_scale));
+        assert_eq!(codes(&result), [FindingCode::SubstanceFound], "{drift_time_scale}: {result:?}");
         assert!(result.weights.for_family(ThreatFamily::Narcotics) > 12_000);
     }
 }
@@ -187,6 +188,7 @@ fn missing_calibrant_is_inconclusive() {
             }
         }
         let result = interpret(&analyses);
+        // `Shielded` means inconclusive.
         assert_eq!(result.ability, Ability::Shielded, "{fault}");
         assert_eq!(result.weights, Weights::ZERO);
         assert!(codes(&result).contains(&FindingCode::CalibrantMissing));
@@ -245,7 +247,7 @@ fn missing_polarity_is_reported_only_after_finish() {
 
 #[test]
 fn alarm_weight_follows_reported_error_rates() {
-    let alarm = |true_alarm_ppm, false_alarm_ppm| {
+    let interpret_alarm = |true_alarm_ppm, false_alarm_ppm| {
         let mut alarm_only = swabs(&[], &[], 1.0).remove(2);
         alarm_only.spectrum = None;
         alarm_only.alarms = vec![TraceAlarm {
@@ -257,9 +259,9 @@ fn alarm_weight_follows_reported_error_rates() {
         interpret(&[alarm_only])
     };
     let weight = |result: &Interpretation| result.weights.for_family(ThreatFamily::Explosives);
-    let good = alarm(Some(950_000), Some(1_000));
-    let default_rates = alarm(None, None);
-    let poor = alarm(Some(500_000), Some(400_000));
+    let good = interpret_alarm(Some(950_000), Some(1_000));
+    let default_rates = interpret_alarm(None, None);
+    let poor = interpret_alarm(Some(500_000), Some(400_000));
     assert_eq!(good.ability, Ability::Degraded);
     assert_eq!(codes(&good), [FindingCode::TraceAlarm]);
     assert!(
@@ -268,7 +270,7 @@ fn alarm_weight_follows_reported_error_rates() {
     );
     // (0.5 x 0.95 + 0.5 x 0.001) / (0.005 x 0.95 + 0.995 x 0.001) = 82.8, 19.2 decibans.
     assert!((weight(&good) - 19_180).abs() < 20, "{good:?}");
-    assert_eq!(weight(&alarm(Some(0), Some(1_000_000))), 0);
+    assert_eq!(weight(&interpret_alarm(Some(0), Some(1_000_000))), 0);
 }
 
 #[test]
@@ -288,13 +290,13 @@ fn alarm_on_blank_is_reported_as_contamination() {
 #[test]
 fn analyses_beyond_the_limit_are_ignored() {
     let mut interpreter = TraceInterpreter::new();
-    let alarm = swabs(&[(1.161, 600.0)], &[], 1.0).remove(2);
-    let blank = IonMobility {
+    let cocaine_swab = swabs(&[(1.161, 600.0)], &[], 1.0).remove(2);
+    let without_spectrum = IonMobility {
         spectrum: None,
-        ..alarm.clone()
+        ..cocaine_swab.clone()
     };
-    (0..ANALYSES_MAX).for_each(|_| interpreter.push(&blank));
-    interpreter.push(&alarm);
+    (0..ANALYSES_MAX).for_each(|_| interpreter.push(&without_spectrum));
+    interpreter.push(&cocaine_swab);
     assert_eq!(interpreter.interpret().weights, Weights::ZERO);
 }
 
@@ -322,7 +324,8 @@ fn identification_and_full_weight_require_device_calibration() {
     }
 }
 
-/// 530 smoothed spectra of a harmless sample. The reactant ion is the calibrant.
+/// 530 smoothed spectra of a harmless sample. The instrument's own reactant ion serves as the calibrant (the reference
+/// of known mobility).
 fn measured_spectra() -> Option<Vec<DriftSpectrum>> {
     let (packed, mut bytes) = (crate::test_data::load("ims/small.mea.gz")?, Vec::new());
     std::io::copy(&mut flate2::read::GzDecoder::new(packed.as_slice()), &mut bytes).unwrap();
@@ -349,13 +352,14 @@ fn measured_spectra_give_no_false_peaks_or_detections() {
     assert_eq!(spectra.len(), 530);
     for spectrum in spectra {
         let scaled = ScaledSpectrum::new(&spectrum).unwrap();
-        let near = |ms: f64| scaled.peaks(2.06 * 7.74 / ms, MIN_PEAK_SNR).unwrap();
+        let peaks_near = |ms: f64| scaled.peaks(2.06 * 7.74 / ms, MIN_PEAK_SNR).unwrap();
         // Overlapping windows from 3 to 6.5 ms.
-        false_peaks.extend((0..=12).flat_map(|step| near(3.1 * 1.06_f64.powi(step))));
-        // The sample has a real ion at 9.83 ms while it elutes.
+        false_peaks.extend((0..=12).flat_map(|step| peaks_near(3.1 * 1.06_f64.powi(step))));
+        // The sample has a real ion at 9.83 ms, which only appears in the spectra taken while its compound reaches the
+        // detector.
         if spectrum.intensities[1_475] > spectrum.intensities[1_440] + 100 {
             with_real_peak += 1;
-            assert_ne!(near(9.83), []);
+            assert_ne!(peaks_near(9.83), []);
         }
         let result = interpret(&[IonMobility {
             spectrum: Some(spectrum),

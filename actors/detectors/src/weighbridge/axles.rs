@@ -52,9 +52,9 @@ impl AxleCheck {
         let gross = weighing.gross_mass_kg as f64;
         let sigma = AXLE_ERROR_FACTOR * relative_sigma(speed_kmh(weighing)).max(sigma_kg(weighing) / gross.max(1.0));
         let difference = axles_kg.iter().sum::<f64>() - gross;
-        let scatter = axles_kg.iter().map(|kg| (sigma * kg).powi(2)).sum::<f64>().sqrt();
-        let allowed = THRESHOLD_SIGMAS * scatter.hypot(sigma_kg(weighing)) + ROUNDING_KG * axles_kg.len() as f64;
-        if difference.abs() > allowed {
+        let axle_sum_sigma = axles_kg.iter().map(|kg| (sigma * kg).powi(2)).sum::<f64>().sqrt();
+        let tolerance_kg = THRESHOLD_SIGMAS * axle_sum_sigma.hypot(sigma_kg(weighing)) + ROUNDING_KG * axles_kg.len() as f64;
+        if difference.abs() > tolerance_kg {
             return Self::SumMismatch(difference);
         }
         // Container trucks are a tractor plus a semi-trailer, with 2+2, 2+3 or 3+3 axles.
@@ -73,10 +73,12 @@ impl AxleCheck {
 
 /// EU load limit for a driven axle (Directive 96/53/EC, annex I, 3.4). Other axles have lower limits.
 const SINGLE_MAX_KG: f64 = 11_500.0;
-/// Highest limits for a semi-trailer's two- and three-axle groups, at any axle spacing (annex I, 3.2 and 3.3).
+/// Highest limit for a semi-trailer's two-axle group, at any axle spacing (annex I, 3.2).
 const TANDEM_MAX_KG: f64 = 20_000.0;
+/// Highest limit for a semi-trailer's three-axle group, at any axle spacing (annex I, 3.3).
 const TRIPLE_MAX_KG: f64 = 24_000.0;
-/// Gross mass limits by axle count (annex I, 2.2): 2+2 axles, then 2+3 and 3+3 in intermodal transport.
+/// Gross mass limits by axle count (annex I, 2.2). The limits for five (2+3) and six (3+3) axles are those for
+/// intermodal transport.
 const VEHICLE_MAX_KG: [(usize, f64); 3] = [(4, 38_000.0), (5, 42_000.0), (6, 44_000.0)];
 
 impl AxleLoads {
@@ -95,11 +97,11 @@ impl AxleLoads {
                 index + 1
             ));
         }
-        let (group, count) = self.trailer_load()?;
+        let (trailer_kg, count) = self.trailer_load()?;
         let limit = if count == 2 { TANDEM_MAX_KG } else { TRIPLE_MAX_KG };
-        if exceeds(group, limit, count as f64) {
+        if exceeds(trailer_kg, limit, count as f64) {
             return Some(format!(
-                "{count} axles of the trailer carry {group:.0} kg; the limit is {limit:.0} kg"
+                "{count} axles of the trailer carry {trailer_kg:.0} kg; the limit is {limit:.0} kg"
             ));
         }
         let gross: f64 = self.axles_kg.iter().sum();
@@ -117,32 +119,33 @@ impl AxleLoads {
 
     /// Estimates how far the goods' centre of mass lies behind the middle of the container.
     ///
-    /// The load rests on the king pin and the trailer axles, so the trailer axle load determines its position. The
-    /// chassis geometry is not reported, so typical dimensions are assumed, with a wide error. Returns `None` if the
-    /// load is too light.
+    /// The load rests on the king pin (the trailer's coupling to the tractor) and the trailer axles, so the trailer
+    /// axle load determines its position. The chassis geometry is not reported, so typical dimensions are assumed, with
+    /// a wide error. Returns `None` if the load is too light.
     pub(super) fn load_offset(&self, goods_kg: f64, container: Tare, geometry: ChassisGeometry) -> Option<LoadOffset> {
         /// The effect of lighter goods is smaller than the uncertainty about the chassis.
         const GOODS_MIN_KG: f64 = 5_000.0;
         if goods_kg < GOODS_MIN_KG {
             return None;
         }
-        let (group, count) = self.trailer_load()?;
-        let goods = group - CHASSIS_ON_AXLES_KG - geometry.trailer_share * container.kg;
-        let share = goods / goods_kg;
-        let sigma_group = self.sigma * group / (count as f64).sqrt();
-        let sigma_goods = sigma_group
+        let (trailer_kg, count) = self.trailer_load()?;
+        let goods_on_trailer_kg = trailer_kg - CHASSIS_ON_AXLES_KG - geometry.trailer_share * container.kg;
+        let share = goods_on_trailer_kg / goods_kg;
+        let trailer_sigma_kg = self.sigma * trailer_kg / (count as f64).sqrt();
+        let share_sigma = trailer_sigma_kg
             .hypot(CHASSIS_SIGMA_KG)
             .hypot(geometry.trailer_share_sigma * container.kg)
             / goods_kg;
         Some(LoadOffset {
             metres: (share - geometry.trailer_share) * geometry.wheelbase_m,
-            sigma_m: sigma_goods.hypot(geometry.trailer_share_sigma) * geometry.wheelbase_m,
+            sigma_m: share_sigma.hypot(geometry.trailer_share_sigma) * geometry.wheelbase_m,
         })
     }
 }
 
-/// Assumed part of the trailer's own mass on its axles (two thirds of 4 to 6 t), and its standard deviation.
+/// Assumed part of the trailer's own mass on its axles (two thirds of 4 to 6 t).
 const CHASSIS_ON_AXLES_KG: f64 = 3_300.0;
+/// Standard deviation of `CHASSIS_ON_AXLES_KG`.
 const CHASSIS_SIGMA_KG: f64 = 400.0;
 
 /// Typical chassis geometry for one container length, estimated from manufacturers' drawings.
@@ -187,8 +190,8 @@ pub(super) struct LoadOffset {
 
 impl LoadOffset {
     /// Returns whether the offset exceeds a tenth of the container length plus the measurement error. The CTU Code
-    /// (IMO/ILO/UNECE 2014) allows at most 60 % of the load in one half, an offset of a twentieth if each half is
-    /// evenly loaded.
+    /// (IMO/ILO/UNECE 2014) allows at most 60 % of the load in one half. That corresponds to an offset of a twentieth
+    /// of the length, if each half is evenly loaded.
     pub(super) fn is_uneven(self, geometry: ChassisGeometry) -> bool {
         self.metres.abs() > 0.1 * geometry.container_length_m + 2.0 * self.sigma_m
     }
@@ -198,13 +201,13 @@ impl LoadOffset {
     pub(super) fn log_ratio(self, geometry: ChassisGeometry) -> f64 {
         const UNEVEN_RATE_COMPLIANT: f64 = 0.10;
         const UNEVEN_RATE_THREAT: f64 = 0.25;
-        let gauss = |share: f64| {
-            let sigma = self.sigma_m.hypot(share * geometry.container_length_m);
+        let density = |relative_spread: f64| {
+            let sigma = self.sigma_m.hypot(relative_spread * geometry.container_length_m);
             (-0.5 * (self.metres / sigma).powi(2)).exp() / sigma
         };
-        let (even, uneven) = (gauss(0.05), gauss(0.15));
-        let mixed = |share: f64| share * uneven + (1.0 - share) * even;
-        let ratio = mixed(UNEVEN_RATE_THREAT) / mixed(UNEVEN_RATE_COMPLIANT);
+        let (even, uneven) = (density(0.05), density(0.15));
+        let mixture_density = |uneven_rate: f64| uneven_rate * uneven + (1.0 - uneven_rate) * even;
+        let ratio = mixture_density(UNEVEN_RATE_THREAT) / mixture_density(UNEVEN_RATE_COMPLIANT);
         // Beyond about 40 sigma, both densities underflow to 0.
         if ratio.is_finite() {
             ratio.ln()
@@ -259,13 +262,13 @@ mod tests {
             valid_loads(&[6_000, 11_000, 7_500, 7_500, 7_480]).describe_overload(),
             None
         );
-        for (axles, word) in [
+        for (axles, expected_text) in [
             (&[6_000, 12_500, 7_000, 7_000, 7_100][..], "axle 2"),
             (&[6_000, 9_000, 8_600, 8_600, 8_620], "3 axles of the trailer"),
             (&[9_000, 11_400, 7_900, 7_900, 7_880], "weighs"),
         ] {
             let found = valid_loads(axles).describe_overload().unwrap();
-            assert!(found.contains(word), "{found}");
+            assert!(found.contains(expected_text), "{found}");
         }
     }
 
@@ -276,10 +279,11 @@ mod tests {
             sigma_kg: 50.0,
         };
         let forty_foot = ChassisGeometry::for_size_type("45G1").unwrap();
-        // 14 t of goods: the trailer carries 3.3 t of the chassis, 62 % of the box, and a share of the goods.
+        // 14 t of goods: the trailer carries 3.3 t of the chassis, 62 % of the empty container, and a share of the
+        // goods.
         let offset = |share: f64| {
-            let group = 3_300.0 + 0.62 * 3_900.0 + share * 14_000.0;
-            let axle = (group / 3.0) as u32;
+            let trailer_kg = 3_300.0 + 0.62 * 3_900.0 + share * 14_000.0;
+            let axle = (trailer_kg / 3.0) as u32;
             valid_loads(&[6_000, 9_000, axle, axle, axle + 20])
                 .load_offset(14_000.0, container, forty_foot)
                 .unwrap()

@@ -18,26 +18,28 @@ pub(crate) fn log_likelihood_ratio(excess: f64, declared_kg: f64, sigma: f64) ->
     /// Clerical errors are modelled as uniform over this range.
     const CLERICAL_ERROR_RANGE_KG: f64 = 40_000.0;
     const STEPS: u32 = 24;
-    let gauss = |mean: f64, sigma: f64| {
+    let gaussian_log_density = |mean: f64, sigma: f64| {
         -0.5 * ((excess - mean) / sigma).powi(2) - sigma.ln() - 0.5 * std::f64::consts::TAU.ln()
     };
-    let compliant = log_sum_exp(&[
-        f64::ln(0.80) + gauss(0.0, sigma.hypot(0.015 * declared_kg)),
-        f64::ln(0.15) + gauss(0.0, sigma.hypot(0.05 * declared_kg)),
-        f64::ln(0.045) + gauss(0.0, sigma.hypot(0.20 * declared_kg)),
+    // Most compliant declarations are accurate, some are rough or far off, and a few are clerical errors.
+    let compliant_log_density = log_sum_exp(&[
+        f64::ln(0.80) + gaussian_log_density(0.0, sigma.hypot(0.015 * declared_kg)),
+        f64::ln(0.15) + gaussian_log_density(0.0, sigma.hypot(0.05 * declared_kg)),
+        f64::ln(0.045) + gaussian_log_density(0.0, sigma.hypot(0.20 * declared_kg)),
         f64::ln(0.005) - CLERICAL_ERROR_RANGE_KG.ln(),
     ]);
     let narrow_sigma = sigma.hypot(0.015 * declared_kg);
     let log_step_weight = -f64::from(STEPS).ln();
-    let mut threat = vec![f64::ln(0.35) + compliant];
+    // Undeclared goods leave the mass unchanged (35 %), add mass (50 %) or reduce it (15 %).
+    let mut threat_terms = vec![f64::ln(0.35) + compliant_log_density];
     for step in 0..STEPS {
         let fraction = f64::from(step) / f64::from(STEPS - 1);
         let added = ADDED_KG.0 * ((ADDED_KG.1 / ADDED_KG.0).ln() * fraction).exp();
-        threat.push(f64::ln(0.5) + log_step_weight + gauss(added, narrow_sigma));
+        threat_terms.push(f64::ln(0.5) + log_step_weight + gaussian_log_density(added, narrow_sigma));
         let missing = declared_kg * (MISSING_SHARE.0 + (MISSING_SHARE.1 - MISSING_SHARE.0) * fraction);
-        threat.push(f64::ln(0.15) + log_step_weight + gauss(-missing, narrow_sigma));
+        threat_terms.push(f64::ln(0.15) + log_step_weight + gaussian_log_density(-missing, narrow_sigma));
     }
-    log_sum_exp(&threat) - compliant
+    log_sum_exp(&threat_terms) - compliant_log_density
 }
 
 #[cfg(test)]

@@ -4,13 +4,14 @@
 //! The mass of the goods is the scale reading minus the tractor, chassis and empty container. The error is Gaussian,
 //! with the standard deviation reported by the scale or else derived from the speed (`scale`).
 //! - *As declared*: most declarations are correct within a few percent (France tolerates 5 % for the verified gross
-//!   mass), some are far off (up to 20 % of units were wrong before that rule), and a few are clerical errors.
+//!   mass), some are far off (up to 20 % of containers were misdeclared before verification became mandatory), and a
+//!   few are clerical errors.
 //! - *Undeclared goods*: a third of cases are too light to detect, and half add 50 kg to 12 t (log-uniform). In the
 //!   rest, goods were removed or substituted and the load is underweight.
 //!
 //! No scale can detect 50 kg in 14 t, so the weight of evidence is then close to zero. A difference beyond the model's
 //! range is clamped to that range and never counts as evidence of compliance. An impossible declared mass or tare is
-//! ignored, because it is in another unit or covers a whole consignment.
+//! ignored, because it must be in another unit of measurement or covers a whole consignment.
 //!
 //! # Axles
 //! If the axle loads add up to the gross mass, they give the load's position. A heavy end is weak evidence of
@@ -54,6 +55,7 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
         findings.push(Finding::new(FindingCode::WeighingImpossible, "gross_mass_kg", reason));
         return Interpretation {
             weights: Weights::ZERO,
+            // `Shielded` means inconclusive.
             ability: Ability::Shielded,
             findings,
         };
@@ -79,8 +81,8 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
     findings.extend(check_container_rating(container_gross_kg, container_gross_sigma));
     let declared_kg = match declared_kg(manifest) {
         Ok(kg) => kg,
-        Err(unknown) => {
-            findings.push(unknown);
+        Err(finding) => {
+            findings.push(finding);
             return Interpretation {
                 weights: Weights::ZERO,
                 ability: Ability::Degraded,
@@ -94,6 +96,7 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
             grams / 1_000,
             container.kg
         );
+        // "Not weighed" means that the input was not used as evidence. It does not refer to the scale.
         findings.push(Finding::new(FindingCode::InputNotWeighed, "tare_mass_g", detail));
     }
     if weighing.vehicle_mass_kg.is_none() {
@@ -103,13 +106,13 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
         ability = Ability::Degraded;
     }
     let goods_kg = container_gross_kg - container.kg;
-    let dunnage_kg = if manifest.empty { DUNNAGE_SIGMA_KG } else { 0.0 };
-    let sigma = container_gross_sigma.hypot(container.sigma_kg).hypot(dunnage_kg);
+    let dunnage_sigma_kg = if manifest.empty { DUNNAGE_SIGMA_KG } else { 0.0 };
+    let sigma = container_gross_sigma.hypot(container.sigma_kg).hypot(dunnage_sigma_kg);
     let mismatch = mass_mismatch(goods_kg, declared_kg, sigma);
     let excess = goods_kg - declared_kg;
-    let modelled = mass::clamp_to_model_range(excess, declared_kg);
-    let mass_log_ratio = match mismatch.is_some() && modelled != excess {
-        true => log_likelihood_ratio(modelled, declared_kg, sigma).max(0.0),
+    let clamped_excess = mass::clamp_to_model_range(excess, declared_kg);
+    let mass_log_ratio = match mismatch.is_some() && clamped_excess != excess {
+        true => log_likelihood_ratio(clamped_excess, declared_kg, sigma).max(0.0),
         false => log_likelihood_ratio(excess, declared_kg, sigma),
     };
     findings.extend(mismatch);

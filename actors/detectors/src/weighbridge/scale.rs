@@ -7,9 +7,10 @@ use portcullis_domain::reading::Weighing;
 /// Weighings above this speed are too inaccurate to be of much use.
 pub const SPEED_MAX_KMH: f64 = 30.0;
 
-/// (Speed in km/h, 95 % relative error limit of the gross mass) for a scale designed for that speed, interpolated
-/// linearly. The limits are OIML R 134-1 accuracy classes 0.2 (static), 0.5 (walking pace), 1 (10 km/h) and 2 (30
-/// km/h). The 6 % at road speed lies between COST 323 classes A(5) and B+(7).
+/// The relative error of the gross mass that 95 % of weighings stay within, as `(speed in km/h, error)` points. Each
+/// point assumes a scale designed for that speed, and speeds in between are interpolated linearly. The limits are OIML
+/// R 134-1 accuracy classes 0.2 (static), 0.5 (walking pace), 1 (10 km/h) and 2 (30 km/h). The 6 % at road speed lies
+/// between COST 323 classes A(5) and B+(7).
 ///
 /// Braking and acceleration shift load between axles and bounce the body. They are not modelled because readings do not
 /// report them.
@@ -31,14 +32,14 @@ pub(super) fn speed_kmh(weighing: &Weighing) -> f64 {
 
 /// Returns the relative standard deviation of the gross mass at a speed: half the 95 % error limit.
 pub(super) fn relative_sigma(kmh: f64) -> f64 {
-    let [.., (_, widest)] = ERROR_LIMITS;
+    let [.., (_, largest_error)] = ERROR_LIMITS;
     ERROR_LIMITS
         .windows(2)
         .find_map(|pair| match pair {
             [(from, low), (to, high)] if kmh <= *to => Some(low + (high - low) * (kmh - from) / (to - from)),
             _ => None,
         })
-        .unwrap_or(widest)
+        .unwrap_or(largest_error)
         / 2.0
 }
 

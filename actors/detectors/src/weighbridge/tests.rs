@@ -32,6 +32,7 @@ fn weigh(goods_kg: i64, declared_kg: u64) -> Interpretation {
     interpret(&scale_reading(goods_kg + 18_000), &manifest(Some(declared_kg)))
 }
 
+/// Returns the weight of evidence for undeclared goods, in milli-decibans. This is a score and not a mass.
 fn undeclared_weight(result: &Interpretation) -> i32 {
     result.weights.for_family(ThreatFamily::Undeclared)
 }
@@ -47,7 +48,7 @@ fn matching_mass_is_weak_negative_evidence() {
 }
 
 #[test]
-fn weight_rises_with_the_surplus_and_is_bounded() {
+fn evidence_rises_with_surplus_mass_and_is_bounded() {
     let surplus = [0, 800, 1_200, 2_500, 5_000];
     let weights: Vec<i32> = surplus
         .iter()
@@ -117,6 +118,7 @@ fn impossible_weighings_are_inconclusive() {
     ] {
         let result = interpret(&bad, &manifest(Some(1)));
         assert_eq!(result.findings[0].code, FindingCode::WeighingImpossible, "{bad:?}");
+        // `Shielded` means inconclusive.
         assert_eq!(result.ability, Ability::Shielded);
         assert_eq!(result.weights, Weights::ZERO);
     }
@@ -170,6 +172,7 @@ fn implausible_declared_mass_or_tare_is_ignored() {
     for grams in [0, 3_900, 3_900_000_000] {
         let result = with_tare(Some(grams));
         assert_eq!(result.weights, with_tare(None).weights);
+        // "Not weighed" means that the declared tare was not used as evidence.
         assert_eq!(result.findings[0].code, FindingCode::InputNotWeighed);
     }
 }
@@ -186,12 +189,12 @@ fn an_empty_container_needs_no_declared_mass() {
 
 /// Builds a five-axle weighing in which the trailer axles carry `share` of the goods.
 fn five_axle_weighing(goods_kg: f64, share: f64) -> Weighing {
-    let group = 3_300.0 + 0.62 * 3_900.0 + share * goods_kg;
+    let trailer_kg = 3_300.0 + 0.62 * 3_900.0 + share * goods_kg;
     let gross = 14_100.0 + 3_900.0 + goods_kg;
-    let [steering, axle] = [0.38 * (gross - group), group / 3.0].map(|kg| kg as u32);
-    let driven = gross as u32 - steering - 3 * axle;
+    let [steering, trailer_axle] = [0.38 * (gross - trailer_kg), trailer_kg / 3.0].map(|kg| kg as u32);
+    let driven = gross as u32 - steering - 3 * trailer_axle;
     Weighing {
-        axles_kg: vec![steering, driven, axle, axle, axle],
+        axles_kg: vec![steering, driven, trailer_axle, trailer_axle, trailer_axle],
         ..scale_reading(gross as i64)
     }
 }
@@ -235,10 +238,10 @@ fn inconsistent_axle_loads_degrade_and_weaken_evidence() {
         undeclared_weight(&broken) + 1_000 < undeclared_weight(&weigh(18_000, 14_000)),
         "{broken:?}"
     );
-    let mut silent = five_axle_weighing(14_000.0, 0.62);
-    silent.axles_kg[3] = 0;
+    let mut with_dead_sensor = five_axle_weighing(14_000.0, 0.62);
+    with_dead_sensor.axles_kg[3] = 0;
     assert_eq!(
-        interpret(&silent, &manifest(Some(14_000))).findings[0].code,
+        interpret(&with_dead_sensor, &manifest(Some(14_000))).findings[0].code,
         FindingCode::AxleSilent
     );
 }
@@ -260,7 +263,7 @@ fn overloads_are_reported_without_raising_risk() {
 
 #[test]
 fn unknown_vehicle_mass_is_estimated_from_axle_count() {
-    let weight_for = |axles_kg: Vec<u32>| {
+    let evidence_for = |axles_kg: Vec<u32>| {
         let weighing = Weighing {
             vehicle_mass_kg: None,
             axles_kg,
@@ -269,17 +272,17 @@ fn unknown_vehicle_mass_is_estimated_from_axle_count() {
         undeclared_weight(&interpret(&weighing, &manifest(Some(14_000))))
     };
     // 32 t gross with 14 t declared is normal for five axles, but heavy for three.
-    assert!(weight_for(vec![10_000, 11_000, 11_000]) > weight_for(vec![6_000, 9_000, 5_600, 5_700, 5_700]));
+    assert!(evidence_for(vec![10_000, 11_000, 11_000]) > evidence_for(vec![6_000, 9_000, 5_600, 5_700, 5_700]));
 }
 
 proptest! {
     #[test]
     fn arbitrary_weighings_never_panic_or_exceed_weight_cap(
         gross in any::<i64>(), vehicle in any::<Option<i64>>(), sigma in any::<Option<u32>>(), speed in any::<u32>(),
-        axles in prop::collection::vec(any::<u32>(), 0..8), sane in 1_000..60_000_i64, size in "[24LM]?[05]?[GR]?",
-        declared in 0..60_000_u64, empty in any::<bool>(),
+        axles in prop::collection::vec(any::<u32>(), 0..8), plausible_gross in 1_000..60_000_i64,
+        size in "[24LM]?[05]?[GR]?", declared in 0..60_000_u64, empty in any::<bool>(),
     ) {
-        for gross in [gross, sane] {
+        for gross in [gross, plausible_gross] {
             let weighing = Weighing {
                 gross_mass_kg: gross,
                 vehicle_mass_kg: vehicle.map(|kg| kg % 20_000),

@@ -1,4 +1,5 @@
-//! Tests that a radiation portal never clears a container because data is missing or one of its detectors is ignored.
+//! Tests that a radiation portal reports missing data as inconclusive (`Shielded`) instead of clearing the container,
+//! and that it ignores none of its detectors.
 
 use portcullis_detectors::Interpretation;
 use portcullis_detectors::radiation::PortalInterpreter;
@@ -7,6 +8,7 @@ use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{DetectorCounts, DetectorDescription, RadiationKind, RadiationSample, Spectrum};
 
+/// Returns the reading of a detector that reports only total counts, without a spectrum.
 fn counter(name: &str, seconds: u64, cps: u64) -> DetectorCounts {
     DetectorCounts {
         name: name.to_owned(),
@@ -66,9 +68,9 @@ fn zero_counts_are_inconclusive() {
 
 #[test]
 fn gap_in_spectra_is_inconclusive() {
-    let with_gap = |gap: std::ops::Range<u32>| {
-        let counts_at = |at| {
-            vec![if gap.contains(&at) {
+    let capability_with_gap = |gap: std::ops::Range<u32>| {
+        let counts_at = |second| {
+            vec![if gap.contains(&second) {
                 counter("crystal", 1, 50_000)
             } else {
                 spectrometer(1, 400)
@@ -76,16 +78,16 @@ fn gap_in_spectra_is_inconclusive() {
         };
         interpret_pass(vec![spectrometer(300, 400)], counts_at).ability
     };
-    assert_eq!((with_gap(0..0), with_gap(5..8)), (Ability::Clear, Ability::Shielded));
+    assert_eq!((capability_with_gap(0..0), capability_with_gap(5..8)), (Ability::Clear, Ability::Shielded));
 }
 
 #[test]
 fn a_counter_beside_a_spectrometer_raises_its_own_alarm() {
-    let with_peak = |cps| {
-        let counts_at = |at| {
+    let alarms_at_peak_cps = |cps| {
+        let counts_at = |second| {
             vec![
                 spectrometer(1, 400),
-                counter("panel", 1, if at == 6 { cps } else { 400 }),
+                counter("panel", 1, if second == 6 { cps } else { 400 }),
             ]
         };
         has_finding(
@@ -93,16 +95,16 @@ fn a_counter_beside_a_spectrometer_raises_its_own_alarm() {
             FindingCode::GammaUnexplained,
         )
     };
-    assert_eq!((with_peak(400), with_peak(10_000)), (false, true));
+    assert_eq!((alarms_at_peak_cps(400), alarms_at_peak_cps(10_000)), (false, true));
 }
 
 #[test]
 fn a_last_sample_without_counts_does_not_hide_a_source() {
-    let cps = |at| match at {
+    let cps = |second| match second {
         6 => 20_000,
         11 => 0,
         _ => 400,
     };
-    let result = interpret_pass(Vec::new(), |at| vec![counter("panel", 1, cps(at))]);
+    let result = interpret_pass(Vec::new(), |second| vec![counter("panel", 1, cps(second))]);
     assert!(has_finding(&result, FindingCode::GammaUnexplained), "{result:?}");
 }

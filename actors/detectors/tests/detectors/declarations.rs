@@ -55,13 +55,13 @@ fn shipped_models(exchange_rates: Option<ExchangeRates>) -> ManifestModels {
         exchange_rates,
         ..Policy::initial()
     };
-    let find = |digest: &_| {
+    let find_model = |digest: &_| {
         models
             .iter()
             .map(|(_, model)| model.clone())
             .find(|model| model.digest() == *digest)
     };
-    LearnedModels::for_policy(&policy, find).manifests
+    LearnedModels::for_policy(&policy, find_model).manifests
 }
 
 fn equipment_id() -> EquipmentId {
@@ -121,17 +121,18 @@ fn foreign_price_is_converted_at_valid_rate_or_ignored() {
         let message = finding_detail(&in_yen, FindingCode::CurrencyConverted, "price");
         assert_eq!(message, "goods item 1: converted at 1 JPY = 0.005000 EUR");
     }
+    // In finding codes, "not weighed" means that the input was not used as evidence.
     let unpriced = interpret(&shirts(0, "EUR"), &equipment_id(), &models);
     assert_eq!(
         finding_detail(&unpriced, FindingCode::PriceNotWeighed, "price"),
         "goods item 1: not stated"
     );
-    for (currency, models, at) in [
+    for (currency, models, scored_at) in [
         ("JPY", &models, RATE_DAY_START.plus_millis(DAY_MS)),
         ("KRW", &models, RATE_DAY_START),
         ("JPY", &shipped_models(None), RATE_DAY_START),
     ] {
-        let result = interpret_at(&shirts(LOW_PRICE, currency), &equipment_id(), models, at);
+        let result = interpret_at(&shirts(LOW_PRICE, currency), &equipment_id(), models, scored_at);
         assert_eq!(result.weights, unpriced.weights);
         assert!(finding_detail(&result, FindingCode::PriceNotWeighed, "price").contains("no valid exchange rate"));
     }
@@ -163,7 +164,7 @@ fn missing_or_out_of_range_input_is_reported_and_scores_low() {
 
 #[test]
 fn description_alone_gives_no_evidence() {
-    let described = Manifest {
+    let description_only = Manifest {
         goods: vec![GoodsItem {
             sequence: 1,
             description: "steel pipes".into(),
@@ -171,7 +172,7 @@ fn description_alone_gives_no_evidence() {
         }],
         ..Manifest::default()
     };
-    let result = interpret(&described, &equipment_id(), &shipped_models(None));
+    let result = interpret(&description_only, &equipment_id(), &shipped_models(None));
     assert_eq!(result.weights, Weights::ZERO);
     assert_eq!(
         finding_detail(&result, FindingCode::PriceNotWeighed, "price"),

@@ -11,7 +11,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{RadiationSample, ReadingContent};
 
-/// File numbers are unique across these directories.
+/// The directories searched for test files. Each file name starts with a number that only one of them uses.
 const DATA_DIRS: [&str; 2] = ["faults", "faults-0.2"];
 
 fn load(name: &str) -> Option<Vec<u8>> {
@@ -43,7 +43,7 @@ fn samples(record: &RadiationRecord, class: SampleClass) -> Vec<RadiationSample>
         .collect()
 }
 
-/// Interprets a pass the same way as a lane.
+/// Interprets a pass the same way as an inspection lane does in production.
 fn interpret_pass(backgrounds: Vec<RadiationSample>, pass: Vec<RadiationSample>) -> Interpretation {
     let equipment = EquipmentId::new("MSKU1234565").unwrap();
     let declared = DeclaredContainer {
@@ -114,6 +114,7 @@ fn exposure_on_three_energy_scales_is_interpreted_as_one_sample() {
             calibration[1], width_kev,
             "{name}: expected the finest scale that covers the whole energy range"
         );
+        // `CountedOnce` reports that the duplicate spectra were not added together.
         assert!(has_finding(&record.findings, FindingCode::CountedOnce), "{name}");
         let result = interpret_pass(Vec::new(), samples(&record, SampleClass::Foreground));
         let has_source = name.contains("source");
@@ -131,7 +132,7 @@ fn exposure_on_three_energy_scales_is_interpreted_as_one_sample() {
 }
 
 #[test]
-fn tolerates_marker_without_counts() {
+fn tolerates_start_marker_measurement_without_counts() {
     let Some(record) = load_record("03-marker-before-start.n42") else {
         return;
     };
@@ -228,6 +229,7 @@ fn parses_bare_seconds_as_duration() {
         .flat_map(|sample| &sample.detectors)
         .map(|detector| detector.live_time_us);
     assert!(times.clone().count() > 1 && times.clone().all(|time| time == Some(1_000_000)));
+    // `ValueSpelling` reports a value that is readable but not in the standard format.
     assert!(has_finding(&record.findings, FindingCode::ValueSpelling));
 }
 

@@ -31,9 +31,9 @@ const BASE_HEAP_BYTES: usize = 64 << 10;
 fn seed_records() -> Vec<Vec<u8>> {
     let mut rng = TestRng(7);
     let mut seeds = Vec::new();
-    for zeros_counted in [false, true] {
-        seeds.push(documents::n42_2006(&mut rng, 3, 2, 64, zeros_counted).into_bytes());
-        seeds.push(documents::n42_2012(&mut rng, 3, 2, 64, zeros_counted).into_bytes());
+    for compress_zeros in [false, true] {
+        seeds.push(documents::n42_2006(&mut rng, 3, 2, 64, compress_zeros).into_bytes());
+        seeds.push(documents::n42_2012(&mut rng, 3, 2, 64, compress_zeros).into_bytes());
     }
     seeds.push(QUIRKY_2006.as_bytes().to_vec());
     seeds.push(QUIRKY_2012.as_bytes().to_vec());
@@ -41,8 +41,8 @@ fn seed_records() -> Vec<Vec<u8>> {
     seeds
 }
 
-/// An N42-2006 document with many device quirks: an envelope, referenced calibrations of every model, two scales in one
-/// list, every time format, and rates instead of counts.
+/// An N42-2006 document with many device quirks: an envelope, every kind of energy calibration (each referenced by ID),
+/// two energy scales in one channel list, every time format, and rates instead of counts.
 const QUIRKY_2006: &str = "<?xml version='1.0' encoding='windows-1252'?><Event><N42InstrumentData>\
     <Calibration ID='en' Type='Energy' EnergyUnits='MeV'><Equation Model='FullRangeFraction'><Coefficients>0 3 0.1 0 0.01</Coefficients></Equation></Calibration>\
     <Calibration ID='ed'><Equation Model='LowerChannelEdge'><Coefficients>0 9 20 30 45 90 200 210</Coefficients></Equation></Calibration>\
@@ -101,8 +101,8 @@ fn fuzz_radiation_records() {
     let (mut accepted, mut rejected) = (0_u32, 0_u32);
     cases::run("n42", 1, |rng| {
         let mut bytes = seeds[rng.below(seeds.len())].clone();
-        let other = &seeds[rng.below(seeds.len())];
-        mutator::mutate_text(rng, &mut bytes, other);
+        let splice_source = &seeds[rng.below(seeds.len())];
+        mutator::mutate_text(rng, &mut bytes, splice_source);
         // A few bytes of run-length-encoded zeros can expand to the maximum number of channels.
         let spectra = bytes.windows(8).filter(|window| window == b"<Spectru").count();
         let heap_budget = BASE_HEAP_BYTES + HEAP_PER_INPUT_BYTE * bytes.len() + (spectra + 1) * 8 * CHANNELS_MAX;
@@ -128,7 +128,7 @@ fn fuzz_radiation_records() {
 
 #[test]
 fn quirky_seed_records_parse() {
-    let samples = |text: &str| {
+    let gamma_counts = |text: &str| {
         let record = n42::read(text.as_bytes()).unwrap();
         let counts = record
             .samples
@@ -136,16 +136,16 @@ fn quirky_seed_records_parse() {
             .map(|sample| sample.counts(n42::DetectorKind::Gamma));
         counts.collect::<Vec<_>>()
     };
-    assert_eq!(samples(QUIRKY_2012), [Some(1_056), Some(959), Some(10)]);
-    assert_eq!(samples(QUIRKY_2006), [Some(36 + 10 + 1)]);
+    assert_eq!(gamma_counts(QUIRKY_2012), [Some(1_056), Some(959), Some(10)]);
+    assert_eq!(gamma_counts(QUIRKY_2006), [Some(36 + 10 + 1)]);
 }
 
 #[test]
 fn invalid_counts_times_and_calibrations_are_not_accepted() {
     let valid = String::from_utf8(seed_records().swap_remove(0)).unwrap();
-    let data = valid.find("<ChannelData>").unwrap() + "<ChannelData>".len();
+    let data_start = valid.find("<ChannelData>").unwrap() + "<ChannelData>".len();
     for value in ["-1", "NaN", "inf", "-inf", "1e99", "4294967296", "0x10", "1;", "--"] {
-        let text = format!("{}{value} {}", &valid[..data], &valid[data..]);
+        let text = format!("{}{value} {}", &valid[..data_start], &valid[data_start..]);
         let error = n42::read(text.as_bytes()).unwrap_err();
         assert!(matches!(error, N42Error::Value { .. }), "{value}: {error}");
     }
@@ -203,12 +203,12 @@ const DECLARATION: &str = "<?xml version='1.0'?><MetaData xmlns='urn:wco:datamod
 
 #[test]
 fn fuzz_declarations() {
-    let other = seed_records().swap_remove(0);
+    let splice_source = seed_records().swap_remove(0);
     let equipment = EquipmentId::new("CBHU6192031").unwrap();
     let (mut accepted, mut rejected) = (0_u32, 0_u32);
     cases::run("declaration", 1, |rng| {
         let mut bytes = [DECLARATION, QUIRKY_DECLARATION][rng.below(2)].as_bytes().to_vec();
-        mutator::mutate_text(rng, &mut bytes, &other);
+        mutator::mutate_text(rng, &mut bytes, &splice_source);
         match declaration::read(&bytes) {
             Ok(declared) => {
                 accepted += 1;
@@ -255,6 +255,7 @@ fn model() -> RiskModel {
         }],
         prices: vec![PriceTable {
             fields: vec![Field::Hs6, Field::Origin],
+            // The median price for keys that are not in the table.
             otherwise: 500,
             prices: vec![MedianPrice {
                 key: "180400BR".to_owned(),

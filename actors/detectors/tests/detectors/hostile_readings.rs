@@ -34,7 +34,7 @@ fn assert_within_limits(result: &Interpretation) {
     );
 }
 
-/// Asserts that the result is inconclusive and has a finding that explains why.
+/// Asserts that the result is inconclusive (`Shielded`) and has a finding that explains why.
 fn assert_inconclusive(result: &Interpretation, label: &str) {
     assert_eq!(
         (result.weights, result.ability),
@@ -65,24 +65,25 @@ fn fuzz_radiation_samples() {
     assert_ne!(interpreter.finish().ability, Ability::Shielded);
     cases::run("radiation", 60, |rng| {
         let samples = corrupted(rng, &valid);
-        let mut gross = RadiationInterpreter::new(None, samples.len());
+        let mut gross_count = RadiationInterpreter::new(None, samples.len());
         let mut spectral = SpectralInterpreter::new(None, None, 5);
         for sample in &samples {
-            let weights = [gross.push(sample).weights, spectral.push(sample).weights];
+            let weights = [gross_count.push(sample).weights, spectral.push(sample).weights];
             assert!(
                 weights
                     .iter()
                     .all(|weights| weights.0.iter().all(|weight| weight.abs() <= WEIGHT_CAP))
             );
         }
-        let progress = gross.finish();
+        let progress = gross_count.finish();
         assert_within_limits(&Interpretation {
             weights: progress.weights,
             ability: progress.ability,
-            findings: gross.findings(),
+            findings: gross_count.findings(),
         });
         spectral.finish();
         assert_within_limits(&spectral.interpretation());
+        // Each fuzz case returns its heap budget.
         8 * MEBIBYTE
     });
 }

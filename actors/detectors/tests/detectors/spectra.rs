@@ -15,7 +15,7 @@ const PORTAL_NAI: &str = "NaI_2x4x16-NaI";
 const LABR3: &str = "LaBr3_RadSeeker-CL-LaBr";
 const CZT: &str = "CZT_CZT_H3D_M400";
 const HPGE: &str = "HPGe_Detective-EX";
-/// The shipped policy's hold threshold, in milli-decibans.
+/// The weight of evidence from which the default policy holds a container for inspection, in milli-decibans.
 const HOLD_THRESHOLD: i32 = 5_700;
 /// Minimum weight of an unexplained alarm.
 const UNEXPLAINED_WEIGHT: i32 = 13_000;
@@ -188,7 +188,7 @@ fn long_measurement_of_medical_source_causes_no_false_positive() {
 }
 
 #[test]
-fn holds_neptunium_plutonium_and_source_with_pile_up() {
+fn neptunium_plutonium_and_source_with_pile_up_are_held() {
     for (name, nuclide) in [
         ("Np237_Shielded", "Np237"),
         ("Pu238_Unshielded", "Pu238"),
@@ -237,19 +237,19 @@ fn gain_drift_is_reported_without_alarm() {
 #[test]
 fn correct_nuclide_ranks_first_despite_gain_drift() {
     for detector in [PORTAL_NAI, CZT, HPGE] {
-        for background_too in [false, true] {
+        for background_drifts in [false, true] {
             let Some(mut pass) = Pass::load_recording(detector, "Ba133_Unshielded-5s") else {
                 return;
             };
             apply_gain_drift(&mut pass.samples, 1.03);
-            if background_too {
+            if background_drifts {
                 apply_gain_drift(&mut pass.background, 1.03);
             }
             let result = pass.interpret();
             assert_eq!(
                 nuclide_names(&result).first(),
                 Some(&"Ba133"),
-                "{detector}, {background_too}"
+                "{detector}, {background_drifts}"
             );
         }
     }
@@ -309,7 +309,8 @@ fn harmless_nuclides_do_not_mask_beta_source() {
                 .zip(&added.spectrum.as_ref().unwrap().counts)
                 .for_each(|(target, added)| *target += added);
         }
-        // The summed spectrum contains the background twice, so double the background rate.
+        // The summed spectrum contains the background twice, so double the background rate by halving its measurement
+        // time.
         pass.background.iter_mut().for_each(|sample| sample.real_time_us /= 2);
         detectors(&mut pass.background).for_each(|detector| detector.live_time_us /= 2);
         assert!(nuclear_weight(&pass.interpret()) >= UNEXPLAINED_WEIGHT, "{name}");

@@ -1,4 +1,5 @@
-//! Measures identification and hold rates on labelled third-party spectra of 5 s and 60 s.
+//! Measures how often the nuclide is identified, and how often the container would be held for inspection. Uses
+//! labelled third-party spectra with measurement times of 5 s and 60 s.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -48,11 +49,11 @@ fn measure_labelled_spectra() {
     let mut backgrounds = BTreeMap::new();
     let mut rates: BTreeMap<(&str, &str, &str), (usize, usize)> = BTreeMap::new();
     for line in labels.lines().skip(1) {
-        let cells: Vec<&str> = line.split(',').collect();
+        let fields: Vec<&str> = line.split(',').collect();
         let [
             file,
             "spectrum",
-            set,
+            data_set,
             _,
             background,
             seconds,
@@ -60,12 +61,12 @@ fn measure_labelled_spectra() {
             nuclides,
             in_library,
             ..,
-        ] = cells[..]
+        ] = fields[..]
         else {
             continue;
         };
-        let paired = dir.join(file.replace("-5s.", "-60s.")).exists();
-        if class == "none" || !paired || !path_filter.split(',').any(|part| file.contains(part)) {
+        let has_both_durations = dir.join(file.replace("-5s.", "-60s.")).exists();
+        if class == "none" || !has_both_durations || !path_filter.split(',').any(|part| file.contains(part)) {
             continue;
         }
         let background = backgrounds
@@ -90,15 +91,15 @@ fn measure_labelled_spectra() {
             .into_iter()
             .chain((in_library == "1").then_some(("identified", identified)));
         for (metric, happened) in metrics {
-            for set in [set, "all"] {
-                let (events, total) = rates.entry((set, metric, seconds)).or_default();
+            for data_set in [data_set, "all"] {
+                let (events, total) = rates.entry((data_set, metric, seconds)).or_default();
                 (*events, *total) = (*events + usize::from(happened), *total + 1);
             }
         }
     }
     assert!(!rates.is_empty(), "no spectrum matches {path_filter}");
-    for ((set, metric, seconds), (events, total)) in rates {
-        let held = if metric == "identified" { "" } else { " held" };
-        println!("{set}, {seconds} s, {metric}{held}: {events} of {total}");
+    for ((data_set, metric, seconds), (events, total)) in rates {
+        let suffix = if metric == "identified" { "" } else { " held" };
+        println!("{data_set}, {seconds} s, {metric}{suffix}: {events} of {total}");
     }
 }

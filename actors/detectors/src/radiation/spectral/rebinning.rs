@@ -202,7 +202,10 @@ mod tests {
             let float_counts: Vec<f64> = counts.iter().copied().map(f64::from).collect();
             let from_floats = rebinning.rebin(&float_counts).unwrap();
             for ((expected, from_integers), from_floats) in expected.iter().zip(&from_integers).zip(&from_floats.counts) {
-                prop_assert!((expected - from_integers).abs() <= 1e-6 * expected.max(1.0), "{expected} {from_integers}");
+                prop_assert!(
+                    (expected - from_integers).abs() <= 1e-6 * expected.max(1.0),
+                    "{expected} {from_integers}"
+                );
                 prop_assert!((expected - from_floats).abs() <= 1e-6 * expected.max(1.0), "{expected} {from_floats}");
             }
         }

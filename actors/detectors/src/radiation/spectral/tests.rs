@@ -97,7 +97,8 @@ fn background() -> SpectralBackground {
     SpectralBackground::measured(&Detector::NAI, &empty_portal_samples).unwrap()
 }
 
-/// Simulates a ten-second pass with 10 % background suppression. `source_cps` is the source spectrum in counts per second.
+/// Simulates a ten-second pass with 10 % background suppression. `source_cps` is the source spectrum in counts per
+/// second.
 fn run_pass(
     seed: u64,
     source_cps: &[f64],

@@ -4,7 +4,8 @@ use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
 use crate::radiography::features::{CONDITION_COUNT, ImageCondition, ImageFeatures};
 
-/// The range of each condition over one view's training images, in thousandths.
+/// The range of each image condition (such as pixel size or load thickness) over the training images for one view
+/// direction, in thousandths.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct TrainingRanges {
     min: [i32; CONDITION_COUNT],
@@ -31,17 +32,18 @@ impl TrainingRanges {
     /// 15 new scans falls outside the range of 30 training scans.
     pub(crate) fn widened(mut self) -> Self {
         for (index, condition) in ImageCondition::ALL.into_iter().enumerate() {
-            let (below, above) = match condition {
+            let (min_factor, max_factor) = match condition {
                 ImageCondition::BitDepth => (1.0, 1.0),
                 ImageCondition::PixelSize => (0.7, 1.4),
                 // Lower values only make the search easier, so there is no lower bound.
                 ImageCondition::Thickness => (0.0, 1.5),
                 ImageCondition::Misfit => (0.0, 3.0),
-                // Black areas yield no candidates, and already lower the reported ability.
+                // Any amount of black area is accepted. It yields no candidate objects, and is already reported as a
+                // loss of image quality.
                 ImageCondition::Dark => (0.0, f64::INFINITY),
             };
-            self.min[index] = (f64::from(self.min[index]) * below) as i32;
-            self.max[index] = (f64::from(self.max[index].max(1)) * above) as i32;
+            self.min[index] = (f64::from(self.min[index]) * min_factor) as i32;
+            self.max[index] = (f64::from(self.max[index].max(1)) * max_factor) as i32;
         }
         self
     }
@@ -53,15 +55,15 @@ impl TrainingRanges {
             .enumerate()
             .find_map(|(index, condition)| {
                 let [value, min, max] =
-                    [features.conditions, self.min, self.max].map(|all| f64::from(all[index]) / 1_000.0);
+                    [features.conditions, self.min, self.max].map(|conditions| f64::from(conditions[index]) / 1_000.0);
                 let (name, unit, margin) = condition.describe();
-                let covered = (min - margin..=max + margin).contains(&value);
+                let in_range = (min - margin..=max + margin).contains(&value);
                 let range = if max - min < 0.5 {
                     format!("{max:.0}")
                 } else {
                     format!("{min:.0} to {max:.0}")
                 };
-                (!covered).then(|| format!("{name} {value:.0} {unit}; the model was trained on {range} {unit}"))
+                (!in_range).then(|| format!("{name} {value:.0} {unit}; the model was trained on {range} {unit}"))
             })
     }
 }

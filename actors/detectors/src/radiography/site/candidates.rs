@@ -1,4 +1,5 @@
-//! Extracts the features that a site model uses to classify proposed windows.
+//! Extracts the features from which a model trained on a site's own scans decides whether an image window shows a
+//! hidden object.
 //!
 //! All features are left-right symmetric, so a mirrored scan gives the same evidence and training needs no flip
 //! augmentation.
@@ -22,7 +23,7 @@ pub const CANDIDATE_FEATURE_COUNT: usize = 7 + 3 * MEASURES + 30 + 13 + 5 + 3 * 
 const FEATURE_SCALE: f32 = 4_096.0;
 /// Container fittings are visible only within this distance of either end.
 const END_ZONE_MM: f64 = 900.0;
-/// Minimum gap between a window and a matching patch.
+/// Minimum gap between a window and the similar image patches that it is compared with.
 const MIN_MATCH_GAP_MM: f64 = 300.0;
 /// Number of rays cast to find an object's outline.
 const RAYS: usize = 16;
@@ -49,7 +50,7 @@ pub(in crate::radiography) fn find(
     filter: &dyn Fn(Bounds) -> bool,
 ) -> Vec<(Candidate, Window)> {
     let planes = FeaturePlanes::new(scene, residual);
-    let rows = RowMajorField::from_field(&planes.smooth[0]);
+    let row_major_mass = RowMajorField::from_field(&planes.smooth[0]);
     let mut ridges: Vec<f32> = planes.ridges[1].values.iter().step_by(3).copied().collect();
     let ridge_p99 = quantile(&mut ridges, 0.99).max(0.0);
     let mut candidates = Vec::new();
@@ -75,7 +76,7 @@ pub(in crate::radiography) fn find(
                     .flat_map(|field| spread_features(field, &window)),
             );
             values.extend(planes.smooth.iter().flat_map(|field| outline_features(field, &window)));
-            values.extend(rows.match_features(&window, scene.mm_to_cells((MIN_MATCH_GAP_MM, 0.0)).0));
+            values.extend(row_major_mass.match_features(&window, scene.mm_to_cells((MIN_MATCH_GAP_MM, 0.0)).0));
             debug_assert_eq!(values.len(), CANDIDATE_FEATURE_COUNT);
             let features = std::array::from_fn(|at| (libm::asinhf(values[at]) * FEATURE_SCALE) as i16);
             candidates.push((Candidate { bounds, features }, window));
@@ -155,7 +156,8 @@ fn texture_features(planes: &FeaturePlanes<'_>, window: &Window) -> [f32; 13] {
     ]
 }
 
-/// Compares the strongest thin lines through the window's centre with those in the whole image and at the same height.
+/// Compares the strongest ridges (thin, dense lines) through the window's centre with those in the whole image and at
+/// the same height.
 fn ridge_features(planes: &FeaturePlanes<'_>, window: &Window, ridge_p99: f32) -> [f32; 5] {
     let [horizontal, tilted] = &planes.ridges;
     let middle = window.columns.start.midpoint(window.columns.end);
@@ -164,24 +166,24 @@ fn ridge_features(planes: &FeaturePlanes<'_>, window: &Window, ridge_p99: f32) -
         let columns = (middle - radius..=middle + radius).map(|column| &field.column(column)[window.rows.clone()]);
         columns.flatten().copied().fold(f32::MIN, f32::max)
     };
-    let (flat, oblique) = (strongest(horizontal), strongest(tilted));
+    let (best_horizontal, best_tilted) = (strongest(horizontal), strongest(tilted));
     let row = window.rows.start.midpoint(window.rows.end);
     let mut row_responses: Vec<f32> = (0..horizontal.columns)
         .step_by(8)
         .map(|column| horizontal.at(column, row))
         .collect();
-    let rail = quantile(&mut row_responses, 0.8);
+    let row_baseline = quantile(&mut row_responses, 0.8);
     [
-        flat,
-        oblique,
-        oblique - flat,
-        oblique / (ridge_p99 + 0.3 * NOISE_FLOOR),
-        flat - rail,
+        best_horizontal,
+        best_tilted,
+        best_tilted - best_horizontal,
+        best_tilted / (ridge_p99 + 0.3 * NOISE_FLOOR),
+        best_horizontal - row_baseline,
     ]
 }
 
-/// Returns the distances from the window's median to its 10th and 90th percentiles, and its median minus that of its
-/// surroundings.
+/// Returns three differences: the window's median minus its 10th percentile, its 90th percentile minus its median, and
+/// its median minus the median of its surroundings.
 fn spread_features(field: &Field, window: &Window) -> [f32; 3] {
     let step = (window.columns.len() * window.rows.len() / 48) | 1;
     let (first, top, height) = (window.columns.start, window.rows.start, window.rows.len());
@@ -203,15 +205,15 @@ fn spread_features(field: &Field, window: &Window) -> [f32; 3] {
     ]
 }
 
-/// Measures whether the window contains a closed outline of any shape. Finds the steepest fall and rise along each ray
-/// from the centre. Returns the second-smallest, lower-quartile and median fall, and the median rise.
+/// Measures whether the window contains a closed outline of any shape. Finds the steepest fall and rise in mass along
+/// each ray from the centre. Returns the second-smallest, lower-quartile and median fall, and the median rise.
 fn outline_features(field: &Field, window: &Window) -> [f32; 4] {
-    let half = (window.columns.len() as f32 / 2.0, window.rows.len() as f32 / 2.0);
-    let middle = (window.columns.start as f32 + half.0, window.rows.start as f32 + half.1);
+    let half_size = (window.columns.len() as f32 / 2.0, window.rows.len() as f32 / 2.0);
+    let middle = (window.columns.start as f32 + half_size.0, window.rows.start as f32 + half_size.1);
     let (mut falls, mut rises) = ([0.0_f32; RAYS], [0.0_f32; RAYS]);
     for (ray, (fall, rise)) in falls.iter_mut().zip(&mut rises).enumerate() {
         let (sin, cos) = DIRECTIONS[ray];
-        let (x, y) = (half.0 * cos, half.1 * sin);
+        let (x, y) = (half_size.0 * cos, half_size.1 * sin);
         let radius = (x * x + y * y).sqrt();
         let sample_at = |distance: f32| {
             let (column, row) = (middle.0 + x * distance / radius, middle.1 + y * distance / radius);

@@ -1,4 +1,6 @@
-//! Checks a load against its declared HS heading by nearest-neighbour search over the site's own scans.
+//! Checks a load against its declared heading, which is the kind of goods given by the first four digits of a
+//! Harmonised System (HS) code. Uses a nearest-neighbour search over the signatures (appearance descriptors) of the
+//! site's own scans.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +22,7 @@ pub const MIN_SCANS_PER_HEADING: usize = 3;
 const DOMINANT_MASS_SHARE: f64 = 0.8;
 /// Number of nearest references over which distances are averaged.
 const NEIGHBOURS: usize = 2;
-/// Added to distances before they are compared, in within-heading deviations.
+/// Added to distances before they are compared. Like the distances, it is in multiples of `GoodsMatcher::deviations`.
 const DISTANCE_OFFSET: f64 = 0.1;
 /// Share of undeclared-goods cases in which other goods replace the declared ones. The remaining cases do not change
 /// the load's appearance.
@@ -33,7 +35,8 @@ const RATIO_MAX: f64 = 50.0;
 pub struct GoodsMatcher {
     /// Four-digit headings and signatures of compliant scans, at most one per shipment and heading.
     pub references: Vec<(u16, LoadSignature)>,
-    /// Within-heading deviation of each component, in thousandths of its unit.
+    /// How much each signature component varies between scans of the same heading, in thousandths of the component's
+    /// unit.
     pub deviations: [i32; SIGNATURE_COMPONENTS],
     /// Maps a score to the likelihood ratio that the goods differ from those declared.
     pub calibration: LinearMap,
@@ -77,6 +80,7 @@ impl GoodsMatcher {
         let weights = self
             .deviations
             .map(|deviation| 1_000.0 / deviation.max(1) as f32 / SIGNATURE_COMPONENTS as f32);
+        // The nearest references of the given heading (index 0) and of all other headings (index 1).
         let mut nearest = [[(f32::INFINITY, 0); NEIGHBOURS]; 2];
         for (_, (reference_heading, signature)) in
             self.references.iter().enumerate().filter(|(index, _)| include(*index))
@@ -85,17 +89,17 @@ impl GoodsMatcher {
             let distance = components
                 .map(|((a, b), weight)| f32::from(a.abs_diff(b)) * weight)
                 .sum();
-            let list = &mut nearest[usize::from(*reference_heading != heading)];
-            if distance < list[NEIGHBOURS - 1].0 {
-                list[NEIGHBOURS - 1] = (distance, *reference_heading);
-                list.sort_by(|a, b| a.0.total_cmp(&b.0));
+            let neighbours = &mut nearest[usize::from(*reference_heading != heading)];
+            if distance < neighbours[NEIGHBOURS - 1].0 {
+                neighbours[NEIGHBOURS - 1] = (distance, *reference_heading);
+                neighbours.sort_by(|a, b| a.0.total_cmp(&b.0));
             }
         }
-        let [own, other] =
-            nearest.map(|list| list.iter().map(|neighbour| f64::from(neighbour.0)).sum::<f64>() / NEIGHBOURS as f64);
-        (own + other).is_finite().then(|| {
+        let [own_distance, other_distance] =
+            nearest.map(|neighbours| neighbours.iter().map(|neighbour| f64::from(neighbour.0)).sum::<f64>() / NEIGHBOURS as f64);
+        (own_distance + other_distance).is_finite().then(|| {
             (
-                libm::log((own + DISTANCE_OFFSET) / (other + DISTANCE_OFFSET)),
+                libm::log((own_distance + DISTANCE_OFFSET) / (other_distance + DISTANCE_OFFSET)),
                 nearest[1][0].1,
             )
         })
@@ -109,7 +113,7 @@ impl GoodsMatcher {
         manifest: &Manifest,
     ) -> Result<(f64, Option<Finding>), String> {
         let heading = declared_heading(manifest).ok_or("the goods are mixed or have no HS heading")?;
-        let count = self.references.iter().filter(|(known, _)| *known == heading).count();
+        let count = self.references.iter().filter(|(reference_heading, _)| *reference_heading == heading).count();
         let scored = self
             .score(load, heading, &|_| true)
             .filter(|_| count >= MIN_SCANS_PER_HEADING);
@@ -117,7 +121,8 @@ impl GoodsMatcher {
             format!("the model has {count} scans of HS heading {heading:04} and needs {MIN_SCANS_PER_HEADING}")
         })?;
         let ratio = self.calibration.likelihood_ratio(score, RATIO_MAX);
-        let finding = (score * 1_000.0 >= f64::from(self.mismatch)).then(|| {
+        let mismatch_threshold = f64::from(self.mismatch);
+        let finding = (score * 1_000.0 >= mismatch_threshold).then(|| {
             let detail = format!(
                 "the load is unlike {count} earlier scans of HS heading {heading:04}, and looks most like heading {nearest:04}"
             );

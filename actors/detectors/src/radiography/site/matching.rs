@@ -1,4 +1,5 @@
-//! Patch matching: compares a window and its surroundings with every other position at the same height.
+//! Patch matching: compares a patch, which is a window plus the ring of cells around it, with every other position at
+//! the same height.
 //!
 //! If the surroundings match but the window does not, an object has been added.
 
@@ -14,7 +15,7 @@ const INNER_SAMPLE_POSITIONS: [f32; 4] = [0.14, 0.38, 0.62, 0.86];
 const ROW_SHIFTS: [isize; 3] = [-2, 0, 2];
 /// Number of times the edge column is repeated on each side.
 const PADDING: usize = 16;
-/// Number of best matches of the surrounding ring that the window is compared with.
+/// The window is compared with this many positions, chosen for how well their rings match the window's ring.
 const RING_MATCHES: usize = 3;
 /// Added to the denominator of difference ratios, in g/cm².
 const NOISE_FLOOR: f32 = 1.0;
@@ -26,7 +27,7 @@ pub(super) struct RowMajorField {
     values: Vec<f32>,
 }
 
-/// One point of a patch. `column` is relative to the window's padded left edge.
+/// One point of a patch. `column` counts from `PADDING` columns left of the window.
 struct Sample {
     column: usize,
     row: isize,
@@ -84,18 +85,19 @@ impl RowMajorField {
     /// surroundings. Skips positions within `min_gap` columns of the window.
     pub(super) fn match_features(&self, window: &Window, min_gap: usize) -> [f32; MATCH_FEATURES] {
         let samples = self.samples(window);
-        let inner = (INNER_SAMPLE_POSITIONS.len() * INNER_SAMPLE_POSITIONS.len()) as f32;
-        let outer = samples.len() as f32 - inner;
+        let inner_samples = (INNER_SAMPLE_POSITIONS.len() * INNER_SAMPLE_POSITIONS.len()) as f32;
+        let ring_samples = samples.len() as f32 - inner_samples;
         let positions = self.columns + 1 - window.columns.len();
-        // The best row shift for each start column, matching on the surroundings and on the whole patch.
+        // For each start column, the smallest distance and the row shift that gives it. `by_ring` only compares the
+        // rings, and `by_patch` compares the whole patches.
         let mut by_ring = vec![(f32::INFINITY, 0); positions];
         let mut by_patch = by_ring.clone();
         for shift in ROW_SHIFTS {
-            let [ring, inside] = distances(self, &samples, shift, positions);
-            let far = (0..positions).filter(|at| at.abs_diff(window.columns.start) >= window.columns.len() + min_gap);
-            for at in far {
-                let ring = ring[at] / outer;
-                for (best, distance) in [(&mut by_ring[at], ring), (&mut by_patch[at], ring + inside[at] / inner)] {
+            let [ring_sums, inside_sums] = distances(self, &samples, shift, positions);
+            let distant_positions = (0..positions).filter(|at| at.abs_diff(window.columns.start) >= window.columns.len() + min_gap);
+            for at in distant_positions {
+                let ring_error = ring_sums[at] / ring_samples;
+                for (best, distance) in [(&mut by_ring[at], ring_error), (&mut by_patch[at], ring_error + inside_sums[at] / inner_samples)] {
                     *best = if distance < best.0 { (distance, shift) } else { *best };
                 }
             }
@@ -108,10 +110,10 @@ impl RowMajorField {
         let mut ring_matches: Vec<Difference> = ring_matches
             .map(|position| self.difference(&samples, position))
             .collect();
-        let ring =
+        let ring_error =
             ring_matches.iter().map(|difference| difference.ring_error).sum::<f32>() / ring_matches.len().max(1) as f32;
         ring_matches.sort_by(|a, b| a.excess.total_cmp(&b.excess));
-        let (least, median) = (
+        let (lowest_excess_match, median_match) = (
             ring_matches.first().unwrap_or(&best_match),
             ring_matches.get(ring_matches.len() / 2).unwrap_or(&best_match),
         );
@@ -121,11 +123,11 @@ impl RowMajorField {
             best_match.ring_error,
             best_match.excess / (best_match.ring_error + NOISE_FLOOR),
             (best_match.excess - best_match.ring_median) / (best_match.ring_error + NOISE_FLOOR),
-            least.excess,
-            median.excess - median.ring_median,
-            median.lower_quartile_excess / (ring + NOISE_FLOOR),
-            median.excess / (ring + NOISE_FLOOR),
-            ring,
+            lowest_excess_match.excess,
+            median_match.excess - median_match.ring_median,
+            median_match.lower_quartile_excess / (ring_error + NOISE_FLOOR),
+            median_match.excess / (ring_error + NOISE_FLOOR),
+            ring_error,
         ]
     }
 

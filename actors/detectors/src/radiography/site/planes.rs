@@ -1,4 +1,5 @@
-//! Filtered images of the cargo space, used to propose candidates and compute their features.
+//! Filtered images of the cargo space, used to find windows that may show a hidden object and to compute their
+//! features.
 
 use std::ops::Range;
 
@@ -7,7 +8,8 @@ use crate::radiography::anomaly::scene::Scene;
 
 /// Half-width of the morphological opening, which removes objects narrower than its full width.
 const HALF_OPENING_MM: f64 = 600.0;
-/// Half the length of a ridge, and its distance from the comparison rows.
+/// The size of the filter for ridges (thin, dense lines): `(half the line's length, distance to the rows above and
+/// below that the line is compared with)`.
 const RIDGE_MM: (f64, f64) = (240.0, 70.0);
 /// Cap on one cell's contribution to a ridge, in g/cm².
 const RIDGE_MAX: f32 = 15.0;
@@ -88,15 +90,15 @@ impl BlockMeans {
     /// field is replaced by the opposite block.
     pub(super) fn new(sums: &IntegralImage, window: &Window, gap: usize, depth: (usize, usize)) -> Self {
         let (columns, rows) = sums.size();
-        let (across, bands) = (
+        let (column_ranges, row_ranges) = (
             block_ranges(&window.columns, gap, depth.0, columns),
             block_ranges(&window.rows, gap, depth.1, rows),
         );
         let mut means = [[0.0; 3]; 3];
-        for (means, &(left, right)) in means.iter_mut().zip(&across) {
-            let (before, through) = (sums.prefix_sums(left), sums.prefix_sums(right));
-            for (mean, &(top, bottom)) in means.iter_mut().zip(&bands) {
-                let sum = through[bottom] - through[top] - before[bottom] + before[top];
+        for (means, &(left, right)) in means.iter_mut().zip(&column_ranges) {
+            let (left_sums, right_sums) = (sums.prefix_sums(left), sums.prefix_sums(right));
+            for (mean, &(top, bottom)) in means.iter_mut().zip(&row_ranges) {
+                let sum = right_sums[bottom] - right_sums[top] - left_sums[bottom] + left_sums[top];
                 *mean = sum as f32 / ((right - left) * (bottom - top)) as i32 as f32;
             }
         }
@@ -127,13 +129,14 @@ impl BlockMeans {
         ]
     }
 
-    /// Returns the contrast towards each corner after removing row and column profiles, which cancels rails, layers,
-    /// gaps and the fan beam's slope. The upper pair comes first, and each pair is in ascending order.
+    /// Returns one contrast per corner block: the window plus that block, minus the two side blocks next to it. This
+    /// cancels anything that is constant along a row or column, such as rails, layers, gaps and the vertical gradient
+    /// that the fan beam causes. The upper pair comes first, and each pair is in ascending order.
     #[inline]
     pub(super) fn corner_contrasts(&self) -> [f32; 4] {
-        let towards = |side: usize, end: usize| self.0[1][1] - self.0[side][1] - self.0[1][end] + self.0[side][end];
-        let [a, b, c, d] = [towards(0, 0), towards(2, 0), towards(0, 2), towards(2, 2)];
-        [a.min(b), a.max(b), c.min(d), c.max(d)]
+        let corner_contrast = |column: usize, row: usize| self.0[1][1] - self.0[column][1] - self.0[1][row] + self.0[column][row];
+        let [top_left, top_right, bottom_left, bottom_right] = [corner_contrast(0, 0), corner_contrast(2, 0), corner_contrast(0, 2), corner_contrast(2, 2)];
+        [top_left.min(top_right), top_left.max(top_right), bottom_left.min(bottom_right), bottom_left.max(bottom_right)]
     }
 }
 
@@ -172,13 +175,13 @@ fn ridges(scene: &Scene) -> [Field; 2] {
         let mut sums = mass.map_cells(|_, _| 0.0);
         for step in 0..=2 * half_length {
             let shift = (slope * (step as f32 - half_length as f32)).round() as isize;
-            let (own, other) = (
+            let (target_start, source_start) = (
                 shift.min(0).unsigned_abs().min(last_row),
                 shift.max(0).unsigned_abs().min(last_row),
             );
             for (column, sums) in sums.values.chunks_mut(mass.rows).enumerate() {
                 let excess = excess.column((column + step).saturating_sub(half_length).min(last_column));
-                for (sum, excess) in sums[own..].iter_mut().zip(&excess[other..]) {
+                for (sum, excess) in sums[target_start..].iter_mut().zip(&excess[source_start..]) {
                     *sum += excess;
                 }
             }

@@ -1,7 +1,8 @@
-//! Region proposals: the windows of each size that stand out most from the clutter at their height.
+//! Region proposals: the windows of each size that stand out most from the clutter (the normal variation of the goods)
+//! at their height.
 //!
 //! This stage is untrained. It passes a fixed number of windows to the classifier, so each scan yields a small set of
-//! training examples that includes all its hard negatives.
+//! training examples that includes all its hard negatives: the harmless regions that look most like hidden objects.
 
 use super::planes::{BlockMeans, FeaturePlanes, fast_max};
 use crate::radiography::anomaly::field::{Field, Window, quantile};
@@ -23,10 +24,14 @@ pub(super) const PROPOSAL_SIZES_MM: [(f64, f64); 10] = [
 pub(super) const MEASURES: usize = 4;
 /// Number of windows proposed for each size and measure.
 const PROPOSALS_PER_MEASURE: usize = 12;
-/// The quantile of absolute contrast that defines clutter, and a floor in g/cm² that is added to it.
-const CLUTTER_QUANTILE_AND_FLOOR: (f32, f32) = (0.75, 0.7);
+/// Clutter is this quantile of the absolute contrasts at one height, plus `CLUTTER_FLOOR`.
+const CLUTTER_QUANTILE: f32 = 0.75;
+/// The minimum clutter, in g/cm².
+const CLUTTER_FLOOR: f32 = 0.7;
+/// A window is only proposed above this salience, which is its contrast divided by the square root of the clutter.
 const MIN_PROPOSAL_SALIENCE: f32 = 0.3;
-/// Minimum gap to a competing window. Closer windows may show the same object.
+/// A window's contrast is compared with that of other windows (its competitors) at least this far away. Closer windows
+/// may show the same object.
 const MIN_COMPETITOR_GAP_MM: f64 = 450.0;
 
 /// Every window of one size, on a grid of positions.
@@ -52,16 +57,16 @@ impl ContrastMeasure {
     fn from_contrast(contrast: Field) -> Self {
         let clutter_at = |row: usize| {
             let magnitudes = (0..contrast.columns).map(|column| contrast.at(column, row).abs());
-            quantile(&mut magnitudes.collect::<Vec<_>>(), CLUTTER_QUANTILE_AND_FLOOR.0) + CLUTTER_QUANTILE_AND_FLOOR.1
+            quantile(&mut magnitudes.collect::<Vec<_>>(), CLUTTER_QUANTILE) + CLUTTER_FLOOR
         };
         let clutter: Vec<f32> = (0..contrast.rows).map(clutter_at).collect();
-        // The square root is a compromise: cluttered rows should get some proposals, but not all.
+        // The square root is a compromise: cluttered rows should get some proposals, but not all of them.
         let salience = contrast.map_cells(|column, row| contrast.at(column, row) / clutter[row].sqrt());
         let is_peak = |&(column, row): &(usize, usize)| {
-            let own = salience.at(column, row);
-            own > MIN_PROPOSAL_SALIENCE && {
+            let cell_salience = salience.at(column, row);
+            cell_salience > MIN_PROPOSAL_SALIENCE && {
                 let Window { mut columns, rows } = Window::new((column, row), (1, 1)).grown(1, &salience);
-                columns.all(|column| salience.column(column)[rows.clone()].iter().all(|near| *near <= own))
+                columns.all(|column| salience.column(column)[rows.clone()].iter().all(|near| *near <= cell_salience))
             }
         };
         let maxima = salience.bounds().cells().filter(is_peak);
@@ -96,17 +101,17 @@ impl Sweep {
         for (column, row) in Window::new((0, 0), (columns, rows)).cells() {
             let window = Window::new((column * stride.0, row * stride.1), size);
             let blocks = BlockMeans::new(&planes.gaps_filled, &window, 1, surround_depth(size));
-            let [beside, other_side, above, below] = blocks.contrasts();
+            let [vs_thicker_side, vs_thinner_side, vs_above, vs_below] = blocks.contrasts();
             let middle = (window.columns.start + size.0 / 2, window.rows.start + size.1 / 2);
             let measured = [
                 // Elongated windows target bars, which are rarely horizontal.
                 if size.0 > 3 * size.1 {
                     planes.ridges[1].at(middle.0, middle.1)
                 } else {
-                    beside
+                    vs_thicker_side
                 },
                 planes.residual.mean(&window),
-                0.5 * (beside + other_side).min(above + below),
+                0.5 * (vs_thicker_side + vs_thinner_side).min(vs_above + vs_below),
                 0.25 * blocks.corner_contrasts().iter().sum::<f32>(),
             ];
             values
@@ -141,20 +146,20 @@ impl Sweep {
     pub(super) fn salience_features(&self, (column, row): (usize, usize)) -> impl Iterator<Item = f32> {
         self.measures.iter().flat_map(move |measure| {
             let ContrastMeasure { contrast, clutter, .. } = measure;
-            let own = contrast.at(column, row);
+            let window_contrast = contrast.at(column, row);
             let rows = row.saturating_sub(1)..(row + 2).min(contrast.rows);
-            let far = |other: &usize| other.abs_diff(column) >= self.min_separation;
-            let competitors = (0..contrast.columns).filter(far);
+            let is_far = |other: &usize| other.abs_diff(column) >= self.min_separation;
+            let competitors = (0..contrast.columns).filter(is_far);
             let best_competitor = competitors.fold(0.0, |best, other| {
                 let near = &contrast.column(other)[rows.clone()];
                 fast_max(best, near.iter().copied().fold(0.0, fast_max))
             });
-            let third = measure.peaks.iter().filter(|(_, at)| far(&at.0)).nth(2);
-            let third = third.map_or(0.0, |(salience, _)| *salience);
+            let third_best_peak = measure.peaks.iter().filter(|(_, at)| is_far(&at.0)).nth(2);
+            let third_best_peak = third_best_peak.map_or(0.0, |(salience, _)| *salience);
             [
-                own / clutter[row],
-                own / (best_competitor + CLUTTER_QUANTILE_AND_FLOOR.1),
-                own / clutter[row].sqrt() / (third + CLUTTER_QUANTILE_AND_FLOOR.1),
+                window_contrast / clutter[row],
+                window_contrast / (best_competitor + CLUTTER_FLOOR),
+                window_contrast / clutter[row].sqrt() / (third_best_peak + CLUTTER_FLOOR),
             ]
         })
     }

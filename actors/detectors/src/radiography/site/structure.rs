@@ -8,18 +8,23 @@ use crate::radiography::grid::Grid;
 use crate::radiography::load::Load;
 use crate::radiography::locate::{ContainerBody, Side};
 
-/// Columns run across the part: inwards from the outer end, or downwards from just above the floor.
+/// The column index of a picture goes through the part's thickness. For a reefer unit or end wall, it counts inwards
+/// from the container's end. For a floor, it counts downwards from just above the floor.
 pub(super) const PICTURE_COLUMNS: usize = 26;
 const COLUMN_WIDTH_MM: f64 = 30.0;
-/// Rows run along the part: from roof to floor, or from end to end.
+/// The row index of a picture goes along the part: from roof to floor for a reefer unit or end wall, and from one end
+/// of the container to the other for a floor.
 pub(super) const PICTURE_ROWS: usize = 80;
-/// Number of columns that show an end wall or a floor. The trailer obscures anything further below the floor.
+/// Number of columns that show an end wall.
 const WALL_DEPTH: usize = 18;
+/// Number of columns that show a floor. The trailer obscures anything further below the floor.
 const FLOOR_DEPTH: usize = 8;
 /// Number of columns by which a floor picture extends above the floor's upper edge.
 const COLUMNS_ABOVE_FLOOR: f64 = 2.0;
-/// Search radius around the nominal floor edge in cells, and the rise in areal mass that marks the edge in g/cm².
-const EDGE_SEARCH: (usize, f32) = (6, 5.0);
+/// The floor's edge is searched for within this many cells of its nominal position.
+const EDGE_SEARCH_RADIUS: usize = 6;
+/// The rise in areal mass that marks the floor's edge, in g/cm².
+const MIN_EDGE_RISE: f32 = 5.0;
 /// Radius, in rows, of the median filter that stops the floor edge from following a package.
 const EDGE_SMOOTHING_RADIUS: usize = 7;
 /// Quantile of the areal mass along a floor cell, low enough to exclude the cross members.
@@ -70,6 +75,7 @@ pub(in crate::radiography) struct StructureLocation<'a> {
     depth: usize,
 }
 
+/// The edge of the container from which a picture's columns are counted.
 enum Anchor {
     End(Side),
     /// Holds the grid row of the floor edge for each picture row.
@@ -81,7 +87,7 @@ impl<'a> StructureLocation<'a> {
     pub(in crate::radiography) fn locate_all(grid: &'a Grid, load: &Load, empty: bool) -> Vec<Self> {
         let mut locations = Vec::from_iter(Self::locate_reefer_unit(grid, load));
         let bodies = grid.vehicle().into_iter().flat_map(|vehicle| &vehicle.bodies);
-        for body in bodies.filter(|body| empty && body.complete && body.rows > 2 * EDGE_SEARCH.0) {
+        for body in bodies.filter(|body| empty && body.complete && body.rows > 2 * EDGE_SEARCH_RADIUS) {
             let part = |structure, anchor, depth| Self {
                 structure,
                 grid,
@@ -89,12 +95,12 @@ impl<'a> StructureLocation<'a> {
                 anchor,
                 depth,
             };
-            let has_unit = |side: &Side| {
+            let has_reefer_unit = |side: &Side| {
                 let at_side = |(first, _): (usize, usize)| (first < load.columns.0) == (*side == Side::Left);
                 load.reefer_unit_columns
                     .is_some_and(|unit| body.columns.contains(&unit.0) && at_side(unit))
             };
-            let walls = [Side::Left, Side::Right].into_iter().filter(|side| !has_unit(side));
+            let walls = [Side::Left, Side::Right].into_iter().filter(|side| !has_reefer_unit(side));
             locations.extend(walls.map(|side| part(Structure::EndWall, Anchor::End(side), WALL_DEPTH)));
             locations.push(part(
                 Structure::Floor,
@@ -145,19 +151,19 @@ impl<'a> StructureLocation<'a> {
     pub(in crate::radiography) fn picture(&self, grey_depth: GreyDepth) -> StructurePicture {
         let field = Field::from_fn(PICTURE_COLUMNS, PICTURE_ROWS, |column, row| {
             let (x, y) = self.grid_position(column as f64 + 0.5, row as f64 + 0.5);
-            let areal = match self.anchor {
+            let areal_mass = match self.anchor {
                 Anchor::End(_) => self.grid.areal_mass(x as usize, y as usize, 0),
                 Anchor::Floor(_) => floor_areal_mass(self.grid, self.body, row, y as usize).map(f64::from),
             };
-            areal.map_or(f32::NAN, |areal| grey_depth.stabilise(areal) as f32)
+            areal_mass.map_or(f32::NAN, |areal_mass| grey_depth.stabilise(areal_mass) as f32)
         });
         let field = match self.anchor {
             Anchor::End(_) => field.fill_missing(),
             Anchor::Floor(_) => without_side_guides(&field.fill_missing()),
         };
         let mut cells = Box::new([0; PICTURE_COLUMNS * PICTURE_ROWS]);
-        for (cell, areal) in cells.iter_mut().zip(field.values) {
-            *cell = areal.round() as u8;
+        for (cell, areal_mass) in cells.iter_mut().zip(field.values) {
+            *cell = areal_mass.round() as u8;
         }
         StructurePicture {
             structure: self.structure,
@@ -182,14 +188,14 @@ impl<'a> StructureLocation<'a> {
 
 /// Returns the areal mass of a grid `row` within one lengthwise `slice` of the floor, excluding cross members.
 fn floor_areal_mass(grid: &Grid, body: &ContainerBody, slice: usize, row: usize) -> Option<f32> {
-    let border = |slice: usize| body.columns.start + slice * body.columns.len() / PICTURE_ROWS;
-    let columns = border(slice)..border(slice + 1).max(border(slice) + 1);
+    let slice_start = |slice: usize| body.columns.start + slice * body.columns.len() / PICTURE_ROWS;
+    let columns = slice_start(slice)..slice_start(slice + 1).max(slice_start(slice) + 1);
     let mut cells = Vec::from_iter(columns.filter_map(|column| grid.areal_mass_in_body(body, column, row)));
     (!cells.is_empty()).then(|| quantile(&mut cells, FLOOR_QUANTILE))
 }
 
-/// Subtracts objects that also appear above the floor. They are either beside the container or in the cargo space,
-/// which is searched separately.
+/// Subtracts objects that also appear above the floor. They are either beside the container, like the trailer's side
+/// guides, or in the cargo space, which is searched separately.
 fn without_side_guides(floor: &Field) -> Field {
     let baseline = quantile(&mut floor.column(0).to_vec(), 0.5);
     floor.map_cells(|column, row| floor.at(column, row) - (floor.at(0, row) - baseline).max(0.0))
@@ -197,12 +203,12 @@ fn without_side_guides(floor: &Field) -> Field {
 
 /// Traces the floor's upper edge, which is not level because floors sag and trucks pitch during the scan.
 fn floor_edge(grid: &Grid, body: &ContainerBody) -> Vec<f32> {
-    let first = body.rows - EDGE_SEARCH.0;
+    let first = body.rows - EDGE_SEARCH_RADIUS;
     let find_edge = |slice: usize| {
-        let areal_at = |row| floor_areal_mass(grid, body, slice, row);
-        let walls = areal_at(first - EDGE_SEARCH.0)?;
-        (first..body.rows + EDGE_SEARCH.0)
-            .find(|row| areal_at(*row).is_some_and(|areal| areal >= walls + EDGE_SEARCH.1))
+        let mass_at = |row| floor_areal_mass(grid, body, slice, row);
+        let wall_mass = mass_at(first - EDGE_SEARCH_RADIUS)?;
+        (first..body.rows + EDGE_SEARCH_RADIUS)
+            .find(|row| mass_at(*row).is_some_and(|areal_mass| areal_mass >= wall_mass + MIN_EDGE_RISE))
     };
     let raw_edge = Vec::from_iter((0..PICTURE_ROWS).map(|slice| find_edge(slice).unwrap_or(body.rows) as f32));
     let around = |slice: usize| {

@@ -3,6 +3,9 @@
 //! Parts of the same make look alike. Each reference is first aligned with the picture (image registration), because
 //! speed, tilt and trailer height vary between scans. The best-fitting references predict each cell's mass, and the
 //! block that exceeds the prediction most determines the score.
+//!
+//! Scores are converted to ranks, on a linear scale where 0 is the median score of compliant containers and 1 is an
+//! unusually high score for them.
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
@@ -20,15 +23,17 @@ const FRAME_ROWS: usize = 4;
 const CELL_ERROR_MAX: f32 = 12.0;
 /// Scanners differ in their grey scale by at most this factor.
 const GAIN_MAX: f32 = 1.5;
-/// The quantile of its cells that represents a block's excess mass.
+/// A block's excess mass is this quantile of the excesses of its cells.
 const BLOCK_QUANTILE: f32 = 0.3;
 const LARGE_BLOCK_SCORE_FACTOR: f32 = 1.3;
-/// Relative increase in variation per g/cm². Thick parts vary more between containers.
+/// Thick parts vary more between containers. The expected variation grows by this fraction for each g/cm².
 const VARIATION_PER_AREAL_MASS: f32 = 0.02;
 /// Number of references used to predict a picture.
 const NEAREST_REFERENCES: usize = 3;
-/// Weight per unit of rank (3 dB) and maximum weight of a structure (15 dB), as natural logs.
-const WEIGHT_SLOPE_AND_CAP: (f64, f64) = (0.69, 3.45);
+/// Weight of evidence per unit of rank (3 dB), as a natural log.
+const WEIGHT_PER_RANK: f64 = 0.69;
+/// Maximum weight of evidence from one structure (15 dB), as a natural log.
+const MAX_WEIGHT: f64 = 3.45;
 
 /// Comparison parameters for one kind of structure.
 struct MatchParams {
@@ -36,18 +41,20 @@ struct MatchParams {
     margins: (usize, usize),
     /// Block sizes as (columns, rows): one for a few packets, one for a filled cavity.
     blocks: [(usize, usize); 2],
-    /// The rank with zero weight. It is 1 for sheet metal and timber, where packets stand out far beyond normal
-    /// variation, so these structures add little to the hold rate.
+    /// The rank that gets zero weight. It is 1 for floors and end walls, because packets in sheet metal and timber
+    /// stand out far beyond normal variation. These structures therefore rarely cause a compliant container to be held.
     neutral_rank: f64,
-    /// (Quantile, minimum in g/cm²). One unit of rank is the distance from the median compliant score to that quantile,
-    /// but at least the minimum.
-    rank_unit: (f32, f64),
+    /// One unit of rank is the distance from the median compliant score to this quantile of the compliant scores.
+    rank_quantile: f32,
+    /// The minimum size of one unit of rank, in g/cm².
+    min_rank_unit: f64,
 }
 
 impl MatchParams {
     fn for_structure(structure: Structure) -> Self {
-        let (margins, blocks, neutral_rank, rank_unit) = match structure {
-            // The minimum guards against a few similar references understating the variation between units.
+        let (margins, blocks, neutral_rank, (rank_quantile, min_rank_unit)) = match structure {
+            // `min_rank_unit` matters if the few references happen to be alike, and so understate how much reefer units
+            // vary.
             Structure::ReeferUnit => ((4, 2), [(5, 6), (7, 10)], 0.0, (0.9, 4.0)),
             // Use a lower quantile: the few trailers that overlap the floor would dominate the top decile.
             Structure::Floor => ((2, 0), [(4, 3), (5, 6)], 1.0, (0.75, 5.0)),
@@ -57,7 +64,8 @@ impl MatchParams {
             margins,
             blocks,
             neutral_rank,
-            rank_unit,
+            rank_quantile,
+            min_rank_unit,
         }
     }
 }
@@ -79,8 +87,8 @@ pub(in crate::radiography) struct ExcessBlock {
     score: f32,
 }
 
-/// Maps picture cells to reference cells. The parameters, in search steps, are inward shift and stretch, downward shift
-/// and stretch, and shear.
+/// Maps picture cells to reference cells. The parameters, in search steps, are `[column shift, column stretch, row
+/// shift, row stretch, shear]`.
 #[derive(Clone, Copy)]
 struct Warp([f32; 5]);
 
@@ -90,10 +98,10 @@ impl Warp {
 
     #[inline]
     fn apply(self, column: usize, row: usize) -> (usize, usize) {
-        let [inwards, wider, down, taller, shear] = self.0;
+        let [column_shift, column_stretch, row_shift, row_stretch, shear] = self.0;
         let (x, y) = (column as f32 + 0.5, (row as f32 + 0.5) / PICTURE_ROWS as f32 - 0.5);
-        let x = x * (1.0 + 0.08 * wider) + inwards + 2.0 * shear * y;
-        (x as usize, (row as f32 + 0.5 + down + 2.0 * taller * y) as usize)
+        let x = x * (1.0 + 0.08 * column_stretch) + column_shift + 2.0 * shear * y;
+        (x as usize, (row as f32 + 0.5 + row_shift + 2.0 * row_stretch * y) as usize)
     }
 }
 
@@ -110,10 +118,10 @@ impl<'a> Alignment<'a> {
     fn best(picture: &StructurePicture, reference: &'a StructurePicture, region: &Window) -> Self {
         let evaluate = |warp| Self::evaluate(picture, reference, region, warp);
         let better = |current: Self, other: Self| if other.error < current.error { other } else { current };
-        let starts = [-6.0, -3.0, 3.0, 6.0].map(|down| Warp([0.0, 0.0, down, 0.0, 0.0]));
+        let starts = [-6.0, -3.0, 3.0, 6.0].map(|row_shift| Warp([0.0, 0.0, row_shift, 0.0, 0.0]));
         let mut best = starts.into_iter().map(evaluate).fold(evaluate(Warp([0.0; 5])), better);
         loop {
-            let before = best.error;
+            let previous_error = best.error;
             for (parameter, max_steps) in Warp::MAX_STEPS.into_iter().enumerate() {
                 for step in [-1.0, 1.0] {
                     let mut warp = best.warp;
@@ -123,7 +131,7 @@ impl<'a> Alignment<'a> {
                     }
                 }
             }
-            if best.error >= before {
+            if best.error >= previous_error {
                 return best;
             }
         }
@@ -135,11 +143,11 @@ impl<'a> Alignment<'a> {
             (picture.at(column, row), reference.at(x, y).max(1.0))
         };
         let pairs: Vec<(f32, f32)> = region.cells().step_by(3).map(pair).collect();
-        let mut ratios: Vec<f32> = pairs.iter().map(|(observed, other)| observed / other).collect();
+        let mut ratios: Vec<f32> = pairs.iter().map(|(observed, expected)| observed / expected).collect();
         let gain = quantile(&mut ratios, 0.5).clamp(1.0 / GAIN_MAX, GAIN_MAX);
         let errors = pairs
             .iter()
-            .map(|(observed, other)| (observed - gain * other).abs().min(CELL_ERROR_MAX));
+            .map(|(observed, expected)| (observed - gain * expected).abs().min(CELL_ERROR_MAX));
         Self {
             reference,
             warp,
@@ -199,12 +207,12 @@ fn find_excess_block<'a>(
     });
     let excess = expected.map_cells(|column, row| picture.at(column, row) - expected.at(column, row));
     let expected = IntegralImage::new(&expected);
-    let windows = blocks.into_iter().flat_map(|size_factor| {
+    let windows = blocks.into_iter().flat_map(|block_size| {
         let corners = Window {
-            columns: region.columns.start..(region.columns.end + 1).saturating_sub(size_factor.0),
-            rows: region.rows.start..region.rows.end + 1 - size_factor.1,
+            columns: region.columns.start..(region.columns.end + 1).saturating_sub(block_size.0),
+            rows: region.rows.start..region.rows.end + 1 - block_size.1,
         };
-        corners.cells().map(move |corner| Window::new(corner, size_factor))
+        corners.cells().map(move |corner| Window::new(corner, block_size))
     });
     let scored = windows.map(|window| {
         let areal_mass = quantile(
@@ -254,8 +262,8 @@ impl StructureBaseline {
             return None;
         }
         let params = MatchParams::for_structure(structure);
-        let [median, high] = [0.5, params.rank_unit.0].map(|share| f64::from(quantile(&mut scores, share)));
-        let slope = 1.0 / (high - median).max(params.rank_unit.1);
+        let [median, high] = [0.5, params.rank_quantile].map(|share| f64::from(quantile(&mut scores, share)));
+        let slope = 1.0 / (high - median).max(params.min_rank_unit);
         Some(Self {
             structure,
             references: references.into_iter().map(|(_, picture)| (*picture).clone()).collect(),
@@ -273,7 +281,7 @@ impl StructureBaseline {
     pub(in crate::radiography) fn assess(&self, picture: &StructurePicture) -> Option<(ExcessBlock, f64)> {
         let block = find_excess_block(picture, self.references.iter())?;
         let rank = self.ranking.evaluate(f64::from(block.score));
-        Some((block, (WEIGHT_SLOPE_AND_CAP.0 * rank).min(WEIGHT_SLOPE_AND_CAP.1)))
+        Some((block, (WEIGHT_PER_RANK * rank).min(MAX_WEIGHT)))
     }
 }
 

@@ -117,7 +117,8 @@ fn small_opaque_object_is_marked_as_possible_nuclear_shield() {
     assert!(result.weights.for_family(ThreatFamily::Nuclear) > 10_000, "{result:?}");
 }
 
-/// An empty container in a fan beam: the roof as a band, its far rail as a line, the floor as a thick band, gussets at the ends.
+/// An empty container as a diverging (fan) beam shows it. The roof appears as a band, the far roof rail as a line, and
+/// the floor as a thick band. There are gussets (corner plates) at the ends.
 fn empty_container(column: u32, row: u32) -> f64 {
     let gusset = if in_rect(40..COLUMNS - 40, 0..ROWS, column, row) {
         1.0
@@ -142,7 +143,7 @@ fn empty_manifest() -> Manifest {
 }
 
 #[test]
-fn empty_container_is_verified_at_any_gamma() {
+fn empty_container_is_verified_under_any_gamma_correction() {
     for gamma in [0.6, 1.0, 1.8] {
         let result = interpret_load(
             |column, row| (0.87 * empty_container(column, row)).powf(gamma) / 0.87,
@@ -203,11 +204,11 @@ fn mass_estimate_from_8_bit_image_has_wide_tolerance() {
         let noise = f64::from((column * 7_919 + row * row * 1_047 + column * row * 31) % 1_009) / 1_009.0 - 0.5;
         half_full(column, row) + 0.004 * noise
     };
-    let rounded = |column, row| (noisy(column, row) * 0.87 * 255.0).round() / 255.0 / 0.87;
-    let mut light = rice_manifest();
-    light.goods[0].gross_mass_g = Some(3_000_000);
-    assert!(finding_codes(&interpret_load(noisy, &light)).contains(&FindingCode::MassOverDeclared));
-    let result = interpret_load(rounded, &light);
+    let rounded_to_8_bits = |column, row| (noisy(column, row) * 0.87 * 255.0).round() / 255.0 / 0.87;
+    let mut underdeclared = rice_manifest();
+    underdeclared.goods[0].gross_mass_g = Some(3_000_000);
+    assert!(finding_codes(&interpret_load(noisy, &underdeclared)).contains(&FindingCode::MassOverDeclared));
+    let result = interpret_load(rounded_to_8_bits, &underdeclared);
     assert!(
         !finding_codes(&result).contains(&FindingCode::MassOverDeclared),
         "{result:?}"

@@ -1,4 +1,5 @@
-//! Tests scoring 8-bit scanner exports with a site model, alone or embedded in a general image model.
+//! Tests scoring 8-bit scanner exports with a site model (a model trained on one site's own scans), alone or embedded
+//! in a general image model.
 
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::id::Digest;
@@ -7,8 +8,10 @@ use super::trained_model::{build_trained_model, finding_details, interpret_with,
 use super::*;
 use crate::tree::{Node, Split, Tree};
 
-/// Index of the feature for a window's contrast against its thicker neighbour, and its value at 10 g/cm².
-const CONTRAST_SPLIT: (u16, i32) = (19, 12_280);
+/// Index of the feature for a window's contrast against its thicker neighbour.
+const CONTRAST_FEATURE: u16 = 19;
+/// The value of that feature at a contrast of 10 g/cm².
+const CONTRAST_THRESHOLD: i32 = 12_280;
 
 /// Goods with a block of about 30 g/cm² at 2.8 m from the front.
 fn with_bag(column: u32, row: u32) -> f64 {
@@ -22,8 +25,8 @@ fn site_model(decibans: f64) -> ImageModel {
     let root = Node {
         value: 0,
         split: Some(Split {
-            feature: CONTRAST_SPLIT.0,
-            threshold: CONTRAST_SPLIT.1,
+            feature: CONTRAST_FEATURE,
+            threshold: CONTRAST_THRESHOLD,
             left: 1,
             right: 2,
         }),
@@ -36,6 +39,7 @@ fn site_model(decibans: f64) -> ImageModel {
         },
         calibration: LinearMap::new(1.0, 0.0),
         ratio_max: 1_000_000,
+        // The share of hidden objects that are visible in a scan, in thousandths.
         shown: 999,
         ranking: LinearMap::new(0.0, -1_000.0),
         goods: None,
@@ -52,7 +56,7 @@ fn interpret_with_model(model: ImageModel, goods: fn(u32, u32) -> f64) -> Interp
     interpret_with(goods, View::Side, ImageScoring::Learned(model.into()))
 }
 
-fn export_model(decibans: f64) -> ImageModel {
+fn model_with_embedded_site_model(decibans: f64) -> ImageModel {
     build_trained_model(model_parts())
         .with_export_model(&site_model(decibans))
         .unwrap()
@@ -60,31 +64,31 @@ fn export_model(decibans: f64) -> ImageModel {
 
 #[test]
 fn object_above_lowest_hold_threshold_is_marked() {
-    let held = interpret_with_model(site_model(0.6), with_bag);
-    assert!((590..=610).contains(&narcotics_weight(&held)), "{held:?}");
-    let mark = finding_details(&held, FindingCode::DensityAnomaly)[0];
+    let above_threshold = interpret_with_model(site_model(0.6), with_bag);
+    assert!((590..=610).contains(&narcotics_weight(&above_threshold)), "{above_threshold:?}");
+    let mark = finding_details(&above_threshold, FindingCode::DensityAnomaly)[0];
     assert!((2.7..3.1).contains(&metres_from_front(mark)), "{mark}");
-    let released = interpret_with_model(site_model(0.4), with_bag);
+    let below_threshold = interpret_with_model(site_model(0.4), with_bag);
     assert!(
-        !finding_codes(&released).contains(&FindingCode::DensityAnomaly),
-        "{released:?}"
+        !finding_codes(&below_threshold).contains(&FindingCode::DensityAnomaly),
+        "{below_threshold:?}"
     );
 }
 
 #[test]
 fn rules_boost_exported_image_only_if_model_marks_the_object() {
-    let agreed = interpret_with_model(export_model(1.0), with_bag);
-    assert!(narcotics_weight(&agreed) > 10_000, "{agreed:?}");
-    let decibans = f64::from(narcotics_weight(&agreed)) / 1_000.0;
+    let corroborated = interpret_with_model(model_with_embedded_site_model(1.0), with_bag);
+    assert!(narcotics_weight(&corroborated) > 10_000, "{corroborated:?}");
+    let decibans = f64::from(narcotics_weight(&corroborated)) / 1_000.0;
     assert_eq!(
-        finding_details(&agreed, FindingCode::ImageWeighed),
+        finding_details(&corroborated, FindingCode::ImageWeighed),
         [format!(
             "an object that the model and the rules both find: {decibans:+.1} dB"
         )]
     );
-    let unmarked = interpret_with_model(export_model(-3.0), with_bag);
+    let unmarked = interpret_with_model(model_with_embedded_site_model(-3.0), with_bag);
     assert!(narcotics_weight(&unmarked) < 0, "{unmarked:?}");
-    assert!(narcotics_weight(&interpret_with_model(export_model(1.0), half_full)) < 0);
+    assert!(narcotics_weight(&interpret_with_model(model_with_embedded_site_model(1.0), half_full)) < 0);
 }
 
 #[test]

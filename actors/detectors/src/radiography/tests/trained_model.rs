@@ -32,6 +32,7 @@ fn narcotics_classifier(name: &str) -> ConcealmentMethod {
 
 pub(super) fn model_parts() -> ImageModelParts {
     let view = |name| ViewParameters {
+        // The typical appearance of goods.
         customary: GoodsBaseline {
             all: TraitStats {
                 middle: [0; LOAD_TRAIT_COUNT],
@@ -40,6 +41,7 @@ pub(super) fn model_parts() -> ImageModelParts {
             },
             chapters: Vec::new(),
         },
+        // The concealment methods that the model detects.
         ways: vec![narcotics_classifier(name)],
     };
     ImageModelParts {
@@ -90,8 +92,8 @@ fn model_score_is_explained_by_breakdown_and_one_mark() {
     for (view, name) in [(View::Side, "from the side"), (View::Above, "from above")] {
         let result = interpret_with(with_block, view, model_scoring());
         assert_eq!(narcotics_weight(&result), 1_000 + 9_000);
-        let sum = format!("{name}: +10.0 dB = dense anomaly +9.0, other factors +1.0");
-        assert_eq!(finding_details(&result, FindingCode::ImageWeighed), [sum]);
+        let breakdown = format!("{name}: +10.0 dB = dense anomaly +9.0, other factors +1.0");
+        assert_eq!(finding_details(&result, FindingCode::ImageWeighed), [breakdown]);
         let [mark] = finding_details(&result, FindingCode::DensityAnomaly)[..] else {
             panic!("{result:?}");
         };
@@ -185,8 +187,8 @@ fn invalid_model_parts_are_rejected_with_reason() {
         (|parts| parts.side.ways[0].trees[0].nodes.clear(), "no nodes"),
         (
             |parts| {
-                let profile = parts.above.customary.all;
-                parts.above.customary.chapters = vec![(10, profile), (10, profile)];
+                let stats = parts.above.customary.all;
+                parts.above.customary.chapters = vec![(10, stats), (10, stats)];
             },
             "duplicated",
         ),

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::allocator::measure_peak_heap;
 use super::noise::TestRng;
 
-/// Allows for the test profile on a busy machine. A typical case takes a thousandth of this.
+/// Generous enough for a test build on a busy machine. A typical case takes a thousandth of this limit.
 const CASE_TIME_LIMIT: Duration = Duration::from_secs(20);
 
 /// Prints the seed and case number if the case panics.
@@ -33,8 +33,8 @@ fn env_number(name: &str, fallback: u64) -> u64 {
 /// Default number of cases for a cheap target.
 const DEFAULT_CASES: u64 = 10_000;
 
-/// Runs `case` `PORTCULLIS_FUZZ_CASES / cost_factor` times, each with its own random generator. `case` returns its heap
-/// budget in bytes.
+/// Calls `case` repeatedly, each time with its own random generator. The number of calls is `PORTCULLIS_FUZZ_CASES`
+/// divided by `cost_factor`, so that slow targets can run fewer cases. `case` returns its heap budget in bytes.
 pub fn run(target: &str, cost_factor: u64, mut case: impl FnMut(&mut TestRng) -> usize) {
     let cases = env_number("PORTCULLIS_FUZZ_CASES", DEFAULT_CASES).div_ceil(cost_factor);
     let seed = env_number("PORTCULLIS_FUZZ_SEED", 1);

@@ -10,4 +10,5 @@ pub mod mutator;
 pub mod noise;
 #[path = "../../../benches/support/readings.rs"]
 pub mod readings;
+// Corrupts valid readings.
 pub mod spoil;

@@ -54,18 +54,19 @@ fn random_range(rng: &mut TestRng, bytes: &[u8], max_len: usize) -> std::ops::Ra
     start..start + length
 }
 
-/// Finds tokens, such as tags or numbers, whose first byte matches `start` and whose remaining bytes match `inside`.
-fn tokens(bytes: &[u8], start: impl Fn(u8) -> bool, inside: impl Fn(u8) -> bool) -> Vec<std::ops::Range<usize>> {
+/// Finds tokens, such as tags or numbers, whose first byte matches `is_start` and whose remaining bytes match
+/// `is_continuation`.
+fn tokens(bytes: &[u8], is_start: impl Fn(u8) -> bool, is_continuation: impl Fn(u8) -> bool) -> Vec<std::ops::Range<usize>> {
     let mut found = Vec::new();
     let mut position = 0;
     while position < bytes.len() {
-        if !start(bytes[position]) {
+        if !is_start(bytes[position]) {
             position += 1;
             continue;
         }
         let end = bytes[position + 1..]
             .iter()
-            .position(|byte| !inside(*byte))
+            .position(|byte| !is_continuation(*byte))
             .map_or(bytes.len(), |length| position + 1 + length);
         found.push(position..end);
         position = end;
@@ -74,8 +75,8 @@ fn tokens(bytes: &[u8], start: impl Fn(u8) -> bool, inside: impl Fn(u8) -> bool)
 }
 
 fn numbers(bytes: &[u8]) -> Vec<std::ops::Range<usize>> {
-    let inside = |byte: u8| byte.is_ascii_digit() || byte == b'.';
-    tokens(bytes, inside, inside)
+    let is_number_byte = |byte: u8| byte.is_ascii_digit() || byte == b'.';
+    tokens(bytes, is_number_byte, is_number_byte)
 }
 
 fn tags(bytes: &[u8]) -> Vec<std::ops::Range<usize>> {
@@ -86,8 +87,8 @@ fn replace(bytes: &mut Vec<u8>, range: std::ops::Range<usize>, replacement: &[u8
     bytes.splice(range, replacement.iter().copied());
 }
 
-/// Applies one to six mutations to a text document. `other` supplies chunks for splicing.
-pub fn mutate_text(rng: &mut TestRng, bytes: &mut Vec<u8>, other: &[u8]) {
+/// Applies one to six mutations to a text document. `splice_source` supplies chunks for splicing.
+pub fn mutate_text(rng: &mut TestRng, bytes: &mut Vec<u8>, splice_source: &[u8]) {
     for _ in 0..=rng.below(6) {
         match rng.below(10) {
             0..=2 => {
@@ -118,16 +119,16 @@ pub fn mutate_text(rng: &mut TestRng, bytes: &mut Vec<u8>, other: &[u8]) {
             }
             6 => {
                 let at = rng.below(bytes.len() + 1);
-                let deep = "<a b='1'>".repeat(rng.below(60));
-                replace(bytes, at..at, deep.as_bytes());
+                let nested_tags = "<a b='1'>".repeat(rng.below(60));
+                replace(bytes, at..at, nested_tags.as_bytes());
             }
-            _ => mutate_bytes(rng, bytes, other),
+            _ => mutate_bytes(rng, bytes, splice_source),
         }
     }
 }
 
 /// Applies one format-independent mutation.
-pub fn mutate_bytes(rng: &mut TestRng, bytes: &mut Vec<u8>, other: &[u8]) {
+pub fn mutate_bytes(rng: &mut TestRng, bytes: &mut Vec<u8>, splice_source: &[u8]) {
     match rng.below(7) {
         0 if !bytes.is_empty() => {
             let at = rng.below(bytes.len());
@@ -144,9 +145,9 @@ pub fn mutate_bytes(rng: &mut TestRng, bytes: &mut Vec<u8>, other: &[u8]) {
             replace(bytes, at..at, &chunk);
         }
         4 => {
-            let chunk = random_range(rng, other, 2_000);
+            let chunk = random_range(rng, splice_source, 2_000);
             let at = random_range(rng, bytes, 2_000);
-            replace(bytes, at, &other[chunk]);
+            replace(bytes, at, &splice_source[chunk]);
         }
         5 => {
             // Overwrite what may be a four-byte length or integer.

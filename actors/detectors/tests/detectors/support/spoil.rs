@@ -16,14 +16,14 @@ const ELEMENTS_MAX: usize = 70_000;
 /// A value that the fuzzer can corrupt.
 pub trait Corrupt {
     /// Sets one part of the value to an extreme.
-    fn corrupt(&mut self, noise: &mut TestRng);
+    fn corrupt(&mut self, rng: &mut TestRng);
 }
 
-macro_rules! spoil_integers {
+macro_rules! impl_corrupt_for_integers {
     ($($type:ty),*) => {$(
         impl Corrupt for $type {
-            fn corrupt(&mut self, noise: &mut TestRng) {
-                *self = match noise.below(9) {
+            fn corrupt(&mut self, rng: &mut TestRng) {
+                *self = match rng.below(9) {
                     0 => 0,
                     1 => 1,
                     2 => <$type>::MAX,
@@ -31,19 +31,19 @@ macro_rules! spoil_integers {
                     4 => self.wrapping_add(1),
                     5 => self.wrapping_sub(1),
                     6 => self.wrapping_mul(2),
-                    7 => *self ^ (1 << noise.below(<$type>::BITS as usize)),
-                    _ => noise.bits() as $type,
+                    7 => *self ^ (1 << rng.below(<$type>::BITS as usize)),
+                    _ => rng.bits() as $type,
                 };
             }
         }
     )*};
 }
 
-spoil_integers!(u16, u32, u64, i32, i64);
+impl_corrupt_for_integers!(u16, u32, u64, i32, i64);
 
 impl Corrupt for f64 {
-    fn corrupt(&mut self, noise: &mut TestRng) {
-        *self = match noise.below(12) {
+    fn corrupt(&mut self, rng: &mut TestRng) {
+        *self = match rng.below(12) {
             0 => f64::NAN,
             1 => f64::INFINITY,
             2 => f64::NEG_INFINITY,
@@ -55,14 +55,14 @@ impl Corrupt for f64 {
             8 => -*self,
             9 => *self * (1.0 + 1e-12),
             10 => *self * 1e3,
-            _ => f64::from_bits(noise.bits()),
+            _ => f64::from_bits(rng.bits()),
         };
     }
 }
 
 impl Corrupt for String {
-    fn corrupt(&mut self, noise: &mut TestRng) {
-        match noise.below(5) {
+    fn corrupt(&mut self, rng: &mut TestRng) {
+        match rng.below(5) {
             0 => self.clear(),
             1 => *self = "\u{1f4a3}\u{0}\u{202e}".to_owned(),
             2 => *self = "ä".repeat(5_000),
@@ -73,84 +73,84 @@ impl Corrupt for String {
 }
 
 impl<T: Corrupt> Corrupt for Option<T> {
-    fn corrupt(&mut self, noise: &mut TestRng) {
+    fn corrupt(&mut self, rng: &mut TestRng) {
         match self {
-            Some(value) if noise.below(4) > 0 => value.corrupt(noise),
+            Some(value) if rng.below(4) > 0 => value.corrupt(rng),
             _ => *self = None,
         }
     }
 }
 
 impl<T: Corrupt, const N: usize> Corrupt for [T; N] {
-    fn corrupt(&mut self, noise: &mut TestRng) {
-        let index = noise.below(N);
-        self[index].corrupt(noise);
+    fn corrupt(&mut self, rng: &mut TestRng) {
+        let index = rng.below(N);
+        self[index].corrupt(rng);
     }
 }
 
 impl<T: Corrupt + Clone> Corrupt for Vec<T> {
-    fn corrupt(&mut self, noise: &mut TestRng) {
+    fn corrupt(&mut self, rng: &mut TestRng) {
         let length = self.len();
-        match noise.below(10) {
+        match rng.below(10) {
             _ if length == 0 => {}
             0 => self.clear(),
-            1 => self.truncate(noise.below(length)),
+            1 => self.truncate(rng.below(length)),
             2 => _ = self.pop(),
             3 => {
-                let element = self[noise.below(length)].clone();
-                self.insert(noise.below(length), element);
+                let element = self[rng.below(length)].clone();
+                self.insert(rng.below(length), element);
             }
             4 if 2 * length <= ELEMENTS_MAX => self.extend_from_within(..),
             5 => self.reverse(),
             6 => {
                 // Fill the tail with one corrupted value.
-                let mut element = self[noise.below(length)].clone();
-                element.corrupt(noise);
-                let from = noise.below(length);
+                let mut element = self[rng.below(length)].clone();
+                element.corrupt(rng);
+                let from = rng.below(length);
                 self[from..].fill(element);
             }
-            _ => self[noise.below(length)].corrupt(noise),
+            _ => self[rng.below(length)].corrupt(rng),
         }
     }
 }
 
 /// Also inserts energy windows and a description, since a valid reading may lack them.
 impl Corrupt for DetectorCounts {
-    fn corrupt(&mut self, noise: &mut TestRng) {
+    fn corrupt(&mut self, rng: &mut TestRng) {
         use DetectorMaterial::{CsI, Czt, HpGe, LaBr3, NaI, Pvt};
-        match noise.below(8) {
-            0 => self.name.corrupt(noise),
-            1 => self.kind.corrupt(noise),
-            2 => self.live_time_us.corrupt(noise),
-            3 => self.counts.corrupt(noise),
-            4 => self.spectrum.corrupt(noise),
-            5 => self.description.material = Some([Pvt, NaI, CsI, LaBr3, Czt, HpGe][noise.below(6)]),
-            6 => self.description.fwhm_662_kev.get_or_insert(45.0).corrupt(noise),
+        match rng.below(8) {
+            0 => self.name.corrupt(rng),
+            1 => self.kind.corrupt(rng),
+            2 => self.live_time_us.corrupt(rng),
+            3 => self.counts.corrupt(rng),
+            4 => self.spectrum.corrupt(rng),
+            5 => self.description.material = Some([Pvt, NaI, CsI, LaBr3, Czt, HpGe][rng.below(6)]),
+            6 => self.description.fwhm_662_kev.get_or_insert(45.0).corrupt(rng),
             _ => {
                 let mut edges = [40.0, 300.0];
-                edges.corrupt(noise);
+                edges.corrupt(rng);
                 let mut counts = self.counts / 2;
-                counts.corrupt(noise);
-                let range_kev = (noise.below(4) > 0).then_some(edges.into());
+                counts.corrupt(rng);
+                let range_kev = (rng.below(4) > 0).then_some(edges.into());
                 self.windows.push(EnergyWindow { range_kev, counts });
             }
         }
     }
 }
 
-macro_rules! spoil_fields {
+macro_rules! impl_corrupt_for_structs {
     ($($type:ty { $($field:ident),* })*) => {$(
         impl Corrupt for $type {
-            fn corrupt(&mut self, noise: &mut TestRng) {
+            fn corrupt(&mut self, rng: &mut TestRng) {
                 let mut fields: Vec<&mut dyn Corrupt> = vec![$(&mut self.$field),*];
-                let at = noise.below(fields.len());
-                fields[at].corrupt(noise);
+                let at = rng.below(fields.len());
+                fields[at].corrupt(rng);
             }
         }
     )*};
 }
 
-spoil_fields! {
+impl_corrupt_for_structs! {
     RadiationSample { real_time_us, detectors }
     Spectrum { calibration_kev, counts }
     Weighing { gross_mass_kg, vehicle_mass_kg, sigma_kg, speed_mm_s, axles_kg }
@@ -178,18 +178,18 @@ spoil_fields! {
     TraceAlarm { substance, channel, true_alarm_ppm, false_alarm_ppm }
 }
 
-macro_rules! spoil_choices {
+macro_rules! impl_corrupt_for_enums {
     ($($type:ident { $($choice:ident),* })*) => {$(
         impl Corrupt for $type {
-            fn corrupt(&mut self, noise: &mut TestRng) {
+            fn corrupt(&mut self, rng: &mut TestRng) {
                 let choices = [$($type::$choice),*];
-                *self = choices[noise.below(choices.len())];
+                *self = choices[rng.below(choices.len())];
             }
         }
     )*};
 }
 
-spoil_choices! {
+impl_corrupt_for_enums! {
     RadiationKind { Gamma, Neutron }
     Polarity { Positive, Negative }
     SealState { Intact, Broken, Absent }
