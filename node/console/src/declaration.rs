@@ -11,7 +11,7 @@ use crate::language::say;
 use crate::score_breakdown::contribution_label;
 use crate::verdict::finding;
 
-/// Further goods items are collapsed.
+/// The number of goods items shown initially. The rest are in a collapsed section.
 const VISIBLE_ITEMS: usize = 2;
 
 fn kilograms(grams: Option<u64>) -> String {
@@ -37,13 +37,16 @@ pub(crate) fn goods(case: &pb::Inspection) -> Markup {
     let Some(manifest) = &case.manifest else {
         return Markup::default();
     };
-    let (first, more) = manifest.goods.split_at(manifest.goods.len().min(VISIBLE_ITEMS));
+    let (visible, collapsed) = manifest.goods.split_at(manifest.goods.len().min(VISIBLE_ITEMS));
     html! {
         section.rule #manifest {
             header { h2 { (say!("declared-goods")) } @if let Some(evidence) = manifest_evidence(case) { (contribution_label(case, evidence)) } }
-            @if manifest.empty { p { (say!("declared-empty")) } } @else if first.is_empty() { p.m { (say!("no-goods")) } }
-            @if !first.is_empty() { (table(first)) }
-            @if !more.is_empty() { details.s { summary { (say!("and-more", count = more.len())) } (table(more)) } }
+            @if manifest.empty { p { (say!("declared-empty")) } }
+            @else if visible.is_empty() { p.m { (say!("no-goods")) } }
+            @if !visible.is_empty() { (table(visible)) }
+            @if !collapsed.is_empty() {
+                details.s { summary { (say!("and-more", count = collapsed.len())) } (table(collapsed)) }
+            }
         }
     }
 }

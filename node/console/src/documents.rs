@@ -70,7 +70,8 @@ fn kind_label(report: &pb::ContainerReport) -> String {
     say!("documents-kind", kind = &report.kind)
 }
 
-/// Returns the name of the report or removed cause that a timeline event refers to.
+/// Names the subject of a timeline event. For a received report, this is the kind of report. For a removed reason to
+/// stop the container, it is the inspection with the find or the watch list that caused the stop.
 pub(crate) fn event_subject(event: &pb::Event) -> Option<String> {
     match event.details.as_ref()? {
         Details::Reported(details) => details.report.as_ref().map(kind_label),

@@ -69,8 +69,8 @@ pub(crate) fn section(case: &pb::Inspection, evidence: &pb::Evidence, chart: &Ma
     }
 }
 
-/// Renders the findings about the container. Model terms and data quality notes are collapsed. Anomalies marked on the
-/// image are omitted, because they have their own table.
+/// Renders the findings about the container. Details of model scoring (codes ending in `_WEIGHED`) and notes on data
+/// quality are collapsed. Anomalies marked on the image are omitted, because they have their own table.
 pub(crate) fn findings(noted: &[pb::NotedFinding]) -> Markup {
     let list = |items: &[&pb::Finding]| html! { ul.notes.s { @for item in items { li { (finding(item)) } } } };
     let items = noted.iter().filter_map(|item| item.finding.as_ref());

@@ -172,12 +172,12 @@ enum NextStep {
 
 impl NextStep {
     fn for_case(case: &pb::Inspection, examination: &pb::GetExaminationResponse) -> Self {
-        let can_open = matches!(case.stage(), pb::Stage::Held | pb::Stage::Seized | pb::Stage::Departed);
+        let can_open_container = matches!(case.stage(), pb::Stage::Held | pb::Stage::Seized | pb::Stage::Departed);
         match case.stage() {
             pb::Stage::Withdrawn => Self::Withdrawn,
             pb::Stage::Closed => Self::Closed,
             _ if !examination.records.is_empty() && !examination.examination_due => Self::Correct,
-            _ if can_open => Self::Record,
+            _ if can_open_container => Self::Record,
             _ if examination.examination_due || gate::has_customs_hold(case) => Self::AwaitScan,
             _ => Self::Refer,
         }
@@ -202,8 +202,8 @@ async fn load(
     ))
 }
 
-/// Re-renders the form in the mode in which it was submitted. If the write did succeed, a retry with the same request
-/// id must not turn into a correction.
+/// Re-renders the form as it was submitted: as a new record or as a correction. The unconfirmed write may have
+/// succeeded, and a retry with the same request id must not then turn into a correction of that record.
 fn resubmission_page(frame: &Frame, inspection: u64, draft: &FormDraft) -> Response {
     let form = result::form(frame, inspection, draft, &[], !draft.get("corrects").is_empty());
     form_page(frame, View::Examinations, &say!("exams-result-title"), &form)
@@ -292,36 +292,38 @@ fn next_step_section(
     frame: &Frame,
     case: &pb::Inspection,
     examination: &pb::GetExaminationResponse,
-    custom: &[String],
+    custom_families: &[String],
     submitted: Option<&FormDraft>,
 ) -> Markup {
     let step = NextStep::for_case(case, examination);
-    let referral = || {
+    let referral_form = || {
         let action = format!("/examinations/{}/referral", case.number);
         html! { div #refer { (reason_form(frame, &action, &[], &say!("exams-refer"))) } }
     };
-    let last = examination.records.last().and_then(|record| record.result.as_ref());
+    let last_result = examination.records.last().and_then(|record| record.result.as_ref());
     html! {
         section.rule {
-            @match (step, last) {
-                (NextStep::Correct, Some(last)) => {
+            @match (step, last_result) {
+                (NextStep::Correct, Some(last_result)) => {
                     details.more open[submitted.is_some()] {
                         summary { (say!("exams-correct")) }
-                        (result::form(frame, case.number, submitted.unwrap_or(&result::correction_draft(last)), custom, true))
+                        (result::form(frame, case.number, submitted.unwrap_or(&result::correction_draft(last_result)),
+                            custom_families, true))
                     }
                     @if !matches!(case.stage(), pb::Stage::Seized | pb::Stage::Departed) {
-                        details.more { summary { (say!("exams-again")) } (referral()) }
+                        details.more { summary { (say!("exams-again")) } (referral_form()) }
                     }
                 }
                 (NextStep::Record | NextStep::Correct, _) => {
                     header { h2 { (say!("exams-result-title")) } }
-                    (result::form(frame, case.number, submitted.unwrap_or(&FormDraft::new(Vec::new())), custom, false))
+                    (result::form(frame, case.number, submitted.unwrap_or(&FormDraft::new(Vec::new())), custom_families,
+                        false))
                 }
                 (NextStep::AwaitScan | NextStep::Refer | NextStep::Withdrawn | NextStep::Closed, _) => {
                     @if let Some(error) = submitted.and_then(|submitted| submitted.error.as_ref()) { (error.render()) }
                     @match step {
                         NextStep::AwaitScan => p { (say!("exams-after-scan")) },
-                        NextStep::Refer => { p { (say!("exams-not-held")) } (referral()) }
+                        NextStep::Refer => { p { (say!("exams-not-held")) } (referral_form()) }
                         NextStep::Closed => p { (say!("exams-closed")) },
                         _ => p { (say!("exams-withdrawn")) },
                     }

@@ -147,14 +147,14 @@ pub(crate) fn localize_decimal_point(text: &str) -> String {
     }
 }
 
-/// Formats milli-decibans as decibans, using the Unicode minus sign.
-pub(crate) fn format_decibans(milli: i32, signed: bool) -> String {
-    let sign = match milli {
+/// Formats a score given in milli-decibans as decibans (10 × log10 of an odds ratio), using the Unicode minus sign.
+pub(crate) fn format_decibans(milli_decibans: i32, show_plus_sign: bool) -> String {
+    let sign = match milli_decibans {
         ..0 => "−",
-        _ if signed => "+",
+        _ if show_plus_sign => "+",
         _ => "",
     };
-    format!("{sign}{}", format_one_decimal((f64::from(milli) / 1000.0).abs()))
+    format!("{sign}{}", format_one_decimal((f64::from(milli_decibans) / 1000.0).abs()))
 }
 
 /// Returns the display name of an evidence source.
@@ -301,7 +301,7 @@ pub(crate) fn ruling_label(ruling: pb::Ruling) -> String {
 pub(crate) fn chart_name(name: &str) -> String {
     match name.split_once(':') {
         Some(("device", device)) => device.to_owned(),
-        Some((_, share)) => translate_code("chart", share, "").unwrap_or_else(|| share.to_owned()),
+        Some((_, subject)) => translate_code("chart", subject, "").unwrap_or_else(|| subject.to_owned()),
         None => translate_code("chart", name, "").unwrap_or_else(|| name.to_owned()),
     }
 }
@@ -310,6 +310,7 @@ pub(crate) fn chart_name(name: &str) -> String {
 pub(crate) fn event_label(event: &pb::Event) -> String {
     let lane = event.lane.map(|lane| lane.to_string()).unwrap_or_default();
     let kind = match &event.details {
+        // Without a first officer, one officer made the ruling alone.
         Some(Details::Ruled(ruled)) if ruled.first.is_none() => "ruled_alone",
         _ => event.kind.as_str(),
     };

@@ -37,8 +37,8 @@ const STATUS_METHOD: &str = "ClusterService/GetStatus";
 /// The page for lifting a recovery freeze.
 pub(crate) const RECOVERY_PATH: &str = "/recovery";
 
-/// Builds a substitute status for other agencies' roles, which may not call `GetStatus`. Those roles exist since
-/// cluster version 4.
+/// Builds a substitute status for users from agencies other than customs, such as the police, who may not call
+/// `GetStatus`. Their roles were introduced in cluster version 4, so the cluster has at least that version.
 async fn agency_status(api: &ApiClient, observe_only_lanes: Vec<u32>) -> pb::GetStatusResponse {
     let recovery = api.recovery().get_recovery(pb::GetRecoveryRequest::default()).await;
     pb::GetStatusResponse {
@@ -82,7 +82,8 @@ impl Frame {
     async fn load(api: &ApiClient, request: &Parts) -> Result<Self, Response> {
         let login = api.login().get_login(pb::GetLoginRequest {}).await;
         let login = login.map_err(|status| load_error_page(&status))?.into_inner();
-        if login.name.is_empty() && !login.claimed {
+        let is_auth_disabled = login.claimed;
+        if login.name.is_empty() && !is_auth_disabled {
             return Err(Redirect::to("/login").into_response());
         }
         let may_call = |method: &str| login.methods.iter().any(|permitted| permitted == method);
@@ -106,7 +107,7 @@ impl Frame {
             Method::GET => request.uri.clone(),
             _ => Uri::default(),
         };
-        let (authenticated_name, claimed_name) = match login.claimed {
+        let (authenticated_name, claimed_name) = match is_auth_disabled {
             true => (String::new(), claimed_name::name_from_cookie(&request.headers)),
             false => (login.name, String::new()),
         };
@@ -151,7 +152,7 @@ impl Frame {
 
     /// Returns whether the logged `principal` is the current user.
     pub(crate) fn is_current_user(&self, principal: &str) -> bool {
-        // The node prefixes a claimed name that looks like an authenticated one.
+        // If a self-declared name looks like an authenticated one, the node logs it with the prefix `claimed/`.
         let claimed = principal
             .strip_prefix("claimed/")
             .filter(|_| self.authenticated_name.is_empty());
@@ -164,9 +165,9 @@ impl Frame {
         self.aliases.iter().any(|name| name == principal)
     }
 
-    /// Renders a notice if `by` counts as the same person as the current user.
-    pub(crate) fn same_person_notice(&self, by: &str) -> Markup {
-        html! { @if self.is_same_person(by) { p.m { (say!("same-person", who = person_name(by))) } } }
+    /// Renders a notice if `principal` counts as the same person as the current user.
+    pub(crate) fn same_person_notice(&self, principal: &str) -> Markup {
+        html! { @if self.is_same_person(principal) { p.m { (say!("same-person", who = person_name(principal))) } } }
     }
 
     /// Renders the `officer` form field if authentication is disabled.
@@ -204,14 +205,14 @@ impl Frame {
 
     /// Returns whether the user has a role that can place and lift this agency's holds.
     pub(crate) fn has_agency_role(&self, agency: pb::Agency) -> bool {
-        let fits = |grant: &pb::Grant| match agency {
+        let is_for_agency = |grant: &pb::Grant| match agency {
             pb::Agency::FoodSafety => grant.role() == pb::Role::FoodSafety,
             pb::Agency::Police => grant.role() == pb::Role::Police,
             pb::Agency::Customs | pb::Agency::Unspecified => {
                 matches!(grant.role(), pb::Role::Officer | pb::Role::SeniorOfficer)
             }
         };
-        self.authenticated_name.is_empty() || self.grants.iter().any(fits)
+        self.authenticated_name.is_empty() || self.grants.iter().any(is_for_agency)
     }
 
     /// Returns whether the port's clock runs at a simulated speed.
@@ -317,9 +318,9 @@ impl Frame {
     }
 
     /// Builds the context of a write request. `request_id` comes from the form, which makes resubmission idempotent.
-    pub(crate) fn request_context(&self, request_id: &str, claimed: &str) -> Option<pb::RequestContext> {
-        let claimed = claimed_name::to_principal(claimed);
-        let principal = match (self.authenticated_name.as_str(), claimed.as_str()) {
+    pub(crate) fn request_context(&self, request_id: &str, entered_name: &str) -> Option<pb::RequestContext> {
+        let entered_name = claimed_name::to_principal(entered_name);
+        let principal = match (self.authenticated_name.as_str(), entered_name.as_str()) {
             ("", "") if self.claimed_name.is_empty() => "console",
             ("", "") => &self.claimed_name,
             ("", entered) => {

@@ -1,5 +1,5 @@
-//! Renders the release gate of a case: the open release conditions, who can resolve each, and a link to do so. The node
-//! computes the entries.
+//! Renders a case's release gate: the list of conditions that still block its release. Each entry shows who can resolve
+//! the condition, and a link to do so. The node computes the entries.
 
 use std::collections::BTreeSet;
 
@@ -92,9 +92,9 @@ pub(crate) fn render_conditions(frame: &Frame, case: &pb::Inspection, policy: &p
                 }
                 ul {
                     @for entry in entries {
-                        @let unknown = translate_code("gate", &entry.kind, "").is_none();
+                        @let is_untranslated = translate_code("gate", &entry.kind, "").is_none();
                         li data-kind=(entry.kind) {
-                            p lang=[unknown.then_some("en")] {
+                            p lang=[is_untranslated.then_some("en")] {
                                 b {
                                     (condition_name(entry))
                                     @if entry.kind == "find" && !finds.is_empty() { ": " (finds) }
@@ -141,12 +141,14 @@ fn next_step_text(case: &pb::Inspection, entry: &pb::GateEntry) -> String {
 /// Returns who can resolve an entry of the release gate, accounting for a second officer required by the policy or by
 /// another entry.
 pub fn resolvable_by<'a>(case: &pb::Inspection, policy: &pb::Policy, entry: &'a pb::GateEntry) -> &'a str {
+    // Each rule requires two officers for one ruling on cases with a given recommendation (`concluded`).
     let mut rules = policy.two_officers.iter();
-    let by_policy = rules.any(|rule| rule.ruling() == pb::Ruling::Release && falls_under_tier(case, rule.concluded()));
+    let policy_requires_two = rules.any(|rule| rule.ruling() == pb::Ruling::Release &&
+        falls_under_tier(case, rule.concluded()));
     match entry.closed_by.as_str() {
         "officer"
             if !["examination", "nqr_check"].contains(&entry.kind.as_str())
-                && (by_policy || needs_two_officers(case)) =>
+                && (policy_requires_two || needs_two_officers(case)) =>
         {
             "two_officers"
         }

@@ -38,17 +38,18 @@ pub(crate) fn has_ruled(frame: &Frame, case: &pb::Inspection) -> bool {
 /// Whether an officer has held or referred the case, and its examination is not recorded yet.
 pub(crate) fn awaits_examination(waiting: &pb::WaitingCase) -> bool {
     let referred = |case: &pb::Inspection| case.channel() == pb::Channel::Examination || !case.adjudications.is_empty();
+    // A deadline of 0 means that no decision is due.
     waiting.decide_by_ms == 0 && waiting.inspection.as_ref().is_some_and(referred)
 }
 
 /// Renders the button that reserves a case, if the user can do so.
 pub(crate) fn take_button(frame: &Frame, case: &pb::Inspection) -> Markup {
-    let free = active_reservation(case, frame.now()).is_none() && !has_ruled(frame, case);
+    let is_available = active_reservation(case, frame.now()).is_none() && !has_ruled(frame, case);
     // Live updates replace any markup that changed, so the request id must be stable between polls.
     let mut hasher = DefaultHasher::new();
     frame.user_name().hash(&mut hasher);
     html! {
-        @if free && frame.may_call("InspectionService/ReserveInspection") {
+        @if is_available && frame.may_call("InspectionService/ReserveInspection") {
             form.inline method="post" action=(format!("/case/{}/reserve", case.number)) {
                 input type="hidden" name="request" value=(format!("take-{}-{}-{:x}", case.number, case.version, hasher.finish()));
                 button aria-label=(say!("take-container", container = &case.equipment_id)) { (say!("take")) }
@@ -57,13 +58,13 @@ pub(crate) fn take_button(frame: &Frame, case: &pb::Inspection) -> Markup {
     }
 }
 
-/// Renders the button that reserves the most urgent available case other than `after`.
-pub(crate) fn next_case_button(frame: &Frame, after: u64, prominent: bool) -> Markup {
+/// Renders the button that reserves the most urgent available case other than `previous_case`.
+pub(crate) fn next_case_button(frame: &Frame, previous_case: u64, prominent: bool) -> Markup {
     html! {
         @if frame.may_call("InspectionService/ReserveInspection") {
             form.inline.next method="post" action="/queue/next" {
                 (request_id_field())
-                input type="hidden" name="after" value=(after);
+                input type="hidden" name="after" value=(previous_case);
                 button.go[prominent] #next { (say!("take-next")) }
             }
         }
@@ -160,6 +161,7 @@ pub(crate) async fn reserve(
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
     let fields = Fields(fields);
+    // The "back" field is set by the button that gives the case back to the queue.
     let (duration_ms, redirect_to) = match fields.get("back") {
         "" => (RESERVATION_TTL_MS, format!("/case/{inspection}")),
         _ => (0, "/queue".to_owned()),
@@ -175,10 +177,10 @@ pub(crate) async fn reserve(
 }
 
 /// Returns the cases that the user can decide now, in queue order.
-fn candidates<'a>(frame: &Frame, cases: &'a [pb::WaitingCase], after: u64) -> Vec<&'a pb::Inspection> {
-    let due = cases.iter().filter(|waiting| !awaits_examination(waiting));
-    due.filter_map(|waiting| waiting.inspection.as_ref())
-        .filter(|case| case.number != after && !has_ruled(frame, case))
+fn candidates<'a>(frame: &Frame, cases: &'a [pb::WaitingCase], previous_case: u64) -> Vec<&'a pb::Inspection> {
+    let awaiting_ruling = cases.iter().filter(|waiting| !awaits_examination(waiting));
+    awaiting_ruling.filter_map(|waiting| waiting.inspection.as_ref())
+        .filter(|case| case.number != previous_case && !has_ruled(frame, case))
         .filter(|case| active_reservation(case, frame.now()).is_none_or(|reserved| frame.is_current_user(&reserved.by)))
         .collect()
 }
@@ -202,11 +204,12 @@ pub(crate) async fn take_next_case(
         Ok(listed) => listed.into_inner().cases,
         Err(status) => return refusal_page(&status, "/queue"),
     };
-    let mut free = candidates(&frame, &cases, fields.get("after").parse().unwrap_or(0));
-    free.retain(|case| frame.is_officer_at(&case.terminal));
-    for case in free.into_iter().take(MAX_RESERVE_ATTEMPTS) {
+    let mut available = candidates(&frame, &cases, fields.get("after").parse().unwrap_or(0));
+    available.retain(|case| frame.is_officer_at(&case.terminal));
+    for case in available.into_iter().take(MAX_RESERVE_ATTEMPTS) {
         let redirect = Redirect::to(&format!("/case/{}", case.number)).into_response();
-        // The user already has the reservation. Renewing it could shorten the hour that a reassignment grants.
+        // The user already has the reservation. If the case was reassigned to them, the reservation lasts an hour, and
+        // renewing it for `RESERVATION_TTL_MS` could shorten it.
         if active_reservation(case, frame.now()).is_some() {
             return redirect;
         }
@@ -231,15 +234,16 @@ pub(crate) async fn reassign(
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
     let fields = Fields(fields);
-    let to = match fields.get("to") {
+    let assignee = match fields.get("to") {
         // Pages show names without the `person/` prefix.
-        to if !to.is_empty() && !to.contains('/') && !frame.authenticated_name.is_empty() => format!("person/{to}"),
-        to => to.to_owned(),
+        assignee if !assignee.is_empty() && !assignee.contains('/') && !frame.authenticated_name.is_empty() =>
+            format!("person/{assignee}"),
+        assignee => assignee.to_owned(),
     };
     let request = pb::ReassignInspectionRequest {
         context: frame.request_context(fields.get("request"), ""),
         inspection,
-        to,
+        to: assignee,
     };
     let back = format!("/case/{inspection}");
     match api.casework().reassign_inspection(request).await {
@@ -286,7 +290,7 @@ mod tests {
             waiting(5, 5, reserved("person/ana")),
             waiting(6, 5, pb::Inspection::default()),
         ];
-        let free = candidates(&Frame::for_test("person/ana", &[]), &cases, 1);
-        assert_eq!(free.iter().map(|case| case.number).collect::<Vec<_>>(), [5, 6]);
+        let available = candidates(&Frame::for_test("person/ana", &[]), &cases, 1);
+        assert_eq!(available.iter().map(|case| case.number).collect::<Vec<_>>(), [5, 6]);
     }
 }

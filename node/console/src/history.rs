@@ -27,6 +27,7 @@ pub(crate) fn action_reason(event: &pb::Event) -> Option<&str> {
         Details::RemovalAuthorized(details) => Some(&details.reason),
         Details::MovePermitted(details) => Some(&details.reason),
         Details::PermitCancelled(details) => Some(&details.reason),
+        // An officer closed the visit only if neither of these two flags is set.
         Details::VisitClosed(details) => details
             .closure
             .as_ref()
@@ -57,19 +58,23 @@ pub(crate) fn referrals(case: &pb::Inspection, timeline: &[pb::Event]) -> Markup
         .adjudications
         .iter()
         .filter(|item| item.ruling() == pb::Ruling::Hold);
-    let mut all = Vec::from_iter(holds.map(|item| (person_name(&item.by), item.reason.as_str())));
+    let mut officer_reasons = Vec::from_iter(holds.map(|item| (person_name(&item.by), item.reason.as_str())));
     let referred = timeline
         .iter()
         .filter(|item| matches!(item.details, Some(Details::Selected(_))));
     // Skip duplicates: the console logs a ruling and a referral with the same reason.
     for referral in referred.filter_map(|item| Some((actor_name(item), action_reason(item)?))) {
-        if all.iter().all(|(_, reason)| *reason != referral.1) {
-            all.push(referral);
+        if officer_reasons.iter().all(|(_, reason)| *reason != referral.1) {
+            officer_reasons.push(referral);
         }
     }
     html! {
-        @if !all.is_empty() {
-            ul.grounds #referrals { @for (by, reason) in all { li { b { (by) ": " } span.typed { (decision::translate_reason(reason)) } } } }
+        @if !officer_reasons.is_empty() {
+            ul.grounds #referrals {
+                @for (by, reason) in officer_reasons {
+                    li { b { (by) ": " } span.typed { (decision::translate_reason(reason)) } }
+                }
+            }
         }
     }
 }
@@ -133,8 +138,8 @@ pub(crate) fn timeline(response: &pb::GetInspectionResponse) -> Markup {
     }
 }
 
-/// Renders the print-only section with the evidence and policy digests, which link the printout to the log and raw
-/// readings, and who printed it.
+/// Renders the section that appears only in print. It lists the digests of the evidence and the policy, which link the
+/// printout to the log and the raw readings. It also names the user who printed it.
 pub(crate) fn provenance(frame: &Frame, case: &pb::Inspection) -> Markup {
     html! {
         section.rule.paper #provenance {

@@ -9,13 +9,14 @@ use crate::formatting::{full_timestamp, person_name};
 use crate::frame::{Frame, status_message};
 use crate::language::say;
 
-/// Returns whether a review is disputed, or has an adverse outcome that was not overruled. Such verdicts are shown on
-/// the first screen.
+/// Returns whether any review is disputed, or found the image suspicious or unreadable and was not overruled. The case
+/// page shows such verdicts near the top, where they are visible without scrolling.
 pub(crate) fn is_adverse(case: &pb::Inspection) -> bool {
-    let is_open = |review: &pb::ImageReview| review.outcome() > pb::ImageVerdict::Clear && !review.overruled;
+    let has_adverse_outcome = |review: &pb::ImageReview| review.outcome() > pb::ImageVerdict::Clear &&
+        !review.overruled;
     case.image_reviews
         .iter()
-        .any(|review| is_open(review) || review.state() == State::Disputed)
+        .any(|review| has_adverse_outcome(review) || review.state() == State::Disputed)
 }
 
 /// Renders the verdicts, including the remarks if the user may read them.

@@ -22,7 +22,7 @@ pub(crate) fn parse_date(text: &str) -> Option<Date> {
 
 /// Returns the start of the day in Unix milliseconds.
 pub(crate) fn start_of_day_ms(date: Date) -> u64 {
-    millis(date.at(0, 0, 0, 0)).unwrap_or(0)
+    to_unix_ms(date.at(0, 0, 0, 0)).unwrap_or(0)
 }
 
 /// Returns the exclusive end of the day in Unix milliseconds.
@@ -32,10 +32,10 @@ pub(crate) fn end_of_day_ms(date: Date) -> u64 {
 
 /// Parses a `datetime-local` field into milliseconds since 1970.
 pub(crate) fn parse_datetime_ms(text: &str) -> Option<u64> {
-    text.contains(':').then(|| millis(text.parse().ok()?))?
+    text.contains(':').then(|| to_unix_ms(text.parse().ok()?))?
 }
 
-fn millis(local: DateTime) -> Option<u64> {
+fn to_unix_ms(local: DateTime) -> Option<u64> {
     u64::try_from(port_time_zone().to_timestamp(local).ok()?.as_millisecond()).ok()
 }
 
@@ -53,19 +53,19 @@ pub(crate) fn short_date(at: u64) -> String {
 pub(crate) fn parse_decimal(text: &str, places: u32) -> Option<u64> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = format!("{whole}{fraction}");
-    let missing = places.checked_sub(u32::try_from(fraction.len()).ok()?)?;
-    is_digits(&digits).then(|| digits.parse::<u64>().ok()?.checked_mul(10_u64.pow(missing)))?
+    let missing_places = places.checked_sub(u32::try_from(fraction.len()).ok()?)?;
+    is_digits(&digits).then(|| digits.parse::<u64>().ok()?.checked_mul(10_u64.pow(missing_places)))?
 }
 
 /// Formats a scaled integer for a form field. The inverse of [`parse_decimal`].
 pub(crate) fn format_decimal_field(value: u64, places: u32) -> String {
-    let (whole, fraction) = split(value, places);
+    let (whole, fraction) = split_whole_and_fraction(value, places);
     format!("{whole}{}{fraction}", if fraction.is_empty() { "" } else { "." })
 }
 
 /// Formats a scaled integer with the separators of the user's language.
 pub(crate) fn localize_decimal(value: u64, places: u32) -> String {
-    let (whole, fraction) = split(value, places);
+    let (whole, fraction) = split_whole_and_fraction(value, places);
     let point = match language() {
         _ if fraction.is_empty() => "",
         Language::English => ".",
@@ -79,7 +79,7 @@ pub(crate) fn ppm_as_percent(ppm: u32) -> String {
     format!("{} %", localize_decimal(ppm.into(), 4))
 }
 
-fn split(value: u64, places: u32) -> (u64, String) {
+fn split_whole_and_fraction(value: u64, places: u32) -> (u64, String) {
     let unit = 10_u64.pow(places);
     let fraction = format!("{:01$}", value % unit, places as usize);
     (value / unit, fraction.trim_end_matches('0').to_owned())
@@ -103,7 +103,7 @@ mod tests {
             (parse_date("5.1.2026"), parse_date("05.01.2026")),
             (Some(day), Some(day))
         );
-        for other in [
+        for invalid in [
             "1/5/2026",
             "5.1.26",
             "2026-02-30",
@@ -112,7 +112,7 @@ mod tests {
             "5-1-2026",
             "2026-+1-05",
         ] {
-            assert_eq!(parse_date(other), None, "{other}");
+            assert_eq!(parse_date(invalid), None, "{invalid}");
         }
         assert_eq!(
             (start_of_day_ms(day), end_of_day_ms(day)),
@@ -133,7 +133,7 @@ mod tests {
             [parse_decimal("12.5", 3), parse_decimal(".05", 2), parse_decimal("7", 0)],
             [Some(12_500), Some(5), Some(7)]
         );
-        for other in [
+        for invalid in [
             "1,200",
             "1.2345",
             "-1",
@@ -144,7 +144,7 @@ mod tests {
             "1.2.3",
             "99999999999999999",
         ] {
-            assert_eq!(parse_decimal(other, 3), None, "{other}");
+            assert_eq!(parse_decimal(invalid, 3), None, "{invalid}");
         }
         assert_eq!(localize_decimal(1_234_500, 3), "1,234.5");
         assert_eq!(

@@ -16,7 +16,8 @@ pub(crate) async fn load(
         consistency: consistency.into(),
         view: view.into(),
     };
-    // A lease read lets officers see their own ruling on any node. Without a leader, fall back to a local read.
+    // A read under the Raft leader's lease is up to date, so officers see their own ruling on any node. Without a
+    // leader, fall back to this node's local state.
     let response = match api.inspections().get_inspection(request(pb::Consistency::Lease)).await {
         Err(status) if status.code() == Code::Unavailable => {
             api.inspections().get_inspection(request(pb::Consistency::Local)).await

@@ -118,13 +118,13 @@ fn cancel_form(page: &str) -> Markup {
 }
 
 fn is_worker_missing(listed: &pb::ListJobsResponse) -> bool {
-    let has = |state: pb::JobState| listed.jobs.iter().any(|job| job.state() == state);
+    let has_job_in = |state: pb::JobState| listed.jobs.iter().any(|job| job.state() == state);
     let activity_times = listed
         .jobs
         .iter()
         .map(|job| job.requested_at_ms.max(job.finished_at_ms));
     let idle_ms = listed.now_ms.saturating_sub(activity_times.max().unwrap_or(0));
-    has(pb::JobState::Queued) && !has(pb::JobState::Running) && idle_ms > CLAIM_TIMEOUT_MS
+    has_job_in(pb::JobState::Queued) && !has_job_in(pb::JobState::Running) && idle_ms > CLAIM_TIMEOUT_MS
 }
 
 fn job_name(job: &pb::Job) -> String {

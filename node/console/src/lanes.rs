@@ -19,10 +19,11 @@ use crate::language::say;
 
 /// The terminal of the lanes that `portcullis exercise` uses.
 const EXERCISE_TERMINAL: &str = "exercise";
-/// Widths in SVG units.
+/// The width of a lane's diagram, in SVG units.
 const DIAGRAM_WIDTH: f64 = 420.0;
+/// The width of the container in the diagram, in SVG units.
 const CONTAINER_WIDTH: f64 = 64.0;
-/// A pass is highlighted once it exceeds the usual duration by this factor.
+/// A container's pass through the lane is highlighted once it exceeds the usual duration by this factor.
 const SLOW_PASS_FACTOR: f64 = 1.5;
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
@@ -105,7 +106,7 @@ pub(crate) async fn apply_lane_action(
 async fn overview(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Status> {
     let listed = api.lanes().list_lanes(pb::ListLanesRequest::default()).await?;
     let listed = listed.into_inner();
-    let active = pb::ListInspectionsRequest {
+    let request = pb::ListInspectionsRequest {
         stages: vec![pb::Stage::Assigned.into(), pb::Stage::InPass.into()],
         page_size: 500,
         view: pb::InspectionView::Basic.into(),
@@ -113,15 +114,15 @@ async fn overview(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Statu
     };
     let active = api
         .inspections()
-        .list_inspections(active)
+        .list_inspections(request)
         .await?
         .into_inner()
         .inspections;
-    let active: BTreeMap<u64, String> = active
+    let container_numbers: BTreeMap<u64, String> = active
         .into_iter()
         .map(|case| (case.number, case.equipment_id))
         .collect();
-    // Most ports' lanes are identical, so the table header shows the first lane's detectors.
+    // In most ports all lanes have the same detectors, so the table header shows those of the first lane.
     let header_detectors = listed.lanes.first().map(detector_names).unwrap_or_default();
     Ok(html! {
         div #wall {
@@ -139,7 +140,9 @@ async fn overview(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Statu
                                 th.opt { (say!("next")) } th { (say!("last-hour")) } th { (say!("detectors")) } th { span.vh { (say!("change")) } }
                             }
                         }
-                        tbody { @for lane in &listed.lanes { (row(frame, lane, &header_detectors, &active)) } }
+                        tbody {
+                            @for lane in &listed.lanes { (row(frame, lane, &header_detectors, &container_numbers)) }
+                        }
                     }
                 }
             }
@@ -147,8 +150,8 @@ async fn overview(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Statu
     })
 }
 
-/// Returns the scans per hour of an open, scheduled lane with back-to-back passes. Returns 0 for other lanes and for
-/// exercise lanes.
+/// Returns the scans per hour that a lane achieves if containers pass back to back. Returns 0 if the lane is closed,
+/// receives no containers from the scheduler, or is used for exercises.
 fn hourly_capacity(lane: &pb::Lane) -> u32 {
     let scheduled = lane
         .definition
@@ -236,13 +239,14 @@ fn row(
     let elapsed_ms = frame.now().saturating_sub(lane.changed_at_ms);
     let progress = lane.current_inspection.map(|_| elapsed_ms as f64 / usual_ms as f64);
     let faults = Vec::from_iter(lane.scanners.iter().filter_map(scanner_fault));
-    let is_ready = lane.absent.is_empty() && faults.is_empty();
+    let (missing_ids, drifting_ids) = (&lane.absent, &lane.adrift);
+    let is_ready = missing_ids.is_empty() && faults.is_empty();
     let drifting_scanners = lane
         .scanners
         .iter()
         .filter(|installed| installed.drifting)
         .map(|installed| installed.name.clone());
-    let drifting_devices = (!lane.adrift.is_empty()).then(|| device_labels(&definition, &lane.adrift));
+    let drifting_devices = (!drifting_ids.is_empty()).then(|| device_labels(&definition, drifting_ids));
     let drifting = Vec::from_iter(drifting_devices.into_iter().chain(drifting_scanners));
     let state = match (lane.node, lane.open, progress) {
         (None, ..) => say!("no-node-runs-it"),
@@ -278,7 +282,10 @@ fn row(
             td.nw.rate { (lane.scanned) @if capacity > 0 { " " span.s.m { (say!("of", count = capacity)) } (utilization_bar(lane.scanned, capacity)) } }
             td.s.health {
                 @if lane.node.is_none() { "–" } @else if is_ready && drifting.is_empty() { span.m { (say!("all-fine")) } }
-                @if !lane.absent.is_empty() { span class=(if definition.scheduled { "late" } else { "m" }) { (say!("missing", devices = device_labels(&definition, &lane.absent))) } " " }
+                @if !missing_ids.is_empty() {
+                    span class=(if definition.scheduled { "late" } else { "m" })
+                        { (say!("missing", devices = device_labels(&definition, missing_ids))) } " "
+                }
                 @for fault in &faults { span.late { (fault) } " " }
                 @if !drifting.is_empty() { b.soon { (say!("drifts", devices = drifting.join(", "))) } }
             }
@@ -302,9 +309,9 @@ fn device_labels(definition: &pb::LaneDefinition, ids: &[String]) -> String {
 }
 
 /// Renders a bar that compares a lane's scans with its capacity.
-fn utilization_bar(done: u32, capacity: u32) -> Markup {
+fn utilization_bar(scanned: u32, capacity: u32) -> Markup {
     const LENGTH: f64 = 80.0;
-    let length = (f64::from(done) / f64::from(capacity.max(1))).min(1.0) * LENGTH;
+    let length = (f64::from(scanned) / f64::from(capacity.max(1))).min(1.0) * LENGTH;
     html! {
         svg width="80" height="8" aria-hidden="true" {
             rect class="f0" width="80" height="6" {}
@@ -377,7 +384,7 @@ fn detector_labels(devices: &[String], y: u32) -> Markup {
 
 /// Draws the lane's edges, a tick per detector (dark once passed), and the container at its estimated position.
 fn diagram(devices: &[String], show_labels: bool, progress: Option<f64>) -> Markup {
-    let front = progress.map(|share| share.clamp(0.02, 1.0) * (DIAGRAM_WIDTH - 30.0));
+    let front_x = progress.map(|share| share.clamp(0.02, 1.0) * (DIAGRAM_WIDTH - 30.0));
     let description = match progress {
         Some(share) => say!("scanning-so-far", percent = (share * 100.0).min(100.0) as u64),
         None => say!("nothing-on-the-lane"),
@@ -387,12 +394,14 @@ fn diagram(devices: &[String], show_labels: bool, progress: Option<f64>) -> Mark
             path class="k0" d="M2 6H418M2 30H418" {}
             @for index in 0..devices.len() {
                 @let x = detector_x(index, devices.len());
-                path class=(if front.is_some_and(|front| front >= x) { "k1" } else { "k2" }) d=(format!("M{x:.0} 1V6M{x:.0} 30V35")) {}
+                path class=(if front_x.is_some_and(|front_x| front_x >= x) { "k1" } else { "k2" })
+                    d=(format!("M{x:.0} 1V6M{x:.0} 30V35")) {}
             }
             @if show_labels { (detector_labels(devices, 45)) }
-            @if let Some(front) = front {
-                rect class="f1" x=(format!("{:.0}", (front - CONTAINER_WIDTH).max(2.0))) y="11" width=(format!("{:.0}", front.min(CONTAINER_WIDTH + 2.0) - 2.0)) height="14" {}
-                rect class="f2" x=(format!("{:.0}", front + 3.0)) y="14" width="11" height="8" {}
+            @if let Some(front_x) = front_x {
+                rect class="f1" x=(format!("{:.0}", (front_x - CONTAINER_WIDTH).max(2.0))) y="11"
+                    width=(format!("{:.0}", front_x.min(CONTAINER_WIDTH + 2.0) - 2.0)) height="14" {}
+                rect class="f2" x=(format!("{:.0}", front_x + 3.0)) y="14" width="11" height="8" {}
             }
         }
     }

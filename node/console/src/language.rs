@@ -66,7 +66,7 @@ impl Language {
             })
             .filter(|(_, weight)| *weight > 0.0)
             .collect();
-        accepted.sort_by(|(_, entry), (_, other)| other.total_cmp(entry));
+        accepted.sort_by(|(_, weight), (_, other_weight)| other_weight.total_cmp(weight));
         accepted.first().map_or(Self::English, |(language, _)| *language)
     }
 
@@ -222,11 +222,12 @@ parts! {
     Markup => Markup std::convert::identity;
 }
 
-/// Delimits argument indices in a formatted message. No message contains this private-use character.
+/// Fluent produces only plain text, so `format_html` passes it each HTML argument as an index between two of these
+/// delimiters, and substitutes the HTML afterwards. No message contains this private-use character.
 const ARG_DELIMITER: char = '\u{E000}';
 
 /// Formats a message as plain text.
-pub(crate) fn text(key: &str, parts: Vec<(&'static str, Part)>) -> String {
+pub(crate) fn format_text(key: &str, parts: Vec<(&'static str, Part)>) -> String {
     let mut args = FluentArgs::new();
     for (name, part) in parts {
         match part {
@@ -239,7 +240,7 @@ pub(crate) fn text(key: &str, parts: Vec<(&'static str, Part)>) -> String {
 }
 
 /// Formats a message as HTML. Markup arguments are inserted as is, and text arguments are escaped.
-pub(crate) fn fill(key: &str, parts: Vec<(&'static str, Part)>) -> Markup {
+pub(crate) fn format_html(key: &str, parts: Vec<(&'static str, Part)>) -> Markup {
     let (mut args, mut fragments) = (FluentArgs::new(), Vec::new());
     for (name, part) in parts {
         let fragment = match part {
@@ -295,14 +296,14 @@ fn try_format(language: Language, key: &str, args: &FluentArgs) -> Option<String
 /// Formats the message `$key` in the user's language, with named arguments.
 macro_rules! say {
     ($key:literal $(, $name:ident = $value:expr)* $(,)?) => {
-        $crate::language::text($key, vec![$((stringify!($name), $crate::language::Part::from($value))),*])
+        $crate::language::format_text($key, vec![$((stringify!($name), $crate::language::Part::from($value))),*])
     };
 }
 
 /// Like `say!`, but returns HTML and accepts markup arguments.
 macro_rules! phrase {
     ($key:literal $(, $name:ident = $value:expr)* $(,)?) => {
-        $crate::language::fill($key, vec![$((stringify!($name), $crate::language::Part::from($value))),*])
+        $crate::language::format_html($key, vec![$((stringify!($name), $crate::language::Part::from($value))),*])
     };
 }
 
@@ -359,17 +360,17 @@ mod tests {
         if let Err((_, errors)) = &parsed {
             panic!("{errors:?}");
         }
-        let mut texts: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-        let mut last = String::new();
+        let mut variables_by_key: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        let mut current_key = String::new();
         for line in source.lines().filter(|line| !line.starts_with('#')) {
             if let Some((name, _)) = line
                 .split_once(" =")
                 .filter(|_| line.starts_with(|c: char| c.is_ascii_lowercase()))
             {
-                last = name.to_owned();
+                current_key = name.to_owned();
                 assert!(
-                    texts.insert(last.clone(), BTreeSet::new()).is_none(),
-                    "{last} is defined twice"
+                    variables_by_key.insert(current_key.clone(), BTreeSet::new()).is_none(),
+                    "{current_key} is defined twice"
                 );
             }
             for part in line.split('$').skip(1) {
@@ -377,10 +378,10 @@ mod tests {
                     .split(|c: char| !c.is_ascii_alphanumeric() && c != '_')
                     .next()
                     .unwrap();
-                texts.get_mut(&last).unwrap().insert(name.to_owned());
+                variables_by_key.get_mut(&current_key).unwrap().insert(name.to_owned());
             }
         }
-        texts
+        variables_by_key
     }
 
     fn files_under(path: PathBuf) -> Vec<PathBuf> {

@@ -16,19 +16,19 @@
 //! | `today`, `lanes`, `queue`, `case`, `cluster`, `policies`, `log`, `alarms` | one view each |
 //! | `examinations`, `targeting`, `search`, `rollout`, `reports`, `vessels`, `bills`, `recovery` | one area each, with its own routes |
 //! | `uploads`, `multipart` | uploading lists, scans, gate-outs and watch lists; forms with files |
-//! | `jobs` | scanners and backups; training and second readings |
+//! | `jobs` | scanners and backups; policy training; the share of images that a second analyst reads |
 //! | `controls`, `input_format` | forms that preserve their input; parsing of entered dates and numbers |
 //! | `reading_room`, `station` | the pages of image analysts, and the workstation that they share |
 //! | `me` | the user's identity and permissions |
 //! | `pilot` | a pilot's checklist, the results of the port's existing process, and the switch to enforcement |
-//! | `practice` | training on completed cases |
+//! | `practice` | practice for officers on completed cases |
 //! | `verdict`, `score_breakdown` | a case's localized headline, and its score breakdown |
 //! | `changes` | changes to a case since its page was opened |
 //! | `gate` | a case's open release conditions |
 //! | `declaration`, `notes`, `history`, `compare` | a case's goods, notes and radiation alarm, record of decisions, and similar cargo |
-//! | `selection` | a case's channel, hold, examination result and parties |
-//! | `visit` | a case's calls, bills, permit and collectors; permitting a move and closing the visit |
-//! | `viewer`, `material` | the X-ray images with their marks; material colour from two energies |
+//! | `selection` | a case's selected control (such as a scan), hold, examination result and parties |
+//! | `visit` | a case's vessel calls, bills, permit and pickup parties; permitting a move and closing the visit |
+//! | `viewer`, `material` | the X-ray images with their marks; colouring by material from dual-energy scans |
 //! | `evidence`, `charts`, `readings` | the other detectors' measurements, and raw readings |
 //! | `report` | a case as one file, for `portcullis screen` and for evidence packs |
 //! | `decision` | the officer's decision form and its confirmation |

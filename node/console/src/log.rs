@@ -130,7 +130,7 @@ fn entry_details(response: &pb::GetEntryResponse) -> Markup {
 /// Draws the Merkle path from the entry to the root, with instructions for verifying it independently.
 fn proof_section(proof: &pb::GetProofResponse) -> Markup {
     const ROW_HEIGHT: usize = 34;
-    let file = format!("entry-{}.proof", proof.entry);
+    let file_name = format!("entry-{}.proof", proof.entry);
     let rows = proof.path.len();
     let short_hash = |hash: &[u8]| hex(&hash[..hash.len().min(6)]);
     let row_y = |row: usize| (rows - row) * ROW_HEIGHT;
@@ -153,14 +153,17 @@ fn proof_section(proof: &pb::GetProofResponse) -> Markup {
                 }
             }
             section.rule {
-                header { h2 { (say!("check-it-without")) } a.s href=(format!("/log/{}/proof", proof.entry)) download=(file) { (file) } }
+                header {
+                    h2 { (say!("check-it-without")) }
+                    a.s href=(format!("/log/{}/proof", proof.entry)) download=(file_name) { (file_name) }
+                }
                 p.s.m { (say!("proof-needs-trust")) }
                 pre tabindex="0" {
                     "portcullis log proof " (proof.entry) " --receipt > entry.tlog-proof\n"
                     "portcullis log verify entry.tlog-proof --key port.vkey"
                 }
                 p.s.m.gap { (say!("or-with-a-shell")) }
-                pre tabindex="0" { (VERIFY_SCRIPT) (file) }
+                pre tabindex="0" { (VERIFY_SCRIPT) (file_name) }
             }
         }
         (crate::assets::script("/proof.js"))

@@ -72,6 +72,7 @@ fn form(login_info: &pb::GetLoginResponse, link: &str, error: Option<Markup>) ->
         @if let Some(error) = error {
             p.wrong role="alert" { (error) }
         }
+        // `claimed` means that authentication is disabled, so the node accepts any name.
         @if login_info.claimed {
             p { (say!("nobody-has-to-log-in")) }
             p.gap { a href="/" { (say!("go-on")) } }
@@ -122,8 +123,8 @@ pub(crate) async fn redirect_to_provider(api: ApiClient, extensions: Extensions,
     let Some(origin) = node_origin(&headers, encrypted) else {
         return load_error_page(&Status::invalid_argument("the request has no valid Host header"));
     };
-    let way = Some(Way::RedirectUri(format!("{origin}/login/done")));
-    match api.login().begin_login(pb::BeginLoginRequest { way }).await {
+    let login_flow = Some(Way::RedirectUri(format!("{origin}/login/done")));
+    match api.login().begin_login(pb::BeginLoginRequest { way: login_flow }).await {
         Ok(response) => {
             let response = response.into_inner();
             (
@@ -199,7 +200,7 @@ async fn form_with_error(api: &ApiClient, link: &str, error: Markup) -> Response
 
 /// Ends the session of this browser, on every node.
 pub(crate) async fn logout(api: ApiClient, extensions: Extensions) -> Response {
-    let own_session = async {
+    let end_own_session = async {
         let listed = api.login().list_sessions(pb::ListSessionsRequest::default()).await?;
         let Some(own_session) = listed.into_inner().sessions.into_iter().find(|session| session.own) else {
             return Ok(());
@@ -217,7 +218,7 @@ pub(crate) async fn logout(api: ApiClient, extensions: Extensions) -> Response {
         };
         api.login().end_sessions(request).await.map(|_| ())
     };
-    match own_session.await {
+    match end_own_session.await {
         Ok(()) => {}
         Err(status) if status.code() == Code::Unauthenticated => {}
         Err(status) => return load_error_page(&status),

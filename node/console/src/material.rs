@@ -1,9 +1,10 @@
 //! Material discrimination from two X-ray energies.
 //!
-//! At megavolt energies light elements attenuate mostly by Compton scattering, which falls with energy, and heavy ones
-//! increasingly by pair production, which rises. The ratio of the two attenuations therefore orders materials by atomic
-//! number. The ratio is compared with reference curves for carbon, iron and lead under a nominal spectrum. The result
-//! is an estimate, because no scanner-specific calibration is used.
+//! At megavolt energies, light elements attenuate mostly by Compton scattering, which weakens as the energy rises.
+//! Heavy elements attenuate increasingly by pair production, which strengthens as the energy rises. The ratio of the
+//! low-energy to the high-energy attenuation therefore orders materials by atomic number. The ratio is compared with
+//! reference curves for carbon, iron and lead under a nominal spectrum. The result is an estimate, because no
+//! scanner-specific calibration is used.
 
 /// The photon energies at which [`REFERENCE_COEFFICIENTS`] is tabulated.
 const ENERGIES_MEV: [f32; 9] = [0.5, 1.0, 1.5, 2.0, 3.0, 4.0, 6.0, 8.0, 10.0];
@@ -13,7 +14,7 @@ const REFERENCE_COEFFICIENTS: [[f32; 9]; 3] = [
     [0.0841, 0.0600, 0.0488, 0.0427, 0.0362, 0.0331, 0.0306, 0.0299, 0.0299],
     [0.1614, 0.0710, 0.0522, 0.0461, 0.0423, 0.0420, 0.0439, 0.0468, 0.0497],
 ];
-/// Outside this attenuation range, noise dominates the ratio.
+/// The usable range of attenuation, in nepers: `ln(incident / transmitted)`. Outside it, noise dominates the ratio.
 const USABLE_NEPERS: std::ops::Range<f32> = 0.6..7.0;
 /// Resolution of the reference curves.
 const STEPS_PER_NEPER: f32 = 20.0;
@@ -41,15 +42,16 @@ fn attenuation(material: &[f32; 9], endpoint_mev: f32, areal_density: f32) -> f3
 }
 
 /// Tabulates each reference material's ratio of low- to high-energy attenuation, indexed by high-energy attenuation.
-fn reference_curves([low, high]: [f32; 2]) -> Vec<[f32; 3]> {
+fn reference_curves([low_mev, high_mev]: [f32; 2]) -> Vec<[f32; 3]> {
     let row = |step: u16| {
-        let target = (f32::from(step) + 0.5) / STEPS_PER_NEPER;
+        let target_nepers = (f32::from(step) + 0.5) / STEPS_PER_NEPER;
         REFERENCE_COEFFICIENTS.map(|material| {
-            let mut areal_density = 20.0 * target;
+            // Iterate towards the areal density at which the high-energy beam has the target attenuation.
+            let mut areal_density = 20.0 * target_nepers;
             for _ in 0..8 {
-                areal_density *= target / attenuation(&material, high, areal_density);
+                areal_density *= target_nepers / attenuation(&material, high_mev, areal_density);
             }
-            attenuation(&material, low, areal_density) / target
+            attenuation(&material, low_mev, areal_density) / target_nepers
         })
     };
     (0..=(USABLE_NEPERS.end * STEPS_PER_NEPER) as u16).map(row).collect()
@@ -68,15 +70,16 @@ pub(crate) fn classify(low: &[f32], high: &[f32], width: usize, endpoints_mev: [
         }
         let (mut low_sum, mut high_sum) = (0.0, 0.0);
         for row in window(index / width, height) {
-            for other in window(index % width, width).map(|column| row * width + column) {
+            for neighbour in window(index % width, width).map(|column| row * width + column) {
                 // Pixels across an edge belong to another object.
-                if (high[other] - high[index]).abs() < 0.4 {
-                    low_sum += low[other];
-                    high_sum += high[other];
+                if (high[neighbour] - high[index]).abs() < 0.4 {
+                    low_sum += low[neighbour];
+                    high_sum += high[neighbour];
                 }
             }
         }
         let (ratio, [carbon, iron, lead]) = (low_sum / high_sum, curves[(high[index] * STEPS_PER_NEPER) as usize]);
+        // The position on the material scale: -1 is carbon, 0 is iron and 1 is lead.
         let position = match ratio > iron {
             true => (iron - ratio) / (carbon - iron),
             false => (iron - ratio) / (iron - lead).max(0.01),
@@ -123,9 +126,10 @@ mod tests {
 
     #[test]
     fn distinguishes_materials_within_the_usable_range() {
-        // Single lines at 2 and 3 MeV are a cruder model of 6 and 9 MV beams than the module's own.
+        // Approximate the 6 and 9 MV beams by single photon energies of 2 and 3 MeV. This is cruder than the spectrum
+        // that `attenuation` uses.
         let class_of = |material: usize, areal_density: f32| {
-            let [low, high] = [3, 4].map(|line| REFERENCE_COEFFICIENTS[material][line] * areal_density);
+            let [low, high] = [3, 4].map(|energy_index| REFERENCE_COEFFICIENTS[material][energy_index] * areal_density);
             classify(&[low], &[high], 1, [6.0, 9.0])[0]
         };
         assert!(

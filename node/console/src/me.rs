@@ -109,7 +109,9 @@ fn decision_stats(stats: &pb::GetOwnFiguresResponse) -> Markup {
             table {
                 tbody {
                     @for (name, value) in rows { tr { td { (name) } td.r { (value) } } }
-                    @if let Some(usual) = stats.usual_ms { tr { td { (say!("usual-time-to-decide")) } td.r { (format_duration(usual)) } } }
+                    @if let Some(median_ms) = stats.usual_ms {
+                        tr { td { (say!("usual-time-to-decide")) } td.r { (format_duration(median_ms)) } }
+                    }
                 }
             }
         }

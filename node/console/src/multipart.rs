@@ -14,7 +14,8 @@ const MAX_BOUNDARY_BYTES: usize = 70;
 /// Enough for all photos of an inspection, plus a few fields.
 const MAX_PARTS: usize = 80;
 const MAX_PART_HEADER_BYTES: usize = 4096;
-/// The longest allowed pause between chunks. Routes that receive files must be listed in the server's `UPLOAD_PATHS`.
+/// The longest allowed pause between chunks. Routes that receive files must be listed in the server's `UPLOAD_PATHS`,
+/// so that the usual request timeout does not cut off a slow upload.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug, PartialEq, Eq)]
@@ -83,7 +84,8 @@ fn parse_part(body: &Bytes, bytes: &[u8]) -> Option<Part> {
     let headers = String::from_utf8_lossy(bytes[..end].strip_prefix(b"\r\n")?);
     let mut headers = headers.split("\r\n").filter_map(|line| line.split_once(':'));
     let (_, disposition) = headers.find(|(name, _)| name.eq_ignore_ascii_case("content-disposition"))?;
-    // Browsers percent-encode quotes in values, so every second piece is a value.
+    // Browsers percent-encode any quote inside a value. After splitting at quotes, every second piece is therefore a
+    // value.
     let pieces: Vec<&str> = disposition.split('"').collect();
     let parameter = |name: &str| {
         let is_named = |before: &str| before.rsplit(';').next().is_some_and(|key| key.trim() == name);
@@ -158,8 +160,8 @@ mod tests {
             let read = split_parts(FORM_CONTENT_TYPE, &whole).unwrap().into_iter();
             let read: Vec<_> = read.map(|part| (part.file_name.unwrap(), part.content.to_vec())).collect();
             prop_assert_eq!(read, files);
-            let short = whole.slice(..cut.index(whole.len() - 2));
-            prop_assert_eq!(split_parts(FORM_CONTENT_TYPE, &short), Err(MultipartError::Malformed));
+            let truncated = whole.slice(..cut.index(whole.len() - 2));
+            prop_assert_eq!(split_parts(FORM_CONTENT_TYPE, &truncated), Err(MultipartError::Malformed));
         }
 
         #[test]

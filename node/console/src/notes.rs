@@ -88,6 +88,7 @@ pub(crate) fn section(frame: &Frame, case: &pb::Inspection, notes: &[pb::CaseNot
                             div.by.s.m {
                                 b { (person_name(&note.by)) } (full_timestamp(note.at_ms))
                                 @if let Some((label, ..)) = labels.iter().find(|(_, marked_note, _)| marked_note.entry == note.entry) {
+                                    // The viewer gives an officer's own mark the element id "m" + "own" + log entry.
                                     a href=(format!("#mown{}", note.entry)) { (say!("mark-number", number = label)) }
                                 }
                                 @if note.retracted { span { (say!("note-retracted")) } }

@@ -74,7 +74,8 @@ fn role_checkboxes(chosen: &[pb::Role]) -> Markup {
     }
 }
 
-/// Renders the invitation form. It includes the secret, so that resubmitting yields the same link.
+/// Renders the invitation form. The invitation link's secret is generated here as a hidden field, so that resubmitting
+/// the form yields the same link.
 fn invite_form(frame: &Frame, draft: &FormDraft) -> Markup {
     html! {
         form.stacked method="post" action=(PAGE_PATH) {
@@ -121,7 +122,8 @@ fn account_entry(frame: &Frame, user: &pb::User) -> Markup {
         "" => role_label(grant.role()),
         terminal => format!("{} ({terminal})", role_label(grant.role())),
     }));
-    let sponsors = Vec::from_iter(user.counts_as.iter().map(|name| person_name(name))).join(", ");
+    // Until the account is confirmed, four-eyes rules treat the user as the same person as these names.
+    let aliases = Vec::from_iter(user.counts_as.iter().map(|name| person_name(name))).join(", ");
     html! {
         li data-user=(person_name(&user.name)) {
             header {
@@ -136,7 +138,7 @@ fn account_entry(frame: &Frame, user: &pb::User) -> Markup {
             p { (roles.join(", ")) }
             @if user.enrolled && !user.confirmed {
                 p.m {
-                    (say!("people-counts-as", names = &sponsors))
+                    (say!("people-counts-as", names = &aliases))
                     @if !user.confirmable { " " (phrase!("people-root-confirms", command = html! { code { "portcullis user confirm --help" } })) }
                 }
             }
@@ -163,7 +165,7 @@ pub(crate) async fn submit(
     let result = apply_form(&api, &frame, &draft).await;
     match result {
         Ok(()) if matches!(draft.get("what"), "invite" | "reset") => {
-            // Trusting the Host header is safe: the link is shown only to the administrator who sent it.
+            // Trusting the Host header is safe: the link is shown only to the administrator who sent this request.
             let base = node_origin(&headers, is_encrypted(&extensions)).unwrap_or_default();
             let content = html! {
                 label { span { (say!("people-link-hint")) } input #invitation readonly value=(format!("{base}/enrol?invitation={}", draft.get("secret"))); }
@@ -238,8 +240,8 @@ async fn set_roles(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<
     if new_roles.is_empty() {
         return Err(Status::invalid_argument(say!("people-needs-role")));
     }
-    // Reject revoking one's own administrator role up front. The node may refuse it after the other changes have been
-    // applied.
+    // Check up front that administrators do not revoke their own administrator role. The node may refuse that
+    // revocation too, but only after the other role changes have been applied.
     let administrator = pb::Role::Administrator;
     if frame.is_current_user(draft.get("name"))
         && old_roles.contains(&administrator)

@@ -14,7 +14,7 @@ use crate::formatting::{
 use crate::frame::{Frame, View, load_error_page, refusal_page, request_id_field};
 use crate::language::say;
 
-/// Further charts are collapsed.
+/// The number of drift charts shown initially. The rest are in a collapsed section.
 const VISIBLE_CHARTS: usize = 12;
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
@@ -37,7 +37,8 @@ async fn content(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
         .await?
         .into_inner();
     let mut sorted_charts = charts.charts.clone();
-    // Charts with an alarm come first, then those closest to the limit.
+    // Charts with an alarm come first, then those closest to the alarm limit. Each chart holds two cumulative sums
+    // (CUSUM), in micro-nats: the evidence that its value has risen, and the evidence that it has fallen.
     sorted_charts.sort_by_key(|chart| {
         (
             chart.alarm.is_none(),
@@ -160,6 +161,8 @@ async fn compare_with_active(api: &ApiClient, digest: &str) -> Result<(String, p
     Ok((found.name, policies.try_policy(request).await?.into_inner()))
 }
 
+/// Renders the comparison. In each row, `active` is the active policy's recommendation. `tried` is that of the policy
+/// called `name`, and `because` is its reason.
 fn differences(name: &str, comparison: &pb::TryPolicyResponse) -> Markup {
     let differing = comparison.counts.iter().filter(|item| item.active != item.tried);
     let differing: u32 = differing.map(|item| item.containers).sum();

@@ -26,7 +26,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
         Err(status) => return refusal_page(&status, "/queue"),
     };
     match load(&api, &frame, &filters).await {
-        Ok((listed, requests)) => {
+        Ok((listed, approvals)) => {
             let hints = [
                 ("j k", say!("key-move")),
                 ("Enter", say!("key-open")),
@@ -41,8 +41,8 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
                         @if frame.query_param("next") == "none" { p.signed role="status" { (say!("no-next-case")) } }
                         (handover::next_case_button(&frame, 0, true))
                         (totals(&listed))
-                        div.queue-filters { (filters.view_tabs(&frame, &listed, &requests)) (filters.form(&listed)) }
-                        @if filters.shows_approvals() { (targeting::approvals(&frame, &requests)) }
+                        div.queue-filters { (filters.view_tabs(&frame, &listed, &approvals)) (filters.form(&listed)) }
+                        @if filters.shows_approvals() { (targeting::approvals(&frame, &approvals)) }
                         (list(&frame, &listed))
                     }
                     aside.side {
@@ -71,8 +71,8 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
 pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
     let parts = async {
         let filters = Filters::from_frame(&frame)?;
-        let (listed, requests) = load(&api, &frame, &filters).await?;
-        let views = filters.view_tabs(&frame, &listed, &requests);
+        let (listed, approvals) = load(&api, &frame, &filters).await?;
+        let views = filters.view_tabs(&frame, &listed, &approvals);
         Ok::<_, Status>(html! { (frame.live_fragments()) (totals(&listed)) (views) (list(&frame, &listed)) })
     };
     parts
@@ -88,16 +88,16 @@ async fn load(
     filters: &Filters,
 ) -> Result<(pb::ListCasesResponse, Vec<pb::PendingApproval>), Status> {
     let listed = api.inspections().list_cases(filters.request(frame)).await?;
-    let mut requests = Vec::new();
+    let mut approvals = Vec::new();
     if frame.has_customs_role() && frame.status.cluster_version >= 3 {
         let pending = api
             .targeting()
             .list_approvals(pb::ListApprovalsRequest::default())
             .await;
-        requests = pending?.into_inner().approvals;
-        requests.retain(|approval| !frame.is_current_user(&approval.requested_by));
+        approvals = pending?.into_inner().approvals;
+        approvals.retain(|approval| !frame.is_current_user(&approval.requested_by));
     }
-    Ok((listed.into_inner(), requests))
+    Ok((listed.into_inner(), approvals))
 }
 
 fn totals(listed: &pb::ListCasesResponse) -> Markup {
@@ -124,7 +124,7 @@ fn list(frame: &Frame, listed: &pb::ListCasesResponse) -> Markup {
         div #cases {
             @if listed.cases.is_empty() {
                 p.gap {
-                    @if listed.counts.iter().any(|one| one.count > 0) { (say!("queue-no-match")) }
+                    @if listed.counts.iter().any(|tier_count| tier_count.count > 0) { (say!("queue-no-match")) }
                     @else if incoming > 0 { (phrase!("queue-coming", count = incoming, lanes = html! { a href="/lanes" { (say!("lanes")) } })) }
                 }
             }

@@ -46,8 +46,8 @@ pub(crate) fn routes() -> Router<Backend> {
         .route("/reading/practice/{exercise}/image", get(exercise::image))
 }
 
-/// Renders a reading room page, with `state` next to the tabs.
-fn room_page(frame: &Frame, current: &str, live_url: &str, state: &Markup, content: &Markup) -> Response {
+/// Renders a reading room page, with `status_line` next to the tabs.
+fn room_page(frame: &Frame, active_tab: &str, live_url: &str, status_line: &Markup, content: &Markup) -> Response {
     let tabs = [
         (WORK_PATH, START_DUTY_METHOD, say!("room-read")),
         (OVERVIEW_PATH, OVERVIEW_METHOD, say!("room-overview")),
@@ -58,10 +58,12 @@ fn room_page(frame: &Frame, current: &str, live_url: &str, state: &Markup, conte
             div.station-bar {
                 nav aria-label=(say!("room-title")) {
                     @for (address, method, name) in &tabs {
-                        @if frame.may_call(method) { a href=(address) aria-current=[(*address == current).then_some("page")] { (name) } }
+                        @if frame.may_call(method) {
+                            a href=(address) aria-current=[(*address == active_tab).then_some("page")] { (name) }
+                        }
                     }
                 }
-                (state)
+                (status_line)
             }
             (content)
         }

@@ -22,7 +22,7 @@ pub(super) enum Action {
     Seize,
     /// A customs hold, which takes two officers to lift.
     PlaceHold,
-    /// Refers the case for examination, where no hold ruling is needed first.
+    /// Refers the case for examination. Offered at the stages in which a referral needs no hold ruling first.
     Refer,
     /// Records a hold ruling, then refers the case for examination.
     HoldAndRefer,
@@ -111,12 +111,12 @@ impl Action {
         }
     }
 
-    /// Like `consequence`, but accounts for four-eyes approval. `first` and `second` list the actions for which the
-    /// user is the first or second officer.
-    pub(super) fn four_eyes_consequence(self, first: &[Self], second: &[Self]) -> String {
-        if first.contains(&self) {
+    /// Like `consequence`, but accounts for actions that need two officers. `as_first_officer` lists the actions that
+    /// the user would be the first to sign. `as_second_officer` lists those for which the user would be the second.
+    pub(super) fn four_eyes_consequence(self, as_first_officer: &[Self], as_second_officer: &[Self]) -> String {
+        if as_first_officer.contains(&self) {
             say!("effect-first", effect = self.consequence())
-        } else if second.contains(&self) {
+        } else if as_second_officer.contains(&self) {
             say!("effect-second", effect = self.consequence())
         } else {
             self.consequence()
@@ -214,7 +214,7 @@ pub(super) fn has_find(case: &pb::Inspection) -> bool {
     case.examination() == ExaminationResult::Found
 }
 
-/// Whether the last ruling on a case is a seizure, also after its departure.
+/// Whether the last ruling on a case is a seizure. This stays true after the seized container has left the port.
 pub(super) fn is_seized(case: &pb::Inspection) -> bool {
     let last = case.adjudications.last().map(pb::Adjudication::ruling);
     matches!(case.stage(), pb::Stage::Seized | pb::Stage::Departed) && last == Some(pb::Ruling::Seize)
@@ -228,12 +228,14 @@ pub(super) fn available_actions(
 ) -> Vec<Action> {
     use pb::Stage::{Assigned, Held, InPass, Observed, Profiled, Queued, Released, Seized, UnderReview};
     let stage = case.stage();
-    let supports_controls = frame.status.cluster_version >= 3 && case.exercise.is_none();
-    let due = examination_due(selection);
+    // Referrals, scan orders and customs holds need cluster version 3, and are not available in exercises.
+    let supports_selection = frame.status.cluster_version >= 3 && case.exercise.is_none();
+    let is_examination_due = examination_due(selection);
     let before_lane = matches!(stage, Profiled | Queued);
     let can_hold = matches!(stage, UnderReview | Released | Observed);
     let unscanned =
         case.conclusion.is_none() && matches!(case.channel(), pb::Channel::Release | pb::Channel::DocumentCheck);
+    // The ground "everything" means that the policy scans every container. Such a scan cannot be waived.
     let scan_waivable = selection.selection.as_ref().is_some_and(|item| {
         item.outstanding().any(|item| item == pb::Channel::Scan)
             && item.grounds.iter().all(|ground| ground.kind != "everything")
@@ -242,61 +244,62 @@ pub(super) fn available_actions(
         .adjudications
         .last()
         .is_some_and(|item| frame.is_current_user(&item.by) || frame.is_same_person(&item.by));
-    let is_open = |kind: &str| gate::has_condition(case, kind);
+    let has_condition = |kind: &str| gate::has_condition(case, kind);
     let can_rescan = frame.status.cluster_version >= 6
         && case.conclusion.is_some()
-        && !is_open("rescan")
+        && !has_condition("rescan")
         && pending_four_eyes(case, frame.now()).is_none();
     let releasable = awaits_ruling(case)
         && !(case.on_hold
-            || due
+            || is_examination_due
             || ["hold", "agency_hold", "examination", "identity"]
                 .into_iter()
-                .any(is_open));
-    let emergency_only = is_open("watchlist_hit") || is_open("manifest") || is_open("image_review");
+                .any(has_condition));
+    let emergency_only = has_condition("watchlist_hit") || has_condition("manifest") || has_condition("image_review");
     // An emergency release must not discard another officer's ruling.
-    let undecided =
+    let has_no_other_ruling =
         pending_four_eyes(case, frame.now()).is_none_or(|item| item.adjudications.is_empty() && has_ruled(frame, case));
     let actions = [
         (Release, releasable && !emergency_only),
-        (Hold, can_hold && !supports_controls),
-        (HoldAndRefer, can_hold && supports_controls),
+        (Hold, can_hold && !supports_selection),
+        (HoldAndRefer, can_hold && supports_selection),
         (
             Refer,
-            supports_controls && !due && (before_lane || matches!(stage, Assigned | InPass | Held)),
+            supports_selection && !is_examination_due && (before_lane || matches!(stage, Assigned | InPass | Held)),
         ),
         (
             Scan,
-            supports_controls && (unscanned || can_rescan) && (before_lane || can_hold || stage == Held),
+            supports_selection && (unscanned || can_rescan) && (before_lane || can_hold || stage == Held),
         ),
         (
             PlaceHold,
-            supports_controls
-                && is_open("watchlist_hit")
+            supports_selection
+                && has_condition("watchlist_hit")
                 && stage != Seized
-                && !is_open("hold")
+                && !has_condition("hold")
                 && frame.may_call("TargetingService/PlaceHold"),
         ),
         (
             Seize,
-            stage == Held || (stage == UnderReview && is_open("watchlist_hit") && frame.status.cluster_version >= 5),
+            stage == Held || (stage == UnderReview && has_condition("watchlist_hit") && frame.status.cluster_version >=
+                5),
         ),
-        (EmergencyRelease, releasable && emergency_only && undecided),
+        (EmergencyRelease, releasable && emergency_only && has_no_other_ruling),
         (
             LiftHold,
             gate::has_customs_hold(case) && !matches!(stage, Seized | pb::Stage::Closed),
         ),
         (
             Waive,
-            (due && (before_lane || stage == Held)) || (scan_waivable && before_lane),
+            (is_examination_due && (before_lane || stage == Held)) || (scan_waivable && before_lane),
         ),
-        (ReverseSeizure, supports_controls && is_seized(case)),
+        (ReverseSeizure, supports_selection && is_seized(case)),
         (
             AuthorizeRemoval,
-            supports_controls && stage == Seized && !seized_by_user,
+            supports_selection && stage == Seized && !seized_by_user,
         ),
     ];
-    let requested = |action: Action| {
+    let is_requested_by_user = |action: Action| {
         let mut approvals = selection.approvals.iter();
         approvals.any(|item| {
             item.action == action.form_value()
@@ -305,7 +308,7 @@ pub(super) fn available_actions(
     };
     let actions = actions
         .into_iter()
-        .filter(|(action, applies)| *applies && !requested(*action));
+        .filter(|(action, applies)| *applies && !is_requested_by_user(*action));
     actions.map(|(action, _)| action).collect()
 }
 
@@ -390,13 +393,14 @@ mod tests {
     #[test]
     fn release_conditions_restrict_actions_and_finds_restrict_reasons() {
         let (ana, selection) = (Frame::for_test("person/ana", &[]), pb::GetSelectionResponse::default());
-        let held = |kinds: &[&str]| available_actions(&ana, &gate::case_with_gate(pb::Stage::Held, kinds), &selection);
-        assert_eq!(held(&["watchlist_hit"]), [Refer, Seize, EmergencyRelease]);
-        assert_eq!(held(&["manifest"]), [Refer, Seize, EmergencyRelease]);
-        assert_eq!(held(&["hold", "watchlist_hit"]), [Refer, Seize]);
-        assert_eq!(held(&["agency_hold", "watchlist_hit"]), [Refer, Seize]);
-        assert_eq!(held(&["identity", "manifest"]), [Refer, Seize]);
-        assert_eq!(held(&["find"]), [Release, Refer, Seize]);
+        let actions_with = |kinds: &[&str]|
+            available_actions(&ana, &gate::case_with_gate(pb::Stage::Held, kinds), &selection);
+        assert_eq!(actions_with(&["watchlist_hit"]), [Refer, Seize, EmergencyRelease]);
+        assert_eq!(actions_with(&["manifest"]), [Refer, Seize, EmergencyRelease]);
+        assert_eq!(actions_with(&["hold", "watchlist_hit"]), [Refer, Seize]);
+        assert_eq!(actions_with(&["agency_hold", "watchlist_hit"]), [Refer, Seize]);
+        assert_eq!(actions_with(&["identity", "manifest"]), [Refer, Seize]);
+        assert_eq!(actions_with(&["find"]), [Release, Refer, Seize]);
         let mut found = case_at_stage(pb::Stage::Held);
         found.set_examination(ExaminationResult::Found);
         let codes: Vec<_> = reasons_for(&found, &[Release])

@@ -29,23 +29,23 @@ mod tests {
 
     #[test]
     fn rejects_contradictory_standard_reasons_and_accepts_free_text() {
-        for (ruling, reason, found, expected) in [
+        for (ruling, reason, has_find, expected) in [
             (Release, "prohibited goods found.", false, "why it may leave"),
             (Release, "False alarm", true, "correct the examination record"),
             (Release, "Detector gave a false alarm: tyres", true, "recorded find"),
             (Seize, "Examination found nothing", false, "why it must stay"),
         ] {
-            let error = reason_contradiction(ruling, reason, found).unwrap_or_default();
+            let error = reason_contradiction(ruling, reason, has_find).unwrap_or_default();
             assert!(error.contains(expected), "{reason}: {error}");
         }
-        for (ruling, reason, found) in [
+        for (ruling, reason, has_find) in [
             (Release, "False alarm", false),
             (Release, "Explained by papers or seal: licence 7", true),
             (Release, "no prohibited goods found", false),
             (Release, "Court or customs order", true),
             (Hold, "Prohibited goods found", true),
         ] {
-            assert_eq!(reason_contradiction(ruling, reason, found), None, "{reason}");
+            assert_eq!(reason_contradiction(ruling, reason, has_find), None, "{reason}");
         }
     }
 }

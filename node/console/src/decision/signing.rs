@@ -22,7 +22,9 @@ const MAX_REASON_BYTES: usize = 512;
 struct Decision {
     action: Action,
     reason: String,
+    /// The version of the case that the officer saw. The node refuses the ruling if the case has changed since.
     facts_version: u64,
+    /// The officer overrides the need for a second officer. The form and the API call this flag `alone`.
     emergency: bool,
 }
 
@@ -61,11 +63,11 @@ pub(crate) async fn decide(
     inspection: u64,
     fields: &Fields,
 ) -> Result<Response, Status> {
-    let back = format!("/case/{inspection}");
+    let case_url = format!("/case/{inspection}");
     let decision = Decision::from_form(fields).map_err(Status::invalid_argument)?;
     let overridden = check_against_case(api, inspection, &decision).await?;
     if fields.get("signed").is_empty() {
-        let summary = confirmation_page(&back, &decision, overridden.as_deref(), fields);
+        let summary = confirmation_page(&case_url, &decision, overridden.as_deref(), fields);
         return Ok(frame.page(View::Queue, &say!("sign"), "", &summary));
     }
     // Each call needs its own request id, which must stay the same if the form is resubmitted.
@@ -73,24 +75,25 @@ pub(crate) async fn decide(
         |step: &str| frame.request_context(&format!("{}{step}", fields.get("request")), fields.get("officer"));
     let response = record_ruling(api, context(""), inspection, &decision).await?;
     let mut applied = response.applied;
-    let outcome = match response.awaits_officer {
+    let awaits_officer = match response.awaits_officer {
         true => Ok(true),
-        false => update_controls(api, context("-control"), inspection, &decision, &mut applied).await,
+        false => apply_non_ruling_action(api, context("-control"), inspection, &decision, &mut applied).await,
     };
-    let signed = match outcome {
+    let outcome = match awaits_officer {
         Ok(true) => "awaits",
         Ok(false) => "done",
-        // The ruling was recorded, and the case page offers the referral again.
+        // Only the referral failed. The hold ruling was recorded, and the case page offers the referral again.
         Err(_) if decision.action == Action::HoldAndRefer => "held",
         Err(status) => return Err(status),
     };
     if decision.action.ruling().is_none()
-        && (signed == "awaits" || matches!(decision.action, Action::Refer | Action::Scan))
+        && (outcome == "awaits" || matches!(decision.action, Action::Refer | Action::Scan))
     {
-        // Release the reservation, because another officer continues the case. On failure it expires anyway.
+        // Release the reservation, because another officer continues the case. If this call fails, the reservation
+        // expires by itself.
         let _ = set_reservation(api, context("-back"), inspection, 0).await;
     }
-    Ok(Redirect::to(&format!("{back}?signed={}", outcome_with_warning(signed, applied))).into_response())
+    Ok(Redirect::to(&format!("{case_url}?signed={}", outcome_with_warning(outcome, applied))).into_response())
 }
 
 /// Rejects a reason that contradicts the ruling or the case. For an emergency release, returns a description of the
@@ -131,9 +134,9 @@ async fn record_ruling(
     Ok(api.inspections().adjudicate(request).await?.into_inner())
 }
 
-/// Applies the action's change to the case's controls, if any. Returns true if the change awaits another officer. A
-/// referral or a new hold overwrites `applied`.
-async fn update_controls(
+/// Carries out the part of the action that is not a ruling, such as a referral, a hold or a waiver. Returns true if it
+/// awaits another officer's approval. A referral or a new hold stores the result of its write in `applied`.
+async fn apply_non_ruling_action(
     api: &ApiClient,
     context: Option<pb::RequestContext>,
     inspection: u64,
@@ -215,7 +218,7 @@ async fn update_controls(
     }
 }
 
-fn confirmation_page(back: &str, decision: &Decision, overridden: Option<&str>, fields: &Fields) -> Markup {
+fn confirmation_page(case_url: &str, decision: &Decision, overridden: Option<&str>, fields: &Fields) -> Markup {
     let actions_in_field = |name: &str| {
         Vec::from_iter(
             fields
@@ -240,7 +243,7 @@ fn confirmation_page(back: &str, decision: &Decision, overridden: Option<&str>, 
                 input type="hidden" name="signed" value="1";
                 button.go { (say!("sign")) }
             }
-            p.gap { a href=(back) { (say!("back")) } }
+            p.gap { a href=(case_url) { (say!("back")) } }
         }
     }
 }
@@ -267,15 +270,16 @@ mod tests {
 
     #[test]
     fn a_reason_that_contradicts_the_decision_is_refused() {
-        let error = |fields: &Fields| Decision::from_form(fields).err().unwrap_or_default();
-        assert!(error(&form("1", "Prohibited goods found", "cocaine")).contains("does not fit"));
-        assert!(error(&form("3", "Detector gave a false alarm", "x")).contains("does not fit"));
-        assert_eq!(error(&form("3", "Prohibited goods found", "cocaine")), "");
-        assert!(error(&form("3", "", &"ü".repeat(260))).contains("8 characters"));
-        assert!(!error(&form("9", "", "x")).is_empty() && !error(&form("1", "Other, see text", " ")).is_empty());
+        let error_for = |fields: &Fields| Decision::from_form(fields).err().unwrap_or_default();
+        assert!(error_for(&form("1", "Prohibited goods found", "cocaine")).contains("does not fit"));
+        assert!(error_for(&form("3", "Detector gave a false alarm", "x")).contains("does not fit"));
+        assert_eq!(error_for(&form("3", "Prohibited goods found", "cocaine")), "");
+        assert!(error_for(&form("3", "", &"ü".repeat(260))).contains("8 characters"));
+        assert!(!error_for(&form("9", "", "x")).is_empty() &&
+            !error_for(&form("1", "Other, see text", " ")).is_empty());
         let mut emergency = form("waive", "", "x");
         emergency.0.push(("alone".to_owned(), "1".to_owned()));
-        assert!(error(&emergency).contains("emergency"));
+        assert!(error_for(&emergency).contains("emergency"));
         assert!(
             Decision::from_form(&form("emergency_release", "", "fire on the quay"))
                 .unwrap()

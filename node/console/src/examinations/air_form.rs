@@ -30,6 +30,7 @@ pub(super) fn section(frame: &Frame, case: &pb::Inspection) -> Markup {
     let mut gases = Vec::from_iter(air.gases.iter().take(MAX_ROWS));
     gases.sort_by_cached_key(|entry| gas_name(&entry.gas));
     let fields = gases.iter().enumerate().flat_map(|(row, entry)| {
+        // Flammable gases are measured in percent of the lower explosive limit (LEL).
         let unit = match entry.limit_percent_lel {
             Some(_) => PERCENT_LEL,
             None if entry.limit_is_minimum => "%",
@@ -49,12 +50,14 @@ fn row_indices(draft: &FormDraft) -> std::ops::Range<usize> {
     0..listed.count() + CUSTOM_ROWS
 }
 
+/// Returns the form field names of a row: the listed gas, a gas that the user typed in, the measured value, the limit
+/// of detection (`lod`) and the unit.
 fn field_names(row: usize) -> [String; 5] {
     ["gas", "other", "value", "lod", "unit"].map(|name| format!("{name}-{row}"))
 }
 
 fn row(draft: &FormDraft, row: usize) -> Markup {
-    let [gas, other, value, lod, unit] = field_names(row);
+    let [gas, custom_gas, value, lod, unit] = field_names(row);
     let is_custom = draft.get(&gas).is_empty();
     let name = if is_custom {
         say!("air-other")
@@ -63,7 +66,9 @@ fn row(draft: &FormDraft, row: usize) -> Markup {
     };
     let input = |field: &str, label: String| html! { input name=(field) value=(draft.get(field)) maxlength="16" autocomplete="off" aria-label=(format!("{name}: {label}")); };
     html! {
-        @if is_custom { input name=(other) value=(draft.get(&other)) maxlength="32" placeholder=(name) aria-label=(name); }
+        @if is_custom {
+            input name=(custom_gas) value=(draft.get(&custom_gas)) maxlength="32" placeholder=(name) aria-label=(name);
+        }
         @else { span { (name) input type="hidden" name=(gas) value=(draft.get(&gas)); } }
         (input(&value, say!("air-value")))
         (input(&lod, say!("air-detection-limit")))
@@ -94,22 +99,22 @@ fn form(frame: &Frame, inspection: u64, draft: &FormDraft) -> Markup {
 /// thousands.
 fn parse_number(text: &str) -> Option<f64> {
     let text = text.trim().replace(',', ".");
-    let grouped = text
+    let may_be_thousands = text
         .split_once('.')
         .is_some_and(|(whole, rest)| rest.len() == 3 && !matches!(whole, "" | "0"));
     input_format::parse_decimal(&text, 6)
-        .filter(|_| !grouped)
+        .filter(|_| !may_be_thousands)
         .map(|millionths| millionths as f64 / 1e6)
 }
 
 fn parse_readings(draft: &FormDraft) -> Result<Vec<pb::GasReading>, FormError> {
     let mut gases = Vec::new();
     for row in row_indices(draft) {
-        let [listed, other, value, lod, unit] = field_names(row).map(|name| draft.get(&name));
-        if [other, value, lod] == [""; 3] {
+        let [listed_gas, custom_gas, value, lod, unit] = field_names(row).map(|name| draft.get(&name));
+        if [custom_gas, value, lod] == [""; 3] {
             continue;
         }
-        let gas = if listed.is_empty() { other } else { listed };
+        let gas = if listed_gas.is_empty() { custom_gas } else { listed_gas };
         if gas.is_empty() {
             return Err(FormError::Input(say!("air-no-gas")));
         }

@@ -111,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_analysts_mark_comes_before_automatic_ones() {
+    fn search_hint_points_to_analyst_marks() {
         let mut case = pb::Inspection::default();
         case.image_reviews.resize_with(1, Default::default);
         case.image_reviews[0].readings.resize_with(1, Default::default);

@@ -17,8 +17,9 @@ use crate::frame::{Frame, View, load_error_page, refusal_page, request_id_field}
 use crate::language::say;
 use crate::multipart::{self, MultipartError, Part};
 
-/// The API's limits on photo size and on photos per inspection.
+/// The API's limit on the size of one photo.
 const MAX_PHOTO_BYTES: usize = 16 << 20;
+/// The API's limit on photos per inspection.
 const MAX_PHOTOS: usize = 64;
 const MAX_UPLOAD_BYTES: usize = 32 << 20;
 

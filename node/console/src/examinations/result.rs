@@ -11,9 +11,11 @@ use crate::frame::Frame;
 use crate::input_format::{format_decimal_field, parse_datetime_ms, parse_decimal};
 use crate::language::say;
 
-/// The API's limits on finds per record, logged text and notes. `MAX_NOTES_CHARS` characters always fit into 64 KiB.
+/// The API's limit on finds per record.
 const MAX_FINDS: usize = 20;
+/// The API's limit on a text field that is written to the log.
 const MAX_TEXT_BYTES: usize = 512;
+/// The API limits notes to 64 KiB. This many characters always fit, even at four bytes each.
 const MAX_NOTES_CHARS: usize = 16_000;
 
 const METHODS: [(&str, pb::ExaminationMethod); 5] = [
@@ -129,7 +131,8 @@ pub(super) fn form(
     };
     html! {
         form.stacked #result method="post" action=(format!("{action}#result")) {
-            // Enter in a field triggers the first submit button, which would otherwise add a find.
+            // Pressing Enter in a field triggers the form's first submit button. Without this hidden one, that would be
+            // the button that adds a find.
             input.vh type="submit" tabindex="-1" aria-hidden="true";
             (draft.error_and_request_id())
             input type="hidden" name="finds" value=(rows);
@@ -255,8 +258,8 @@ fn parse_find(draft: &FormDraft, number: usize) -> Result<Option<pb::Examination
     if quantity.is_empty() != unit.is_empty() {
         return Err(FormError::Input(say!("find-quantity-and-unit", number = number)));
     }
-    let is_code = currency.len() == 3 && currency.bytes().all(|byte| byte.is_ascii_alphabetic());
-    if value.is_empty() != currency.is_empty() || !(currency.is_empty() || is_code) {
+    let is_currency_code = currency.len() == 3 && currency.bytes().all(|byte| byte.is_ascii_alphabetic());
+    if value.is_empty() != currency.is_empty() || !(currency.is_empty() || is_currency_code) {
         return Err(FormError::Input(say!("find-value-and-currency", number = number)));
     }
     let amount = |field: &str, places: u32| {
@@ -345,7 +348,8 @@ mod tests {
 
     #[test]
     fn the_form_grows_by_one_find_up_to_the_limit() {
-        let after = |finds: &str| row_count(&draft(&[("finds", finds), ("another", "1")]));
-        assert_eq!([after("1"), after("20"), after("18446744073709551615")], [2, 20, 20]);
+        let rows_after_adding = |finds: &str| row_count(&draft(&[("finds", finds), ("another", "1")]));
+        assert_eq!([rows_after_adding("1"), rows_after_adding("20"), rows_after_adding("18446744073709551615")],
+            [2, 20, 20]);
     }
 }

@@ -41,7 +41,7 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(
             Err(status) => return load_error_page(&status),
         }
     }
-    let next = offset as usize + listed.due.len();
+    let next_offset = offset as usize + listed.due.len();
     let content = html! {
         header.page-head {
             div {
@@ -60,8 +60,13 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(
             }
         }
         ul.cards #due { @for due in &listed.due { (card(frame.now(), due)) } }
-        @if next < listed.total as usize {
-            p.gap { a.btn href=(url_with_query("/examinations", &[("terminal", terminal), ("from", &next.to_string())])) { (say!("input-next-page")) } }
+        @if next_offset < listed.total as usize {
+            p.gap {
+                a.btn href=(url_with_query("/examinations",
+                    &[("terminal", terminal), ("from", &next_offset.to_string())])) {
+                    (say!("input-next-page"))
+                }
+            }
         }
     };
     frame.page(View::Examinations, &title, "", &content)

@@ -12,9 +12,9 @@ use crate::language::{say, translate_code};
 pub(super) fn status_banners(frame: &Frame) -> Markup {
     let status = &frame.status;
     let nodes_down = status.nodes.iter().filter(|node| !node.up).count();
-    // The freeze has its own banner.
+    // The freeze on releases after a recovery has its own banner, so its alarm is left out.
     let is_shown = |candidate: &&pb::Alarm| candidate.acknowledged.is_none() && candidate.name != "recovery:frozen";
-    let open: Vec<_> = frame.alarms.iter().filter(is_shown).collect();
+    let unacknowledged: Vec<_> = frame.alarms.iter().filter(is_shown).collect();
     html! {
         div #trouble {
             @if frame.may_call(STATUS_METHOD) && (!status.has_quorum || status.leader.is_none()) {
@@ -47,10 +47,11 @@ pub(super) fn status_banners(frame: &Frame) -> Markup {
                     " " (say!("drill-means"))
                 }
             }
-            @if let Some((alarm, more)) = open.split_first() {
+            @if let Some((alarm, more)) = unacknowledged.split_first() {
                 section.alarms role="status" aria-label=(say!("alarms")) {
                     (priority_badge(alarm))
                     a.first-alarm href=(format!("/alarms#{}", alarm.name)) { b { (alarm_description(alarm)) } " " (remedy(alarm)) }
+                    // `returned_at_ms` is the time at which the alarm's cause cleared.
                     @if alarm.returned_at_ms.is_none() {
                         span.m.nw.roomy { (say!("for-so-long", time = format_duration(frame.now().saturating_sub(alarm.raised_at_ms)))) }
                     }
@@ -61,7 +62,8 @@ pub(super) fn status_banners(frame: &Frame) -> Markup {
     }
 }
 
-/// Renders a warning if the preceding write did not store a note or text.
+/// Renders a warning if the form submission that redirected to this page succeeded, but its note or text was not
+/// stored.
 pub(super) fn write_warning(frame: &Frame) -> Markup {
     let text = match pb::WriteWarning::from_str_name(frame.query_param("warning")) {
         Some(pb::WriteWarning::NoteNotStored) => say!("note-not-stored"),

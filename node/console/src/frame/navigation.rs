@@ -4,9 +4,9 @@ use maud::{Markup, html};
 
 use crate::language::say;
 
-/// The maximum number of views shown directly in the bar, on a desktop and on a phone. The rest go into the overflow
-/// menu.
+/// The maximum number of views shown directly in the bar on a desktop. The rest go into the overflow menu.
 const MAX_DESKTOP_VIEWS: usize = 7;
+/// The maximum number of views shown directly in the bar on a phone.
 const MAX_PHONE_VIEWS: usize = 3;
 
 /// A top-level section of the console.
@@ -34,8 +34,9 @@ pub(crate) enum View {
     Other,
 }
 
-/// `(view, path, read method, work method)`. The view is offered to users who may call the read method, and sorts first
-/// for those who may call the work method.
+/// `(view, path, read method, work method)`, where both methods are API methods. Users who may call the read method can
+/// open the view. Users who may also call the work method do their daily work there, so the view comes first in their
+/// bar.
 type Entry = (View, &'static str, &'static str, &'static str);
 
 #[rustfmt::skip]
@@ -105,11 +106,11 @@ fn visible_count(names: impl Iterator<Item = String>) -> usize {
     const AVAILABLE_PX: usize = 500;
     const PADDING_PX: usize = 18;
     const LETTER_PX: usize = 7;
-    let ends = names.scan(0_usize, |end, name| {
-        *end += PADDING_PX + LETTER_PX * name.chars().count();
-        Some(*end)
+    let right_edges = names.scan(0_usize, |right_edge, name| {
+        *right_edge += PADDING_PX + LETTER_PX * name.chars().count();
+        Some(*right_edge)
     });
-    ends.take_while(|end| *end <= AVAILABLE_PX)
+    right_edges.take_while(|right_edge| *right_edge <= AVAILABLE_PX)
         .count()
         .clamp(MAX_PHONE_VIEWS, MAX_DESKTOP_VIEWS)
 }
@@ -117,20 +118,24 @@ fn visible_count(names: impl Iterator<Item = String>) -> usize {
 /// Renders the bar. `badge` renders the count shown after a view's name.
 pub(super) fn bar(methods: &[String], current: View, badge: impl Fn(View) -> Markup) -> Markup {
     let views = permitted_views(methods);
-    let in_bar = visible_count(views.iter().map(|(view, ..)| name(*view)));
+    let count_in_bar = visible_count(views.iter().map(|(view, ..)| name(*view)));
     let aria_current = |view: View| (view == current).then_some("page");
-    let index = views.iter().position(|(view, ..)| *view == current).unwrap_or(0);
+    let current_index = views.iter().position(|(view, ..)| *view == current).unwrap_or(0);
     html! {
         nav aria-label=(say!("views")) {
-            @for (index, (view, address, ..)) in views.iter().enumerate().take(in_bar) {
+            @for (index, (view, address, ..)) in views.iter().enumerate().take(count_in_bar) {
                 a.roomy[index >= MAX_PHONE_VIEWS] href=(address) aria-current=[aria_current(*view)] { (name(*view)) (badge(*view)) }
             }
             @if views.len() > MAX_PHONE_VIEWS {
-                details.menu.narrow[views.len() <= in_bar].current[index >= in_bar].current-narrow[index >= MAX_PHONE_VIEWS] {
+                details.menu.narrow[views.len() <= count_in_bar]
+                    .current[current_index >= count_in_bar]
+                    .current-narrow[current_index >= MAX_PHONE_VIEWS] {
                     summary { (say!("more-views")) }
                     div {
                         @for (index, (view, address, ..)) in views.iter().enumerate().skip(MAX_PHONE_VIEWS) {
-                            a.narrow[index < in_bar] href=(address) aria-current=[aria_current(*view)] { (name(*view)) }
+                            a.narrow[index < count_in_bar] href=(address) aria-current=[aria_current(*view)] {
+                                (name(*view))
+                            }
                         }
                     }
                 }
@@ -154,13 +159,13 @@ mod tests {
 
     #[test]
     fn long_names_move_views_into_the_menu() {
-        let in_bar = |name: &str| visible_count(std::iter::repeat_n(name.to_owned(), 17));
-        assert_eq!((in_bar("Fälle"), in_bar("Risikoauswahl")), (MAX_DESKTOP_VIEWS, 4));
+        let count_in_bar = |name: &str| visible_count(std::iter::repeat_n(name.to_owned(), 17));
+        assert_eq!((count_in_bar("Fälle"), count_in_bar("Risikoauswahl")), (MAX_DESKTOP_VIEWS, 4));
     }
 
     #[test]
     fn views_and_start_page_follow_permissions() {
-        let role = |more: &[&str]| -> Vec<String> {
+        let methods_with = |more: &[&str]| -> Vec<String> {
             let reads = [
                 "InspectionService/ListCases",
                 "LaneService/ListLanes",
@@ -168,8 +173,8 @@ mod tests {
             ];
             reads.iter().chain(more).map(ToString::to_string).collect()
         };
-        assert_eq!(home_path(&role(&["InspectionService/Adjudicate"])), "/queue");
-        let operator = permitted_views(&role(&["ClusterService/DrainNode"]));
+        assert_eq!(home_path(&methods_with(&["InspectionService/Adjudicate"])), "/queue");
+        let operator = permitted_views(&methods_with(&["ClusterService/DrainNode"]));
         let views: Vec<_> = operator.iter().map(|(view, ..)| *view).collect();
         assert_eq!(views, [View::Lanes, View::Cluster, View::Queue]);
         assert_eq!(home_path(&["ClusterService/GetStatus".to_owned()]), "/cluster");

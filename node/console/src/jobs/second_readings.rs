@@ -61,7 +61,8 @@ async fn fetch_rollout(api: &ApiClient) -> Result<pb::GetRolloutResponse, Status
     Ok(state.into_inner())
 }
 
-fn with_new_share(mut policy: pb::Policy, digest: &str, draft: &FormDraft) -> Result<pb::Policy, FormError> {
+/// Applies the form's percentage to `policy`. Fails if the form was rendered for a policy other than `digest`.
+fn with_second_read_share(mut policy: pb::Policy, digest: &str, draft: &FormDraft) -> Result<pb::Policy, FormError> {
     let review = policy.image_review.as_mut().filter(|_| draft.get("policy") == digest);
     let review = review.ok_or_else(|| FormError::Input(say!("job-page-outdated")))?;
     let share = parse_decimal(draft.get("share"), 4).and_then(|ppm| u32::try_from(ppm).ok());
@@ -90,7 +91,7 @@ async fn apply_form(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
     let (policy, digest) = active_policy(api).await?;
     let (context, policy) = (
         draft.request_context(frame),
-        Some(with_new_share(policy, &digest, draft)?),
+        Some(with_second_read_share(policy, &digest, draft)?),
     );
     let action = PolicyAction::parse(draft.get("do")).ok_or_else(|| FormError::Input(say!("job-page-outdated")))?;
     if action == PolicyAction::Propose {
@@ -119,7 +120,7 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Respo
     }
     let state = fetch_rollout(api).await?;
     let needs_rollout = state.requirements.unwrap_or_default() != pb::RolloutRequirements::default();
-    let running = state
+    let policy_in_rollout = state
         .rollout
         .filter(|run| run.state() == pb::RolloutState::Running)
         .map(|run| run.policy_name);
@@ -134,7 +135,7 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Respo
         h1 { (title) }
         @if let Some(current) = current {
             p.m { (say!("second-share-current", share = ppm_as_percent(current), policy = &policy.name)) }
-            @if let Some(name) = &running { p.soon { (say!("second-share-ends-run", policy = name)) } }
+            @if let Some(name) = &policy_in_rollout { p.soon { (say!("second-share-ends-run", policy = name)) } }
             div.out.gap {
                 form.stacked method="post" action=(PAGE_PATH) {
                     (draft.error_and_request_id())
@@ -172,7 +173,8 @@ mod tests {
             ..Default::default()
         };
         let edit =
-            |digest, share| with_new_share(policy(0), "ab", &draft(&[("policy", digest), ("share", share)])).ok();
+            |digest, share| with_second_read_share(policy(0), "ab",
+                &draft(&[("policy", digest), ("share", share)])).ok();
         assert_eq!(edit("ab", "12.5"), Some(policy(125_000)));
         for (digest, share) in [("cd", "10"), ("ab", "101"), ("ab", "-1"), ("ab", "")] {
             assert_eq!(edit(digest, share), None, "{digest} {share}");

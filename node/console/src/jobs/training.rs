@@ -17,7 +17,7 @@ use crate::language::say;
 
 pub(super) const PAGE_PATH: &str = "/policies/training";
 pub(super) const LIVE_PATH: &str = "/live/training";
-const DEFAULT_HOLD_RATE: &str = "10";
+const DEFAULT_HOLD_RATE_PERCENT: &str = "10";
 /// The report's HTML comes from the worker, so it is sandboxed: a separate origin, and no scripts, forms or network
 /// access.
 const REPORT_CSP: &str =
@@ -103,7 +103,7 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Respo
     }
     let jobs = list_jobs(api).await?;
     let rate = match draft.get("hold_rate") {
-        "" => DEFAULT_HOLD_RATE,
+        "" => DEFAULT_HOLD_RATE_PERCENT,
         entered => entered,
     };
     let content = html! {
@@ -135,10 +135,11 @@ fn rounded_percent(ppm: u32) -> String {
 pub(super) fn render_result(frame: &Frame, job: &pb::Job) -> Markup {
     let Some(result) = &job.result else { return html! {} };
     let evaluation = result.evaluation.clone().unwrap_or_default();
+    let compliant_count = evaluation.honest;
     let interval = evaluation.interval.unwrap_or_default();
     let [low, high] = [interval.low_ppm, interval.high_ppm].map(rounded_percent);
     html! {
-        p { (say!("training-result", held = evaluation.held, total = evaluation.honest, low = low, high = high)) }
+        p { (say!("training-result", held = evaluation.held, total = compliant_count, low = low, high = high)) }
         p {
             @if frame.may_call("JobService/GetJobReport") {
                 a href=(format!("{PAGE_PATH}/{}/report", job.id)) { (say!("training-report")) }

@@ -1,4 +1,4 @@
-//! The exit criteria of each week of `docs/pilot.md`, evaluated on live data.
+//! The criteria for completing each week of the pilot in `docs/pilot.md`, evaluated on live data.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -220,7 +220,8 @@ fn observation_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion> {
 }
 
 fn commissioning_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion> {
-    // Check both sources: a policy trained with the CLI has no job, and an activated policy is no longer a candidate.
+    // Look for evaluations in the rollout candidates and in the training jobs. Neither list is complete: a policy
+    // trained with the CLI has no job, and an activated policy is no longer a candidate.
     let proposed = data
         .rollout
         .candidates
@@ -229,10 +230,11 @@ fn commissioning_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion>
     let trained = data
         .jobs
         .iter()
-        .flat_map(|all| &all.jobs)
+        .flat_map(|listed| &listed.jobs)
         .filter_map(|job| job.result.as_ref());
     let all = proposed.chain(trained.map(|item| (&item.policy_sha256, &item.evaluation)));
     let evaluated = Vec::from_iter(all.filter_map(|(policy, evaluation)| Some((policy, evaluation.as_ref()?))));
+    // `honest` is the number of compliant containers that the policy was tested on.
     let training = match evaluated.first() {
         Some((_, item)) => (
             State::Met,
@@ -242,11 +244,11 @@ fn commissioning_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion>
         None => no_permission(),
     };
     let run = data.rollout.rollout.as_ref().filter(|run| run.containers > 0);
-    let rate = run.map_or_else(no_data_yet, |run| {
+    let hold_rate = run.map_or_else(no_data_yet, |run| {
         let run_evaluation = evaluated.iter().find(|(policy, _)| **policy == run.policy_sha256);
         evaluate_hold_rate(run, run_evaluation.and_then(|(_, item)| item.interval))
     });
-    let lenient = run.map_or_else(no_data_yet, |run| {
+    let extra_releases = run.map_or_else(no_data_yet, |run| {
         let only_candidate_releases =
             |item: &&pb::RolloutCount| item.candidate() == pb::Tier::Release && item.active() != pb::Tier::Release;
         let count: u64 = run
@@ -260,8 +262,8 @@ fn commissioning_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion>
     });
     vec![
         ("trained", say!("pilot-trained"), training),
-        ("hold-rate", say!("pilot-rate"), rate),
-        ("lenient", say!("pilot-lenient"), lenient),
+        ("hold-rate", say!("pilot-rate"), hold_rate),
+        ("lenient", say!("pilot-lenient"), extra_releases),
     ]
 }
 
@@ -304,7 +306,8 @@ fn enforcement_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion> {
     };
     let drill = match data.progress.passed_drill.as_str() {
         "" => no_data_yet(),
-        // Operators name their own drills, so the name does not prove that a node was stopped.
+        // The criterion asks for a drill that stops a node. Only the drill's name is known, and operators choose it
+        // freely, so a person must confirm what the drill did.
         name => (State::Manual, say!("pilot-drill-now", name = name)),
     };
     vec![

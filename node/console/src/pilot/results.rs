@@ -141,8 +141,8 @@ async fn read_upload(api: ApiClient, headers: &HeaderMap, body: Body) -> Result<
     Ok(response.into_inner().rows)
 }
 
-/// Renders the preview. The form carries the matched visits, so the recorded results equal the preview even if a
-/// container starts a new visit meanwhile.
+/// Renders the preview. The form submits the inspection number that each row was matched to. The recorded results
+/// therefore equal the preview, even if a container starts a new visit in the meantime.
 fn preview_table(frame: &Frame, mut rows: Vec<pb::ReferenceRow>) -> Markup {
     rows.sort_by_key(|row| row.result.is_some());
     let results = rows.iter().filter_map(|row| row.result);

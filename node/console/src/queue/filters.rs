@@ -14,8 +14,9 @@ const MINE: &str = "mine";
 const APPROVALS: &str = "approvals";
 const OVERDUE: &str = "overdue";
 
-/// The parameters `show`, `vessel` and `reason`.
+/// The queue's filters, each taken from the query parameter of the same name.
 pub(super) struct Filters {
+    /// The selected tab: `MINE`, `APPROVALS`, `OVERDUE`, or empty for all cases.
     show: String,
     vessel: String,
     reason: String,
@@ -39,11 +40,11 @@ impl Filters {
     }
 
     pub(super) fn request(&self, frame: &Frame) -> pb::ListCasesRequest {
-        let officer_if = |wanted: bool| if wanted { frame.user_name() } else { "" }.to_owned();
+        let user_name_if = |wanted: bool| if wanted { frame.user_name() } else { "" }.to_owned();
         pb::ListCasesRequest {
-            reserved_by: officer_if(self.show == MINE),
+            reserved_by: user_name_if(self.show == MINE),
             awaiting_approval: self.shows_approvals(),
-            approver: officer_if(self.shows_approvals()),
+            approver: user_name_if(self.shows_approvals()),
             overdue: self.show == OVERDUE,
             call: self.vessel.clone(),
             reason: self.reason.clone(),
@@ -118,7 +119,8 @@ impl Filters {
     }
 }
 
-/// Renders a dropdown of groups. The selected group stays listed after its last case is decided.
+/// Renders a dropdown with one option per group of cases, such as the cases of one vessel. The selected group stays
+/// listed after its last case is decided.
 fn group_dropdown(
     name: &str,
     any_label: &str,

@@ -1,4 +1,5 @@
-//! The page on which a senior officer settles a disagreement between analysts. The image shows the marks of both.
+//! The page on which a senior officer settles a disagreement between two analysts. The image shows both analysts'
+//! marks.
 
 use axum::extract::{Form, Path};
 use axum::response::Response;
@@ -26,14 +27,14 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Path((inspection, review)
     }
 }
 
-async fn content(api: &ApiClient, frame: &Frame, number: u64, id: u64) -> Result<Markup, Status> {
+async fn content(api: &ApiClient, frame: &Frame, number: u64, review_id: u64) -> Result<Markup, Status> {
     let found = inspection::load(api, number, pb::InspectionView::Full).await?;
     let mut case = Box::new(found.inspection.unwrap_or_default());
     case.image_reviews = viewer::fetch_reviews(api, number).await?;
     let review = case
         .image_reviews
         .iter()
-        .find(|item| item.id == id && item.state() == pb::image_review::State::Disputed);
+        .find(|item| item.id == review_id && item.state() == pb::image_review::State::Disputed);
     let review = review.ok_or_else(|| Status::not_found(say!("room-not-disputed")))?;
     let scans = viewer::scans_from_evidence(
         &case,
@@ -44,7 +45,7 @@ async fn content(api: &ApiClient, frame: &Frame, number: u64, id: u64) -> Result
             .collect(),
     );
     let viewer = Viewer {
-        draft_key: format!("dispute {id} {}", case.equipment_id),
+        draft_key: format!("dispute {review_id} {}", case.equipment_id),
         images: station::load_viewer_images(api, &case, &scans).await,
         can_mark: true,
         comparable_url: Some(format!("/case/{number}/comparable")),
@@ -67,7 +68,7 @@ async fn content(api: &ApiClient, frame: &Frame, number: u64, id: u64) -> Result
         @if review.readings.iter().any(|item| !item.marks.is_empty()) { input type="hidden" name="adopt" value="1"; }
         (frame.name_field())
     };
-    let panel = station::verdict_panel(&format!("/reading/disputes/{number}/{id}"), true, &fields);
+    let panel = station::verdict_panel(&format!("/reading/disputes/{number}/{review_id}"), true, &fields);
     Ok(html! {
         div.sheets { (station::layout("", &viewer.figure(&Markup::default()), &details, &panel)) }
         (crate::assets::script("/viewer/single.js"))

@@ -1,4 +1,6 @@
-//! Practice: one of the port's cleared scans, with or without a projected object, and feedback on the analyst's marks.
+//! Practice for image analysts. An exercise is one of the port's cleared scans, into which a simulated threat object
+//! may have been inserted (threat image projection, "tip" in message keys). The analyst marks the image and gets
+//! feedback.
 
 use axum::extract::{Form, Path, Query};
 use axum::response::{IntoResponse as _, Redirect, Response};
@@ -34,7 +36,7 @@ pub(super) async fn redirect_to_random_exercise(api: ApiClient, frame: Frame) ->
     }
 }
 
-/// Loads the exercise's image and declared goods.
+/// Loads the exercise's image and declared goods. If `original` is set, the image has no projected object.
 async fn load(api: &ApiClient, exercise: &str, original: bool) -> Result<(XrayPicture, String), Status> {
     let request = pb::GetPracticeImageRequest {
         exercise: exercise.to_owned(),

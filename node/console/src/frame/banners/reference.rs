@@ -9,8 +9,9 @@ use portcullis_test_support::ReferencePage;
 
 use super::{priority_level, remedy};
 
-/// Returns sample keys for every alarm kind and fixed name. Only the codec lists them all, so this decodes candidate
-/// subjects under each tag.
+/// Returns sample keys for every alarm kind, including each fixed name such as `recovery:frozen`. Only the binary codec
+/// knows all the kinds. An encoded key is a tag byte followed by a subject, so this function tries every tag with a
+/// range of subjects and keeps the keys that decode.
 fn samples() -> Vec<AlarmKey> {
     let ids = [
         Vec::new(),
@@ -23,16 +24,16 @@ fn samples() -> Vec<AlarmKey> {
         subjects.extend((0..=u8::MAX).map(|variant| [id.as_slice(), &[variant]].concat()));
         subjects.extend((0..=u8::MAX).map(|variant| [&[variant][..], id.as_slice()].concat()));
     }
-    let mut all = Vec::new();
+    let mut keys = Vec::new();
     for tag in 0..=u8::MAX {
         let decode = |subject: &[u8]| from_bytes::<AlarmKey>(&[&[tag][..], subject].concat());
         if !matches!(decode(&[]), Err(CodecError::UnknownTag { .. })) {
-            let before = all.len();
-            all.extend(subjects.iter().filter_map(|subject| decode(subject).ok()));
-            assert!(all.len() > before, "add a subject for the alarm with tag {tag}");
+            let previous_len = keys.len();
+            keys.extend(subjects.iter().filter_map(|subject| decode(subject).ok()));
+            assert!(keys.len() > previous_len, "add a subject for the alarm with tag {tag}");
         }
     }
-    all
+    keys
 }
 
 /// Returns a key's name pattern, such as `exit:CONTAINER` or `recovery:frozen`. The placeholders come from the parser's
