@@ -20,8 +20,8 @@ pub struct AlgorithmInput {
     pub contents: Vec<ReadingContent>,
 }
 
-/// Runs every algorithm on its sensor's readings, and returns one piece of evidence for each, even if it failed. They
-/// run concurrently, so the longest timeout bounds the total time.
+/// Runs every algorithm on its sensor's readings, and returns one piece of evidence per algorithm, even for an
+/// algorithm that failed. The algorithms run concurrently, so the longest timeout bounds the total time.
 pub async fn run_external_algorithms(
     servers: &dyn AlgorithmClient,
     manifest: &Manifest,

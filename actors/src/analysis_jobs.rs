@@ -9,9 +9,10 @@ use tokio::time::{Instant, timeout};
 
 use crate::services::BlobError;
 
-/// Two, so that one slow record does not delay the others.
+/// Two jobs may run at once, so that one slow job does not delay all the others.
 const CONCURRENT_MAX: usize = 2;
-/// Covers fetching the files from another node, a busy decoder, and external algorithms.
+/// Time limit for one job. Allows for fetching files from another node, waiting for a busy decoder, and running
+/// external algorithms.
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// Delay after a job's first attempt. Doubles with each further attempt.
 const RETRY_DELAY: Duration = Duration::from_millis(500);

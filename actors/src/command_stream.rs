@@ -1,7 +1,8 @@
 //! Assigns sequence numbers to an actor's commands, proposes them and retries them.
 //!
-//! Sequence numbers start at 1 in each placement epoch. Each command is proposed in its own task and retried under the
-//! same number until it has an outcome. The ledger deduplicates by that number, so retries are idempotent.
+//! Sequence numbers start at 1 in each placement epoch, that is, each time the actor is assigned to a node. Each
+//! command is proposed in its own task and retried under the same number until it has an outcome. The ledger
+//! deduplicates by that number, so retries are idempotent.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +20,7 @@ use tracing::{Instrument as _, debug};
 
 use crate::services::{ProposeError, Proposer};
 
-/// The ledger keeps this many outcomes per actor for deduplication, so no more commands may be in flight.
+/// The ledger keeps this many outcomes per actor for deduplication, so at most this many commands may be in flight.
 pub(crate) const IN_FLIGHT_MAX: usize = 64;
 
 const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_secs(2));
@@ -154,8 +155,9 @@ impl<T> Drop for CommandStream<T> {
 
 /// Proposes a command until it has an outcome, fails permanently, or the proposer stops.
 ///
-/// Retries continue for [`SHUTDOWN_GRACE`] after the actor has stopped. If the actor was replaced, the ledger then
-/// fences the command and records that; after a graceful shutdown, the command still takes effect.
+/// Retries continue for [`SHUTDOWN_GRACE`] after the actor has stopped. If the actor was replaced, the ledger refuses
+/// the command because of its outdated epoch, and records the refusal. After a graceful shutdown, the command still
+/// takes effect.
 async fn propose_with_retries(
     proposer: Arc<dyn Proposer>,
     command: ActorCommand,
@@ -178,6 +180,7 @@ async fn propose_with_retries(
             }
             Err(error) => {
                 debug!(%sequence, %error, "command has no outcome yet");
+                // `mutant!` marks a deliberate bug that runs only in mutation tests.
                 portcullis_domain::mutant!(RetriesStop, return);
                 let backoff_delay = backoff.next_delay();
                 match error {

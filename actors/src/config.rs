@@ -30,7 +30,7 @@ pub struct HostConfig {
     pub suspect_after: Duration,
     /// After this long without a heartbeat, the leader declares a node down.
     pub down_after: Duration,
-    /// Timeout for a called-up container to arrive at its lane, in port time.
+    /// Timeout for a container to arrive after being called to its lane, in port time.
     pub call_up_ms: u64,
     /// Timeout of a pass, as a multiple of the lane's usual pass duration.
     pub pass_factor: u64,
@@ -40,8 +40,8 @@ pub struct HostConfig {
     pub sensors_ms: u64,
     /// Maximum clock skew of a reading's capture time, in port time.
     pub capture_off_ms: u64,
-    /// Lower bound in real time for every port-time timeout, so that an accelerated clock cannot expire one before the
-    /// cluster has had time to react.
+    /// Lower bound in real time for every port-time timeout, so that an accelerated clock cannot trigger a timeout
+    /// before the cluster has had time to react.
     pub least_wait: Duration,
     /// Maximum total size of the readings of one pass.
     pub pass_bytes_max: usize,

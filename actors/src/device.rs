@@ -113,6 +113,7 @@ impl DeviceConnection {
             .as_ref()
             .zip(Signature::from_slice(&signed.signature).ok())
             .is_some_and(|(key, signature)| key.verify_strict(&signed.digest().0, &signature).is_ok());
+        // `mutant!(name, bug, normal)` evaluates to `normal`. Only mutation tests run the deliberate `bug`.
         if !portcullis_domain::mutant!(SignaturesUnchecked, true, verified) {
             let detail = format!(
                 "the signature of this reading does not match the key of {}",

@@ -52,7 +52,7 @@ pub(crate) enum ActorAddress {
     Placement(BoundedRef<Signal<PlacementMessage>>),
 }
 
-/// A handle to a local actor, valid for one placement epoch.
+/// A handle to a local actor, valid until the ledger reassigns the actor under a new epoch.
 #[derive(Clone)]
 pub(crate) struct ActorHandle {
     pub(crate) epoch: Epoch,
@@ -148,14 +148,14 @@ impl ActorDirectory {
         }
         let traceparent = envelope.traceparent;
         let result = match (&entry.address, envelope.message) {
-            (ActorAddress::Lane(actor), Message::Steer(steer)) => actor.try_send(
+            (ActorAddress::Lane(actor), Message::Steer(stop_request)) => actor.try_send(
                 MessageClass::Control,
-                Signal::Message(LaneMessage::EarlyStop(steer)),
+                Signal::Message(LaneMessage::EarlyStop(stop_request)),
                 traceparent,
             ),
-            (ActorAddress::Fusion(actor), Message::Feature(feature)) => actor.try_send(
+            (ActorAddress::Fusion(actor), Message::Feature(interim_result)) => actor.try_send(
                 MessageClass::Ordinary,
-                Signal::Message(FusionMessage::Feature(feature)),
+                Signal::Message(FusionMessage::Feature(interim_result)),
                 traceparent,
             ),
             (ActorAddress::Scheduler(actor), Message::LaneLoad(load)) => actor.try_send(

@@ -28,7 +28,7 @@ use crate::models::ModelCache;
 use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
 use crate::services::BlobError;
 
-/// Limit on tracked passes. A shard sees one 64th of all passes, so a real port never reaches it.
+/// Limit on tracked passes. A shard sees one 64th of all passes, so a real port never reaches the limit.
 const TRACKED_PASSES_MAX: usize = 1024;
 /// Fallback in case a change notification is missed.
 const LEDGER_POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -55,8 +55,8 @@ pub(crate) struct FusionArgs {
 
 /// Handles the inspections whose number maps to one shard.
 ///
-/// Lives for one placement epoch and rebuilds its work list from the ledger on start. Interim results are lost on a
-/// restart, which at worst lets a pass run to its end.
+/// Lives until the ledger reassigns the shard under a new epoch, and rebuilds its work list from the ledger on start.
+/// Interim results are lost on a restart, which at worst lets a pass run to its end.
 pub(crate) struct FusionActor {
     context: ActorContext<Self>,
     shard: u8,
@@ -151,7 +151,7 @@ impl ActorBehaviour for FusionActor {
 
     fn on_message(&mut self, message: FusionMessage) -> Result<(), ExitReason> {
         match message {
-            FusionMessage::Feature(feature) => self.handle_interim_result(feature),
+            FusionMessage::Feature(interim_result) => self.handle_interim_result(interim_result),
             FusionMessage::Reanalysed(key, result) => self.record_reanalysis(key, result),
         }
         Ok(())
@@ -188,11 +188,12 @@ fn needs_command(ledger: &Ledger, case: &Inspection, now: Timestamp) -> bool {
 /// Returns whether the container is waiting for a rescan, for further sensors, or for a scan that an examination may
 /// replace. These waits can end without a change to the inspection, so no notification would arrive.
 fn needs_periodic_check(case: &Inspection) -> bool {
+    let is_rescan_granted = case.second_look.is_some();
     let is_scanned = !case.scans.is_empty() && !case.is_unannounced();
     match case.stage {
         Stage::InPass { .. } => case.pass_complete,
         _ if case.awaits_rescan() => true,
-        _ => case.is_before_pass() && (case.second_look.is_some() || is_scanned || case.is_referred_for_examination()),
+        _ => case.is_before_pass() && (is_rescan_granted || is_scanned || case.is_referred_for_examination()),
     }
 }
 
@@ -251,8 +252,8 @@ impl FusionActor {
         }
     }
 
-    /// Starts reanalysing a scan whose analysis is outdated, typically by newer documents. Before cluster version 6,
-    /// the leader runs reanalyses instead.
+    /// Starts reanalysing a scan whose analysis is outdated, typically because newer documents have arrived. Before
+    /// cluster version 6, which activates `Rule::LanesInterpretRecords`, the leader runs reanalyses instead.
     fn start_reanalysis(&mut self, ledger: &Ledger, case: &Inspection) {
         if let Some(key @ (inspection, scan)) = case.scan_to_reanalyse().map(|recorded| (case.no, recorded.scan.id))
             && ledger.is_rule_active(Rule::LanesInterpretRecords)
@@ -311,44 +312,45 @@ impl FusionActor {
     }
 
     /// Records an interim result, and asks the lane to stop the pass if the policy's stopping rule is now met.
-    fn handle_interim_result(&mut self, feature: Feature) {
+    fn handle_interim_result(&mut self, interim_result: Feature) {
         let ledger = self.context.ledger();
-        let Some(case) = ledger.inspection(feature.inspection) else {
+        let Some(case) = ledger.inspection(interim_result.inspection) else {
             return;
         };
-        // Never stop a rescan early, or a pass without documents: the documents may later require more evidence.
+        // Never stop a rescan (`second_look`) early. Nor stop the pass of an unannounced container, because its
+        // documents may require more evidence once they arrive.
         if case.conclusion.is_some()
             || case.is_unannounced()
             || case.second_look.is_some()
-            || feature.pass < case.passes
+            || interim_result.pass < case.passes
         {
             return;
         }
-        if self.tracked_passes.len() >= TRACKED_PASSES_MAX && !self.tracked_passes.contains_key(&feature.inspection) {
+        if self.tracked_passes.len() >= TRACKED_PASSES_MAX && !self.tracked_passes.contains_key(&interim_result.inspection) {
             // An untracked pass runs to its end, which only costs time.
             return;
         }
         let new_pass = || TrackedPass {
-            lane: feature.lane,
-            lane_epoch: feature.lane_epoch,
-            pass: feature.pass,
-            expected_sensors: feature.sources,
+            lane: interim_result.lane,
+            lane_epoch: interim_result.lane_epoch,
+            pass: interim_result.pass,
+            expected_sensors: interim_result.sources,
             sensors: BTreeMap::new(),
             checked_through: SampleNo(0),
             stop_sent: false,
         };
-        let tracked = self.tracked_passes.entry(feature.inspection).or_insert_with(new_pass);
-        if (feature.pass, feature.lane_epoch) > (tracked.pass, tracked.lane_epoch) {
+        let tracked = self.tracked_passes.entry(interim_result.inspection).or_insert_with(new_pass);
+        if (interim_result.pass, interim_result.lane_epoch) > (tracked.pass, tracked.lane_epoch) {
             *tracked = new_pass();
-        } else if (feature.pass, feature.lane_epoch) < (tracked.pass, tracked.lane_epoch) || tracked.stop_sent {
+        } else if (interim_result.pass, interim_result.lane_epoch) < (tracked.pass, tracked.lane_epoch) || tracked.stop_sent {
             return;
         }
-        tracked.merge_interim_result(&feature);
-        let Some(through) = tracked.complete_through() else {
+        tracked.merge_interim_result(&interim_result);
+        let Some(complete_through) = tracked.complete_through() else {
             return;
         };
         let Some((_, policy)) = ledger.policy() else { return };
-        let stop = if through > tracked.checked_through {
+        let stop_sample = if complete_through > tracked.checked_through {
             let mut evidence: Vec<&Evidence> = case.manifest_evidence().into_iter().collect();
             evidence.extend(
                 tracked
@@ -357,48 +359,48 @@ impl FusionActor {
                     .map(|sensor| &sensor.evidence)
                     .filter(|evidence| !evidence.steps.is_empty()),
             );
-            let stop = FusionRule::AllEvidence.first_stop(
+            let stop_sample = FusionRule::AllEvidence.first_stop(
                 &case.policy_for(policy),
                 &FusionCase {
                     manifest: &case.manifest,
                     evidence: &evidence,
-                    passes: feature.pass.0,
+                    passes: interim_result.pass.0,
                     now: self.context.now(),
                     // Sensor drift does not affect early stopping.
                     adrift: &[],
                     findings: &[],
                 },
-                through,
+                complete_through,
             );
-            tracked.checked_through = through;
-            stop
+            tracked.checked_through = complete_through;
+            stop_sample
         } else {
             None
         };
         tracked.prune_checked_steps();
-        let Some(sample) = stop else { return };
+        let Some(sample) = stop_sample else { return };
         tracked.stop_sent = true;
         debug!(inspection = %case.no, sample = sample.0, "evidence is sufficient");
-        let steer = Steer {
+        let stop_request = Steer {
             inspection: case.no,
-            pass: feature.pass,
+            pass: interim_result.pass,
             sample,
             stop: true,
         };
         let lane = ActorKey::Lane(tracked.lane);
-        self.context.send(&lane, Message::Steer(steer));
+        self.context.send(&lane, Message::Steer(stop_request));
     }
 }
 
 impl TrackedPass {
     /// Merges an interim result, ignoring one that is out of order. A step is added only when the result changes.
-    fn merge_interim_result(&mut self, feature: &Feature) {
+    fn merge_interim_result(&mut self, interim_result: &Feature) {
         let sensor = self
             .sensors
-            .entry(feature.device.clone())
+            .entry(interim_result.device.clone())
             .or_insert_with(|| SensorProgress {
                 evidence: Evidence {
-                    modality: feature.modality,
+                    modality: interim_result.modality,
                     readings: None,
                     digest: Digest([0; 32]),
                     interpreter: String::new(),
@@ -411,11 +413,11 @@ impl TrackedPass {
                 last_sample: SampleNo(0),
                 ended: false,
             });
-        sensor.ended |= feature.last;
+        sensor.ended |= interim_result.last;
         let step = Step {
-            sample: feature.sample,
-            ability: feature.ability,
-            weights: feature.weights,
+            sample: interim_result.sample,
+            ability: interim_result.ability,
+            weights: interim_result.weights,
         };
         let steps = &mut sensor.evidence.steps;
         match steps.last_mut() {
@@ -423,27 +425,27 @@ impl TrackedPass {
             Some(last) if last.sample == step.sample => *last = step,
             Some(last) if (last.ability, last.weights) == (step.ability, step.weights) => {}
             // A sensor that ended without any sample contributes no evidence.
-            None if feature.last && feature.sample == SampleNo(0) => {}
+            None if interim_result.last && interim_result.sample == SampleNo(0) => {}
             _ => steps.push(step),
         }
-        sensor.last_sample = sensor.last_sample.max(feature.sample);
+        sensor.last_sample = sensor.last_sample.max(interim_result.sample);
     }
 
     /// Returns the latest sample that all running sensors have reported.
     ///
-    /// Returns `None` if a sensor has not reported yet, if one is still scanning along the container, or if all have
-    /// ended.
+    /// Returns `None` if a sensor has not reported yet, if a sensor that must see the container's whole length is still
+    /// running, or if all sensors have ended.
     fn complete_through(&self) -> Option<SampleNo> {
         let all_reported = u32::try_from(self.sensors.len()).is_ok_and(|count| count >= self.expected_sensors);
-        let running = self
+        let slowest_running_sample = self
             .sensors
             .values()
             .filter(|sensor| !sensor.ended)
             .map(|sensor| sensor.last_sample)
             .min();
         let scanning = |sensor: &SensorProgress| !sensor.ended && sensor.evidence.modality.needs_full_pass();
-        let length_scanned = !self.sensors.values().any(scanning);
-        running.filter(|through| all_reported && length_scanned && *through > SampleNo(0))
+        let whole_length_scanned = !self.sensors.values().any(scanning);
+        slowest_running_sample.filter(|complete_through| all_reported && whole_length_scanned && *complete_through > SampleNo(0))
     }
 
     /// Drops the steps before the last checked one, which can no longer affect the stopping rule.
@@ -487,13 +489,14 @@ pub(crate) fn manifest_evidence(case: &Inspection, models: &ManifestModels) -> E
 /// rescan first. Returns `None` if there is no policy.
 fn conclusion_command(ledger: &Ledger, case: &Inspection) -> Option<ActorBody> {
     let (digest, policy) = ledger.deciding_policy(case)?;
-    let canary = ledger.rollout().running().map(|run| run.started.entry);
+    let canary_run = ledger.rollout().running().map(|run| run.started.entry);
     let assessment = case.rollout.assessment.as_ref();
-    if assessment.is_some_and(|assessment| Some(assessment.run) == canary && assessment.policy != digest) {
+    if assessment.is_some_and(|assessment| Some(assessment.run) == canary_run && assessment.policy != digest) {
         info!(inspection = %case.no, "the active policy overrules the canary");
     }
     let case = &*case.with_evidence_for_policy(digest);
     let verdict = ledger.compute_verdict(case, policy);
+    // `mutant!(name, bug, normal)` evaluates to `normal`. Only mutation tests run the deliberate `bug`.
     #[allow(clippy::redundant_locals, reason = "redundant only in builds without mutants")]
     let verdict = portcullis_domain::mutant!(
         VerdictBelieved,
@@ -532,7 +535,7 @@ mod tests {
 
     use super::*;
 
-    fn feature(device: &str, sample: u32, last: bool) -> Feature {
+    fn interim_result(device: &str, sample: u32, last: bool) -> Feature {
         Feature {
             lane: LaneId(1),
             lane_epoch: Epoch(1),
@@ -563,13 +566,13 @@ mod tests {
     #[test]
     fn sample_is_complete_only_when_every_running_sensor_has_reported_it() {
         let mut tracked = tracked_pass();
-        tracked.merge_interim_result(&feature("a", 5, false));
+        tracked.merge_interim_result(&interim_result("a", 5, false));
         assert_eq!(tracked.complete_through(), None);
-        tracked.merge_interim_result(&feature("b", 3, false));
+        tracked.merge_interim_result(&interim_result("b", 3, false));
         assert_eq!(tracked.complete_through(), Some(SampleNo(3)));
-        tracked.merge_interim_result(&feature("b", 3, true));
+        tracked.merge_interim_result(&interim_result("b", 3, true));
         assert_eq!(tracked.complete_through(), Some(SampleNo(5)));
-        tracked.merge_interim_result(&feature("a", 6, true));
+        tracked.merge_interim_result(&interim_result("a", 6, true));
         assert_eq!(tracked.complete_through(), None);
     }
 
@@ -577,7 +580,7 @@ mod tests {
     fn pruning_keeps_the_last_checked_step() {
         let mut tracked = tracked_pass();
         for sample in 1..=50 {
-            tracked.merge_interim_result(&feature("a", sample, false));
+            tracked.merge_interim_result(&interim_result("a", sample, false));
         }
         tracked.checked_through = SampleNo(48);
         tracked.prune_checked_steps();
@@ -594,10 +597,10 @@ mod tests {
     fn no_sample_is_complete_while_the_radiation_portal_is_scanning() {
         let portal = |sample, last| Feature {
             modality: Modality::Radiation,
-            ..feature("portal", sample, last)
+            ..interim_result("portal", sample, last)
         };
         let mut tracked = tracked_pass();
-        tracked.merge_interim_result(&feature("coil", 9, false));
+        tracked.merge_interim_result(&interim_result("coil", 9, false));
         tracked.merge_interim_result(&portal(7, false));
         assert_eq!(tracked.complete_through(), None);
         tracked.merge_interim_result(&portal(8, true));

@@ -76,8 +76,7 @@ impl HostInner {
 impl Host {
     /// Registers this process with the cluster, then keeps running the actors that the ledger places on it.
     ///
-    /// # Errors
-    /// Fails if the supervisor cannot start.
+    /// # Errors Fails if the reconciler, which is the supervisor of all other actors, cannot start.
     pub fn start(config: HostConfig, services: HostServices) -> BoxFuture<'static, Result<Self, StartError>> {
         Box::pin(async move {
             let config = Arc::new(config);
@@ -137,13 +136,13 @@ impl Host {
     /// # Errors
     /// Fails with `UnknownLane`, `UnknownDevice`, `Overloaded` or `NotHere`. On `NotHere`, the caller should look up
     /// the lane's node in the ledger and relay the device to it.
-    pub fn attach(&self, attachment: AttachRequest) -> Result<DeviceConnection, AttachRefused> {
+    pub fn attach(&self, request: AttachRequest) -> Result<DeviceConnection, AttachRefused> {
         let AttachRequest {
             lane: id,
             device,
             boot,
             outgoing,
-        } = attachment;
+        } = request;
         let ledger = self.inner.services.ledger.ledger();
         let lane = ledger
             .lane(id)

@@ -1,6 +1,6 @@
 //! Simulates the readings of a lane's devices from a container's ground truth.
 //!
-//! These models are independent of the interpreters; only the reading types are shared.
+//! These models share only the reading types with the interpreters, the production code that analyses readings.
 
 mod axles;
 mod magnetometer;
@@ -84,8 +84,8 @@ impl Sensors {
             .then(|| radiation::sample(self.seed, visit, sample, self.portal))
     }
 
-    /// Returns the X-ray image columns scanned during a one-second sample, or `None` if neither the container nor its
-    /// air margin is in the beam.
+    /// Returns the X-ray image columns scanned during a one-second sample, or `None` if the beam crosses neither the
+    /// container nor the margin of air that is scanned in front of and behind it.
     pub fn radiography(&self, visit: &Visit, sample: SampleNo) -> Option<ImageStrip> {
         (1..=visit.truck.pass_samples)
             .contains(&sample.0)
@@ -124,7 +124,7 @@ impl Sensors {
         trace::analyse(self.seed, visit, sample, SwabPurpose::Sample)
     }
 
-    /// Returns the blank analysed before the swab with the same sample number.
+    /// Returns the analysis of the blank, a clean control swab that precedes the container swab numbered `sample`.
     pub fn trace_blank(&self, visit: &Visit, sample: SampleNo) -> Option<IonMobility> {
         trace::analyse(self.seed, visit, sample, SwabPurpose::Blank)
     }
@@ -134,8 +134,8 @@ impl Sensors {
         recognition::recognise(self.seed, visit)
     }
 
-    /// Returns one NQR excitation. Samples 1 to [`CARRIER_COUNT`] each use a different carrier frequency; other samples
-    /// return `None`.
+    /// Returns the signal from one nuclear quadrupole resonance (NQR) excitation. Samples 1 to [`CARRIER_COUNT`] each
+    /// use a different carrier frequency; other samples return `None`.
     pub fn nqr(&self, visit: &Visit, access: CoilAccess, sample: SampleNo) -> Option<NqrWaveform> {
         nqr::excite(self.seed, visit, access, sample)
     }

@@ -20,7 +20,7 @@ const MIN_CHASSIS_MM: u32 = 12_400;
 /// A tractor and chassis. Generated once per visit, so every pass of a container has the same motion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Truck {
-    /// Time from call-up to arrival at the lane, in milliseconds of port time.
+    /// Time from being called to the lane until arriving there, in milliseconds of port time (the simulated clock).
     pub travel_ms: u64,
     /// Number of samples in a pass, from 8 to 25.
     pub pass_samples: u32,

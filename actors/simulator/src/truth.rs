@@ -232,23 +232,24 @@ impl GroundTruth {
         let concealed_g: u64 = truth.concealed.iter().map(|c| c.mass_g).sum();
         truth.true_mass_g += concealed_g;
         // A full container suppresses more background radiation than an empty one.
-        let load = (truth.true_mass_g as f64 / (26_000.0 * GRAMS_PER_KG)).min(1.0);
-        truth.shadow_permille = (50.0 + 150.0 * load + rng.range(0.0, 50.0)) as u32;
+        let load_fraction = (truth.true_mass_g as f64 / (26_000.0 * GRAMS_PER_KG)).min(1.0);
+        truth.shadow_permille = (50.0 + 150.0 * load_fraction + rng.range(0.0, 50.0)) as u32;
         truth
     }
 
     fn add_lawful_sources(&mut self, rng: &mut SeededRng, params: &GroundTruthParams<'_>) {
         const FULL_LOAD_G: f64 = 22_000.0 * GRAMS_PER_KG;
-        let natural: f64 = params
+        // `norm_cps` is a full load's count rate from naturally occurring radioactive material (NORM).
+        let natural_cps: f64 = params
             .goods
             .iter()
             .map(|(goods, mass_g)| f64::from(goods.norm_cps) * *mass_g as f64 / FULL_LOAD_G)
             .sum();
         let factor = rng.log_uniform(0.5, 2.0);
-        if natural > 0.0 {
+        if natural_cps > 0.0 {
             self.sources.push(RadiationSource {
                 kind: SourceKind::NaturalGoods,
-                gamma_cps: (natural * factor) as u32,
+                gamma_cps: (natural_cps * factor) as u32,
                 neutron_milli_cps: 0,
                 place: SourceGeometry::Volume,
                 shielding: Shielding::None,
@@ -328,10 +329,10 @@ impl GroundTruth {
 /// Picks the commodity code of dry goods from a tariff chapter that is not in `declared`.
 fn pick_substitute_goods(rng: &mut SeededRng, declared: &[(&Goods, u64)]) -> Option<&'static str> {
     let chapter = |goods: &Goods| goods.code.get(..2);
-    let is_other = |goods: &&Goods| {
+    let is_eligible_substitute = |goods: &&Goods| {
         goods.cargo == CargoCategory::Standard && declared.iter().all(|(known, _)| chapter(known) != chapter(goods))
     };
-    let candidates: Vec<&'static Goods> = CATALOGUE.iter().filter(is_other).collect();
+    let candidates: Vec<&'static Goods> = CATALOGUE.iter().filter(is_eligible_substitute).collect();
     rng.pick(&candidates, |goods| goods.share).map(|goods| goods.code)
 }
 

@@ -9,8 +9,9 @@ use crate::plan::Visit;
 const TRACTOR_WHEELBASE_M: f64 = 3.75;
 /// Distance of the kingpin ahead of the tractor's rear axle.
 const KING_PIN_LEAD_M: f64 = 0.6;
-/// The tractor's share of the vehicle mass, and the front axle's share of the tractor mass.
+/// The tractor's share of the vehicle mass.
 const TRACTOR_SHARE: f64 = 0.56;
+/// The share of the tractor's mass that rests on its front axle.
 const TRACTOR_FRONT_SHARE: f64 = 0.7;
 /// Measured from the road. Determines the load transfer under braking.
 const CENTRE_OF_MASS_HEIGHT_M: f64 = 1.9;
@@ -51,9 +52,9 @@ pub(super) fn axle_loads_kg(visit: &Visit, rng: &mut SeededRng) -> [f64; 5] {
     ];
     let concealed: f64 = visit.truth.concealed.iter().map(|c| c.mass_g as f64 / 1_000.0).sum();
     let goods = (visit.truth.true_mass_g as f64 / 1_000.0 - concealed).max(0.0);
-    let spread = if rng.chance(UNEVEN_LOAD_PERMILLE) { 0.12 } else { 0.035 };
-    let middle = length_m * (0.5 + (spread * rng.normal()).clamp(-0.3, 0.3));
-    loads.push((goods, behind_pin(middle)));
+    let relative_offset_sd = if rng.chance(UNEVEN_LOAD_PERMILLE) { 0.12 } else { 0.035 };
+    let goods_centre_m = length_m * (0.5 + (relative_offset_sd * rng.normal()).clamp(-0.3, 0.3));
+    loads.push((goods, behind_pin(goods_centre_m)));
     // Hastily hidden contraband lies just inside the doors.
     let concealed_position_m = if rng.chance(500) {
         length_m - 0.8
@@ -61,23 +62,23 @@ pub(super) fn axle_loads_kg(visit: &Visit, rng: &mut SeededRng) -> [f64; 5] {
         rng.range(0.8, length_m - 0.8)
     };
     loads.push((concealed, behind_pin(concealed_position_m)));
-    let on_trailer: f64 = loads.iter().map(|(kg, behind)| kg * behind / chassis.wheelbase_m).sum();
+    let static_trailer_axles_kg: f64 = loads.iter().map(|(kg, behind_pin_m)| kg * behind_pin_m / chassis.wheelbase_m).sum();
     let total_kg: f64 = loads.iter().map(|(kg, _)| kg).sum();
     // Braking presses the front down and lifts the rear.
     let braking = BRAKING_SD_M_S2 * rng.normal() / GRAVITY_M_S2;
     let load_transfer_kg = total_kg * braking * CENTRE_OF_MASS_HEIGHT_M / chassis.wheelbase_m;
-    let (rear, king_pin_kg) = (on_trailer - load_transfer_kg, total_kg - on_trailer + load_transfer_kg);
+    let (rear, king_pin_kg) = (static_trailer_axles_kg - load_transfer_kg, total_kg - static_trailer_axles_kg + load_transfer_kg);
     let front = tractor * TRACTOR_FRONT_SHARE + king_pin_kg * KING_PIN_LEAD_M / TRACTOR_WHEELBASE_M;
     let drive_axle_kg = tractor + king_pin_kg - front;
     // The suspension distributes the load slightly unevenly over the three trailer axles.
-    let tilt = 0.02 * rng.normal();
-    let trailer_axle_load = |share: f64| rear * (1.0 + share) / 3.0;
+    let imbalance = 0.02 * rng.normal();
+    let trailer_axle_load = |relative_excess: f64| rear * (1.0 + relative_excess) / 3.0;
     [
         front,
         drive_axle_kg,
-        trailer_axle_load(tilt),
+        trailer_axle_load(imbalance),
         trailer_axle_load(0.0),
-        trailer_axle_load(-tilt),
+        trailer_axle_load(-imbalance),
     ]
     .map(|kg| kg.max(0.0))
 }

@@ -22,9 +22,11 @@ const NOISE_PT: f64 = 300.0;
 const STEP_MM: i32 = 110;
 /// Distance sampled before the container reaches the posts and after it clears them.
 const MARGIN_MM: i32 = 1_800;
-/// The container's floor height above the road, inner height and half width, in metres.
+/// Height of the container's floor above the road.
 const FLOOR_M: f64 = 1.25;
+/// Inner height of the container.
 const HEIGHT_M: f64 = 2.4;
+/// Half the inner width of the container.
 const HALF_WIDTH_M: f64 = 1.1;
 /// Magnetic moment of weapons or machinery in the Earth's field, including the remanence of iron parts, in A·m²/kg.
 const WEAPON_MOMENT_PER_KG: f64 = 0.05;
@@ -39,8 +41,8 @@ struct Dipole {
 
 /// Returns a moment along the Earth's field plus a remanent component in a random direction.
 fn random_moment(rng: &mut SeededRng, magnitude: f64, remanent: f64) -> [f64; 3] {
-    let strength = libm::sqrt(EARTH_FIELD_PT.iter().map(|part| part * part).sum::<f64>());
-    EARTH_FIELD_PT.map(|part| magnitude * (part / strength + remanent * rng.normal()))
+    let strength = libm::sqrt(EARTH_FIELD_PT.iter().map(|component| component * component).sum::<f64>());
+    EARTH_FIELD_PT.map(|component| magnitude * (component / strength + remanent * rng.normal()))
 }
 
 /// Returns the magnetic moment of goods with this commodity code, in A·m²/kg.
@@ -59,21 +61,21 @@ fn vehicle_dipoles(seed: u64, visit: &Visit) -> Vec<Dipole> {
     let length = container_length_m(visit);
     let mut dipoles = Vec::new();
     // The tractor's engine, axles and fifth wheel, ahead of the container.
-    for (behind, height, size) in [(-3.6, 1.1, 160.0), (-2.6, 0.9, 120.0), (-1.4, 0.9, 80.0)] {
-        let position = [behind + rng.range(-0.2, 0.2), 0.0, height];
-        let moment = random_moment(&mut rng, size, 0.3);
+    for (behind_front_m, height, moment_magnitude) in [(-3.6, 1.1, 160.0), (-2.6, 0.9, 120.0), (-1.4, 0.9, 80.0)] {
+        let position = [behind_front_m + rng.range(-0.2, 0.2), 0.0, height];
+        let moment = random_moment(&mut rng, moment_magnitude, 0.3);
         dipoles.push(Dipole { position, moment });
     }
-    let frame = random_moment(&mut rng, 120.0, 0.2);
+    let frame_moment = random_moment(&mut rng, 120.0, 0.2);
     // Floor, roof and wall panels have a common magnetisation, with a small variation from bending.
     let panels = 30_u32;
-    let walls = random_moment(&mut rng, 110.0, 0.2);
+    let wall_moment = random_moment(&mut rng, 110.0, 0.2);
     for number in 0..panels {
-        let behind = length * (f64::from(number) + 0.5) / f64::from(panels);
+        let behind_front_m = length * (f64::from(number) + 0.5) / f64::from(panels);
         let share = 1.0 / f64::from(panels);
         dipoles.push(Dipole {
-            position: [behind, 0.0, 0.95],
-            moment: frame.map(|part| part * share),
+            position: [behind_front_m, 0.0, 0.95],
+            moment: frame_moment.map(|component| component * share),
         });
         for (across, height) in [
             (-HALF_WIDTH_M - 0.1, FLOOR_M + 1.2),
@@ -82,8 +84,8 @@ fn vehicle_dipoles(seed: u64, visit: &Visit) -> Vec<Dipole> {
         ] {
             let variation = 0.03 * rng.normal();
             dipoles.push(Dipole {
-                position: [behind, across, height],
-                moment: walls.map(|part| part * share / 3.0 * (1.0 + variation)),
+                position: [behind_front_m, across, height],
+                moment: wall_moment.map(|component| component * share / 3.0 * (1.0 + variation)),
             });
         }
     }
@@ -96,26 +98,26 @@ fn vehicle_dipoles(seed: u64, visit: &Visit) -> Vec<Dipole> {
     };
     for item in &visit.announcement.manifest.goods {
         let kg = item.gross_mass_g.unwrap_or(0) as f64 / 1_000.0;
-        let size = kg * goods_moment_per_kg(&item.commodity_code);
-        if size > 0.0 {
+        let moment_magnitude = kg * goods_moment_per_kg(&item.commodity_code);
+        if moment_magnitude > 0.0 {
             for _ in 0..20 {
                 let position = random_position(&mut rng, 0.2);
-                let moment = random_moment(&mut rng, size / 20.0, 0.5);
+                let moment = random_moment(&mut rng, moment_magnitude / 20.0, 0.5);
                 dipoles.push(Dipole { position, moment });
             }
         }
     }
     for hidden in &visit.truth.concealed {
         let kg = hidden.mass_g as f64 / 1_000.0;
-        let share = match hidden.family {
+        let iron_fraction = match hidden.family {
             ThreatFamily::Weapons => 0.7,
             ThreatFamily::Nuclear => 0.1,
             ThreatFamily::Undeclared if rng.chance(300) => 0.5,
             _ => 0.0,
         };
-        if share > 0.0 {
+        if iron_fraction > 0.0 {
             let position = random_position(&mut rng, 0.1);
-            let moment = random_moment(&mut rng, kg * share * WEAPON_MOMENT_PER_KG, 0.8);
+            let moment = random_moment(&mut rng, kg * iron_fraction * WEAPON_MOMENT_PER_KG, 0.8);
             dipoles.push(Dipole { position, moment });
         }
     }
@@ -166,7 +168,7 @@ pub(super) fn simulate_profile(seed: u64, visit: &Visit) -> MagneticProfile {
         }
     }
     MagneticProfile {
-        earth_pt: EARTH_FIELD_PT.map(|part| part as i32),
+        earth_pt: EARTH_FIELD_PT.map(|component| component as i32),
         box_length_mm,
         positions_mm,
         sensors,
@@ -185,13 +187,13 @@ impl Dipole {
     fn poles(&self) -> impl Iterator<Item = Pole> + use<> {
         const POLE_SEPARATION_M: f64 = 0.1;
         let Self { position, moment } = *self;
-        let size = libm::sqrt(moment.iter().map(|part| part * part).sum::<f64>());
-        let ends = [-0.5, 0.5].into_iter().filter(move |_| size > 0.0);
+        let moment_magnitude = libm::sqrt(moment.iter().map(|component| component * component).sum::<f64>());
+        let ends = [-0.5, 0.5].into_iter().filter(move |_| moment_magnitude > 0.0);
         ends.map(move |end| Pole {
             position: std::array::from_fn(|axis| {
-                position[axis] + end * POLE_SEPARATION_M * moment[axis] / size * CONTAINER_TO_LANE_SIGNS[axis]
+                position[axis] + end * POLE_SEPARATION_M * moment[axis] / moment_magnitude * CONTAINER_TO_LANE_SIGNS[axis]
             }),
-            strength: 1e5 * 2.0 * end * size / POLE_SEPARATION_M,
+            strength: 1e5 * 2.0 * end * moment_magnitude / POLE_SEPARATION_M,
         })
     }
 }
@@ -215,7 +217,7 @@ fn field_magnitudes(sensor: [f64; 2], fronts: &[f64], poles: &[Pole]) -> Vec<f64
             field[2] += strength * above;
         }
     }
-    let magnitude = |field: [f64; 3]| libm::sqrt(field.iter().map(|part| part * part).sum::<f64>());
+    let magnitude = |field: [f64; 3]| libm::sqrt(field.iter().map(|component| component * component).sum::<f64>());
     field.into_iter().map(magnitude).collect()
 }
 
@@ -234,12 +236,12 @@ mod tests {
         };
         // The on-axis dipole field is 2·(μ0/4π)·m/r³. It points up, so it weakens the Earth's downward component.
         let poles: Vec<Pole> = dipole.poles().collect();
-        let above = field_magnitudes([0.0, 4.0], &[5.0], &poles)[0];
+        let field_above = field_magnitudes([0.0, 4.0], &[5.0], &poles)[0];
         let expected = libm::sqrt(
             EARTH_FIELD_PT[0] * EARTH_FIELD_PT[0]
                 + EARTH_FIELD_PT[1] * EARTH_FIELD_PT[1]
                 + (EARTH_FIELD_PT[2] + 1e5 * 2.0 * 10.0 / 8.0) * (EARTH_FIELD_PT[2] + 1e5 * 2.0 * 10.0 / 8.0),
         );
-        assert!((above - expected).abs() < 2_000.0, "{above} {expected}");
+        assert!((field_above - expected).abs() < 2_000.0, "{field_above} {expected}");
     }
 }

@@ -35,6 +35,7 @@ pub enum CoilAccess {
 #[derive(Debug, Clone, Copy)]
 struct CarrierSettings {
     carrier_hz: u32,
+    /// Time between successive echoes.
     spacing_us: u32,
     echoes: u32,
     /// Number of samples in each echo window.
@@ -72,7 +73,8 @@ const FEMTOVOLTS_PER_COUNT: u32 = 250;
 const EMPTY_COIL_Q_FACTOR: f64 = 120.0;
 /// Maximum offset from the carrier at which a line is still received.
 const HALF_BANDWIDTH_HZ: f64 = 45_000.0;
-/// First-echo amplitude per mole of one resonant site, in the empty coil at 3.41 MHz.
+/// First-echo amplitude per mole of one resonant site, in the empty coil at 3.41 MHz. A site is a position of a nucleus
+/// in the crystal, and has its own resonance lines.
 const PICOVOLTS_PER_MOLE: f64 = 400.0;
 /// Coil and receiver noise in each of I and Q, in picovolts, over a bandwidth equal to the sample rate.
 const NOISE_PV: f64 = 900.0;
@@ -106,24 +108,24 @@ fn coil_load(seed: u64, visit: &Visit, access: CoilAccess) -> CoilLoad {
     let mut rng = SeededRng::for_pass(seed, &visit.equipment, Modality::Nqr);
     let kelvin = rng.range(278.0, 308.0);
     let kind = rng.below(EXPLOSIVES.len() as u64) as usize;
-    let reach = rng.unit();
+    let reach_roll = rng.unit();
     let shielded = rng.chance(200);
-    let loss = rng.unit();
+    let q_factor_roll = rng.unit();
     let hidden_kg = hidden_explosives_kg(&visit.truth);
-    let (share, quality) = match access {
-        CoilAccess::Shut => (0.0, 0.05 + 0.10 * loss),
-        CoilAccess::DoorsOpen => (0.1 * reach, 0.45 + 0.30 * loss),
-        CoilAccess::TakenOut => (0.2 + 0.6 * reach, 0.85 + 0.12 * loss),
+    let (fraction_in_range, unshielded_relative_q) = match access {
+        CoilAccess::Shut => (0.0, 0.05 + 0.10 * q_factor_roll),
+        CoilAccess::DoorsOpen => (0.1 * reach_roll, 0.45 + 0.30 * q_factor_roll),
+        CoilAccess::TakenOut => (0.2 + 0.6 * reach_roll, 0.85 + 0.12 * q_factor_roll),
     };
     // One time in five, a tin box shields the explosives.
-    let kg = if shielded { 0.0 } else { (hidden_kg * share).min(10.0) };
+    let kg = if shielded { 0.0 } else { (hidden_kg * fraction_in_range).min(10.0) };
     CoilLoad {
         lines: EXPLOSIVES[kind].random_batch_lines(kg, &mut rng),
         kelvin,
         relative_q_factor: if shielded && access == CoilAccess::TakenOut {
-            quality * 0.4
+            unshielded_relative_q * 0.4
         } else {
-            quality
+            unshielded_relative_q
         },
     }
 }
@@ -155,7 +157,7 @@ fn record_waveform(
     rng: &mut SeededRng,
 ) -> NqrWaveform {
     let carrier = f64::from(setting.carrier_hz);
-    let quality = EMPTY_COIL_Q_FACTOR * load.relative_q_factor;
+    let q_factor = EMPTY_COIL_Q_FACTOR * load.relative_q_factor;
     let per_mole = sensitivity.picovolts_per_mole;
     // Averaging suppresses signals that are not coherent with the pulses.
     let noise_scale = 1.0 / libm::sqrt(sensitivity.averaged_trains);
@@ -166,7 +168,7 @@ fn record_waveform(
     let interference = Interference::random(rng, noise_scale);
     let phase = rng.range(0.0, std::f64::consts::TAU);
     let ringing_pv = rng.log_uniform(1e4, 1e7);
-    let ringing_s = quality / (std::f64::consts::PI * carrier);
+    let ringing_s = q_factor / (std::f64::consts::PI * carrier);
     // Coil ringing and echo shapes are the same in every window, so compute them once.
     let time_after_pulse = |index: usize| start_s + index as f64 / SAMPLE_RATE_HZ;
     let ringing: Vec<f64> = (0..setting.window_samples)
@@ -194,7 +196,7 @@ fn record_waveform(
     let mut receiver = Receiver {
         normal: Normal::new(),
         noise_pv: NOISE_PV * noise_scale,
-        previous: [0.0; 2],
+        filtered_noise: [0.0; 2],
     };
     let mut window = interference.window(-0.05, REFERENCE_SAMPLES);
     let reference = window.iter().map(|signal| receiver.digitise(rng, *signal)).collect();
@@ -223,7 +225,7 @@ fn record_waveform(
         echo_spacing_us: setting.spacing_us,
         window_start_us: start_us,
         goods_temperature_mk: rng.chance(700).then_some(measured_mk as u32),
-        quality_factor: libm::round(quality).max(1.0) as u32,
+        quality_factor: libm::round(q_factor).max(1.0) as u32,
         quality_factor_empty: EMPTY_COIL_Q_FACTOR as u32,
         picovolts_per_mole: per_mole as u32,
         echo_train,
@@ -253,12 +255,12 @@ fn echo(from_middle_s: f64, width_hz: f64, picovolts: f64, angle: f64) -> [f64; 
 struct Receiver {
     normal: Normal,
     noise_pv: f64,
-    previous: [f64; 2],
+    filtered_noise: [f64; 2],
 }
 
 impl Receiver {
     fn digitise(&mut self, rng: &mut SeededRng, picovolts: [f64; 2]) -> Iq {
-        for part in &mut self.previous {
+        for part in &mut self.filtered_noise {
             *part = 0.25 * *part + self.noise_pv * self.normal.draw(rng);
         }
         let to_counts = |value: f64| {
@@ -266,8 +268,8 @@ impl Receiver {
             (counts + libm::copysign(0.5, counts)) as i32
         };
         Iq {
-            i: to_counts(self.previous[0] + picovolts[0]),
-            q: to_counts(self.previous[1] + picovolts[1]),
+            i: to_counts(self.filtered_noise[0] + picovolts[0]),
+            q: to_counts(self.filtered_noise[1] + picovolts[1]),
         }
     }
 }
@@ -334,7 +336,7 @@ impl Phasor {
     }
 
     fn advance(&mut self) {
-        let ([cos, sin], [by_cos, by_sin]) = (self.current, self.step);
-        self.current = [cos * by_cos - sin * by_sin, cos * by_sin + sin * by_cos];
+        let ([cos, sin], [step_cos, step_sin]) = (self.current, self.step);
+        self.current = [cos * step_cos - sin * step_sin, cos * step_sin + sin * step_cos];
     }
 }

@@ -49,12 +49,12 @@ const SAMPLE_DURATION_US: u64 = 1_000_000;
 /// Detector dead time after each count.
 const GAMMA_DEAD_TIME_S: f64 = 4e-6;
 const NEUTRON_DEAD_TIME_S: f64 = 20e-6;
-/// Half the length of lane from which a detector receives background radiation.
+/// Half the aperture, which is the length of lane from which a detector receives background radiation.
 const HALF_APERTURE_MM: f64 = 2_000.0;
 /// Distance from the detectors to the vehicle's centre line.
 const STAND_OFF_MM: f64 = 2_400.0;
 const CAB_LENGTH_MM: u32 = 3_200;
-/// A vehicle's suppression of the neutron background, relative to the gamma background.
+/// A vehicle's suppression of the neutron background, as a fraction of its suppression of the gamma background.
 const NEUTRON_SUPPRESSION_RATIO: f64 = 0.5;
 /// Share of passes with a portal fault.
 const FAULT_PERMILLE: u32 = 10;
@@ -179,7 +179,7 @@ pub(super) fn sample(seed: u64, visit: &Visit, sample: SampleNo, portal: PortalT
         match fault {
             Some(PortalFault::Silent(silent)) if silent == index => continue,
             Some(PortalFault::NoLiveTime) => reading.live_time_us = 0,
-            Some(PortalFault::Burst(burst, at)) if burst == index && at == sample.0 => {
+            Some(PortalFault::Burst(faulty_detector, faulty_sample)) if faulty_detector == index && faulty_sample == sample.0 => {
                 reading.counts += reading.counts / 2;
             }
             _ => {}
@@ -244,20 +244,20 @@ fn source_shapes(seed: u64, visit: &Visit) -> Vec<Vec<(f64, &'static SpectralSha
 /// than the rest of the vehicle.
 fn background_fraction(detector: &Detector, visit: &Visit, front_mm: f64, portal: PortalType) -> f64 {
     let truck = &visit.truck;
-    let vehicle = aperture_coverage(front_mm, 0, truck.length_mm);
-    let load = aperture_coverage(front_mm, truck.box_from_mm, truck.box_to_mm);
+    let vehicle_coverage = aperture_coverage(front_mm, 0, truck.length_mm);
+    let container_coverage = aperture_coverage(front_mm, truck.box_from_mm, truck.box_to_mm);
     let suppression = f64::from(visit.truth.shadow_permille) / 1_000.0;
     if portal == PortalType::Plastic && detector.kind == RadiationKind::Gamma {
         // Model the cab, the gap behind it, the chassis and the container. The wheels also shadow the lower panels.
-        let cab = aperture_coverage(front_mm, 0, CAB_LENGTH_MM);
+        let cab_coverage = aperture_coverage(front_mm, 0, CAB_LENGTH_MM);
         let height_factor = if detector.low == Some(true) { 1.05 } else { 0.95 };
-        return 1.0 - (0.125 + 1.5 * suppression) * height_factor * (0.25 * vehicle + 0.55 * cab + 0.75 * load);
+        return 1.0 - (0.125 + 1.5 * suppression) * height_factor * (0.25 * vehicle_coverage + 0.55 * cab_coverage + 0.75 * container_coverage);
     }
     let suppression = match detector.kind {
         RadiationKind::Gamma => suppression,
         RadiationKind::Neutron => suppression * NEUTRON_SUPPRESSION_RATIO,
     };
-    1.0 - suppression * (0.3 * vehicle + 0.7 * load)
+    1.0 - suppression * (0.3 * vehicle_coverage + 0.7 * container_coverage)
 }
 
 /// Returns the share of a source's counts in each window of a plastic panel.
@@ -285,9 +285,9 @@ fn count_in_windows(rng: &mut SeededRng, panel: &mut DetectorCounts, mixture: &[
 
 /// Returns the fraction of the aperture covered by the vehicle section from `from_mm` to `to_mm` behind its front.
 fn aperture_coverage(front_mm: f64, from_mm: u32, to_mm: u32) -> f64 {
-    let fore = (front_mm - f64::from(from_mm)).min(HALF_APERTURE_MM);
-    let rear = (front_mm - f64::from(to_mm)).max(-HALF_APERTURE_MM);
-    ((fore - rear) / (2.0 * HALF_APERTURE_MM)).max(0.0)
+    let front_edge = (front_mm - f64::from(from_mm)).min(HALF_APERTURE_MM);
+    let rear_edge = (front_mm - f64::from(to_mm)).max(-HALF_APERTURE_MM);
+    ((front_edge - rear_edge) / (2.0 * HALF_APERTURE_MM)).max(0.0)
 }
 
 /// Returns the count rate that a source adds to a detector. A point source follows the inverse-square law; a volume
@@ -299,9 +299,9 @@ fn source_rate_cps(detector: &Detector, source: &RadiationSource, truck: &Truck,
             f64::from(source.neutron_milli_cps) / 1_000.0 * f64::from(source.shielding.neutron_permille()) / 1_000.0
         }
     };
-    let side_share = |permille: u32, first: bool| {
+    let side_share = |permille: u32, is_left_or_low: bool| {
         let share = f64::from(permille) / 1_000.0;
-        if first { share } else { 1.0 - share }
+        if is_left_or_low { share } else { 1.0 - share }
     };
     match source.place {
         SourceGeometry::Volume => {

@@ -90,16 +90,16 @@ impl<'a> Radiograph<'a> {
     }
 }
 
-/// Returns the dark and air references, which vary slightly between detectors. They represent a long measurement, so
-/// they have no counting noise.
+/// Returns the reference levels with the beam off (`dark`) and with nothing in the beam (`air`), which vary slightly
+/// between detectors. They represent a long measurement, so they have no counting noise.
 fn references(seed: u64, view: View, rows: u32) -> FlatFieldCalibration {
     let mut rng = SeededRng::for_port(seed, view.reference_rng_label());
     let mut references = FlatFieldCalibration::default();
     for _ in 0..rows {
         let dark = DARK_UNITS + 30.0 * rng.normal();
         references.dark.push(libm::round(dark) as u16);
-        let open = OPEN_BEAM_UNITS * (1.0 + 0.04 * rng.normal().clamp(-3.0, 3.0));
-        references.air.push(libm::round(dark + open) as u16);
+        let open_beam = OPEN_BEAM_UNITS * (1.0 + 0.04 * rng.normal().clamp(-3.0, 3.0));
+        references.air.push(libm::round(dark + open_beam) as u16);
     }
     references
 }

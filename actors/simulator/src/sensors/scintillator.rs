@@ -344,9 +344,9 @@ fn response(lines: &[Line], shielding: Shielding) -> Vec<f64> {
             counts * peak_fraction,
         );
         let alpha = 2.0 * energy / ELECTRON_KEV;
-        let edge = energy * alpha / (1.0 + alpha);
-        add_uniform(&mut bins, 0.0, edge, 0.85 * counts * (1.0 - peak_fraction));
-        add_uniform(&mut bins, edge, energy, 0.15 * counts * (1.0 - peak_fraction));
+        let compton_edge = energy * alpha / (1.0 + alpha);
+        add_uniform(&mut bins, 0.0, compton_edge, 0.85 * counts * (1.0 - peak_fraction));
+        add_uniform(&mut bins, compton_edge, energy, 0.15 * counts * (1.0 - peak_fraction));
         let backscatter = energy / (1.0 + alpha);
         add_uniform(&mut bins, backscatter, energy, counts * (0.25 + scattering));
     }
@@ -368,6 +368,7 @@ fn add_uniform(bins: &mut [f64], from_kev: f64, to_kev: f64, counts: f64) {
     }
 }
 
+/// Blurs a spectrum with the detector's Gaussian energy resolution.
 fn broadened(bins: &[f64]) -> Vec<f64> {
     let mut out = vec![0.0; ENERGY_BINS];
     for (index, counts) in bins.iter().enumerate().filter(|(_, counts)| **counts > 0.0) {
@@ -399,13 +400,13 @@ fn transmission(energy_kev: f64, shielding: Shielding) -> (f64, f64) {
         Shielding::Lead => &[(Metal::Iron, 2.5), (Metal::Lead, 40.0)],
         Shielding::LeadAndPolyethylene => &[(Metal::Iron, 12.0), (Metal::Lead, 45.0)],
     };
-    let (mut depth, mut compton_depth) = (0.0, 0.0);
+    let (mut optical_depth, mut compton_depth) = (0.0, 0.0);
     for (metal, thickness) in layers {
         let compton = metal.electrons_per_nucleon() * 0.602_2 * klein_nishina_barn(energy_kev);
-        depth += thickness * (metal.photoelectric(energy_kev) + compton);
+        optical_depth += thickness * (metal.photoelectric(energy_kev) + compton);
         compton_depth += thickness * compton;
     }
-    (libm::exp(-depth), 0.5 * compton_depth.min(6.0))
+    (libm::exp(-optical_depth), 0.5 * compton_depth.min(6.0))
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -456,7 +457,7 @@ mod tests {
         let attenuation = |metal: Metal, kev: f64| {
             metal.photoelectric(kev) + metal.electrons_per_nucleon() * 0.602_2 * klein_nishina_barn(kev)
         };
-        for (metal, kev, table) in [
+        for (metal, kev, published) in [
             (Metal::Iron, 662.0, 0.0735),
             (Metal::Iron, 100.0, 0.372),
             (Metal::Lead, 200.0, 0.999),
@@ -464,8 +465,8 @@ mod tests {
         ] {
             let computed = attenuation(metal, kev);
             assert!(
-                (computed / table - 1.0).abs() < 0.15,
-                "{metal:?} {kev}: {computed} {table}"
+                (computed / published - 1.0).abs() < 0.15,
+                "{metal:?} {kev}: {computed} {published}"
             );
         }
     }
@@ -492,8 +493,8 @@ mod tests {
         let cobalt = SpectralShape::cached(Emitter::Cobalt60, Shielding::None);
         let drawn = sample_spectrum(&mut rng, &[(400.0, background), (100.0, cobalt)], 5_000, scale);
         assert_eq!(drawn.counts.iter().sum::<u32>(), 5_000);
-        let long = poisson_spectrum(&mut rng, background, 1e6, scale);
-        let sum = f64::from(long.counts.iter().sum::<u32>());
+        let long_measurement = poisson_spectrum(&mut rng, background, 1e6, scale);
+        let sum = f64::from(long_measurement.counts.iter().sum::<u32>());
         assert!((sum - 1e6).abs() < 5_000.0, "{sum}");
     }
 }

@@ -28,10 +28,11 @@ const DETECTABLE_TRACE_PERMILLE: u32 = 600;
 const CONTAMINATED_PER_10_000: u64 = 60;
 /// Share of swabs with a harmless substance that produces a peak.
 const HARMLESS_PERMILLE: u32 = 150;
-/// Share of blanks that show residue left in the instrument.
+/// Share of blanks (clean control swabs) that show residue left in the instrument.
 const CARRY_OVER_PERMILLE: u32 = 15;
 
-/// Each entry is the reduced mobility on this instrument in cm²/(V s), the relative frequency and the name.
+/// Each entry holds a substance's reduced mobility (its ion mobility at standard temperature and pressure) on this
+/// instrument in cm²/(V s), its weight in the random choice of a substance, and its name.
 const NARCOTICS: [(f64, u32, &str); 3] = [
     (1.160, 14, "cocaine"),
     (1.041, 3, "heroin"),
@@ -84,7 +85,7 @@ pub(super) fn analyse(seed: u64, visit: &Visit, sample: SampleNo, purpose: SwabP
     let mode = mode(polarity);
     // Swab contents and instrument residue are drawn per pass, so that the blank and the swab show the same residue.
     let mut pass_rng = SeededRng::for_pass(seed, &visit.equipment, Modality::Trace);
-    let ambient = (pass_rng.range(0.97, 1.03), pass_rng.range(0.995, 1.005));
+    let (pressure_factor, temperature_factor) = (pass_rng.range(0.97, 1.03), pass_rng.range(0.995, 1.005));
     let mut peaks = Vec::new();
     for drawn_polarity in [Polarity::Positive, Polarity::Negative] {
         let carry_over = pass_rng
@@ -104,8 +105,8 @@ pub(super) fn analyse(seed: u64, visit: &Visit, sample: SampleNo, purpose: SwabP
     peaks.push((mode.reactant, 9_000.0 / (1.0 + total_height / 9_000.0)));
     peaks.push((mode.calibrant.1, rng.range(1_500.0, 3_000.0)));
     let tube = DriftTube {
-        kelvins: NOMINAL_KELVIN * ambient.1,
-        millibars: NOMINAL_MBAR * ambient.0,
+        kelvins: NOMINAL_KELVIN * temperature_factor,
+        millibars: NOMINAL_MBAR * pressure_factor,
     };
     let nominal = DriftTube {
         kelvins: NOMINAL_KELVIN,
@@ -180,12 +181,12 @@ impl DriftTube {
         const FWHM: f64 = 2.354_82;
         /// Boltzmann's constant divided by the elementary charge.
         const VOLTS_PER_KELVIN: f64 = 8.617e-5;
-        let spread = 16.0 * VOLTS_PER_KELVIN * self.kelvins * std::f64::consts::LN_2 / DRIFT_VOLTS;
+        let diffusion_factor = 16.0 * VOLTS_PER_KELVIN * self.kelvins * std::f64::consts::LN_2 / DRIFT_VOLTS;
         let peak_shapes: Vec<[f64; 4]> = peaks
             .iter()
             .map(|(mobility, height)| {
                 let drift = self.drift_ns(*mobility) * (1.0 + 3e-4 * rng.normal());
-                let sigma = libm::sqrt(GATE_NS * GATE_NS + spread * drift * drift) / FWHM;
+                let sigma = libm::sqrt(GATE_NS * GATE_NS + diffusion_factor * drift * drift) / FWHM;
                 [drift, sigma, TAIL_RATIO * drift, *height]
             })
             .collect();

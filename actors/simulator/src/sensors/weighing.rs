@@ -29,9 +29,9 @@ pub(super) fn weigh(seed: u64, visit: &Visit) -> Weighing {
         u64::from(visit.truck.speed_mm_s)
     } as u32;
     let sigma = relative_sigma(speed_mm_s);
-    let measured =
+    let measure =
         |rng: &mut SeededRng, kg: f64| libm::round(kg * (1.0 + sigma * rng.normal()) / RESOLUTION_KG) * RESOLUTION_KG;
-    let gross_mass_kg = measured(&mut rng, gross_kg);
+    let gross_mass_kg = measure(&mut rng, gross_kg);
     let vehicle_kg = visit.truck.mass_g as f64 / 1_000.0 + VEHICLE_MASS_SD_KG * rng.normal();
     let vehicle_known = rng.chance(VEHICLE_KNOWN_PERMILLE);
     let sigma_stated = rng.chance(SIGMA_STATED_PERMILLE);

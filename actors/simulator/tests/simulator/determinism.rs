@@ -59,8 +59,8 @@ proptest! {
     ) {
         let lanes: Vec<ReadingSource> = (0..4).map(|_| ReadingSource::new(SEED, SensorSet::Full)).collect();
         let keys: Vec<&Key> = READINGS.keys().collect();
-        for (lane, which, repetitions) in calls {
-            let key = *keys[which.index(keys.len())];
+        for (lane, key_index, repetitions) in calls {
+            let key = *keys[key_index.index(keys.len())];
             for _ in 0..=repetitions {
                 prop_assert_eq!(read(&lanes[lane], key), READINGS.get(&key).cloned());
             }

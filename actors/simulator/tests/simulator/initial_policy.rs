@@ -70,7 +70,7 @@ fn count_rate(sample: &RadiationSample, kind: RadiationKind) -> f64 {
 
 fn radiation_evidence(source: &ReadingSource, visit: &Visit) -> Evidence {
     let mut background = (0.0, 0.0);
-    let (mut max_z_score, mut neutrons, mut expected) = (0.0_f64, 0.0, 0.0);
+    let (mut max_z_score, mut neutrons, mut expected_neutrons) = (0.0_f64, 0.0, 0.0);
     let mut steps = Vec::new();
     let mut findings = Vec::new();
     for (sample, content) in source.readings(Modality::Radiation, visit) {
@@ -85,14 +85,14 @@ fn radiation_evidence(source: &ReadingSource, visit: &Visit) -> Evidence {
                 let gamma = count_rate(&reading, RadiationKind::Gamma);
                 max_z_score = max_z_score.max((gamma - background.0) / background.0.sqrt());
                 neutrons += count_rate(&reading, RadiationKind::Neutron);
-                expected += background.1;
-                // Naturally radioactive goods can explain the middle range, but not the top range.
+                expected_neutrons += background.1;
+                // Naturally radioactive goods can explain a z-score from 5 to 150, but not a higher one.
                 let weight = match max_z_score {
                     ..5.0 => -300 * i32::try_from(sample.0).unwrap(),
                     ..150.0 => 15_000,
                     _ => 30_000,
                 };
-                // The evidence is inconclusive until the whole vehicle has passed.
+                // The evidence is inconclusive (`Shielded`) until the whole vehicle has passed.
                 let is_last_sample = sample.0 == visit.pass_samples();
                 let ability = if is_last_sample {
                     Ability::Clear
@@ -104,7 +104,7 @@ fn radiation_evidence(source: &ReadingSource, visit: &Visit) -> Evidence {
             other => panic!("{other:?}"),
         }
     }
-    if neutrons - expected > 5.0 * f64::sqrt(expected) {
+    if neutrons - expected_neutrons > 5.0 * f64::sqrt(expected_neutrons) {
         findings.push(FindingCode::NeutronAlarm);
     }
     evidence(Modality::Radiation, findings, steps)
@@ -175,6 +175,7 @@ fn initial_policy_releases_most_containers_and_examines_few() {
                     evidence: &all.iter().collect::<Vec<_>>(),
                     passes: 1,
                     now: NOW,
+                    // No sensor has a drift alarm.
                     adrift: &[],
                     findings: &[],
                 };
@@ -191,6 +192,7 @@ fn initial_policy_releases_most_containers_and_examines_few() {
         );
         assert!((800..=920).contains(&released), "seed {seed}: {released} released");
         assert!((3..=40).contains(&examined), "seed {seed}: {examined} examined");
-        assert!(assessment.threats[1] + assessment.threats[2] > assessment.threats[0] / 3);
+        let [threats_released, threats_reviewed, threats_examined] = assessment.threats;
+        assert!(threats_reviewed + threats_examined > threats_released / 3);
     }
 }

@@ -1,6 +1,6 @@
-//! Tests the magnetometer interpreter on simulated passes with real noise, recorded by a diamond (NV) magnetometer next
-//! to a lift. Each 0.1 s sample of the recording is added to one sample of a pass, which corresponds to a truck speed
-//! of 4 km/h.
+//! Tests the magnetometer interpreter on simulated passes with real noise, recorded by a nitrogen-vacancy (NV) diamond
+//! magnetometer next to a lift. Each 0.1 s sample of the recording is added to one sample of a pass, which corresponds
+//! to a truck speed of 4 km/h.
 
 use portcullis_detectors::magnetometer;
 use portcullis_domain::evidence::{Ability, ThreatFamily};
@@ -11,7 +11,7 @@ use portcullis_test_support::read_external_xz;
 
 /// The recording's noise per sample, as a device would report it.
 const REPORTED_NOISE_PT: u32 = 7_000;
-/// A weapons weight above this value, in milli-decibans, counts as an alarm.
+/// A weight of evidence for weapons above this value, in milli-decibans, counts as an alarm.
 const ALARM_THRESHOLD: i32 = 1_000;
 
 /// How the recorded noise is added to the sensors.
@@ -43,21 +43,21 @@ impl Recording {
     fn add_to(&self, profile: &mut MagneticProfile, added: AddedNoise, pass: usize) {
         let earth = profile.earth_pt.map(f64::from);
         let strength = earth.iter().map(|part| part * part).sum::<f64>().sqrt();
-        let (sensors, starts) = (profile.sensors.len(), self.0.len() - profile.positions_mm.len());
+        let (sensors, possible_starts) = (profile.sensors.len(), self.0.len() - profile.positions_mm.len());
         for (number, sensor) in profile.sensors.iter_mut().enumerate() {
             let (segment, gain) = match added {
                 AddedNoise::Nothing => return,
                 AddedNoise::Shared => (0, 0.9 + 0.2 * number as f64 / (sensors - 1) as f64),
                 AddedNoise::Own | AddedNoise::Understated => (number, 1.0),
             };
-            let start = (pass * sensors + segment) * 7_919 % starts;
+            let start = (pass * sensors + segment) * 7_919 % possible_starts;
             for (value, field) in sensor.field_pt.iter_mut().zip(&self.0[start..]) {
-                let along: f64 = field
+                let along_earth_field: f64 = field
                     .iter()
                     .zip(earth)
                     .map(|(field, earth)| field * earth / strength)
                     .sum();
-                *value += (gain * along) as i64;
+                *value += (gain * along_earth_field) as i64;
             }
             if matches!(added, AddedNoise::Own) {
                 sensor.noise_pt = REPORTED_NOISE_PT;
@@ -74,8 +74,10 @@ struct Tally {
     dipoles: usize,
     /// Passes with at least 2 dB of evidence against weapons.
     cleared: usize,
+    /// Passes whose measurement was usable but had limitations.
     degraded: usize,
-    blind: usize,
+    /// Passes in which the load could not be observed, which the interpreter reports as `Shielded`.
+    inconclusive: usize,
 }
 
 /// Returns whether all goods are food, wood, paper or clothing, which should contain no iron.
@@ -110,7 +112,7 @@ fn count_outcomes(recording: &Recording, added: AddedNoise, has_weapons: bool, p
                 .any(|finding| finding.code == FindingCode::MagneticDipole),
         );
         tally.degraded += usize::from(result.ability == Ability::Degraded);
-        tally.blind += usize::from(result.ability == Ability::Shielded);
+        tally.inconclusive += usize::from(result.ability == Ability::Shielded);
     }
     tally
 }
@@ -122,7 +124,7 @@ fn recorded_sensor_drift_causes_few_false_alarms_and_weapons_stay_detectable() {
     };
     let compliant = count_outcomes(&recording, AddedNoise::Own, false, 20, 1);
     assert!(
-        compliant.alarms <= 1 && compliant.dipoles <= 1 && compliant.blind <= 2,
+        compliant.alarms <= 1 && compliant.dipoles <= 1 && compliant.inconclusive <= 2,
         "{compliant:?}"
     );
     let with_weapons = count_outcomes(&recording, AddedNoise::Own, true, 20, 1);

@@ -81,13 +81,13 @@ fn cargo_mix_matches_a_real_port() {
         0.022,
     );
     assert_within("no threat", share(&plan, |v| v.truth.is_compliant()), 0.92, 0.95);
-    let natural = |v: &Visit| {
+    let has_natural_radioactivity = |v: &Visit| {
         v.truth
             .sources
             .iter()
             .any(|s| s.kind == SourceKind::NaturalGoods && s.gamma_cps > 100)
     };
-    assert_within("noticeable natural radioactivity", share(&plan, natural), 0.02, 0.08);
+    assert_within("noticeable natural radioactivity", share(&plan, has_natural_radioactivity), 0.02, 0.08);
     for family in ThreatFamily::ALL {
         let actual = share(&plan, |v| v.truth.families.contains(&family));
         let expected = f64::from(plan.options().threat_permille[family.index()]) / 1_000.0;
@@ -98,13 +98,13 @@ fn cargo_mix_matches_a_real_port() {
 #[test]
 fn masses_are_consistent() {
     let plan = plan(5, 5_000);
-    let mut gross = [(0.0, 0.0); 2];
+    let mut tonnes_and_count_by_size = [(0.0, 0.0); 2];
     for visit in plan.visits() {
         let manifest = &visit.announcement.manifest;
         assert_eq!(manifest.check(), Ok(()));
         let declared = manifest.declared_mass_g().unwrap();
-        let items: u64 = manifest.goods.iter().map(|item| item.gross_mass_g.unwrap()).sum();
-        assert_eq!(declared, items);
+        let items_mass_g: u64 = manifest.goods.iter().map(|item| item.gross_mass_g.unwrap()).sum();
+        assert_eq!(declared, items_mass_g);
         assert_eq!(manifest.empty, manifest.goods.is_empty());
         for item in &manifest.goods {
             assert!(item.net_mass_g < item.gross_mass_g && item.net_mass_g > Some(0));
@@ -117,12 +117,12 @@ fn masses_are_consistent() {
         assert!((50..=250).contains(&truth.shadow_permille));
         if !manifest.empty {
             let size = usize::from(!manifest.size_type.starts_with('2'));
-            gross[size].0 += (declared + manifest.tare_mass_g.unwrap()) as f64 / 1e6;
-            gross[size].1 += 1.0;
+            tonnes_and_count_by_size[size].0 += (declared + manifest.tare_mass_g.unwrap()) as f64 / 1e6;
+            tonnes_and_count_by_size[size].1 += 1.0;
         }
     }
-    assert_within("mean of 20 feet, t", gross[0].0 / gross[0].1, 15.0, 16.5);
-    assert_within("mean of 40 feet, t", gross[1].0 / gross[1].1, 13.2, 14.8);
+    assert_within("mean of 20 feet, t", tonnes_and_count_by_size[0].0 / tonnes_and_count_by_size[0].1, 15.0, 16.5);
+    assert_within("mean of 40 feet, t", tonnes_and_count_by_size[1].0 / tonnes_and_count_by_size[1].1, 13.2, 14.8);
 }
 
 #[test]
@@ -164,6 +164,7 @@ fn assessment_counts_outcomes_against_ground_truth() {
     let plan = plan(7, 1_000);
     let threats = plan.visits().iter().filter(|visit| !visit.truth.is_compliant()).count() as u32;
     let all_released = Assessment::from_decisions(&plan, |_| Some(Tier::Release));
+    // Counts are `[released, reviewed, examined]`. `honest` counts the containers without threats.
     assert_eq!(all_released.threats, [threats, 0, 0]);
     assert_eq!(all_released.honest, [1_000 - threats, 0, 0]);
     assert_eq!(all_released.missed.len() as u32, threats);

@@ -1,4 +1,5 @@
-//! Tests the NQR and magnetometer interpreters against the simulator's independent sensor models.
+//! Tests the nuclear quadrupole resonance (NQR) and magnetometer interpreters against the simulator's independent
+//! sensor models.
 
 use portcullis_detectors::{Interpretation, magnetometer, nqr::NqrInterpreter};
 use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
@@ -118,7 +119,8 @@ fn magnetometer_detects_weapons_in_iron_free_goods_with_few_false_alarms() {
         magnetometer::interpret(&profile, &visit.announcement.manifest)
     };
     let weight = |result: &Interpretation| result.weights.for_family(ThreatFamily::Weapons);
-    // A few containers are too short to separate the middle from the ends, and are reported as shielded.
+    // A few containers are too short for the interpreter to tell their middle from their ends. It reports them as
+    // `Shielded`, meaning inconclusive.
     let is_conclusive = |result: &Interpretation| result.ability != Ability::Shielded;
     let weapons_plan = plan(ThreatFamily::Weapons, 1_000, 120);
     let large_weapon_loads = weapons_plan
@@ -154,14 +156,14 @@ fn magnetometer_detects_weapons_in_iron_free_goods_with_few_false_alarms() {
 #[test]
 fn declared_iron_goods_yield_no_magnetic_evidence() {
     let port = plan(ThreatFamily::Weapons, 500, 60);
-    let iron = port.visits().iter().filter(|visit| {
+    let visits_with_iron = port.visits().iter().filter(|visit| {
         let goods = &visit.announcement.manifest.goods;
         goods
             .iter()
             .any(|item| matches!(item.commodity_code.get(..2), Some("72" | "73" | "84" | "85" | "87")))
     });
     let mut checked = 0;
-    for visit in iron {
+    for visit in visits_with_iron {
         let profile = Sensors::new(SEED).magnetic_profile(visit);
         let result = magnetometer::interpret(&profile, &visit.announcement.manifest);
         assert_eq!(result.weights, Weights::ZERO, "{}", visit.equipment);

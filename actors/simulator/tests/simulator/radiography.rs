@@ -11,12 +11,12 @@ use crate::common::plan;
 
 const SEED: u64 = 11;
 
-/// Feeds the first `share` of a visit's image columns to a new interpreter.
-fn scan(seed: u64, visit: &Visit, share: f64) -> RadiographyInterpreter {
+/// Feeds a visit's image to a new interpreter, stopping after `scanned_fraction` (0 to 1) of its columns.
+fn scan(seed: u64, visit: &Visit, scanned_fraction: f64) -> RadiographyInterpreter {
     let sensors = Sensors::new(seed).with_cargo(CargoModel::Blocks);
     let mut interpreter = RadiographyInterpreter::new();
     for strip in (1..=visit.pass_samples()).filter_map(|sample| sensors.radiography(visit, SampleNo(sample))) {
-        if f64::from(strip.first_column) < share * f64::from(strip.columns_planned.unwrap()) {
+        if f64::from(strip.first_column) < scanned_fraction * f64::from(strip.columns_planned.unwrap()) {
             interpreter.push_strip(&strip);
         }
     }
@@ -281,10 +281,10 @@ fn strips_are_deterministic_contiguous_and_differ_between_containers() {
     let strips: Vec<_> = (1..=visits[0].pass_samples())
         .filter_map(|sample| sensors.radiography(&visits[0], SampleNo(sample)))
         .collect();
-    let mut next = 0;
+    let mut next_column = 0;
     for strip in &strips {
-        assert_eq!(strip.first_column, next);
-        next += strip.width;
+        assert_eq!(strip.first_column, next_column);
+        next_column += strip.width;
     }
-    assert_eq!(Some(next), strips[0].columns_planned);
+    assert_eq!(Some(next_column), strips[0].columns_planned);
 }

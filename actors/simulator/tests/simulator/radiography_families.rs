@@ -26,7 +26,7 @@ fn weights(seed: u64, containers: u32, threat: Option<ThreatFamily>) -> Vec<Weig
     }
     let sensors = Sensors::new(seed).with_cargo(CargoModel::Blocks);
     let plan = PortPlan::new(seed, containers, options);
-    let weigh = |visit| {
+    let evidence_weights = |visit| {
         let mut interpreter = RadiographyInterpreter::new();
         for sample in 1..=sensors.pass_samples(visit) {
             sensors
@@ -37,7 +37,7 @@ fn weights(seed: u64, containers: u32, threat: Option<ThreatFamily>) -> Vec<Weig
         interpreter.finish();
         interpreter.interpret(&visit.announcement.manifest).weights
     };
-    plan.visits().iter().map(weigh).collect()
+    plan.visits().iter().map(evidence_weights).collect()
 }
 
 fn compliant_weights() -> &'static [Weights] {
@@ -74,12 +74,12 @@ fn detection_rate(family: ThreatFamily, seed: u64) -> f64 {
 
 #[test]
 fn people_are_found_in_free_space_and_among_goods() {
-    let share = detection_rate(ThreatFamily::People, 5_002);
-    assert!(share >= 0.7, "{share}");
+    let rate = detection_rate(ThreatFamily::People, 5_002);
+    assert!(rate >= 0.7, "{rate}");
 }
 
 #[test]
 fn weapons_are_found_in_goods_of_all_kinds() {
-    let share = detection_rate(ThreatFamily::Weapons, 5_003);
-    assert!(share >= 0.6, "{share}");
+    let rate = detection_rate(ThreatFamily::Weapons, 5_003);
+    assert!(rate >= 0.6, "{rate}");
 }

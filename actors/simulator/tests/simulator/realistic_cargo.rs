@@ -109,9 +109,9 @@ fn strips_are_contiguous_complete_and_deterministic() {
 #[test]
 fn scanner_parameters_vary_between_visits() {
     let source = ReadingSource::new(SEED, SensorSet::Full);
-    let first = |visit| strips(source, Modality::Radiography, visit).swap_remove(0);
+    let first_strip = |visit| strips(source, Modality::Radiography, visit).swap_remove(0);
     let plan = plan(SEED, 12);
-    let first_strips: Vec<ImageStrip> = plan.visits().iter().map(first).collect();
+    let first_strips: Vec<ImageStrip> = plan.visits().iter().map(first_strip).collect();
     let count_distinct =
         |property: fn(&ImageStrip) -> u32| first_strips.iter().map(property).collect::<BTreeSet<_>>().len();
     assert!(count_distinct(|strip| strip.column_um) > 8);
@@ -130,10 +130,10 @@ fn image_attenuation_matches_goods_mass() {
         .find(|visit| !visit.announcement.manifest.goods.is_empty())
         .cloned();
     let item = laden.unwrap().announcement.manifest.goods[0].clone();
-    let light = CATALOGUE
+    let light_goods = CATALOGUE
         .iter()
         .filter(|goods| ["09", "24", "40", "61", "94"].contains(&&goods.code[..2]));
-    for (goods, empty) in light.zip(empty_visits("4", 6)) {
+    for (goods, empty) in light_goods.zip(empty_visits("4", 6)) {
         let mut visit = empty.clone();
         visit.truth.true_mass_g = 2_000_000;
         visit.announcement.manifest.goods.push(item.clone());
@@ -191,13 +191,13 @@ fn hidden_objects_darken_only_their_bounding_boxes() {
                 for row in (0..with_threat.len() as u32)
                     .filter(|row| without_threat[*row as usize] - with_threat[*row as usize] > 0.2)
                 {
-                    let near = PixelBox {
+                    let neighbourhood = PixelBox {
                         columns: column - 1..column + 2,
                         rows: row - 2..row + 3,
                     };
                     assert!(
-                        truth.hidden.iter().any(|object| object.bounds.overlaps(&near)),
-                        "{family}: {near:?}"
+                        truth.hidden.iter().any(|object| object.bounds.overlaps(&neighbourhood)),
+                        "{family}: {neighbourhood:?}"
                     );
                 }
             }
@@ -247,7 +247,7 @@ fn outline_has_air_above_and_far_roof_rail_at_expected_height() {
             .min_by(|a, b| column[*a].total_cmp(&column[*b]))
             .unwrap();
         assert!((row_at(0.2)..row_at(0.5)).contains(&rail), "row {rail} of {outline:?}");
-        // The roof lies between the rails.
+        // The roof projects between the near and far rails. It is lighter than a rail but darker than the walls below.
         assert!(column[rail] < column[row_at(0.15)] && column[row_at(0.15)] < column[row_at(0.65)]);
     }
 }
@@ -260,7 +260,7 @@ fn only_the_forced_condition_appears_in_the_image() {
         let image = image(source(condition), VIEWS[0], visit);
         let PixelBox { columns, rows } = truth.outline.clone();
         let (end, middle_row) = (image.len() as u32, rows.start + rows.len() as u32 / 2);
-        let shaded = |columns| {
+        let is_shaded = |columns| {
             mean(
                 &image,
                 &PixelBox {
@@ -283,7 +283,7 @@ fn only_the_forced_condition_appears_in_the_image() {
             rows: middle_row..rows.end - 50,
         };
         for (checked, in_truth, in_image) in [
-            (ScanCondition::Cab, truth.cab_in_view, shaded(0..columns.start - 1)),
+            (ScanCondition::Cab, truth.cab_in_view, is_shaded(0..columns.start - 1)),
             (
                 ScanCondition::Reefer,
                 truth.reefer_unit.is_some(),
@@ -292,7 +292,7 @@ fn only_the_forced_condition_appears_in_the_image() {
             (
                 ScanCondition::TwoBoxes,
                 truth.second_container.is_some(),
-                shaded(columns.end + 1..end),
+                is_shaded(columns.end + 1..end),
             ),
             (ScanCondition::DeadRows, !truth.dead_rows.is_empty(), !dead.is_empty()),
             (ScanCondition::EightBit, truth.eight_bit, levels.len() <= 256),

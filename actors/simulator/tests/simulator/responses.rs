@@ -93,7 +93,7 @@ fn plastic_panels_count_in_windows_and_are_shadowed_by_20_to_50_percent() {
         .visits()
         .iter()
         .filter(|visit| visit.truth.sources.is_empty() && has_all_detectors(sensors, visit));
-    let mut shadows: Vec<f64> = source_free
+    let mut background_suppressions: Vec<f64> = source_free
         .map(|visit| {
             let samples = (1..=visit.pass_samples()).map(|sample| sensors.radiation(visit, SampleNo(sample)).unwrap());
             let lowest = samples
@@ -102,8 +102,8 @@ fn plastic_panels_count_in_windows_and_are_shadowed_by_20_to_50_percent() {
             1.0 - lowest / rate(&background, RadiationKind::Gamma)
         })
         .collect();
-    shadows.sort_by(f64::total_cmp);
-    let (low, high) = (shadows[shadows.len() / 20], shadows[shadows.len() * 19 / 20]);
+    background_suppressions.sort_by(f64::total_cmp);
+    let (low, high) = (background_suppressions[background_suppressions.len() / 20], background_suppressions[background_suppressions.len() * 19 / 20]);
     assert!(
         (0.2..0.32).contains(&low) && (0.42..0.52).contains(&high),
         "{low} {high}"
@@ -261,15 +261,15 @@ fn about_one_percent_of_passes_have_a_portal_fault() {
 fn weighbridge_error_is_within_reported_uncertainty() {
     let plan = plan(SEED, 4_000);
     let sensors = Sensors::new(SEED);
-    let (mut within_two_sigma, mut n, mut fast, mut unknown_vehicles, mut dead_axles) = (0, 0, 0, 0, 0);
+    let (mut within_two_sigma, mut with_stated_sigma, mut speeding_trucks, mut unknown_vehicles, mut dead_axles) = (0, 0, 0, 0, 0);
     for visit in plan.visits() {
         let weighing = sensors.weighing(visit);
         let truth = &visit.truth;
         let gross_kg = ((truth.true_mass_g + truth.tare_mass_g + visit.truck.mass_g) / 1_000) as i64;
-        fast += u32::from(weighing.speed_mm_s >= 5_000);
+        speeding_trucks += u32::from(weighing.speed_mm_s >= 5_000);
         unknown_vehicles += u32::from(weighing.vehicle_mass_kg.is_none());
         if let Some(sigma) = weighing.sigma_kg {
-            n += 1;
+            with_stated_sigma += 1;
             within_two_sigma += u32::from((weighing.gross_mass_kg - gross_kg).abs() <= 2 * i64::from(sigma) + 10);
         }
         if let Some(vehicle) = weighing.vehicle_mass_kg {
@@ -283,9 +283,9 @@ fn weighbridge_error_is_within_reported_uncertainty() {
             assert!((axles - weighing.gross_mass_kg).abs() < weighing.gross_mass_kg / 20);
         }
     }
-    let share = f64::from(within_two_sigma) / f64::from(n);
+    let share = f64::from(within_two_sigma) / f64::from(with_stated_sigma);
     assert!((0.93..0.985).contains(&share), "{share}");
-    assert!((15..70).contains(&fast), "{fast}");
+    assert!((15..70).contains(&speeding_trucks), "{speeding_trucks}");
     assert!((1..25).contains(&dead_axles), "{dead_axles}");
     assert!((200..360).contains(&unknown_vehicles), "{unknown_vehicles}");
 }

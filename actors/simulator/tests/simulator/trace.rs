@@ -70,7 +70,7 @@ fn detects_at_least_half_of_threats_with_few_false_alarms() {
 
 #[test]
 fn blank_reveals_contaminated_instrument() {
-    let mut dirty = 0;
+    let mut contaminated_blanks = 0;
     for visit in plan(SEED, 400).visits() {
         let visit = with_threats(visit, &[]);
         let result = interpret(&visit);
@@ -79,11 +79,11 @@ fn blank_reveals_contaminated_instrument() {
             .iter()
             .any(|finding| finding.code == FindingCode::BlankContaminated)
         {
-            dirty += 1;
+            contaminated_blanks += 1;
             assert_eq!(result.ability, Ability::Degraded);
         }
     }
-    assert!((4..25).contains(&dirty), "{dirty} of 400");
+    assert!((4..25).contains(&contaminated_blanks), "{contaminated_blanks} of 400");
 }
 
 #[test]

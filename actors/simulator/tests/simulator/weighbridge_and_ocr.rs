@@ -62,7 +62,7 @@ fn ocr_detects_swapped_containers_with_few_false_alarms() {
 fn seal_mismatches_are_evidence_of_narcotics() {
     let plan = plan_with_rates(0, [200, 0, 0, 0, 0, 0]);
     let sensors = Sensors::new(SEED);
-    let mean = |drugs: bool| {
+    let mean_narcotics_weight = |drugs: bool| {
         let weights: Vec<f64> = plan
             .visits()
             .iter()
@@ -78,7 +78,7 @@ fn seal_mismatches_are_evidence_of_narcotics() {
             .collect();
         weights.iter().sum::<f64>() / weights.len() as f64
     };
-    let (drugs, compliant) = (mean(true), mean(false));
+    let (drugs, compliant) = (mean_narcotics_weight(true), mean_narcotics_weight(false));
     eprintln!("mean weight of seals for narcotics: {drugs:.0} with drugs, {compliant:.0} without");
     assert!(drugs > compliant + 1_000.0 && compliant < 0.0, "{drugs} {compliant}");
 }

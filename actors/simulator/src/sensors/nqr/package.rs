@@ -20,8 +20,8 @@ const fn setting(carrier_hz: u32, spacing_us: u32, echoes: u32, window_samples: 
     }
 }
 
-/// Spectrometer settings, each with the longest published T1 of its target substances, in seconds. Echo trains are 3 ×
-/// T1 apart.
+/// Spectrometer settings, each with the longest published relaxation time (T1) of its target substances, in seconds.
+/// Echo trains are 3 × T1 apart.
 const PACKAGE_SETTINGS: [(CarrierSettings, f64); 7] = [
     (SETTINGS[0], 0.0111),
     (SETTINGS[1], 32.0),
@@ -46,7 +46,7 @@ impl Package {
     ///
     /// Assumptions: such a package holds 5 to 30 kg of narcotics. 80 % of loads are cocaine hydrochloride, 10 % are
     /// cocaine base and 10 % have no resonance line. 20 % of packages are enclosed in metal, and 5 % of packages
-    /// without narcotics hold a look-alike.
+    /// without narcotics hold a harmless substance with a resonance line near that of a threat.
     pub fn unloaded_from(seed: u64, visit: &Visit) -> Self {
         let mut rng = SeededRng::for_port(seed, &format!("package of {}", visit.equipment));
         let (kg, in_metal) = (rng.log_uniform(5.0, 30.0), rng.chance(200));
@@ -70,17 +70,17 @@ impl Package {
     }
 
     /// Returns one reading for each of the seven carriers. `seed` and `label` determine the temperature (5 to 35 °C),
-    /// the batch and all noise.
+    /// the variation of the resonance lines between production batches, and all noise.
     pub fn readings(&self, seed: u64, label: &str) -> Vec<NqrWaveform> {
         let mut rng = SeededRng::for_port(seed, &format!("check of {label}"));
-        let (kelvin, quality) = (rng.range(278.0, 308.0), rng.range(0.85, 0.97));
+        let (kelvin, unshielded_relative_q) = (rng.range(278.0, 308.0), rng.range(0.85, 0.97));
         let unshielded = self.contents.iter().filter(|_| !self.in_metal);
         let load = CoilLoad {
             lines: unshielded
                 .flat_map(|(substance, kg)| substance.random_batch_lines(*kg, &mut rng))
                 .collect(),
             kelvin,
-            relative_q_factor: if self.in_metal { 0.4 * quality } else { quality },
+            relative_q_factor: if self.in_metal { 0.4 * unshielded_relative_q } else { unshielded_relative_q },
         };
         let reading = |(setting, t1_s): &(CarrierSettings, f64)| {
             let train_s = f64::from(setting.echoes * setting.spacing_us) * 1e-6;

@@ -82,8 +82,8 @@ impl Substance {
         }
     }
 
-    /// Returns one row per line: frequency in kHz, temperature slope in Hz/K, width in Hz, T2 in ms, and moles of the
-    /// site per kilogram.
+    /// Returns one row per line: frequency in kHz, temperature slope in Hz/K, width in Hz, echo decay time (T2) in ms,
+    /// and moles of resonating nuclei per kilogram.
     fn published_lines(self) -> &'static [[f64; 5]] {
         match self {
             Self::CocaineBase => &[[3_817.0, -55.0, 260.0, 81.0, 3.3], [3_718.0, -101.0, 270.0, 75.0, 3.3]],
@@ -102,7 +102,7 @@ impl Substance {
             Self::Carbamazepine => &[[3_827.0, -200.0, 700.0, 20.0, 4.23]],
             // Slope and width are assumed.
             Self::Furosemide => &[[3_422.0, -200.0, 1_500.0, 1.02, 3.02]],
-            // The width follows from T2*; the decay is assumed.
+            // The width follows from the published dephasing time (T2*); the decay is assumed.
             Self::Paracetamol => &[[2_563.7, 70.0, 1_600.0, 20.0, 6.62]],
             Self::Asparagine => &[[805.0, -216.0, 1_000.0, 3.8, 6.66]],
             // The slopes are assumed.
@@ -110,8 +110,8 @@ impl Substance {
         }
     }
 
-    /// Returns the lines of one batch, each paired with `kg`. They vary randomly because crystals differ and published
-    /// values are rounded.
+    /// Returns the lines of one production batch, each paired with `kg`. The lines vary randomly because crystals
+    /// differ and published values are rounded.
     pub(super) fn random_batch_lines(self, kg: f64, rng: &mut SeededRng) -> Vec<(ResonanceLine, f64)> {
         let line = |&[khz, hz_per_kelvin, width_hz, decay_ms, moles_per_kg]: &[f64; 5]| ResonanceLine {
             khz: khz + rng.range(-0.5, 0.5),

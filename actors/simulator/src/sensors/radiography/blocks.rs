@@ -19,19 +19,22 @@ use crate::plan::Visit;
 const PIXEL_MM: f64 = 8.0;
 /// Distance scanned in front of and behind the container.
 const AIR_MARGIN_MM: f64 = 304.0;
-/// Image rows taken up by the air above the roof, the roof and the floor.
+/// Image rows of air above the container's roof.
 const AIR_ROWS: u32 = 30;
 const ROOF_ROWS: u32 = 3;
 const FLOOR_ROWS: u32 = 6;
 /// Photons per pixel in the unattenuated beam.
 const OPEN_BEAM_PHOTONS: f64 = 400_000.0;
-/// Electronic noise dominates wherever photon counts are too low for the normal approximation.
+/// Standard deviation of the electronic noise. Photon noise is approximated as Gaussian. That is inaccurate at low
+/// photon counts, but there the electronic noise dominates anyway.
 const ELECTRONIC_NOISE_PHOTONS: f64 = 24.0;
-/// Scatter per pixel, as fractions of the column's mean transmission and of the open beam.
+/// Load-dependent scatter per pixel, as a fraction of the column's mean transmission.
 const COLUMN_SCATTER_FRACTION: f64 = 2e-4;
+/// Load-independent scatter per pixel, as a fraction of the unattenuated beam.
 const BEAM_SCATTER_FRACTION: f64 = 1e-5;
-/// Relative standard deviation of the beam intensity. The drift decorrelates over about 50 columns.
+/// Relative standard deviation of the beam intensity.
 const BEAM_DRIFT: f64 = 0.01;
+/// Correlation of the drift between adjacent columns. The drift decorrelates over about 50 columns.
 const BEAM_AUTOCORRELATION: f64 = 0.98;
 
 /// Renders one container's image. Holds the precomputed state that all strips share.
@@ -72,9 +75,9 @@ impl<'a> BlockScan<'a> {
             let in_image = front_mm - f64::from(visit.truck.box_from_mm) + AIR_MARGIN_MM;
             (in_image.clamp(0.0, stowage.length_mm + 2.0 * AIR_MARGIN_MM) / PIXEL_MM) as u32
         };
-        let half_mm = f64::from(visit.truck.speed_mm_s) / 2.0;
+        let half_sample_travel_mm = f64::from(visit.truck.speed_mm_s) / 2.0;
         let front_mm = visit.truck.bumper_position_mm(sample.0);
-        let (first_column, end_column) = (column_of(front_mm - half_mm), column_of(front_mm + half_mm));
+        let (first_column, end_column) = (column_of(front_mm - half_sample_travel_mm), column_of(front_mm + half_sample_travel_mm));
         let width = end_column.checked_sub(first_column).filter(|width| *width > 0)?;
         Some(ImageStrip {
             first_column,
@@ -134,9 +137,9 @@ impl<'a> BlockScan<'a> {
                     deviation = libm::sqrt(variance) / OPEN_BEAM_PHOTONS;
                 }
                 let dark = f64::from(*dark);
-                let units = dark + (f64::from(*air) - dark) * (signal + deviation * normal.draw(&mut rng));
+                let raw_level = dark + (f64::from(*air) - dark) * (signal + deviation * normal.draw(&mut rng));
                 // Adding 0.5 rounds to nearest, and the cast saturates.
-                pixels.push((units + 0.5) as u16);
+                pixels.push((raw_level + 0.5) as u16);
             }
         }
         pixels
@@ -178,10 +181,10 @@ impl TransmissionCache {
         }
         let transmission = (0..ENERGY_BINS)
             .map(|bin| {
-                let depth = self.steel[bin] * ray.steel
+                let optical_depth = self.steel[bin] * ray.steel
                     + self.goods.1[bin] * ray.goods.1
                     + self.contraband.1[bin] * ray.contraband.1;
-                self.spectrum.share[bin] * libm::exp(-depth)
+                self.spectrum.share[bin] * libm::exp(-optical_depth)
             })
             .sum();
         self.last = Some((*ray, transmission));

@@ -1,16 +1,16 @@
 //! Computes the X-ray attenuation of a material from its composition.
 //!
 //! Compton scattering uses the Klein-Nishina formula. Pair production is a power of ln(energy / threshold), fitted to
-//! the residual of the published totals for carbon, iron and lead from 2 to 10 MeV. The photoelectric effect is a power
-//! law. The result is within about 3 % of published totals for light elements and iron, and 8 % for lead. The
-//! interpreters use tables instead.
+//! the part of the published total attenuation that the other effects leave unexplained, for carbon, iron and lead from
+//! 2 to 10 MeV. The photoelectric effect is a power law. The result is within about 3 % of published totals for light
+//! elements and iron, and 8 % for lead. The interpreters use tables instead.
 
 use crate::noise::SeededRng;
 
 /// The properties of a material that determine its X-ray attenuation.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Material {
-    /// Mass-weighted mean of Z/A, which scales Compton scattering.
+    /// Mass-weighted mean of Z/A (atomic number over atomic mass), which scales Compton scattering.
     pub(super) z_over_a: f64,
     /// Mass-weighted mean of Z²/A, which scales pair production.
     pub(super) z_squared_over_a: f64,
@@ -49,7 +49,7 @@ pub(super) struct Spectrum {
 
 impl Spectrum {
     /// Builds a spectrum that falls linearly to the endpoint, with low energies filtered out. It is weighted for a
-    /// scintillator that misses about 40 % of hard photons and few soft ones.
+    /// scintillator that misses about 40 % of high-energy photons and few low-energy photons.
     pub(super) fn new(endpoint_mev: f64) -> Self {
         let mut mev = [0.0; ENERGY_BINS];
         let mut share = [0.0; ENERGY_BINS];

@@ -16,7 +16,7 @@ pub(super) struct Packing {
     pub(super) material: Material,
     /// Bulk density including air gaps, in g/cm3.
     pub(super) density: f64,
-    /// Relative standard deviation of density between units, measured through the full depth.
+    /// Relative standard deviation of density between packages, averaged along a ray across the whole container.
     pub(super) unevenness: f64,
     /// Whether the goods are on pallets, which leave gaps.
     pub(super) pallets: bool,
@@ -88,9 +88,9 @@ impl GoodsLot {
         }
         if let Some(heading) = truth.exchanged_for.and_then(heading_of) {
             // Some of the declared goods remain at the doors as a cover load.
-            let cover = rng.range(0.0, 0.3);
-            lots.iter_mut().for_each(|(_, kg)| *kg *= cover);
-            lots.insert(0, (heading, unconcealed_kg * (1.0 - cover)));
+            let cover_fraction = rng.range(0.0, 0.3);
+            lots.iter_mut().for_each(|(_, kg)| *kg *= cover_fraction);
+            lots.insert(0, (heading, unconcealed_kg * (1.0 - cover_fraction)));
         }
         lots.retain(|(_, kg)| *kg > 0.0);
         let clutter = f64::from(truth.clutter_percent) / 100.0;
@@ -100,10 +100,10 @@ impl GoodsLot {
     }
 
     pub(super) fn random(rng: &mut SeededRng, heading: u32, kg: f64, clutter: f64) -> Self {
-        const SPREAD: f64 = 0.25;
+        const LOG_DENSITY_SD: f64 = 0.25;
         // The clamp is asymmetric: goods can always be packed more loosely, but never denser than their material.
         let mut packing = chapter_packing(heading / 100);
-        packing.density *= libm::exp(clutter * SPREAD * rng.normal().clamp(-2.5, 1.5));
+        packing.density *= libm::exp(clutter * LOG_DENSITY_SD * rng.normal().clamp(-2.5, 1.5));
         packing.unevenness *= clutter;
         packing.material = packing.material.with_random_variation(rng);
         Self { packing, kg, heading }

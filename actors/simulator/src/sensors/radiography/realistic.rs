@@ -60,9 +60,9 @@ pub(crate) struct RealisticScan<'a> {
 /// A solid prepared for projection.
 struct Absorber<'a> {
     solid: &'a Solid,
-    /// Density of the reference material that gives the same absorption, in g/cm³.
+    /// The density at which the scene's main material would absorb as much as this solid does, in g/cm³.
     density: f64,
-    /// Goods are displaced by hidden objects.
+    /// Whether the solid is part of the goods. If so, the space taken by hidden objects is cut out of it.
     is_goods: bool,
 }
 
@@ -143,11 +143,11 @@ impl<'a> RealisticScan<'a> {
         let mut projection = self.beam.projection();
         let mut areal_densities = vec![0.0; self.beam.rows()];
         let absorbers = self.absorbers(columns.iter().copied().fold(Span::EMPTY, Span::hull));
-        let mut ahead = absorbers.iter().peekable();
+        let mut upcoming_absorbers = absorbers.iter().peekable();
         let (mut in_beam, mut cavities) = (Vec::new(), Vec::new());
         for column in columns {
             in_beam.extend(std::iter::from_fn(|| {
-                ahead.next_if(|next| next.solid.x.from < column.to)
+                upcoming_absorbers.next_if(|next| next.solid.x.from < column.to)
             }));
             in_beam.retain(|absorber| absorber.solid.x.to > column.from);
             self.scene.cavities_at(column.middle(), &mut cavities);

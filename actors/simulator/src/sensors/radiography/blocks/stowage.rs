@@ -14,14 +14,16 @@ use crate::sensors::radiography::packing::{Contraband, GoodsLot};
 pub(super) const DEPTH_CM: f64 = 235.0;
 /// Minimum distance between the load and the container's ends.
 const CLEARANCE_MM: f64 = 120.0;
-/// Period of the side walls' corrugation, and the relative extra thickness on its slopes.
+/// Period of the side walls' corrugation.
 const CORRUGATION_PERIOD_MM: f64 = 278.0;
+/// Relative extra thickness that a ray crosses on the slopes of the corrugation.
 const CORRUGATION_AMPLITUDE: f64 = 0.10;
-/// Extra steel-equivalent areal density of roof plus floor over the two side walls: 28 mm of plywood minus one wall
-/// sheet.
+/// How much more a vertical ray crosses (roof and floor) than a horizontal ray (two side walls), as an areal density of
+/// steel. The floor has 28 mm of plywood in place of one steel sheet.
 const FLOOR_EXTRA_G_CM2: f64 = 0.7;
-/// Spacing and width of the cross members under the floor. Their areal density is averaged over web and flanges.
+/// Spacing and width of the cross members under the floor.
 const CROSS_MEMBER_MM: (f64, f64) = (305.0, 45.0);
+/// Areal density of a cross member, averaged over its web and flanges.
 const CROSS_MEMBER_G_CM2: f64 = 14.6;
 /// Number of packages side by side across the container.
 const PACKAGES_ACROSS: usize = 5;
@@ -34,6 +36,7 @@ struct Segment {
     pallets: bool,
     /// Areal density across the container's full width, in g/cm².
     areal_density: f64,
+    /// Length and height of a unit, which is one layer of a stack.
     unit_mm: (f64, f64),
     units_per_stack: usize,
     /// Relative density of each unit, ordered by stack and then from the floor up.
@@ -411,7 +414,7 @@ fn integrate_mass_g(segment: &Segment, max_height_mm: f64) -> f64 {
     const STEP_MM: f64 = 20.0;
     let steps = |length: f64| (libm::ceil(length / STEP_MM) as usize).max(1);
     let (columns, rows) = (steps(segment.to_mm - segment.from_mm), steps(max_height_mm));
-    let cell = (segment.to_mm - segment.from_mm) / columns as f64 / 10.0 * (max_height_mm / rows as f64 / 10.0);
+    let cell_area_cm2 = (segment.to_mm - segment.from_mm) / columns as f64 / 10.0 * (max_height_mm / rows as f64 / 10.0);
     let mut sum = 0.0;
     for column in 0..columns {
         let x = segment.from_mm + (column as f64 + 0.5) / columns as f64 * (segment.to_mm - segment.from_mm);
@@ -420,5 +423,5 @@ fn integrate_mass_g(segment: &Segment, max_height_mm: f64) -> f64 {
             sum += stack.side_areal_density((row as f64 + 0.5) / rows as f64 * max_height_mm);
         }
     }
-    (sum * cell).max(1e-6)
+    (sum * cell_area_cm2).max(1e-6)
 }

@@ -1,7 +1,8 @@
 //! Generates training loads that are independent of any manifest and cover the variety of an export port's traffic.
 //!
-//! Adds logs, scrap, rolls, bottles, boards, hides, groupage and tanks to the stacks and heaps of `loads`. Solids are
-//! generated with relative densities and then scaled, so that loads range from nearly transparent to opaque.
+//! Adds logs, scrap, rolls, bottles, boards, hides, groupage (mixed consignments) and tanks to the stacks and heaps
+//! that the `loads` module generates. Solids are generated with relative densities and then scaled, so that loads range
+//! from nearly transparent to opaque.
 
 use super::container::Container;
 use super::loads;
@@ -46,13 +47,13 @@ pub(super) fn stow(rng: &mut SeededRng, container: &Container) -> Vec<Solid> {
     let space = container.cargo_space();
     let length = space.x.length() * rng.range(0.75, 1.15).min(1.0);
     let (filled, ceiling) = (Span::starting_at(space.x.from, length), space.y.to - 60.0);
-    let border = if rng.chance(300) {
+    let bay_boundary = if rng.chance(300) {
         filled.at(rng.range(0.3, 0.85))
     } else {
         filled.to
     };
     let mut solids = Vec::new();
-    for x in [Span::from(filled.from..border), Span::from(border..filled.to)] {
+    for x in [Span::from(filled.from..bay_boundary), Span::from(bay_boundary..filled.to)] {
         let Some((stow, _, (min_density, max_density))) =
             rng.pick(&STOWAGES, |stowage| stowage.1).filter(|_| x.length() > 500.0)
         else {
@@ -98,11 +99,11 @@ fn logs(rng: &mut SeededRng, bay: &Bay) -> Vec<Solid> {
         rng.range(0.0, 0.02),
     );
     let mut solids = Vec::new();
-    for length in bay.x.split_every(rng.log_uniform(2_500.0, 12_000.0)) {
+    for log_span in bay.x.split_every(rng.log_uniform(2_500.0, 12_000.0)) {
         for layer in Span::from(0.0..bay.height).split_every(diameter) {
             for z in bay.z.split_every(diameter) {
                 let x = Span::from(
-                    length.at(end_variation * rng.unit())..length.at(1.0 - 0.3 * end_variation * rng.unit()),
+                    log_span.at(end_variation * rng.unit())..log_span.at(1.0 - 0.3 * end_variation * rng.unit()),
                 );
                 let (size, slope) = (rng.range(0.7, 1.1), slope_sd * rng.normal());
                 let y = layer.shifted(0.2 * diameter * rng.normal());
@@ -126,8 +127,8 @@ fn scrap(rng: &mut SeededRng, bay: &Bay) -> Vec<Solid> {
         rng.range(0.0, 6.0),
     );
     let top = |x: f64| {
-        let towards_doors = ((bay.x.to - x) / slope_length + 0.15).min(1.0).sqrt();
-        bay.height * towards_doors * (0.93 + 0.07 * libm::sin(phase + x / 500.0))
+        let door_taper = ((bay.x.to - x) / slope_length + 0.15).min(1.0).sqrt();
+        bay.height * door_taper * (0.93 + 0.07 * libm::sin(phase + x / 500.0))
     };
     // Scale the density so that the pieces together absorb like a solid load across the container's width.
     let density = 1e6 / (PIECES_PER_M2 * size * size) * bay.z.length() / 100.0;
@@ -285,13 +286,13 @@ fn pallets(rng: &mut SeededRng, bay: &Bay, pack: &mut PackFn<'_>) -> Vec<Solid> 
     for row in bay.x.split_every(rng.log_uniform(800.0, 2_500.0)) {
         for z in bay.z.split(2) {
             let x = row.widened(-gap).shifted(15.0 * rng.normal());
-            let share = if rng.chance(low_pallet_permille) {
+            let height_fraction = if rng.chance(low_pallet_permille) {
                 rng.range(0.5, 1.0)
             } else {
                 rng.range(0.97, 1.0)
             };
             solids.push(piece(0.4, x, DECK_MM - 35.0..DECK_MM, z));
-            pack(rng, x, (DECK_MM..bay.height * share).into(), z, &mut solids);
+            pack(rng, x, (DECK_MM..bay.height * height_fraction).into(), z, &mut solids);
         }
     }
     solids

@@ -1,7 +1,8 @@
 //! Converts the areal density along a ray to transmission.
 //!
-//! Beam hardening is modelled for one reference material, which makes up most of the load. Other materials are
-//! converted to the mass of reference material with the same absorption at a typical thickness.
+//! Beam hardening (low energies being absorbed first) is modelled for one reference material, which makes up most of
+//! the load. Other materials are converted to the mass of reference material with the same absorption at a typical
+//! thickness.
 
 use crate::sensors::radiography::View;
 use crate::sensors::radiography::material::{Material, Spectrum};
@@ -15,6 +16,7 @@ const TYPICAL_G_CM2: f64 = 50.0;
 pub(super) struct Attenuation {
     /// Transmission of the reference material, and the difference to the next entry for interpolation.
     table: Box<[[f32; 2]; TABLE_ENTRIES]>,
+    /// For each material, the grams of reference material that absorb as much as one gram of it.
     equivalents: Vec<(Material, f64)>,
 }
 
@@ -31,7 +33,7 @@ impl Attenuation {
                 equivalents.push((material, absorbance(material) / absorbance(reference)));
             }
         }
-        let steps = spectrum
+        let step_transmissions = spectrum
             .attenuation(reference)
             .map(|mu| libm::exp(-mu / f64::from(ENTRIES_PER_G_CM2)));
         let mut remaining = spectrum.share;
@@ -39,7 +41,7 @@ impl Attenuation {
             let transmission: f64 = remaining.iter().sum();
             remaining
                 .iter_mut()
-                .zip(steps)
+                .zip(step_transmissions)
                 .for_each(|(remaining, step)| *remaining *= step);
             [
                 transmission as f32,

@@ -110,10 +110,10 @@ impl Container {
     /// Adds the rails, corner posts, corner castings and floor cross members.
     fn add_frame(&self, rng: &mut SeededRng, solids: &mut Vec<Solid>) {
         let Self { x, height, .. } = *self;
-        let gauge = rng.range(0.8, 1.25);
+        let thickness_factor = rng.range(0.8, 1.25);
         let top_rail = Span::from(height - 45.0..height + 15.0);
-        let mut side = vec![
-            steel(0.8 * gauge, x, top_rail, flush_with_side(60.0)),
+        let mut one_side_parts = vec![
+            steel(0.8 * thickness_factor, x, top_rail, flush_with_side(60.0)),
             steel(
                 STEEL_DENSITY,
                 x,
@@ -126,26 +126,26 @@ impl Container {
                 Span::starting_at(top_rail.to, 3.0),
                 flush_with_side(60.0),
             ),
-            steel(1.1 * gauge, x, -160.0..0.0, flush_with_side(50.0)),
+            steel(1.1 * thickness_factor, x, -160.0..0.0, flush_with_side(50.0)),
             steel(STEEL_DENSITY, x, -164.0..-158.0, flush_with_side(50.0)),
         ];
-        let post = rng.range(130.0, 230.0);
+        let post_length = rng.range(130.0, 230.0);
         for (end, inwards) in [(x.from, 1.0), (x.to, -1.0)] {
             let span_from_end = |length: f64| Span::around(end + inwards * length / 2.0, length);
-            side.push(steel(
-                0.55 * gauge,
-                span_from_end(post),
+            one_side_parts.push(steel(
+                0.55 * thickness_factor,
+                span_from_end(post_length),
                 0.0..height,
                 flush_with_side(120.0),
             ));
-            side.push(steel(
-                1.2 * gauge,
+            one_side_parts.push(steel(
+                1.2 * thickness_factor,
                 span_from_end(55.0),
                 0.0..height,
                 flush_with_side(120.0),
             ));
             for y in [-BELOW_FLOOR_MM, height + ABOVE_CEILING_MM - 118.0] {
-                side.extend(
+                one_side_parts.extend(
                     steel(
                         3.2,
                         span_from_end(178.0),
@@ -164,10 +164,10 @@ impl Container {
             ));
             solids.push(steel(0.5, span_from_end(130.0), -160.0..0.0, FULL_WIDTH));
         }
-        solids.extend(side.into_iter().flat_map(Solid::on_both_sides));
+        solids.extend(one_side_parts.into_iter().flat_map(Solid::on_both_sides));
         for bay in x.widened(-200.0).split_every(rng.range(280.0, 380.0)) {
             solids.push(steel(
-                0.55 * gauge,
+                0.55 * thickness_factor,
                 Span::around(bay.middle(), 24.0),
                 -150.0..-28.0,
                 FULL_WIDTH,
@@ -179,45 +179,45 @@ impl Container {
     fn add_doors(&self, solids: &mut Vec<Solid>) {
         let (end, leaf) = (self.x.to, Span::from(0.0..self.height - 100.0));
         solids.push(steel(0.36, end - 95.0..end - 50.0, leaf, FULL_WIDTH));
-        let mut side = Vec::new();
+        let mut one_side_parts = Vec::new();
         for z in [260.0, 780.0] {
-            side.push(steel(
+            one_side_parts.push(steel(
                 3.0,
                 end - 42.0..end - 10.0,
                 leaf.widened(90.0),
                 Span::around(z, 34.0),
             ));
-            side.push(steel(
+            one_side_parts.push(steel(
                 2.0,
                 end - 45.0..end,
                 Span::around(leaf.at(0.3) + z / 5.0, 50.0),
                 z..z + 380.0,
             ));
-            for share in [0.0, 0.12, 0.55, 0.88, 1.0] {
-                side.push(steel(
+            for height_fraction in [0.0, 0.12, 0.55, 0.88, 1.0] {
+                one_side_parts.push(steel(
                     2.5,
                     end - 50.0..end,
-                    Span::around(leaf.at(share), 80.0),
+                    Span::around(leaf.at(height_fraction), 80.0),
                     Span::around(z, 110.0),
                 ));
             }
         }
         for hinge in leaf.split(4) {
-            side.push(steel(
+            one_side_parts.push(steel(
                 2.5,
                 end - 60.0..end,
                 Span::around(hinge.middle(), 90.0),
                 flush_with_side(170.0),
             ));
         }
-        solids.extend(side.into_iter().flat_map(Solid::on_both_sides));
+        solids.extend(one_side_parts.into_iter().flat_map(Solid::on_both_sides));
     }
 
     /// Adds the walls, roof, plywood floor and lashing rings of a dry container.
     fn add_corrugated_panels(&self, rng: &mut SeededRng, solids: &mut Vec<Solid>) {
         const CORRUGATION_MM: f64 = 278.0;
         let Self { x, height, .. } = *self;
-        let sheet = rng.range(1.55, 2.0);
+        let sheet_thickness = rng.range(1.55, 2.0);
         let wall = |x: Span, thickness: f64| {
             steel(
                 STEEL_DENSITY,
@@ -226,10 +226,10 @@ impl Container {
                 Span::starting_at(OUTER_HALF_WIDTH_MM - 25.0, thickness),
             )
         };
-        solids.extend(wall(x, sheet).on_both_sides());
+        solids.extend(wall(x, sheet_thickness).on_both_sides());
         // The beam crosses the flanks of the corrugation at an angle.
         for flank in x.widened(-200.0).split_every(CORRUGATION_MM / 2.0) {
-            solids.extend(wall(flank.scaled(0.45), 0.14 * sheet).on_both_sides());
+            solids.extend(wall(flank.scaled(0.45), 0.14 * sheet_thickness).on_both_sides());
         }
         for bay in x.split_every(rng.range(1_100.0, 1_500.0)) {
             let ring = steel(
@@ -353,12 +353,12 @@ impl Container {
         }
         for _ in 0..6 {
             let (x, y) = (front + rng.range(60.0, 440.0), rng.range(200.0, 0.4 * top));
-            let pipe = Span::around(rng.range(-700.0, 700.0), 22.0);
+            let pipe_z = Span::around(rng.range(-700.0, 700.0), 22.0);
             solids.push(steel(
                 4.0,
                 Span::around(x, 22.0),
                 Span::starting_at(y, rng.range(300.0, 800.0)),
-                pipe,
+                pipe_z,
             ));
         }
         solids.push(Solid::new(

@@ -8,10 +8,11 @@ use crate::noise::{SeededRng, fill_normal};
 use crate::plan::Visit;
 use crate::sensors::radiography::{View, references};
 
-/// Load-independent scatter per pixel, as a fraction of the open beam.
+/// Load-independent scatter per pixel, as a fraction of the open (unattenuated) beam.
 const BEAM_SCATTER_FRACTION: f32 = 1e-5;
-/// Relative standard deviation of the beam intensity. The drift decorrelates over about 50 columns.
+/// Relative standard deviation of the beam intensity.
 const BEAM_DRIFT: f64 = 0.006;
+/// Correlation of the drift between adjacent columns. The drift decorrelates over about 50 columns.
 const BEAM_AUTOCORRELATION: f64 = 0.98;
 /// White in an 8-bit image.
 const WHITE: f32 = 255.0;
@@ -26,8 +27,9 @@ enum OutputFormat {
 /// The source and the detectors of one scanner.
 pub(super) struct Detector {
     output: OutputFormat,
-    /// Pixel variances from open-beam photon noise and from electronic noise, with the open beam normalised to 1.
+    /// Variance of a pixel in the open beam due to photon noise, with the open beam normalised to 1.
     photon_variance: f32,
+    /// Variance of a pixel due to electronic noise, on the same scale.
     electronic_variance: f32,
     /// Scatter per pixel, as a fraction of the column's mean transmission.
     scatter: f32,
@@ -43,7 +45,7 @@ impl Detector {
     pub(super) fn random(seed: u64, visit: &Visit, view: View, rows: usize, conditions: Conditions) -> Self {
         let mut rng = SeededRng::for_pass(seed, &visit.equipment, view.modality());
         let photons = rng.log_uniform(120_000.0, 1_000_000.0);
-        let electronic = rng.range(12.0, 36.0) / photons;
+        let electronic_sd = rng.range(12.0, 36.0) / photons;
         let (scatter, pulse_jitter) = (rng.log_uniform(1e-4, 8e-4), rng.log_uniform(0.001, 0.03));
         let (raw, gain_error) = (rng.chance(600), rng.log_uniform(0.0005, 0.004));
         let output = match (conditions.eight_bit, raw) {
@@ -72,7 +74,7 @@ impl Detector {
         Self {
             output,
             photon_variance: (1.0 / photons) as f32,
-            electronic_variance: (electronic * electronic) as f32,
+            electronic_variance: (electronic_sd * electronic_sd) as f32,
             scatter: scatter as f32,
             // Pixel correction in the scanner also removes most of the pulse jitter.
             pulse_jitter: if raw && !conditions.eight_bit {
@@ -154,15 +156,15 @@ impl Exposure<'_> {
         let scattered = detector.scatter * mean + BEAM_SCATTER_FRACTION;
         fill_normal(rng, column_buffer);
         let rows = detector.dark.iter().zip(&detector.gain);
-        for ((unit, transmission), (dark, gain)) in column_buffer.iter_mut().zip(transmission).zip(rows) {
+        for ((value, transmission), (dark, gain)) in column_buffer.iter_mut().zip(transmission).zip(rows) {
             let signal = beam * (transmission + scattered);
             let deviation = (detector.photon_variance * signal + detector.electronic_variance).sqrt();
-            *unit = dark + gain * (signal + deviation * *unit);
+            *value = dark + gain * (signal + deviation * *value);
         }
         match detector.output {
             OutputFormat::EightBit => {
                 let grey =
-                    |unit: &f32| f32::from(round_to_u16(unit.min(WHITE))) * (f32::from(TRANSMISSION_FULL) / WHITE);
+                    |value: &f32| f32::from(round_to_u16(value.min(WHITE))) * (f32::from(TRANSMISSION_FULL) / WHITE);
                 self.pixels.extend(column_buffer.iter().map(grey).map(round_to_u16));
             }
             OutputFormat::Raw(_) | OutputFormat::Corrected => {
@@ -178,7 +180,7 @@ impl Exposure<'_> {
 
 /// Rounds to the nearest `u16`. Adding 2²³ puts the integer in the float's low bits, which vectorises better than a
 /// cast.
-fn round_to_u16(units: f32) -> u16 {
+fn round_to_u16(value: f32) -> u16 {
     const ROUNDING_BIAS: f32 = 8_388_608.0;
-    (units.clamp(0.0, f32::from(u16::MAX)) + ROUNDING_BIAS).to_bits() as u16
+    (value.clamp(0.0, f32::from(u16::MAX)) + ROUNDING_BIAS).to_bits() as u16
 }

@@ -43,9 +43,9 @@ impl ExportedImage {
         };
         scene.add_surroundings(trailer_fittings(rng, scene.container.x));
         scene.add_surroundings(benign_clutter(rng, &scene.container.cargo_space()));
-        let placement = (rng.log_uniform(5_000.0, 8_500.0), rng.range(-1_450.0, 100.0));
+        let source_placement = (rng.log_uniform(5_000.0, 8_500.0), rng.range(-1_450.0, 100.0));
         let row_mm = rng.range(7.0, 12.0);
-        scan.beam = FanBeam::with_source(rng, View::Side, scene, row_mm, placement);
+        scan.beam = FanBeam::with_source(rng, View::Side, scene, row_mm, source_placement);
         scan.attenuation = Attenuation::new(
             View::Side,
             scene.main_material,
@@ -121,12 +121,13 @@ struct GreyMapper {
     /// The grey level of air. A pixel's grey level is `white * transmission^gamma`.
     white: f32,
     gamma: f32,
-    /// Standard deviations of a pixel in the open beam and in the dark, with the open beam normalised to 1.
+    /// Standard deviation of a pixel in the unattenuated beam, with that beam normalised to 1.
     photon_sd: f32,
+    /// Standard deviation of a pixel in the dark, on the same scale.
     electronic_sd: f32,
     /// The dark level and gain of each row.
     rows: Vec<(f32, f32)>,
-    normals: Vec<f32>,
+    gaussian_noise: Vec<f32>,
 }
 
 impl GreyMapper {
@@ -136,16 +137,16 @@ impl GreyMapper {
         } else {
             rng.range(0.45, 0.9)
         };
-        // Exporters that brighten dark regions show only a small dark offset.
-        let floor = if gamma < 0.9 { 0.1 } else { 1.0 } / 255.0;
-        let (offset, streaks) = (rng.range(-0.6, 0.4), rng.log_uniform(0.05, 0.5));
+        // A low gamma brightens dark regions. Scanners that use one show only a small offset in the dark level.
+        let dark_noise_scale = if gamma < 0.9 { 0.1 } else { 1.0 } / 255.0;
+        let (offset, streak_sd) = (rng.range(-0.6, 0.4), rng.log_uniform(0.05, 0.5));
         let row = |_| {
-            let bright = if rng.chance(12) {
+            let bright_row_offset = if rng.chance(12) {
                 rng.log_uniform(1.0, 12.0)
             } else {
                 0.0
             };
-            let dark = floor * (offset + streaks * rng.normal() + bright);
+            let dark = dark_noise_scale * (offset + streak_sd * rng.normal() + bright_row_offset);
             (dark as f32, (1.0 + 0.003 * rng.normal()) as f32)
         };
         let levels = (0..rows).map(row).collect();
@@ -153,17 +154,17 @@ impl GreyMapper {
             white: rng.range(235.0, 255.0) as f32,
             gamma: gamma as f32,
             photon_sd: rng.log_uniform(0.003, 0.015) as f32,
-            electronic_sd: (floor * rng.log_uniform(0.1, 0.6)) as f32,
+            electronic_sd: (dark_noise_scale * rng.log_uniform(0.1, 0.6)) as f32,
             rows: levels,
-            normals: vec![0.0; rows],
+            gaussian_noise: vec![0.0; rows],
         }
     }
 
     /// Writes the grey levels of one column.
     fn write_column<'a>(&mut self, rng: &mut SeededRng, transmission: &[f32], greys: impl Iterator<Item = &'a mut u8>) {
         let pulse = (1.0 + 0.004 * rng.normal()) as f32;
-        fill_normal(rng, &mut self.normals);
-        for (((grey, transmission), normal), (dark, gain)) in greys.zip(transmission).zip(&self.normals).zip(&self.rows)
+        fill_normal(rng, &mut self.gaussian_noise);
+        for (((grey, transmission), normal), (dark, gain)) in greys.zip(transmission).zip(&self.gaussian_noise).zip(&self.rows)
         {
             let deviation = (self.photon_sd.powi(2) * transmission + self.electronic_sd.powi(2)).sqrt();
             let signal = (pulse * gain * transmission + dark + deviation * normal).max(0.0);

@@ -47,14 +47,14 @@ impl FanBeam {
         row_mm: f64,
         (distance, source): (f64, f64),
     ) -> Self {
-        let degrees = (0.7 * rng.normal()).clamp(-2.0, 2.0) * if view == View::Side { 1.0 } else { 0.4 };
+        let tilt_degrees = (0.7 * rng.normal()).clamp(-2.0, 2.0) * if view == View::Side { 1.0 } else { 0.4 };
         let outline = scene.container.outline();
         let mut beam = Self {
             view,
             distance,
             source,
             centre: (outline.x.middle(), outline.y.middle()),
-            tilt: libm::tan(degrees.to_radians()),
+            tilt: libm::tan(tilt_degrees.to_radians()),
             top: 0.0,
             row_mm,
             obliquity: Vec::new(),
@@ -68,14 +68,14 @@ impl FanBeam {
         let content_rows = beam
             .projected_rows(scene.scanned_span.from, tallest)
             .hull(beam.projected_rows(scene.scanned_span.to, tallest));
-        let air = rng.range(120.0, 350.0);
-        let below = if view == View::Side {
+        let air_margin_mm = rng.range(120.0, 350.0);
+        let bottom_margin_mm = if view == View::Side {
             rng.range(250.0, 1_000.0)
         } else {
-            air
+            air_margin_mm
         };
-        beam.top = air - content_rows.from * row_mm;
-        let rows = (content_rows.length() + (air + below) / row_mm) as usize;
+        beam.top = air_margin_mm - content_rows.from * row_mm;
+        let rows = (content_rows.length() + (air_margin_mm + bottom_margin_mm) / row_mm) as usize;
         beam.obliquity = (0..rows)
             .map(|row| libm::hypot(1.0, (beam.top - (row as f64 + 0.5) * row_mm - source) / distance) / 10.0)
             .collect();
@@ -118,14 +118,15 @@ impl FanBeam {
             ),
         };
         let scale = self.distance / self.row_mm;
-        let (near, far) = (scale / (self.distance + depth.from), scale / (self.distance + depth.to));
-        // Give both faces of a sheet the same spread; otherwise its projected band would darken towards one end.
-        let sheet = across.length() < MAX_SHEET_THICKNESS_MM;
+        let (near_rows_per_mm, far_rows_per_mm) = (scale / (self.distance + depth.from), scale / (self.distance + depth.to));
+        // An edge spreads over more rows the further it is offset from the source. Use the same offset for both faces
+        // of a thin sheet; otherwise its projected band would darken towards one end.
+        let is_sheet = across.length() < MAX_SHEET_THICKNESS_MM;
         let edge = |position: f64| {
-            let spread = if sheet { across.from } else { position } - self.source;
+            let offset_from_source = if is_sheet { across.from } else { position } - self.source;
             Span::around(
-                perpendicular_row - (position - self.source) * (near + far) / 2.0,
-                spread.abs() * (near - far),
+                perpendicular_row - (position - self.source) * (near_rows_per_mm + far_rows_per_mm) / 2.0,
+                offset_from_source.abs() * (near_rows_per_mm - far_rows_per_mm),
             )
         };
         ([edge(across.to), edge(across.from)], depth.length())
@@ -179,12 +180,14 @@ impl Projection<'_> {
 
     #[inline]
     fn add_slope_change(&mut self, row: f64, slope: f64) {
-        // Above the image the weights extrapolate, which is exact for a straight line.
+        // `row` is fractional, so split the change between the next two rows. If `row` is above the image, `next`
+        // saturates at 0 and the weights fall outside 0..1. That extrapolates the ramp, which is exact because the ramp
+        // is a straight line.
         let next = (row + 1.0) as u32;
         if let Some([first, second]) = self.slope_changes.get_mut(next as usize..next as usize + 2) {
-            let part = f64::from(next) - row;
-            *first += slope * part;
-            *second += slope * (1.0 - part);
+            let first_weight = f64::from(next) - row;
+            *first += slope * first_weight;
+            *second += slope * (1.0 - first_weight);
         }
     }
 

@@ -62,10 +62,10 @@ pub(super) fn stow(rng: &mut SeededRng, container: &Container, lots: &[GoodsLot]
     let space = container.cargo_space();
     // Add 3 m³ per lot, because even a small, dense lot needs floor space.
     let space_needed = |goods: &GoodsLot| volume(goods) + 3e9;
-    let mut unplaced: f64 = lots.iter().map(space_needed).sum();
+    let mut unplaced_volume: f64 = lots.iter().map(space_needed).sum();
     let mut from = space.x.from;
     let place = |goods| {
-        let x = Span::starting_at(from, (space.x.to - from) * space_needed(goods) / unplaced);
+        let x = Span::starting_at(from, (space.x.to - from) * space_needed(goods) / unplaced_volume);
         let lot = PlacedLot {
             goods,
             x,
@@ -76,7 +76,7 @@ pub(super) fn stow(rng: &mut SeededRng, container: &Container, lots: &[GoodsLot]
         let mut solids = lot.solids(rng);
         set_mass(&mut solids, &[], goods.kg);
         from = solids.iter().map(|solid| solid.x.to).fold(from, f64::max).min(x.to);
-        unplaced -= space_needed(goods);
+        unplaced_volume -= space_needed(goods);
         solids
     };
     lots.iter().flat_map(place).collect()
@@ -206,8 +206,8 @@ impl PlacedLot<'_> {
         let mut solids = Vec::new();
         for slot in self.x.split(count) {
             let width = rng.range(900.0, 1_300.0);
-            let face = self.goods.kg * 1e6 / density / count as f64 / width;
-            let diameter = (face / (FRAC_PI_4 * (1.0 - BORE_RATIO * BORE_RATIO)))
+            let face_area = self.goods.kg * 1e6 / density / count as f64 / width;
+            let diameter = (face_area / (FRAC_PI_4 * (1.0 - BORE_RATIO * BORE_RATIO)))
                 .sqrt()
                 .min(0.95 * slot.length())
                 .min(2_000.0);
@@ -237,13 +237,14 @@ impl PlacedLot<'_> {
         solids
     }
 
-    /// Stows wooden crates of varying size with gaps between them. Uneven goods are separate pieces inside the crates.
+    /// Stows wooden crates of varying size with gaps between them. Goods of uneven density, such as machinery, are
+    /// modelled as separate pieces inside the crates.
     fn crates(&self, rng: &mut SeededRng) -> Vec<Solid> {
         let (x, height) = self.pile_extent(rng.range(450.0, 900.0));
-        let spread = Span::around(self.x.middle(), (x.length() * rng.range(1.2, 1.8)).min(self.x.length()));
+        let crates_span = Span::around(self.x.middle(), (x.length() * rng.range(1.2, 1.8)).min(self.x.length()));
         let abreast = rng.between(1, 2) as usize;
         let mut solids = Vec::new();
-        for slot in spread.split_every(rng.range(1_100.0, 2_300.0)) {
+        for slot in crates_span.split_every(rng.range(1_100.0, 2_300.0)) {
             let along = slot.scaled(rng.range(0.78, 0.96));
             for z in self.z.split(abreast) {
                 let (x, z) = (along.shifted(rng.range(-20.0, 20.0)), z.scaled(rng.range(0.75, 0.95)));
@@ -268,10 +269,10 @@ impl PlacedLot<'_> {
         if piece_mass_fraction > 0.06 {
             let pieces = (package.x.length() / 350.0).clamp(1.0, 5.0) as usize;
             for _ in 0..pieces {
-                let mut within = |span: Span| {
+                let mut random_span_within = |span: Span| {
                     Span::around(span.at(rng.unit()), span.length() * rng.range(0.3, 0.8)).moved_into(span)
                 };
-                let (x, y) = (within(package.x), within(package.y));
+                let (x, y) = (random_span_within(package.x), random_span_within(package.y));
                 let shapes = [Shape::Cuboid, Shape::Wheel, Shape::Cushion, Shape::Dome];
                 let density = 3.5 * piece_mass_fraction * package.density / pieces as f64;
                 let piece = Solid::new(package.material, density, x, y, package.z);

@@ -37,16 +37,16 @@ pub(super) struct Scene {
 
 impl Scene {
     pub(super) fn new(seed: u64, visit: &Visit, view: View, conditions: Conditions) -> Self {
-        let stream = |aspect| SeededRng::for_visit(seed, aspect, u64::from(visit.index));
+        let rng_for = |aspect| SeededRng::for_visit(seed, aspect, u64::from(visit.index));
         let container = Container::new(visit, conditions.reefer);
-        let mut surroundings = container.solids(&mut stream("container"));
+        let mut surroundings = container.solids(&mut rng_for("container"));
 
-        let mut rng = stream("load");
+        let mut rng = rng_for("load");
         let lots = GoodsLot::all_for_visit(&mut rng, visit);
         let clutter = f64::from(visit.truth.clutter_percent) / 100.0;
         let mut goods = loads::stow(&mut rng, &container, &lots, clutter);
         let concealments = threats::place_contraband(
-            &mut stream("hiding places"),
+            &mut rng_for("hiding places"),
             &visit.truth,
             &visit.truck,
             &container,
@@ -60,10 +60,10 @@ impl Scene {
 
         let second = conditions.two_containers.then(|| container.twin(TWIN_GAP_MM));
         if let Some(second) = &second {
-            surroundings.extend(container_with_random_load(&mut stream("second container"), second));
+            surroundings.extend(container_with_random_load(&mut rng_for("second container"), second));
         }
         let containers_span = second.map_or(container.x, |second| second.x.hull(container.x));
-        let mut rng = stream("vehicle");
+        let mut rng = rng_for("vehicle");
         let chassis = vehicle::chassis_extent(&mut rng, &visit.truck, containers_span);
         let mut scanned_span =
             Span::from(containers_span.from - rng.range(250.0, 800.0)..chassis.to.max(containers_span.to + 100.0));
@@ -76,7 +76,7 @@ impl Scene {
             surroundings.extend(vehicle::running_gear(&mut rng, &visit.truck, chassis));
         }
         if conditions.cab {
-            surroundings.extend(vehicle::cab(&mut stream("cab"), &visit.truck));
+            surroundings.extend(vehicle::cab(&mut rng_for("cab"), &visit.truck));
             scanned_span.from -= f64::from(visit.truck.box_from_mm);
         }
 

@@ -118,13 +118,13 @@ impl CrossSection {
             return emit(self);
         };
         let (y, z) = (self.y.intersection(holes[index].y), self.z.intersection(holes[index].z));
-        let around: [(Span, Span); 4] = [
+        let remainders: [(Span, Span); 4] = [
             ((self.y.from..y.from).into(), self.z),
             ((y.to..self.y.to).into(), self.z),
             (y, (self.z.from..z.from).into()),
             (y, (z.to..self.z.to).into()),
         ];
-        for (y, z) in around {
+        for (y, z) in remainders {
             if y.length() > 0.0 && z.length() > 0.0 {
                 Self { y, z }.subtract(&holes[index + 1..], emit);
             }
@@ -205,7 +205,8 @@ impl Solid {
         ]
     }
 
-    /// Returns a ring: the solid plus an axial bore of negative density, with `ratio` times its diameter.
+    /// Returns a ring: the solid plus an axial bore of negative density. The bore's diameter is `ratio` times the
+    /// solid's.
     pub(super) fn with_bore(self, ratio: f64) -> [Self; 2] {
         let (y, z) = match self.shape {
             Shape::Drum => (self.y, self.z.scaled(ratio)),
@@ -246,22 +247,22 @@ impl Solid {
         let (mut y, mut z) = (self.y, self.z);
         if self.shape != Shape::Cuboid {
             let off_centre = 2.0 * along / self.x.length();
-            let square = off_centre * off_centre;
-            // Chord length relative to the diameter. `off_centre` squared gives a circle; higher powers approach a
-            // square.
+            let squared = off_centre * off_centre;
+            // Returns the chord length relative to the diameter, given an even power of `off_centre`. The second power
+            // gives a circular outline, and higher powers make the outline more rectangular.
             let chord = |power: f64| (1.0 - power).max(0.0).sqrt();
             match self.shape {
                 Shape::Cuboid => {}
-                Shape::Drum => z = z.scaled(chord(square)),
-                Shape::Wheel => y = y.scaled(chord(square)),
-                Shape::Cushion => y = y.scaled(chord(square * square * square)),
+                Shape::Drum => z = z.scaled(chord(squared)),
+                Shape::Wheel => y = y.scaled(chord(squared)),
+                Shape::Cushion => y = y.scaled(chord(squared * squared * squared)),
                 Shape::Bale => {
-                    let scale = 0.7 + 0.3 * chord(square * square * square * square);
+                    let scale = 0.7 + 0.3 * chord(squared * squared * squared * squared);
                     (y, z) = (y.scaled(scale), z.scaled(scale));
                 }
                 Shape::Dome => {
-                    y.to = y.at(0.8 + 0.2 * chord(square));
-                    z = z.scaled(chord(square * square * square));
+                    y.to = y.at(0.8 + 0.2 * chord(squared));
+                    z = z.scaled(chord(squared * squared * squared));
                 }
             }
         }
@@ -274,8 +275,8 @@ impl Solid {
 
     /// Returns the solid's mass, excluding `cavities`.
     fn mass_kg(&self, cavities: &[Self]) -> f64 {
-        let near: Vec<&Self> = cavities.iter().filter(|cavity| cavity.x.overlaps(self.x)).collect();
-        let slices = if self.shape == Shape::Cuboid && near.is_empty() {
+        let overlapping_cavities: Vec<&Self> = cavities.iter().filter(|cavity| cavity.x.overlaps(self.x)).collect();
+        let slices = if self.shape == Shape::Cuboid && overlapping_cavities.is_empty() {
             1
         } else {
             16
@@ -285,7 +286,7 @@ impl Solid {
             let x = slice.middle();
             holes.clear();
             holes.extend(
-                near.iter()
+                overlapping_cavities.iter()
                     .filter(|cavity| cavity.x.contains(x))
                     .map(|cavity| cavity.cross_section(x)),
             );

@@ -27,6 +27,7 @@ struct Pattern {
     shape: Shape,
     length: Range<f64>,
     height: Range<f64>,
+    /// Number of units side by side across the container.
     abreast: usize,
     /// Gap between adjacent rows.
     gap: Range<f64>,
@@ -182,13 +183,13 @@ impl StackBuilder<'_> {
     /// Shortens a unit so that it does not overlap the unit in front, and records its rear edge. Only the rounded ends
     /// of sacks may overlap slightly.
     fn fit_behind_previous(&mut self, x: Span, slot: (usize, usize)) -> Span {
-        let nesting = if self.unit == Unit::Sack {
+        let allowed_overlap = if self.unit == Unit::Sack {
             0.08 * x.length()
         } else {
             0.0
         };
-        let back = self.rear_edges.insert(slot, x.to).unwrap_or(x.from);
-        ((back - nesting).clamp(x.from, x.at(0.7))..x.to).into()
+        let previous_rear_edge = self.rear_edges.insert(slot, x.to).unwrap_or(x.from);
+        ((previous_rear_edge - allowed_overlap).clamp(x.from, x.at(0.7))..x.to).into()
     }
 
     fn add_unit(&mut self, rng: &mut SeededRng, x: Span, y: Span, z: Span) {

@@ -9,7 +9,7 @@ use crate::sensors::radiography::packing::Contraband;
 use crate::truck::Truck;
 use crate::truth::{GroundTruth, SourceGeometry};
 
-/// Share of reefers with narcotics that hide some in the cooling unit.
+/// Probability that a reefer (refrigerated container) with narcotics has some of them in its cooling unit.
 const IN_REEFER_UNIT_PERMILLE: u32 = 500;
 const REEFER_UNIT_CAPACITY_KG: f64 = 70.0;
 /// Share of reefer-unit concealments that use the air duct.
@@ -48,8 +48,8 @@ pub(super) fn place_contraband(
             continue;
         };
         let mut remaining_kg = concealed.mass_g as f64 / 1e3;
-        let prefers_unit = family == ThreatFamily::Narcotics && rng.chance(IN_REEFER_UNIT_PERMILLE);
-        if let Some(unit) = container.reefer_unit().filter(|_| prefers_unit) {
+        let prefers_reefer_unit = family == ThreatFamily::Narcotics && rng.chance(IN_REEFER_UNIT_PERMILLE);
+        if let Some(unit) = container.reefer_unit().filter(|_| prefers_reefer_unit) {
             let kg = remaining_kg.min(REEFER_UNIT_CAPACITY_KG);
             remaining_kg -= kg;
             let stow = if rng.chance(IN_AIR_DUCT_PERMILLE) {
@@ -103,7 +103,7 @@ pub(super) fn place_contraband(
     hidden
 }
 
-/// Returns the x position of the illicit source, consistent with the radiation model. It is the last entry of
+/// Returns the x position of the illicit source, consistent with the radiation model. That source is the last entry of
 /// `truth.sources`.
 fn source_position(truth: &GroundTruth, truck: &Truck) -> Option<f64> {
     match truth.sources.last()?.place {
@@ -145,16 +145,16 @@ fn place_object(rng: &mut SeededRng, solids: &mut [Solid], x: f64, space: &Solid
 
 /// Builds an unplaced object with mass `kg` and the contraband's density.
 fn build_object(rng: &mut SeededRng, family: ThreatFamily, contraband: &Contraband, kg: f64) -> Vec<Solid> {
-    let part = |[x, y, z]: [f64; 3], [length, height, width]: [f64; 3]| {
+    let make_part = |[x, y, z]: [f64; 3], [length, height, width]: [f64; 3]| {
         let (x, y, z) = (Span::around(x, length), Span::around(y, height), Span::around(z, width));
         Solid::new(contraband.material, contraband.density, x, y, z)
     };
     let mut solids = match family {
-        ThreatFamily::People => person(rng, part),
-        ThreatFamily::Nuclear => cask(rng, part),
-        ThreatFamily::Weapons if rng.chance(500) => rifles(rng, part),
-        _ if rng.chance(400) => bricks(rng, part),
-        _ => holdalls(rng, kg, part),
+        ThreatFamily::People => person(rng, make_part),
+        ThreatFamily::Nuclear => cask(rng, make_part),
+        ThreatFamily::Weapons if rng.chance(500) => rifles(rng, make_part),
+        _ if rng.chance(400) => bricks(rng, make_part),
+        _ => holdalls(rng, kg, make_part),
     };
     let scale = libm::cbrt(kg / mass_kg(&solids, &[]));
     for solid in &mut solids {
@@ -170,7 +170,7 @@ trait MakePart: Fn([f64; 3], [f64; 3]) -> Solid {}
 impl<F: Fn([f64; 3], [f64; 3]) -> Solid> MakePart for F {}
 
 /// Builds a loose pile of soft bags of about 30 kg each.
-fn holdalls(rng: &mut SeededRng, kg: f64, part: impl MakePart) -> Vec<Solid> {
+fn holdalls(rng: &mut SeededRng, kg: f64, make_part: impl MakePart) -> Vec<Solid> {
     let bags = libm::ceil(kg / rng.range(22.0, 45.0)) as usize;
     let layers = rng.between(1, 2) as usize;
     let bag = |number: usize| {
@@ -181,25 +181,25 @@ fn holdalls(rng: &mut SeededRng, kg: f64, part: impl MakePart) -> Vec<Solid> {
         ];
         let size = [rng.range(420.0, 680.0), rng.range(240.0, 340.0), 320.0];
         let slope = 0.2 * rng.normal().clamp(-2.0, 2.0);
-        part(middle, size).shaped(Shape::Cushion).sloped(slope, slope).rounded()
+        make_part(middle, size).shaped(Shape::Cushion).sloped(slope, slope).rounded()
     };
     (0..bags).flat_map(bag).collect()
 }
 
 /// Builds layers of bricks or boxes with unequal lengths.
-fn bricks(rng: &mut SeededRng, part: impl MakePart) -> Vec<Solid> {
+fn bricks(rng: &mut SeededRng, make_part: impl MakePart) -> Vec<Solid> {
     let (length, width, slope) = (rng.range(350.0, 800.0), rng.range(300.0, 550.0), 0.05 * rng.normal());
     let layers = rng.between(3, 6);
     let layer = |number: u64| {
         let middle = [rng.range(-50.0, 50.0), number as f64 * 95.0, rng.range(-30.0, 30.0)];
         let size = [length * rng.range(0.65, 1.0), 95.0, width * rng.range(0.8, 1.0)];
-        part(middle, size).shaped(Shape::Bale).sloped(slope, slope)
+        make_part(middle, size).shaped(Shape::Bale).sloped(slope, slope)
     };
     (0..layers).map(layer).collect()
 }
 
 /// Builds bundles of rifles facing in alternate directions, with barrels, receivers and magazines.
-fn rifles(rng: &mut SeededRng, part: impl MakePart) -> Vec<Solid> {
+fn rifles(rng: &mut SeededRng, make_part: impl MakePart) -> Vec<Solid> {
     let (mut solids, lean) = (Vec::new(), 0.1 * rng.normal());
     for number in 0..rng.between(3, 5) {
         let (x, y) = (rng.range(-70.0, 70.0), number as f64 * 95.0);
@@ -211,26 +211,26 @@ fn rifles(rng: &mut SeededRng, part: impl MakePart) -> Vec<Solid> {
             (-20.0, 85.0, 60.0, 80.0),
         ] {
             let middle = [x + facing * along, y - below + slope * facing * along, 0.0];
-            solids.push(part(middle, [length, height, 380.0]).sloped(slope, slope));
+            solids.push(make_part(middle, [length, height, 380.0]).sloped(slope, slope));
         }
     }
     solids
 }
 
 /// Builds a shielding cask with its lid, or a shielded box.
-fn cask(rng: &mut SeededRng, part: impl MakePart) -> Vec<Solid> {
+fn cask(rng: &mut SeededRng, make_part: impl MakePart) -> Vec<Solid> {
     let shape = [Shape::Drum, Shape::Wheel, Shape::Bale][rng.below(3) as usize];
     let height = if shape == Shape::Wheel {
         400.0
     } else {
         rng.range(320.0, 600.0)
     };
-    let lid = part([0.0, height / 2.0 + 20.0, 0.0], [220.0, 50.0, 220.0]).shaped(Shape::Drum);
-    vec![part([0.0; 3], [400.0, height, 400.0]).shaped(shape), lid]
+    let lid = make_part([0.0, height / 2.0 + 20.0, 0.0], [220.0, 50.0, 220.0]).shaped(Shape::Drum);
+    vec![make_part([0.0; 3], [400.0, height, 400.0]).shaped(shape), lid]
 }
 
 /// Builds a person who is standing, sitting with knees drawn up, or lying down.
-fn person(rng: &mut SeededRng, part: impl MakePart) -> Vec<Solid> {
+fn person(rng: &mut SeededRng, make_part: impl MakePart) -> Vec<Solid> {
     // Rows: head, trunk, hips, thighs, shins. Columns: x, y, length, height, width, slope.
     const POSTURES: [[[f64; 6]; 5]; 3] = [
         [
@@ -260,7 +260,7 @@ fn person(rng: &mut SeededRng, part: impl MakePart) -> Vec<Solid> {
     let limb = |[along, up, length, height, width, slope]: [f64; 6]| {
         let slope = facing * slope + 0.08 * rng.normal();
         let middle = [facing * along + rng.range(-15.0, 15.0), up, 0.0];
-        part(middle, [length, height, width])
+        make_part(middle, [length, height, width])
             .shaped(Shape::Wheel)
             .sloped(slope, slope)
             .rounded()

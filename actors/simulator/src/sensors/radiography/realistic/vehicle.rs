@@ -6,8 +6,9 @@ use crate::noise::SeededRng;
 use crate::sensors::radiography::material::{ALUMINIUM, MACHINES, POLYMER, SILICATE};
 use crate::truck::Truck;
 
-/// Heights of the road and of the tallest cab, relative to the container's floor.
+/// Height of the road, relative to the container's floor.
 const ROAD_MM: f64 = -1_400.0;
+/// Height of the tallest cab's roof, relative to the container's floor.
 pub(super) const CAB_TOP_MM: f64 = 2_100.0;
 const WHEEL_DIAMETER_MM: f64 = 1_040.0;
 /// Distance between adjacent axles in a group.
@@ -59,19 +60,19 @@ pub(super) fn running_gear(rng: &mut SeededRng, truck: &Truck, chassis: Span) ->
     solids
 }
 
-/// Adds two I-beams that deepen behind the gooseneck, with stiffeners and bolsters. Returns the y coordinate of the
-/// beams' lower edge.
+/// Adds two I-beams that deepen behind the gooseneck (the shallow front section), with stiffeners and bolsters (cross
+/// beams). Returns the y coordinate of the beams' lower edge.
 fn add_chassis_frame(rng: &mut SeededRng, chassis: Span, solids: &mut Vec<Solid>) -> f64 {
-    let (top, web) = (-BELOW_FLOOR_MM, rng.range(6.0, 10.0));
+    let (top, web_thickness) = (-BELOW_FLOOR_MM, rng.range(6.0, 10.0));
     let (shallow, deep) = (top - rng.range(130.0, 200.0), top - rng.range(380.0, 520.0));
     let neck = Span::starting_at(chassis.from + rng.range(1_500.0, 2_000.0), 800.0);
     let (front, rear) = (Span::from(chassis.from..neck.from), Span::from(neck.to..chassis.to));
     let flange = Span::around(480.0, 140.0);
-    let mut side = vec![steel(STEEL_DENSITY, chassis, top - 14.0..top, flange)];
+    let mut one_side_parts = vec![steel(STEEL_DENSITY, chassis, top - 14.0..top, flange)];
     for (x, from, to) in [(front, shallow, shallow), (neck, shallow, deep), (rear, deep, deep)] {
         let (bottom, slope) = (f64::midpoint(from, to), (to - from) / x.length());
-        side.push(steel(STEEL_DENSITY, x, bottom..top, Span::around(480.0, web)).sloped(slope, 0.0));
-        side.push(steel(STEEL_DENSITY, x, Span::starting_at(bottom, 16.0), flange).sloped(slope, slope));
+        one_side_parts.push(steel(STEEL_DENSITY, x, bottom..top, Span::around(480.0, web_thickness)).sloped(slope, 0.0));
+        one_side_parts.push(steel(STEEL_DENSITY, x, Span::starting_at(bottom, 16.0), flange).sloped(slope, slope));
     }
     for bay in rear.split_every(rng.range(700.0, 1_100.0)) {
         solids.push(steel(
@@ -81,7 +82,7 @@ fn add_chassis_frame(rng: &mut SeededRng, chassis: Span, solids: &mut Vec<Solid>
             -480.0..480.0,
         ));
         if rng.chance(400) {
-            side.push(steel(
+            one_side_parts.push(steel(
                 STEEL_DENSITY,
                 bay.scaled(rng.range(0.3, 0.8)),
                 deep..top,
@@ -89,7 +90,7 @@ fn add_chassis_frame(rng: &mut SeededRng, chassis: Span, solids: &mut Vec<Solid>
             ));
         }
     }
-    solids.extend(side.into_iter().flat_map(Solid::on_both_sides));
+    solids.extend(one_side_parts.into_iter().flat_map(Solid::on_both_sides));
     let bolsters = chassis
         .split_every(3_000.0)
         .map(|bay| bay.to - 90.0)
@@ -171,7 +172,7 @@ pub(super) fn cab(rng: &mut SeededRng, truck: &Truck) -> Vec<Solid> {
     let (floor, sill) = (-50.0, 700.0);
     let (shell, window) = (Span::from(80.0..length), Span::from(sill..roof - 220.0));
     let (skin, pillar) = (Span::from(1_150.0..1_153.0), Span::from(1_080.0..1_160.0));
-    let side = [
+    let one_side_parts = [
         steel(STEEL_DENSITY, shell, -350.0..sill, skin),
         steel(STEEL_DENSITY, 1_250.0..length, window, skin),
         steel(STEEL_DENSITY, 230.0..length, window.to..roof, skin),
@@ -201,7 +202,7 @@ pub(super) fn cab(rng: &mut SeededRng, truck: &Truck) -> Vec<Solid> {
         // The exhaust stack.
         steel(0.6, length + 90.0..length + 260.0, -450.0..roof - 200.0, 800.0..970.0).shaped(Shape::Drum),
     ];
-    let mut solids: Vec<Solid> = side.into_iter().flat_map(Solid::on_both_sides).chain(middle).collect();
+    let mut solids: Vec<Solid> = one_side_parts.into_iter().flat_map(Solid::on_both_sides).chain(middle).collect();
     solids.iter_mut().for_each(|solid| solid.x = solid.x.shifted(bumper));
     solids
 }
