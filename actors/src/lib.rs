@@ -22,8 +22,9 @@
 //! - **Selection**: the decision whether a container needs scanning.
 //! - **Call-up**: the instruction for a container's truck to drive to a lane.
 //! - **Pass**: one attempt to scan a container on a lane, divided into numbered time slices called *samples*.
-//! - **Reading**, **evidence**, **finding**: a sensor's raw, signed measurement; its interpretation as a weight per
-//!   threat family; a coded remark on the container or on data quality.
+//! - **Reading**: a sensor's raw, signed measurement.
+//! - **Evidence**: the interpretation of readings, as a weight per threat family.
+//! - **Finding**: a coded remark on the container or on data quality.
 //! - **Conclusion**: the committed verdict on an inspection: release, review or examination.
 //! - **Rescan** (`second_look`): a further pass that the policy requires before a conclusion.
 //! - **Repeat pass**: a pass of a container that is already decided, or not announced.

@@ -1,6 +1,7 @@
 //! Heartbeat-based failure detection.
 //!
-//! It affects availability only. Safety comes from fencing: the ledger refuses the commands of a replaced actor.
+//! A wrong detection affects availability only. Safety comes from fencing: the ledger refuses the commands of a
+//! replaced actor.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -39,7 +39,7 @@ pub(crate) struct ActivePass {
     pub(crate) equipment: EquipmentId,
     /// The inspection at the start of the pass. Its declared data does not change during a pass.
     pub(crate) case: Arc<Inspection>,
-    /// The start in port time.
+    /// The start on the port clock, which a simulation may accelerate.
     pub(crate) started_at: Timestamp,
     /// The start in real time.
     pub(crate) started_instant: Instant,
@@ -71,13 +71,13 @@ impl ActivePass {
     }
 
     /// Returns the first sample that meets the policy's stopping rule, among those that all running sensors have
-    /// reported. Returns `None` while a sensor is still scanning along the container.
+    /// reported. Returns `None` while a sensor that must see the container's whole length is still running.
     pub(crate) fn early_stop_sample(&self, policy: &Policy, now: Timestamp) -> Option<SampleNo> {
         let running = self.sessions.values().filter(|session| !session.ended);
         if running.clone().any(|session| session.modality.needs_full_pass()) {
             return None;
         }
-        let through = running.map(|session| session.last_sample).min()?;
+        let reported_through = running.map(|session| session.last_sample).min()?;
         let measured: Vec<Evidence> = self.sessions.values().filter_map(SensorSession::evidence).collect();
         let evidence: Vec<&Evidence> = self.case.manifest_evidence().into_iter().chain(&measured).collect();
         let case = FusionCase {
@@ -85,11 +85,12 @@ impl ActivePass {
             evidence: &evidence,
             passes: self.pass.0,
             now,
+            // Sensor drift alarms do not affect early stopping.
             adrift: &[],
             findings: &[],
         };
         // Safe under every cluster version, because `AllEvidence` never stops earlier than the legacy rule.
-        FusionRule::AllEvidence.first_stop(policy, &case, through)
+        FusionRule::AllEvidence.first_stop(policy, &case, reported_through)
     }
 
     /// Returns whether `reading` fits within both the pass's limit, `bytes_max`, and the per-sensor limit.

@@ -123,8 +123,8 @@ impl PlacementActor {
         self.place(&ledger, &live_nodes, now);
     }
 
-    /// Declares overdue nodes down. Returns the other nodes that are up, including suspect ones but not standbys, as
-    /// the planner's [`EligibleNode`] records.
+    /// Declares down the nodes whose heartbeats have timed out, and returns the remaining nodes that are up. The result
+    /// includes suspect nodes (silent, but not timed out yet) and excludes standby nodes.
     fn check_nodes(&mut self, ledger: &Ledger, now: Instant) -> Vec<EligibleNode> {
         let identity = self.context.config.identity;
         let mut overdue = Vec::new();
@@ -152,6 +152,7 @@ impl PlacementActor {
             }
         }
         for (node, boot) in overdue {
+            // `mutant!` marks a deliberate bug that runs only in mutation tests.
             portcullis_domain::mutant!(NeverDown, continue);
             let subject = ProposalSubject::NodeDown(node, boot);
             if self.may_propose(&subject) {
@@ -171,7 +172,8 @@ impl PlacementActor {
         for planned_move in plan_moves(&actors, live_nodes) {
             let actor = actors.iter().find(|actor| actor.key == planned_move.key);
             let has_live_owner = |actor: &PlaceableActor| {
-                actor.now.is_some_and(|placement| {
+                let current_placement = actor.now;
+                current_placement.is_some_and(|placement| {
                     placement.live
                         && live_nodes
                             .iter()
@@ -200,7 +202,8 @@ impl PlacementActor {
                 planned_move.node,
                 planned_move.boot,
             );
-            // Rebalancing uses `HandOver`, because it must not abort a pass that has started since this plan was made.
+            // Rebalancing must not abort a scan that has started since this plan was made, so it uses `HandOver`
+            // instead of `Place`.
             let command = if is_rebalance {
                 ClusterCommand::HandOver {
                     key,
@@ -258,8 +261,7 @@ impl PlacementActor {
     }
 }
 
-/// Returns all actors that need a placement, as the planner's [`PlaceableActor`] records. `PlaceableActor::now` is the current
-/// placement.
+/// Returns all actors that need a placement, as the planner's [`PlaceableActor`] records.
 fn actors_to_place(ledger: &Ledger) -> Vec<PlaceableActor> {
     let placeable = |key: ActorKey, preferred_nodes: Vec<NodeId>, busy: bool| PlaceableActor {
         now: ledger.placement(&key).copied(),

@@ -1,8 +1,8 @@
 //! Starts, stops and supervises the local actors so that they match the ledger's placements.
 //!
 //! Reconciliation is level-triggered: on every placement change, and once a second, the placements for this process are
-//! compared with the running actors. A crashed actor restarts only under a new epoch, which fences any commands that it
-//! still had in flight.
+//! compared with the running actors. A crashed actor restarts only under a new epoch, so that the ledger refuses
+//! (*fences*) any commands that it still had in flight under the old epoch.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -244,9 +244,9 @@ impl ReconcilerState {
         }
         let supervisor = myself.get_cell();
         for (key, epoch) in &desired {
-            let crashed_here = self.crashed.get(key).is_some_and(|crashed| crashed.epoch == *epoch);
+            let crashed_in_this_epoch = self.crashed.get(key).is_some_and(|crashed| crashed.epoch == *epoch);
             let fenced = self.fenced.get(key) == Some(epoch);
-            if !crashed_here && !fenced && self.args.directory.get(key).is_none() {
+            if !crashed_in_this_epoch && !fenced && self.args.directory.get(key).is_none() {
                 self.start(key, *epoch, &supervisor).await;
             }
         }
@@ -308,6 +308,7 @@ impl ReconcilerState {
                 }
                 Err(error) => {
                     debug!(%error, "cluster command has no outcome");
+                    // `mutant!` marks a deliberate bug that runs only in mutation tests.
                     portcullis_domain::mutant!(GivesUpForGood, return);
                     tokio::time::sleep(PROPOSAL_RETRY_DELAY).await;
                 }
@@ -373,7 +374,7 @@ impl ReconcilerState {
             };
             self.propose(command, ReconcilerMessage::NewEpochRequestDone(key));
         }
-        // Records outlive the restart for a while, so that another crash backs off longer.
+        // Keep crash records for a while after the restart, so that another crash backs off longer.
         self.crashed.retain(|key, crashed| {
             desired.get(key) == Some(&crashed.epoch)
                 || now.saturating_duration_since(crashed.retry_at) < BACKOFF_RESET_AFTER
@@ -430,7 +431,7 @@ impl ReconcilerState {
             Ok(entry) => {
                 self.args.directory.insert(key.clone(), entry.clone());
                 // The actor is notified of changes from now on, and this wake-up makes it start from a ledger that
-                // contains all earlier ones.
+                // contains all earlier changes.
                 entry.wake(&[]);
             }
             Err(error) => {
@@ -470,7 +471,7 @@ impl ReconcilerState {
         })
     }
 
-    /// Stops all actors, producers of work before its consumers.
+    /// Stops all actors. Actors that produce work stop before the actors that consume it.
     async fn stop_all(&mut self) {
         let order = |key: &ActorKey| match key {
             ActorKey::Placement => 0,

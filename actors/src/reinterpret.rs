@@ -18,8 +18,8 @@ use crate::fusion::manifest_evidence;
 use crate::sensor_session::{PrePassBuffer, SensorSession, VerifiedReading};
 use crate::services::{AlgorithmClient, ReadingDecoder};
 
-/// Recomputes evidence under a candidate policy, for shadow and canary runs. Must be recreated when the active policy
-/// changes.
+/// Recomputes evidence under a candidate policy, for trials of that policy (shadow and canary runs). Must be recreated
+/// when the active policy changes.
 #[derive(Debug)]
 pub struct Reinterpreter {
     policy: Arc<Policy>,
@@ -67,11 +67,11 @@ impl Reinterpreter {
     /// Returns whether the candidate has an external algorithm for this sensor that has not scored its readings yet.
     fn needs_external_scoring(&self, sensor: &Evidence, evidence_set: &[&Evidence]) -> bool {
         algorithm::configured_in(&self.policy).any(|algorithm| {
-            let mut scored = evidence_set
+            let mut from_same_readings = evidence_set
                 .iter()
                 .filter(|evidence| evidence.readings == sensor.readings);
             algorithm.input == sensor.modality
-                && !scored.any(|evidence| evidence.modality == algorithm.kind && self.policy.accepts_evidence(evidence))
+                && !from_same_readings.any(|evidence| evidence.modality == algorithm.kind && self.policy.accepts_evidence(evidence))
         })
     }
 
@@ -126,8 +126,8 @@ impl Reinterpreter {
     }
 }
 
-/// Compares the stored readings of a live pass with the container's current documents. `stored` pairs the recorded
-/// evidence of each sensor with its readings.
+/// Compares the readings that a lane's sensors streamed during a pass with the container's current documents. `stored`
+/// pairs the recorded evidence of each sensor with its readings.
 ///
 /// # Errors
 /// Fails if the stored readings cannot be decoded or yield no evidence.
@@ -170,7 +170,7 @@ struct Replay<'a> {
     images: &'a ImageScoring,
     /// The policy whose external algorithms need the readings, if any do.
     algorithm_policy: Option<&'a Policy>,
-    /// The number of evidence items that share one log entry.
+    /// The number of evidence items that share one log entry. Determines the size limit of each item.
     evidence_count: usize,
     decoder: &'a dyn ReadingDecoder,
 }

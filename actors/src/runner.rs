@@ -48,7 +48,8 @@ pub(crate) enum ExitReason {
 
 /// The logic of one kind of actor, independent of ractor.
 ///
-/// An instance lives for one placement epoch. Returning an [`ExitReason`] from a handler terminates the actor.
+/// An instance lives for one placement epoch, that is, until the ledger reassigns the actor. Returning an
+/// [`ExitReason`] from a handler terminates the actor.
 pub(crate) trait ActorBehaviour: Sized + Send + 'static {
     type Message: Send + 'static;
     /// Identifies the purpose of a submitted command while it is pending, and when it is refused.
@@ -61,7 +62,8 @@ pub(crate) trait ActorBehaviour: Sized + Send + 'static {
     /// Returns the context that was passed to [`Self::start`].
     fn context(&mut self) -> &mut ActorContext<Self>;
     /// Called when the ledger changed, one of the actor's commands was applied, or a timer ticked. Only fusion shards
-    /// and schedulers receive `changed`, their inspections that were modified since the last wake-up.
+    /// and schedulers receive a non-empty `changed`. It lists those of their inspections that were modified since the
+    /// last wake-up.
     fn on_wake(&mut self, changed: BTreeSet<InspectionNo>) -> Result<(), ExitReason>;
     fn on_message(&mut self, message: Self::Message) -> Result<(), ExitReason>;
     /// Called when the ledger refused one of the actor's commands. The runner handles fencing and expired sequence
@@ -71,8 +73,8 @@ pub(crate) trait ActorBehaviour: Sized + Send + 'static {
     fn on_stop(&mut self) {}
 }
 
-/// An actor's outgoing messages. A trait, because the router depends on the message types of all actors, and those
-/// depend on this module.
+/// Sends an actor's outgoing messages. This is a trait to avoid a dependency cycle: the router depends on the message
+/// types of all actors, and the actors depend on this module.
 pub(crate) trait MessageRouter: Send + Sync {
     /// Sends a message to the node on which the ledger places `to`. Delivery is at most once.
     fn send(&self, from: &ActorKey, to: &ActorKey, traceparent: &str, message: Message);

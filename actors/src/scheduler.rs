@@ -20,8 +20,8 @@ use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
 
 /// Lanes with an older load report receive no assignments.
 const LOAD_REPORT_TTL: Duration = Duration::from_secs(5);
-/// Delay before the next assignment to a lane after a refused one, so that the local replica can catch up with the
-/// cause.
+/// After the ledger refuses an assignment, the lane gets no new assignment for this long, so that the local replica can
+/// apply the change that caused the refusal.
 const ASSIGN_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// Fallback in case a change notification is missed.
 const LEDGER_POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -39,13 +39,14 @@ pub(crate) enum SchedulerMessage {
 pub(crate) enum SchedulerCommandTag {
     Enqueue(InspectionNo),
     Assign(InspectionNo, LaneId),
+    /// Directs a container to a lane that does not summon containers itself. This is called lane advice.
     Advise,
 }
 
 /// Enqueues one terminal's containers when they are ready, and assigns them to lanes.
 ///
-/// Lives for one placement epoch. Its indexes are rebuilt from the ledger on start, and lanes resend their load every
-/// second.
+/// Lives until the ledger reassigns the actor under a new epoch. Its indexes are rebuilt from the ledger on start, and
+/// lanes resend their load every second.
 pub(crate) struct SchedulerActor {
     context: ActorContext<Self>,
     terminal: TerminalId,
@@ -113,7 +114,8 @@ impl ActorBehaviour for SchedulerActor {
             for case in ledger.changed_since(self.polled_through) {
                 self.track(&ledger, case);
             }
-            // Selection can end for all containers at once, for example when the last targeting rule is retired.
+            // The wait for selection can end for all containers at once, for example when the last targeting rule is
+            // retired.
             for inspection_no in std::mem::take(&mut self.awaiting_selection) {
                 if let Some(case) = ledger.inspection(inspection_no) {
                     self.track(&ledger, case);
@@ -275,15 +277,18 @@ impl SchedulerActor {
                 let assignment_pending = pending
                     .iter()
                     .any(|tag| matches!(tag, SchedulerCommandTag::Assign(_, lane) if *lane == id));
-                // Only idle lanes are moved off a draining node, so stop assigning to let this one become idle.
+                // Only idle lanes are moved off a draining node, so stop assigning containers to let this lane become
+                // idle.
                 let draining = ledger.should_hand_over_actors(placement.node);
                 let backing_off = self.retry_at.get(&id).is_some_and(|until| Instant::now() < *until);
+                let available_modalities = &load.live;
                 is_usable.then(|| CandidateLane {
                     lane: id,
                     epoch: placement.epoch,
-                    can: load.live.clone(),
+                    can: available_modalities.clone(),
                     free_at: load.free_at,
                     pass_s: load.pass_s,
+                    // `mutant!(name, bug, normal)` evaluates to `normal`. Only mutation tests run the deliberate `bug`.
                     slot_free: portcullis_domain::mutant!(
                         LaneTakenTwice,
                         true,

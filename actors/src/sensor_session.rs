@@ -20,9 +20,10 @@ use portcullis_domain::reading::{RadiationSample, Reading, ReadingContent, Readi
 use crate::algorithms::AlgorithmInput;
 use crate::block_in_place::{block_in_place, block_in_place_if};
 
-/// All evidence of a pass goes into one decision log entry, which is limited to 64 KiB. The sensors of a pass share
-/// these budgets for steps (interim results of 29 bytes each) and for findings.
+/// Maximum number of steps (interim results of 29 bytes each), shared among the sensors of a pass. All evidence of a
+/// pass goes into one decision log entry, which is limited to 64 KiB.
 const STEPS_PER_PASS_MAX: usize = 1_200;
+/// Space for findings in that log entry, also shared among the sensors.
 const FINDING_BYTES_PER_PASS_MAX: usize = 24_000;
 
 /// Maximum size of one sensor's readings in a pass. They are stored as a single blob, and the store accepts blobs of up
@@ -32,8 +33,9 @@ pub(crate) const SENSOR_BYTES_MAX: usize = 24 << 20;
 /// A reading of at least this size is an image strip or a spectrum, which is slow to interpret.
 const SLOW_READING_BYTES: usize = 2 << 10;
 
-/// Limits of a [`PrePassBuffer`]. Beyond either, the oldest readings are evicted.
+/// A [`PrePassBuffer`] with more readings than this evicts the oldest.
 const PRE_PASS_READINGS_MAX: usize = 256;
+/// A [`PrePassBuffer`] with more bytes than this evicts the oldest readings.
 const PRE_PASS_BYTES_MAX: usize = 4 << 20;
 
 /// Returns a reading's size for the byte limits: body, signature and their two length prefixes.
@@ -77,8 +79,8 @@ impl PrePassBuffer {
 
     /// Discards the readings up to and including the last one that the ledger has recorded for this device.
     ///
-    /// A background sent between two samples of the previous pass would otherwise make the next pass's readings overlap
-    /// that pass, which the ledger refuses as a replay.
+    /// A background sent between two samples of the previous pass would otherwise make the sequence numbers of the two
+    /// passes overlap, and the ledger would refuse the second pass as a replay.
     pub(crate) fn discard_through(&mut self, last_recorded: DeviceMark) {
         self.readings.retain(|reading| {
             let header = &reading.reading.header;
@@ -265,16 +267,16 @@ impl SensorSession {
             self.choose_backgrounds(pre_pass);
             self.interpreter.push(content, declared)
         });
-        let is_input = !self.algorithms.is_empty() && Input::accepts_reading(content);
-        // Only an external algorithm can interpret opaque readings. This placeholder step carries their quality until
-        // the algorithm's evidence replaces it.
-        let is_first_opaque = is_input && self.modality.custom_name().is_some() && self.trajectory.latest().is_none();
+        let is_algorithm_input = !self.algorithms.is_empty() && Input::accepts_reading(content);
+        // Only an external algorithm can interpret the opaque readings of a custom sensor. Add a placeholder step,
+        // which records whether the readings were degraded, until the algorithm's evidence replaces it.
+        let is_first_opaque = is_algorithm_input && self.modality.custom_name().is_some() && self.trajectory.latest().is_none();
         let interpretation = interpretation.or(is_first_opaque.then_some(Interpretation {
             weights: Weights::ZERO,
             ability: Ability::Clear,
             findings: Vec::new(),
         }));
-        self.algorithm_input.extend(is_input.then(|| content.clone()));
+        self.algorithm_input.extend(is_algorithm_input.then(|| content.clone()));
         self.retain_reading(reading);
         if let Some(interpretation) = interpretation {
             self.add_step(sample, interpretation);
@@ -388,8 +390,8 @@ impl SensorSession {
     }
 
     /// Returns findings if the sensor had readings rejected and produced no result, so that it is not mistaken for a
-    /// sensor that saw nothing suspicious. Harmless duplicates and late readings count too, because there is no
-    /// accepted reading besides them.
+    /// sensor that saw nothing suspicious. Rejected duplicates and late readings are normally harmless, but count here
+    /// because the sensor delivered nothing else.
     pub(crate) fn findings_if_all_rejected(&self) -> Vec<Finding> {
         let find_finding = |codes: &[FindingCode]| {
             let mut findings = self.trajectory.findings().iter().map(|item| &item.finding);
@@ -409,6 +411,7 @@ impl SensorSession {
         let all = [device_finding(FindingCode::ReadingRefused, detail)]
             .into_iter()
             .chain(clock_finding);
+        // `mutant!(name, bug, normal)` evaluates to `normal`. Only mutation tests run the deliberate `bug`.
         portcullis_domain::mutant!(RefusalsForgotten, Vec::new(), all.collect())
     }
 

@@ -93,13 +93,15 @@ pub trait ReadingStore: Send + Sync + 'static {
     /// SHA-256 of its bytes. Idempotent; the bytes are in an `Arc` so that callers can retry after a failure.
     fn put(&self, inspection: InspectionNo, blobs: Vec<(Digest, Arc<[u8]>)>) -> BoxFuture<'_, Result<(), BlobError>>;
 
-    /// Decodes the stored files of a record, and compares them with the declarations of one container. Returns the decoded record, with
-    /// that container's own copies of the files. Idempotent. The default fails.
+    /// Decodes the stored files of a scanner's record, and compares them with the declarations of one container.
+    /// Returns the decoded record, with that container's own copies of the files. Idempotent. The default
+    /// implementation returns an error.
     fn interpret(&self, _task: RecordTask) -> BoxFuture<'_, Result<(Scan, Analysis), BlobError>> {
         Box::pin(async { Err(BlobError("this store cannot read the files of records".to_owned())) })
     }
 
-    /// Compares the stored readings of a scan with the current declarations of its container. Idempotent. The default fails.
+    /// Compares the stored readings of a scan with the current declarations of its container. Idempotent. The default
+    /// implementation returns an error.
     fn reanalyse(&self, _inspection: InspectionNo, _scan: Digest) -> BoxFuture<'_, Result<Analysis, BlobError>> {
         Box::pin(async { Err(BlobError("this store cannot read the readings of scans".to_owned())) })
     }

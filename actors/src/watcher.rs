@@ -24,9 +24,10 @@ pub(crate) struct LaneTracker(BTreeMap<LaneId, LaneSnapshot>);
 /// The mutable part of a lane's ledger state.
 #[derive(PartialEq, Eq)]
 pub(crate) struct LaneSnapshot {
+    /// The lane's latest log entry.
     entry: EntryNo,
     open: bool,
-    /// The called-up container and the one on the lane.
+    /// The container that has been summoned next, and the container now on the lane.
     inspections: [Option<InspectionNo>; 2],
 }
 
@@ -85,7 +86,7 @@ struct ChangeSet {
     /// The same inspections by terminal. A `Vec` suffices, because a sea port has few terminals.
     by_terminal: Vec<(TerminalId, Vec<InspectionNo>)>,
     lanes: BTreeSet<LaneId>,
-    /// The lanes that have records to interpret.
+    /// The lanes that have scanner records (delivered files) to interpret.
     lanes_with_records: BTreeSet<LaneId>,
     placements_changed: bool,
 }
@@ -180,7 +181,8 @@ fn wake_lanes(directory: &ActorDirectory) {
     }
 }
 
-/// Wakes only the affected actors: with many lanes, waking all of them would waste most of the time.
+/// Wakes only the affected actors: with many lanes, waking all of them would spend most of the time on actors that have
+/// nothing to do.
 ///
 /// Fusion shards and schedulers receive their changed inspections. Lanes read the ledger themselves, and notice any
 /// other change on the next tick.

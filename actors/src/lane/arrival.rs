@@ -1,4 +1,5 @@
-//! Handles a container that has arrived at the lane: starts its pass, lets it wait, or rejects the arrival.
+//! Handles a container that has arrived at the lane: starts its pass (scan attempt), lets it wait, or rejects the
+//! arrival.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -28,10 +29,11 @@ pub(super) struct Arrival {
     /// The container number.
     pub(super) equipment: EquipmentId,
     pub(super) reported_by: DeviceId,
-    /// Arrival time on the port clock; `arrived_instant` is the same moment in real time.
+    /// Arrival time on the port clock, which a simulation may accelerate.
     pub(super) arrived_at: Timestamp,
+    /// The same moment in real time.
     pub(super) arrived_instant: Instant,
-    /// The earliest time to retry a refused claim or pass start.
+    /// The earliest time to retry after the ledger refused to assign the container to this lane or to start its pass.
     pub(super) retry_at: Instant,
     pub(super) refused_attempts: u32,
 }
@@ -71,8 +73,8 @@ impl LaneActor {
     pub(super) fn reconcile_arrival(&mut self, ledger: &Ledger, lane: &Lane) {
         let Some(arrival) = &self.arrival else { return };
         if ledger.is_barrier_driven_by_scanners(lane) {
-            // Installed scanners need no start signal. Clear the barrier order so that a repeated arrival report
-            // reissues it.
+            // This lane has only standalone scanners, which deliver files and need no start signal. Clear the barrier
+            // order so that a repeated arrival report reissues it.
             (self.arrival, self.barrier_order) = (None, None);
             return;
         }
@@ -88,6 +90,8 @@ impl LaneActor {
             }
             return;
         };
+        // A partial pass covers only some of the required sensors, because no single lane has them all. A repeat pass
+        // scans a container that is already decided or was not announced.
         let is_partial = ledger.accepts_partial_pass(lane, case);
         let is_repeat = (case.is_unannounced() || !ledger.is_observe_only(self.id)) && ledger.accepts_repeat_pass(case);
         if lane.current == Some(case.no) {
@@ -100,9 +104,10 @@ impl LaneActor {
             && (case.awaits_rescan() || !self.has_not_moved(ledger, lane, case))
             && self.sensors_attached_or_expected()
         {
-            // The container is already decided, has no documents or needs further lanes, so its pass needs no call-up.
-            if let Some(present) = self.ready_sensors(lane).filter(|_| lane.current.is_none()) {
-                self.expected_sensors = present;
+            // The container is already decided, has no documents or needs further lanes, so it is scanned without
+            // having been called to this lane.
+            if let Some(attached_sensors) = self.ready_sensors(lane).filter(|_| lane.current.is_none()) {
+                self.expected_sensors = attached_sensors;
                 self.begin_pass(ledger, lane, Arc::clone(case), case.next_scan_pass());
             }
         } else if let Some(order) = self
@@ -118,8 +123,8 @@ impl LaneActor {
             self.arrival = None;
             self.send_barrier_order(ledger, lane);
         } else if case.conclusion.is_some() {
-            // The container may have been concluded while the lane changed owner. Reissue its barrier order, even if
-            // another container has been called up since.
+            // The container may have been concluded while the lane's actor was being replaced. Reissue its barrier
+            // order, even if another container has been called up since.
             self.barrier_order = Some(self.new_barrier_order(case.no));
             self.arrival = None;
             self.send_barrier_order(ledger, lane);
@@ -142,7 +147,8 @@ impl LaneActor {
     /// Rejects the arrival if the lane cannot scan, if the number is invalid (the controller can read it again), or if
     /// the container has just left (the report may be a duplicate).
     fn handle_unannounced(&mut self, ledger: &Ledger, lane: &Lane, equipment: EquipmentId) {
-        let can_scan = ledger.is_rule_active(Rule::AllPassesCount) && lane.open && self.sensors().next().is_some();
+        let cluster_supports_unannounced_scans = ledger.is_rule_active(Rule::AllPassesCount);
+        let can_scan = cluster_supports_unannounced_scans && lane.open && self.sensors().next().is_some();
         if !can_scan || !equipment.findings().is_empty() || ledger.visit_at(&equipment, self.context.now()).is_some() {
             self.reject_arrival(
                 DeviceReason::UnknownContainer,
@@ -173,7 +179,8 @@ impl LaneActor {
             let detail = format!("{} is an export; bring it once its gate-in is reported", case.equipment);
             return self.reject_arrival(DeviceReason::NotProfiled, detail);
         }
-        // Selection runs right after manifest scoring, so treat a pending selection like an unscored manifest.
+        // Selection (deciding whether a scan is needed) runs right after manifest scoring, so treat a pending selection
+        // like an unscored manifest.
         let stage = match ledger.awaits_selection(case) {
             true => Stage::Announced,
             false => case.stage,
@@ -188,10 +195,11 @@ impl LaneActor {
                 }
             }
             Stage::Announced => {
+                let scoring_timeout_ms = self.context.config.standing_ms;
                 if self.has_timed_out(
                     arrival.arrived_at,
                     arrival.arrived_instant,
-                    self.context.config.standing_ms,
+                    scoring_timeout_ms,
                 ) {
                     let detail = format!(
                         "the manifest of {} was not scored in time; report the arrival again",
@@ -222,13 +230,13 @@ impl LaneActor {
     /// Returns the attached sensors if a pass can start now.
     fn ready_sensors(&self, lane: &Lane) -> Option<BTreeSet<DeviceId>> {
         let arrival = self.arrival.as_ref()?;
-        let present: BTreeSet<DeviceId> = self.sensors().map(|(id, ..)| id.clone()).collect();
+        let attached_sensors: BTreeSet<DeviceId> = self.sensors().map(|(id, ..)| id.clone()).collect();
         let all_attached = lane
             .spec
             .devices
             .iter()
             .filter(|device| matches!(device.kind, DeviceKind::Sensor(_)))
-            .all(|device| present.contains(&device.id));
+            .all(|device| attached_sensors.contains(&device.id));
         // A missing sensor can cause an unnecessary review, so wait for all to attach, for example after the lane moved
         // to another node.
         let wait_expired = self.has_timed_out(
@@ -236,16 +244,16 @@ impl LaneActor {
             arrival.arrived_instant,
             self.context.config.sensors_ms,
         );
-        (!present.is_empty() && (all_attached || wait_expired) && self.has_quorum()).then_some(present)
+        (!attached_sensors.is_empty() && (all_attached || wait_expired) && self.has_quorum()).then_some(attached_sensors)
     }
 
     fn request_pass_start(&mut self, lane: &Lane, inspection: InspectionNo) {
-        if let Some(present) = self.ready_sensors(lane)
+        if let Some(attached_sensors) = self.ready_sensors(lane)
             && self
                 .context
                 .submit(ActorBody::StartPass { inspection }, LaneCommandTag::StartPass)
         {
-            self.expected_sensors = present;
+            self.expected_sensors = attached_sensors;
         }
     }
 }

@@ -1,8 +1,9 @@
 //! Barrier control.
 //!
-//! The lane issues one barrier order for each committed conclusion or repeat pass, and one when a container is sent to
-//! another lane for a rescan. If the container's clearance changes before the next container arrives, for example
-//! because an analyst clears its image, the lane issues another order.
+//! A barrier order tells the barrier to open or to stay closed. The lane issues one when a container's verdict (its
+//! conclusion) is committed, when an already decided or unannounced container has been scanned (a repeat pass), and
+//! when a container is sent to another lane for a rescan. If the container's clearance changes before the next
+//! container arrives, for example because an analyst clears its image, the lane issues another order.
 
 use portcullis_domain::id::{EntryNo, InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
@@ -20,11 +21,12 @@ use super::LaneActor;
 pub(super) struct BarrierOrder {
     pub(super) inspection: InspectionNo,
     pub(super) sent: bool,
-    /// Whether the barrier stayed closed only because releases are frozen, as after a restore. The order is resent when
-    /// the freeze ends.
+    /// Whether the barrier stayed closed only because releases are frozen, as they are after the cluster is restored
+    /// from a backup. The order is resent when the freeze ends.
     pub(super) frozen: bool,
-    /// The creation time in port time; `created_instant` is the same moment in real time.
+    /// The creation time on the port clock, which a simulation may accelerate.
     pub(super) created_at: Timestamp,
+    /// The same moment in real time.
     pub(super) created_instant: Instant,
     /// For an order after a repeat pass: that pass's log entry, and the inspection's stage before it.
     pub(super) repeat_pass: Option<(EntryNo, Stage)>,
@@ -75,7 +77,7 @@ impl LaneActor {
     /// Sends the barrier order if it is due. The barrier moves only for committed decisions, and never while this node
     /// lacks a quorum.
     pub(super) fn send_barrier_order(&mut self, ledger: &Ledger, lane: &Lane) {
-        let change = self
+        let clearance_change = self
             .barrier_order
             .as_ref()
             .and_then(|order| ledger.inspection(order.inspection))
@@ -84,7 +86,7 @@ impl LaneActor {
         // A container that has come back for a repeat pass gets its order after that pass.
         let is_idle = self.pass.is_none() && self.arrival.is_none();
         let is_due = |order: &&BarrierOrder| {
-            !order.sent || (order.frozen && !ledger.is_frozen()) || (is_idle && change > order.sent_clearance_change)
+            !order.sent || (order.frozen && !ledger.is_frozen()) || (is_idle && clearance_change > order.sent_clearance_change)
         };
         let Some(order) = self.barrier_order.as_ref().filter(is_due) else {
             return;
@@ -95,12 +97,12 @@ impl LaneActor {
             return;
         };
         if case.is_exercise() || case.rollout.observed || ledger.is_observe_only(self.id) {
-            // A simulated container has no truck. If this lane is observe-only, or the conclusion came from such a lane,
-            // the port's existing procedure controls the barrier.
+            // A container in an exercise is simulated, so it has no truck. If this lane is observe-only, or the
+            // conclusion came from such a lane, the port's existing procedure controls the barrier.
             self.barrier_order = None;
             return;
         }
-        let (entry, tier) = match (change, order.repeat_pass, deciding_entry(case)) {
+        let (entry, tier) = match (clearance_change, order.repeat_pass, deciding_entry(case)) {
             (Some(entry), ..) => (entry, (case.stage == Stage::Released).then_some(Tier::Release)),
             (None, ..) if ledger.is_barrier_driven_by_scanners(lane) => return,
             // After a repeat pass, open only if the container was already released and the new scan raises no suspicion.
@@ -109,6 +111,7 @@ impl LaneActor {
                 (
                     entry,
                     scan.filter(|_| stage_before == Stage::Released).map(|scan| {
+                        // Cluster versions before this rule use the scan's verdict instead of its uncleared suspicion.
                         match ledger.is_rule_active(Rule::ExaminationsStand) {
                             true => scan.suspicion,
                             false => scan.verdict.tier,
@@ -134,6 +137,7 @@ impl LaneActor {
             return;
         }
         let message = ToDevice::Barrier {
+            // `mutant!(name, bug, normal)` evaluates to `normal`. Only mutation tests run the deliberate `bug`.
             open: portcullis_domain::mutant!(
                 OpensForReview,
                 tier <= Some(Tier::Review),
@@ -147,7 +151,7 @@ impl LaneActor {
         debug!(inspection = %case.no, ?tier, entry = entry.0, "sending the barrier order");
         if let Some(order) = &mut self.barrier_order {
             (order.sent, order.frozen) = (true, ledger.is_blocked_by_freeze(case.stage));
-            order.sent_clearance_change = change;
+            order.sent_clearance_change = clearance_change;
         }
         self.send_all(&recipients, &message);
     }

@@ -14,13 +14,14 @@ use super::{LaneActor, LaneCommandTag};
 /// The call-up of the lane's next container.
 pub(super) struct CallUpState {
     pub(super) inspection: InspectionNo,
-    /// The container's ready time. A missed call-up postpones it, so it distinguishes successive call-ups of the same
-    /// container.
+    /// The time from which the container can be called up. It is postponed after each missed call-up, so two call-ups
+    /// of the same container have different values.
     ready_at: Timestamp,
     /// The lane's latest log entry when the call-up was created.
     pub(super) entry: EntryNo,
-    /// The creation time in port time; `created_instant` is the same moment in real time.
+    /// The creation time on the port clock, which a simulation may accelerate.
     pub(super) created_at: Timestamp,
+    /// The same moment in real time.
     pub(super) created_instant: Instant,
     pub(super) sent: bool,
 }

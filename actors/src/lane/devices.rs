@@ -57,13 +57,13 @@ impl LaneActor {
             let old_connection_id = old.connection_id;
             self.detach(&id, old_connection_id, DeviceReason::AttachedAgain);
         }
-        let mark = self
+        let highest_seen = self
             .replay_marks
             .entry((id.clone(), spec.public_key))
             .or_insert(DeviceMark { boot: 0, sequence: 0 });
-        *mark = (*mark).max(ledger.device_mark(&id).unwrap_or(*mark));
+        *highest_seen = (*highest_seen).max(ledger.device_mark(&id).unwrap_or(*highest_seen));
         let pre_pass = self.pre_pass_buffers.entry(id.clone()).or_default();
-        if mark.boot != boot {
+        if highest_seen.boot != boot {
             pre_pass.sensor_restarted();
         }
         let welcome = ToDevice::Welcome {
@@ -87,10 +87,10 @@ impl LaneActor {
             self.send(&id, call);
         }
         // A device that operates the barrier may have missed the order while it was detached.
-        let moves_barrier = ledger
+        let operates_barrier = ledger
             .lane(self.id)
             .is_some_and(|lane| self.barrier_recipients(lane).contains(&id));
-        if let Some(order) = self.barrier_order.as_mut().filter(|_| moves_barrier) {
+        if let Some(order) = self.barrier_order.as_mut().filter(|_| operates_barrier) {
             order.sent = false;
         }
     }

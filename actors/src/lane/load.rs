@@ -46,8 +46,8 @@ impl LaneActor {
             let absent = lane.spec.devices.iter().filter(|device| !attached(device));
             self.context
                 .report_absent_devices(self.id, absent.map(|device| device.id.clone()).collect());
-            let to = ActorKey::Scheduler(lane.spec.terminal.clone());
-            self.context.send(&to, Message::LaneLoad(load.clone()));
+            let scheduler = ActorKey::Scheduler(lane.spec.terminal.clone());
+            self.context.send(&scheduler, Message::LaneLoad(load.clone()));
             self.last_report = Some((load, Instant::now()));
         }
     }

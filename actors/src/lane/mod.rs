@@ -1,12 +1,13 @@
-//! The lane actor, one per lane. Calls containers up, runs their passes (scan attempts), records the evidence and
-//! controls the barrier.
+//! The lane actor, one per lane. Summons containers to the lane (a call-up), runs their passes (scan attempts), records
+//! the evidence and controls the barrier.
 //!
 //! The actor is level-triggered: after every wake-up or message, [`LaneActor::reconcile`] compares the lane's ledger
 //! state with what has been done so far. A lost message therefore causes only a delay, and a new owner of the lane can
 //! continue from the ledger alone.
 //!
 //! A container goes through the submodules in this order: `call_up`, `arrival`, `pass_lifecycle` with `readings`, then
-//! `barrier`. Separately, `records` interprets the files from installed scanners and matches them to containers.
+//! `barrier`. Separately, `records` interprets the files from installed scanners (standalone scanners that do not
+//! stream readings) and matches them to containers.
 
 mod arrival;
 mod barrier;
@@ -44,8 +45,8 @@ use crate::pass::ActivePass;
 use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
 use crate::sensor_session::PrePassBuffer;
 
-/// Maximum number of refused claims or pass starts before the arrival is rejected. They are retried because a concurrent
-/// schedule change can cause a refusal.
+/// An arrival is rejected once the ledger has refused this many attempts to claim the container or start its pass.
+/// Refusals are retried because a concurrent schedule change can cause them.
 const START_ATTEMPTS_MAX: u32 = 3;
 /// Delay before retrying a refused command, so that the local replica can catch up.
 const COMMAND_RETRY_DELAY: Duration = Duration::from_millis(250);
@@ -102,8 +103,8 @@ pub(crate) struct LaneArgs {
 
 /// Drives the devices of one lane.
 ///
-/// Lives for one placement epoch. When it stops or crashes, the ledger requeues the container of an unfinished pass,
-/// and the devices must attach to the successor.
+/// Lives until the ledger reassigns the lane under a new epoch. When it stops or crashes, the ledger requeues the
+/// container of an unfinished pass, and the devices must attach to the successor.
 pub(crate) struct LaneActor {
     context: ActorContext<Self>,
     id: LaneId,
@@ -112,6 +113,7 @@ pub(crate) struct LaneActor {
     /// The highest boot and sequence number seen, here or in the ledger, per device and public key. Used to reject
     /// replayed readings.
     replay_marks: BTreeMap<(DeviceId, [u8; 32]), DeviceMark>,
+    /// Readings that each sensor sent between passes, such as background measurements, kept for the next pass.
     pre_pass_buffers: BTreeMap<DeviceId, PrePassBuffer>,
     call_up: Option<CallUpState>,
     arrival: Option<Arrival>,
@@ -192,7 +194,7 @@ impl ActorBehaviour for LaneActor {
                 connection_id,
                 input,
             } => self.handle_device_input(&device, connection_id, input),
-            LaneMessage::EarlyStop(steer) => self.handle_early_stop(steer),
+            LaneMessage::EarlyStop(stop_request) => self.handle_early_stop(stop_request),
             LaneMessage::ReadingsStored {
                 inspection,
                 pass,
@@ -222,8 +224,8 @@ impl ActorBehaviour for LaneActor {
                 error!(%refusal, "evidence refused");
                 self.abort_pass(AbortCause::DeviceLost);
             }
-            // The lane's traffic or the declarations have changed. The work is still pending, so a later reconciliation
-            // retries it.
+            // The containers seen on the lane, or their declarations, have changed since the command was built. The
+            // work is still pending, so a later reconciliation retries it.
             LaneCommandTag::OpenVisit | LaneCommandTag::RecordPass(_) => {
                 info!(%refusal, "a record or visit was refused")
             }

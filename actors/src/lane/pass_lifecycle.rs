@@ -1,4 +1,5 @@
-//! The lifecycle of a pass: start, early stop, storing the readings, recording the evidence, and abort.
+//! The lifecycle of a pass (one attempt to scan a container): start, early stop, storing the readings, recording the
+//! evidence, and abort.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -54,28 +55,29 @@ impl LaneActor {
             .filter(|arrival| arrival.equipment != case.equipment);
         self.barrier_order = None;
         let mut sessions = BTreeMap::new();
-        let present: Vec<(DeviceId, u64, Modality)> = self
+        let attached_sensors: Vec<(DeviceId, u64, Modality)> = self
             .sensors()
             .map(|(id, device, modality)| (id.clone(), device.boot, modality))
             .collect();
         let policy = ledger.policy().map(|(_, policy)| &**policy);
-        // Evidence from external algorithms and from sensors shares one log entry.
+        // All evidence of a pass, from sensors and from external algorithms, must fit in one log entry. Count the
+        // pieces of evidence so that each session can limit itself to its share of the space.
         let algorithm_count = |modality: Modality| {
             let algorithms = policy.into_iter().flat_map(algorithm::configured_in);
             algorithms.filter(|algorithm| algorithm.input == modality).count()
         };
-        let evidence_count = present
+        let evidence_count = attached_sensors
             .iter()
             .map(|(_, _, modality)| 1 + algorithm_count(*modality))
             .sum();
-        let images = &self.models.for_active_policy(ledger).images;
-        for (id, boot, modality) in present {
+        let image_scoring = &self.models.for_active_policy(ledger).images;
+        for (id, boot, modality) in attached_sensors {
             let pre_pass = self.pre_pass_buffers.entry(id.clone()).or_default();
             if let Some(last_recorded) = ledger.device_mark(&id) {
                 pre_pass.discard_through(last_recorded);
             }
             let mut session =
-                SensorSession::new(id.clone(), boot, modality, evidence_count, pre_pass).with_image_scoring(images);
+                SensorSession::new(id.clone(), boot, modality, evidence_count, pre_pass).with_image_scoring(image_scoring);
             if let Some(policy) = policy {
                 session = session.with_algorithms_of(policy);
             }
@@ -180,7 +182,8 @@ impl LaneActor {
         }
     }
 
-    /// Stops the sensors early at the fusion shard's request, if the stopping rule holds.
+    /// Stops the sensors early at the fusion shard's request, if the policy's stopping rule finds the evidence
+    /// sufficient.
     ///
     /// The shard may have missed interim results, so the lane, which has every reading, checks the rule again. Stopping
     /// too early could change the conclusion.
@@ -372,8 +375,9 @@ impl LaneActor {
         }
     }
 
-    /// Stops the sensors and reports the abort to the ledger, which requeues the container. The ledger has no record of
-    /// a running repeat pass, so its abort is recorded as a pass without evidence.
+    /// Stops the sensors and reports the abort to the ledger, which requeues the container. A repeat pass (a scan of a
+    /// decided or unannounced container) is unknown to the ledger while it runs, so its abort is recorded as a pass
+    /// without evidence.
     pub(super) fn abort_pass(&mut self, cause: AbortCause) {
         let Some(pass) = &mut self.pass else { return };
         if matches!(pass.phase, PassPhase::Aborting(_)) {

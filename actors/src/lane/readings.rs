@@ -33,7 +33,7 @@ impl LaneActor {
         let Some(device) = self.devices.get_mut(id) else {
             return Ok(());
         };
-        let mark = self
+        let highest_seen = self
             .replay_marks
             .entry((id.clone(), device.spec.public_key))
             .or_insert(DeviceMark { boot: 0, sequence: 0 });
@@ -41,25 +41,26 @@ impl LaneActor {
             device: id,
             kind: device.spec.kind,
             boot: device.boot,
-            seen: *mark,
+            seen: *highest_seen,
         };
         sender.check_not_replayed(header)?;
-        *mark = DeviceMark {
+        *highest_seen = DeviceMark {
             boot: header.boot,
             sequence: header.sequence,
         };
-        let gap = device.last_sequence.filter(|last| header.sequence > last + 1);
+        let sequence_before_gap = device.last_sequence.filter(|last| header.sequence > last + 1);
         device.last_sequence = Some(header.sequence);
         sender.check_kind(&reading.reading)?;
         let measuring = self.pass.as_ref().filter(|pass| pass.phase == PassPhase::Measuring);
-        let times = CaptureTimeBounds {
+        let time_bounds = CaptureTimeBounds {
             began: measuring.map(|pass| pass.started_at),
             now: self.context.now(),
             off_max_ms: self.context.config.capture_off_ms,
         };
-        times.check(&reading.reading)?;
-        if let (Some(last), Some(session)) = (gap, self.active_session(id)) {
+        time_bounds.check(&reading.reading)?;
+        if let (Some(last), Some(session)) = (sequence_before_gap, self.active_session(id)) {
             let detail = format!("sequence numbers {} to {} are missing", last + 1, header.sequence - 1);
+            // `mutant!(name, bug, normal)` evaluates to `normal`. Only mutation tests run the deliberate `bug`.
             portcullis_domain::mutant!(
                 GapsOverlooked,
                 (),
@@ -73,8 +74,8 @@ impl LaneActor {
         }
     }
 
-    /// Adds a background, blank swab or document to the current pass if the sensor has sent no sample yet. Otherwise
-    /// buffers it for the next pass.
+    /// Adds a preparatory reading (background measurement, blank swab or document) to the current pass if the sensor
+    /// has sent no sample yet. Otherwise buffers it for the next pass.
     fn accept_pre_pass(&mut self, id: &DeviceId, reading: VerifiedReading) -> Result<(), ReadingRejection> {
         let bytes_max = self.context.config.pass_bytes_max;
         let pass = self.pass.as_mut().filter(|pass| pass.phase == PassPhase::Measuring);
@@ -149,7 +150,8 @@ impl LaneActor {
         sensor_count: u32,
         last: bool,
     ) -> Option<Feature> {
-        // A repeat pass is never stopped early, so fusion needs no interim results.
+        // A repeat pass (a scan of a decided or unannounced container) is never stopped early, so fusion needs no
+        // interim results.
         let session = self
             .pass
             .as_ref()
@@ -174,8 +176,8 @@ impl LaneActor {
 
     pub(super) fn send_to_fusion(&self, interim_result: Option<Feature>) {
         if let Some(interim_result) = interim_result {
-            let to = ActorKey::Fusion(shard_of(interim_result.inspection));
-            self.context.send(&to, Message::Feature(interim_result));
+            let fusion_shard = ActorKey::Fusion(shard_of(interim_result.inspection));
+            self.context.send(&fusion_shard, Message::Feature(interim_result));
         }
     }
 }

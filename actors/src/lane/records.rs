@@ -1,7 +1,7 @@
-//! Interprets records from the lane's installed scanners. These are either queued in the lane's inbox, or lack a
-//! container number and must be matched (*joined*) to a container.
+//! Interprets records, the files that the lane's standalone scanners deliver for each scan. A record is either queued
+//! in the lane's inbox, or lacks a container number and must be matched (*joined*) to a container.
 //!
-//! The ledger stores both kinds, so a new owner of the lane resumes where its predecessor stopped.
+//! The ledger stores both kinds of records, so a new lane actor resumes where its predecessor stopped.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::services::BlobError;
 
 /// Joins are polled because they can become due without a ledger change, and finding them is expensive.
 const JOIN_POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// After this many attempts, which take at least 15 minutes, an inbox record is marked unreadable, which raises an
+/// After this many attempts, which take at least 15 minutes, an inbox record is marked unreadable. That raises an
 /// alarm.
 const ATTEMPTS_MAX: u32 = 22;
 

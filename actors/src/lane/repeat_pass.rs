@@ -1,6 +1,7 @@
 //! Repeat passes: scans of a container that arrives at a lane although it is already decided, or not announced.
 //!
-//! Such a container is scanned anyway, because the scan can revoke a release or satisfy a later selection for scanning.
+//! Such a container is scanned anyway, because the scan can revoke a release or serve as the required scan if the
+//! container is later selected for one.
 
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::lane::Lane;
@@ -27,7 +28,7 @@ impl LaneActor {
     /// enough. This requires that the sensors have neither scanned another container nor restarted since.
     pub(super) fn has_not_moved(&self, ledger: &Ledger, lane: &Lane, case: &Inspection) -> bool {
         let mut all_evidence = case.evidence.iter();
-        let Some(last) = all_evidence.rfind(|recorded| {
+        let Some(last_evidence) = all_evidence.rfind(|recorded| {
             recorded
                 .evidence
                 .readings
@@ -41,19 +42,20 @@ impl LaneActor {
             Some(order) => {
                 !order.sent || !self.has_timed_out(order.created_at, order.created_instant, ASSUME_MOVED_AFTER_MS)
             }
-            None => last.pass < FIRST_SCAN_PASS && repeat_passes(case).next().is_none(),
+            // Pass numbers below `FIRST_SCAN_PASS` are regular passes.
+            None => last_evidence.pass < FIRST_SCAN_PASS && repeat_passes(case).next().is_none(),
         };
-        let pass_evidence = case.evidence.iter().filter(|recorded| recorded.pass == last.pass);
+        let pass_evidence = case.evidence.iter().filter(|recorded| recorded.pass == last_evidence.pass);
         order_still_applies
             && pass_evidence
                 .filter_map(|recorded| recorded.evidence.readings.as_ref())
                 .all(|range| {
-                    let mark = ledger.device_mark(&range.device);
+                    let last_recorded_reading = ledger.device_mark(&range.device);
                     let restarted = self
                         .devices
                         .get(&range.device)
                         .is_some_and(|device| device.boot != range.boot);
-                    !restarted && mark.is_none_or(|mark| (mark.boot, mark.sequence) <= (range.boot, range.last))
+                    !restarted && last_recorded_reading.is_none_or(|last| (last.boot, last.sequence) <= (range.boot, range.last))
                 })
     }
 

@@ -229,13 +229,13 @@ fn image_strip(first_column: u32) -> ImageStrip {
 }
 
 #[test]
-fn image_is_evidence_from_its_first_strip_but_shielded_until_the_pass_ends() {
+fn image_is_evidence_from_its_first_strip_but_inconclusive_until_the_pass_ends() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
     let declared = DeclaredContainer {
         manifest: &manifest,
         equipment: &equipment,
     };
-    let image = |strips: u32| {
+    let evidence_from_strips = |strips: u32| {
         let mut pre_pass = PrePassBuffer::default();
         let id = DeviceId::new("xray-1").unwrap();
         let mut session = SensorSession::new(id, 1, Modality::Radiography, 1, &mut pre_pass);
@@ -243,19 +243,20 @@ fn image_is_evidence_from_its_first_strip_but_shielded_until_the_pass_ends() {
             let content = ReadingContent::ImageStrip(image_strip(number * 100));
             let sample = number + 3;
             session.push_sample(reading(u64::from(sample), sample, content), declared, &mut pre_pass);
+            // `Shielded` means inconclusive.
             assert_eq!(session.latest_result().0, Ability::Shielded);
         }
         session.end(declared);
         session.evidence().unwrap()
     };
-    let whole = image(7);
+    let whole = evidence_from_strips(7);
     whole.check().unwrap();
     assert_eq!(whole.interpreter, radiography::VERSION);
     assert_eq!(whole.final_step().unwrap().ability, Ability::Clear, "{whole:?}");
     assert_eq!(whole.steps[0].sample, SampleNo(3));
     assert!(whole.final_step().unwrap().weights.for_family(ThreatFamily::Narcotics) < 0);
-    assert_eq!(image(5).final_step().unwrap().ability, Ability::Degraded);
-    assert_eq!(image(2).final_step().unwrap().ability, Ability::Shielded);
+    assert_eq!(evidence_from_strips(5).final_step().unwrap().ability, Ability::Degraded);
+    assert_eq!(evidence_from_strips(2).final_step().unwrap().ability, Ability::Shielded);
 }
 
 #[test]

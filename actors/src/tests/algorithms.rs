@@ -1,4 +1,5 @@
-//! Opaque readings go to an external algorithm, whose result or failure is recorded with the pass.
+//! Tests that readings in a custom sensor's own (opaque) format go to an external algorithm, and that its result or
+//! failure is recorded with the pass.
 
 use std::sync::Arc;
 
@@ -64,7 +65,7 @@ async fn run_pass(model: &str, bytes: usize) -> (Arc<TestCluster>, Arc<Inspectio
     });
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
     let mut device = TestDevice::attach(&cluster, LANE, "sniffer-1").await;
-    let _orders = spawn_lane_devices(&cluster, LANE).await;
+    let _barrier_orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce(CONTAINER);
     let (inspection, pass) = device.expect_start().await;
     for sample in 1..=2 {

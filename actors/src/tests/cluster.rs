@@ -1,4 +1,4 @@
-//! Tests across nodes: placement, fencing and overload.
+//! Tests across nodes: placing actors, fencing (refusing the commands of a replaced actor) and overload.
 
 use std::time::Duration;
 
@@ -129,7 +129,7 @@ async fn lane_leaves_a_drained_node_between_containers_despite_a_queue() {
     }
     let lane = ActorKey::Lane(LANE);
     cluster.wait_until_running(&lane).await;
-    let _orders = spawn_lane_devices(&cluster, LANE).await;
+    let _barrier_orders = spawn_lane_devices(&cluster, LANE).await;
     let original_node = cluster.ledger().placement(&lane).unwrap().node;
     for number in 0..40 {
         cluster.announce(&format!("MSKU{number:07}"));
@@ -205,7 +205,7 @@ async fn paused_owner_is_fenced_and_the_container_is_concluded_once() {
     let camera = TestDevice::attach(&cluster, LANE, "camera-1").await;
     spawn_sensor(scale, Modality::Weighbridge);
     spawn_sensor(camera, Modality::Ocr);
-    let mut orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
+    let mut barrier_orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
     let inspection_no = cluster.announce(CONTAINER);
     let (inspection, pass) = portal.expect_start().await;
     portal
@@ -251,7 +251,7 @@ async fn paused_owner_is_fenced_and_the_container_is_concluded_once() {
         cluster.count_events(|event| matches!(event, Event::Concluded { .. })),
         1
     );
-    let order = orders.recv().await.unwrap();
+    let order = barrier_orders.recv().await.unwrap();
     let epoch = cluster.ledger().placement(&ActorKey::Lane(LANE)).unwrap().epoch;
     assert!(matches!(order, portcullis_domain::message::ToDevice::Barrier { lane_epoch, .. } if lane_epoch == epoch));
 }
@@ -272,7 +272,7 @@ async fn interim_results_and_early_stops_cross_nodes() {
         cluster.place(ActorKey::Fusion(shard), &node_2);
     }
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
-    let _orders = spawn_lane_devices(&cluster, LANE).await;
+    let _barrier_orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce(CONTAINER);
     cluster.wait_for_conclusion(inspection_no).await;
     assert_ne!(
@@ -436,7 +436,7 @@ async fn decisions(inject_faults: bool) -> Vec<String> {
     node_1.host.leader_changed(Some(1));
     let _first = spawn_lane_devices(&cluster, LaneId(1)).await;
     let _second = spawn_lane_devices(&cluster, LaneId(2)).await;
-    let all: Vec<_> = (0..12).map(|i| cluster.announce(&format!("TESU20000{i:02}"))).collect();
+    let inspections: Vec<_> = (0..12).map(|i| cluster.announce(&format!("TESU20000{i:02}"))).collect();
     if inject_faults {
         let faults = [
             Fault::ResponseLost,
@@ -447,29 +447,29 @@ async fn decisions(inject_faults: bool) -> Vec<String> {
             cluster.faults.lock().unwrap().extend(faults);
             tokio::time::sleep(Duration::from_millis(777)).await;
             // Move lanes and shards while they are busy.
-            let to = if round % 2 == 0 { &node_2 } else { &node_1 };
-            cluster.place(ActorKey::Lane(LaneId(1 + round % 2)), to);
+            let target_node = if round % 2 == 0 { &node_2 } else { &node_1 };
+            cluster.place(ActorKey::Lane(LaneId(1 + round % 2)), target_node);
             for shard in 0..8 {
-                cluster.place(ActorKey::Fusion(shard), to);
+                cluster.place(ActorKey::Fusion(shard), target_node);
             }
             if round == 3 {
                 cluster.clock_panics.store(true, std::sync::atomic::Ordering::SeqCst);
             }
         }
     }
-    for inspection_no in &all {
+    for inspection_no in &inspections {
         cluster.wait_for_conclusion(*inspection_no).await;
     }
     assert_eq!(
         cluster.count_events(|event| matches!(event, Event::Concluded { .. })),
-        all.len()
+        inspections.len()
     );
     if inject_faults {
         let aborted_passes =
             cluster.count_events(|event| matches!(event, Event::Placed { aborted, .. } if !aborted.is_empty()));
         assert!(aborted_passes > 0, "no pass was disturbed");
     }
-    all.iter()
+    inspections.iter()
         .map(|inspection_no| {
             let case = cluster.case(*inspection_no);
             let verdict = &case.conclusion.as_ref().unwrap().verdict;

@@ -64,7 +64,7 @@ pub(super) struct TestCluster {
     pub(super) clock_panics: AtomicBool,
     views: Mutex<Vec<Arc<Replica>>>,
     hosts: Mutex<BTreeMap<NodeId, Host>>,
-    /// Decoded readings by body. Test bodies are just unique ids.
+    /// Decoded readings, keyed by their signed body. In tests, a body is just a unique id instead of a real encoding.
     readings: Mutex<HashMap<Vec<u8>, Reading>>,
     next_id: AtomicU64,
     started: Instant,
@@ -586,14 +586,14 @@ impl TestDevice {
         self.connection = None;
         for _ in 0..60_000 {
             let (outgoing, incoming) = mpsc::channel(64);
-            let attachment = AttachRequest {
+            let request = AttachRequest {
                 lane: self.lane,
                 device: self.id.clone(),
                 boot: self.boot,
                 outgoing,
             };
             if let Some(host) = self.cluster.host_of(self.lane)
-                && let Ok(connection) = host.attach(attachment)
+                && let Ok(connection) = host.attach(request)
             {
                 self.incoming = incoming;
                 self.connection = Some(connection);
@@ -801,8 +801,8 @@ async fn measure_pass(
                     Ok(ToDevice::Stop { .. }) | Err(mpsc::error::TryRecvError::Disconnected) => break,
                     _ => {}
                 }
-                let hot = equipment.as_str().starts_with(RADIOACTIVE_OWNER_CODE);
-                let counts = if hot {
+                let is_radioactive = equipment.as_str().starts_with(RADIOACTIVE_OWNER_CODE);
+                let counts = if is_radioactive {
                     portal_sample(5_000, 80)
                 } else {
                     gamma_sample(480 + u64::from(sample * 7 % 13))

@@ -1,4 +1,5 @@
-//! Tests of the lane actor, from call-up to barrier order.
+//! Tests of the lane actor, from summoning a container (the call-up) to telling the barrier whether to open (the
+//! barrier order).
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -48,10 +49,10 @@ async fn happy_path_releases_the_container_and_opens_the_barrier() {
     let cluster = TestCluster::new();
     cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
-    let mut orders = spawn_lane_devices(&cluster, LANE).await;
+    let mut barrier_orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce(CONTAINER);
     cluster.wait_for_conclusion(inspection_no).await;
-    let order = orders.recv().await.unwrap();
+    let order = barrier_orders.recv().await.unwrap();
 
     let case = cluster.case(inspection_no);
     assert_eq!(case.stage, Stage::Released);
@@ -73,7 +74,7 @@ async fn strong_radiation_source_does_not_stop_the_portal_early() {
     let cluster = TestCluster::new();
     cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
-    let _orders = spawn_lane_devices(&cluster, LANE).await;
+    let _barrier_orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce("HOTU1234562");
     cluster.wait_for_conclusion(inspection_no).await;
 
@@ -95,7 +96,7 @@ async fn release_waits_until_the_portal_has_scanned_the_whole_vehicle() {
     let cluster = TestCluster::new();
     cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
-    let _orders = spawn_lane_devices(&cluster, LANE).await;
+    let _barrier_orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce(CONTAINER);
     cluster.wait_for_conclusion(inspection_no).await;
 
@@ -116,21 +117,21 @@ async fn two_lanes_share_the_load_and_conclude_each_container_once() {
     for lane in 1..=2 {
         let _ = spawn_lane_devices(&cluster, portcullis_domain::id::LaneId(lane)).await;
     }
-    let all: Vec<_> = (0..20).map(|i| cluster.announce(&format!("TESU10000{i:02}"))).collect();
-    for inspection_no in &all {
+    let inspections: Vec<_> = (0..20).map(|i| cluster.announce(&format!("TESU10000{i:02}"))).collect();
+    for inspection_no in &inspections {
         cluster.wait_for_conclusion(*inspection_no).await;
         assert_eq!(cluster.event_kinds(*inspection_no), HAPPY_PATH_EVENTS);
     }
     assert_eq!(
         cluster.count_events(|event| matches!(event, Event::Concluded { .. })),
-        all.len()
+        inspections.len()
     );
-    let on_second = cluster.count_events(
+    let assigned_to_second_lane = cluster.count_events(
         |event| matches!(event, Event::Assigned { lane, .. } if *lane == portcullis_domain::id::LaneId(2)),
     );
     assert!(
-        (5..=15).contains(&on_second),
-        "{on_second} of 20 went to the second lane"
+        (5..=15).contains(&assigned_to_second_lane),
+        "{assigned_to_second_lane} of 20 went to the second lane"
     );
 }
 
@@ -139,7 +140,7 @@ async fn lost_and_delayed_proposals_do_not_change_the_log() {
     let cluster = TestCluster::new();
     cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
-    let _orders = spawn_lane_devices(&cluster, LANE).await;
+    let _barrier_orders = spawn_lane_devices(&cluster, LANE).await;
     let faults = [
         Fault::ResponseLost,
         Fault::RequestLost,
@@ -168,7 +169,7 @@ async fn lost_sensor_aborts_the_pass_and_the_container_is_scanned_again() {
         Modality::Weighbridge,
     );
     let _camera = spawn_sensor(TestDevice::attach(&cluster, LANE, "camera-1").await, Modality::Ocr);
-    let _orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
+    let _barrier_orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
     let mut portal = TestDevice::attach(&cluster, LANE, "portal-1").await;
     let inspection_no = cluster.announce(CONTAINER);
     let (inspection, _) = portal.expect_start().await;
@@ -208,7 +209,7 @@ async fn forged_replayed_and_misdirected_readings_are_rejected_with_findings() {
         Modality::Weighbridge,
     );
     let _camera = spawn_sensor(TestDevice::attach(&cluster, LANE, "camera-1").await, Modality::Ocr);
-    let _orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
+    let _barrier_orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
     let mut portal = TestDevice::attach(&cluster, LANE, "portal-1").await;
     let inspection_no = cluster.announce(CONTAINER);
     let (inspection, pass) = portal.expect_start().await;
@@ -286,7 +287,7 @@ async fn replay_is_rejected_after_the_lane_changes_owner() {
     let cluster = TestCluster::new();
     cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let node = cluster.start_leader().await;
-    let _orders = spawn_lane_devices(&cluster, LANE).await;
+    let _barrier_orders = spawn_lane_devices(&cluster, LANE).await;
     let first = cluster.announce(CONTAINER);
     cluster.wait_for_conclusion(first).await;
     let last_recorded = cluster
@@ -307,7 +308,7 @@ async fn barrier_order_and_call_up_wait_for_a_quorum() {
     let cluster = TestCluster::new();
     cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
-    let mut orders = spawn_lane_devices(&cluster, LANE).await;
+    let mut barrier_orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce(CONTAINER);
     cluster
         .wait_until("the pass", |_| {
@@ -316,7 +317,7 @@ async fn barrier_order_and_call_up_wait_for_a_quorum() {
         .await;
     cluster.quorum.send_replace(false);
     cluster.wait_for_conclusion(inspection_no).await;
-    let waiting = tokio::time::timeout(Duration::from_secs(30), orders.recv()).await;
+    let waiting = tokio::time::timeout(Duration::from_secs(30), barrier_orders.recv()).await;
     assert!(waiting.is_err(), "{waiting:?}");
     // Call-ups wait for the quorum too.
     let next = cluster.announce("TEMU3412100");
@@ -327,7 +328,7 @@ async fn barrier_order_and_call_up_wait_for_a_quorum() {
     assert_eq!(cluster.case(next).stage, Stage::Assigned { lane: LANE });
 
     cluster.quorum.send_replace(true);
-    assert_eq!(barrier_fields(&orders.recv().await.unwrap()).1, inspection_no);
+    assert_eq!(barrier_fields(&barrier_orders.recv().await.unwrap()).1, inspection_no);
     cluster.wait_for_conclusion(next).await;
 }
 
@@ -443,12 +444,12 @@ async fn replacing_a_stolen_key_restarts_the_pass_and_admits_the_real_device() {
     let cluster = TestCluster::new();
     let version = Version::NEWEST;
     cluster.apply_external(ExternalBody::FinishUpgrade { version });
-    let mut stolen = fully_equipped_lane(LANE);
-    stolen.devices[0].public_key = signing_key("thief").verifying_key().to_bytes();
-    cluster.apply_external(ExternalBody::DefineLane(stolen));
+    let mut lane_with_stolen_key = fully_equipped_lane(LANE);
+    lane_with_stolen_key.devices[0].public_key = signing_key("thief").verifying_key().to_bytes();
+    cluster.apply_external(ExternalBody::DefineLane(lane_with_stolen_key));
     let _node = cluster.start_leader().await;
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
-    let _orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
+    let _barrier_orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
     for (name, modality) in [("scale-1", Modality::Weighbridge), ("camera-1", Modality::Ocr)] {
         spawn_sensor(TestDevice::attach(&cluster, LANE, name).await, modality);
     }
@@ -510,7 +511,7 @@ async fn closed_empty_lane_can_be_removed_and_its_id_reused() {
             placement.live && placement.epoch > epoch
         })
         .await;
-    let _orders = spawn_lane_devices(&cluster, LANE).await;
+    let _barrier_orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce(CONTAINER);
     cluster.wait_for_conclusion(inspection_no).await;
 }
@@ -639,7 +640,7 @@ async fn store_failure_aborts_the_pass_and_a_retry_succeeds() {
     let cluster = TestCluster::new();
     cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
-    let _orders = spawn_lane_devices(&cluster, LANE).await;
+    let _barrier_orders = spawn_lane_devices(&cluster, LANE).await;
     cluster.store_full.store(true, Ordering::SeqCst);
     let inspection_no = cluster.announce(CONTAINER);
     cluster
@@ -673,10 +674,10 @@ async fn mid_pass_background_does_not_invalidate_the_next_pass() {
         Modality::Weighbridge,
     );
     spawn_sensor(TestDevice::attach(&cluster, LANE, "camera-1").await, Modality::Ocr);
-    let _orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
+    let _barrier_orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
     let mut portal = TestDevice::attach(&cluster, LANE, "portal-1").await;
-    let all = [cluster.announce(CONTAINER), cluster.announce("TEMU3412100")];
-    for inspection_no in all {
+    let inspections = [cluster.announce(CONTAINER), cluster.announce("TEMU3412100")];
+    for inspection_no in inspections {
         let (inspection, pass) = portal.expect_start().await;
         assert_eq!(inspection, inspection_no);
         for sample in 1..=12 {
@@ -709,7 +710,7 @@ async fn container_goes_to_exam_when_all_its_passes_abort() {
         Modality::Weighbridge,
     );
     spawn_sensor(TestDevice::attach(&cluster, LANE, "camera-1").await, Modality::Ocr);
-    let _orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
+    let _barrier_orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
     let mut portal = TestDevice::attach(&cluster, LANE, "portal-1").await;
     let inspection_no = cluster.announce(CONTAINER);
     for _ in 0..8 {
@@ -734,7 +735,7 @@ async fn crashed_lane_restarts_under_a_new_epoch_and_scans_again() {
     let cluster = TestCluster::new();
     cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let node = cluster.start_leader().await;
-    let _orders = spawn_lane_devices(&cluster, LANE).await;
+    let _barrier_orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce(CONTAINER);
     cluster
         .wait_until("the pass", |_| {

@@ -33,7 +33,7 @@ async fn report_lists_accepted_and_rejected_readings_and_any_abort() {
     cluster.activate_newest_version();
     let mut scale = TestDevice::attach(&cluster, LANE, "scale-1").await;
     spawn_sensor(TestDevice::attach(&cluster, LANE, "camera-1").await, Modality::Ocr);
-    let _orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
+    let _barrier_orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
     let mut portal = TestDevice::attach(&cluster, LANE, "portal-1").await;
     let inspection_no = cluster.announce(CONTAINER);
 
@@ -41,6 +41,7 @@ async fn report_lists_accepted_and_rejected_readings_and_any_abort() {
     send_samples(&mut portal, inspection, 3).await;
     scale.disconnect();
     let first = expect_report(&mut portal).await;
+    // `taken` counts the accepted readings, and `broke_off` means that the pass was aborted.
     assert_eq!((first.inspection, first.pass.0, first.taken), (inspection_no, 1, 3));
     assert!(first.broke_off, "a sensor was lost");
 

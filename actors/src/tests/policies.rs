@@ -35,7 +35,7 @@ async fn queued_container_goes_to_exam_when_a_new_policy_exhausts_its_passes() {
         Modality::Weighbridge,
     );
     let _camera = spawn_sensor(TestDevice::attach(&cluster, LANE, "camera-1").await, Modality::Ocr);
-    let _orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
+    let _barrier_orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
     let mut portal = TestDevice::attach(&cluster, LANE, "portal-1").await;
     let inspection_no = cluster.announce(CONTAINER);
     let (inspection, _) = portal.expect_start().await;
@@ -67,7 +67,7 @@ async fn pass_is_judged_by_the_policy_active_at_its_end() {
     let cluster = TestCluster::new();
     cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
-    let _orders = spawn_lane_devices(&cluster, LANE).await;
+    let _barrier_orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce(CONTAINER);
     cluster
         .wait_until("the pass to begin", |ledger| {
@@ -78,6 +78,7 @@ async fn pass_is_judged_by_the_policy_active_at_its_end() {
         .await;
     let policy = adopt_changed_policy(&cluster, |policy| {
         for rule in &mut policy.families {
+            // A review threshold this low sends every container to review.
             rule.review = -900_000;
         }
     });
@@ -117,7 +118,7 @@ async fn canary_timeout_falls_back_to_the_active_policy() {
         evaluation: None,
     }));
     cluster.apply_external(ExternalBody::Rollout(start));
-    let _orders = spawn_lane_devices(&cluster, LANE).await;
+    let _barrier_orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce(CONTAINER);
     cluster.wait_for_conclusion(inspection_no).await;
     let case = cluster.case(inspection_no);
@@ -135,22 +136,22 @@ async fn observed_container_gets_no_barrier_order_even_after_the_lane_enforces_a
     let _node = cluster.start_leader().await;
     cluster.activate_newest_version();
     cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
-    let mut orders = spawn_lane_devices(&cluster, LANE).await;
-    let set_mode = |observe_only| {
+    let mut barrier_orders = spawn_lane_devices(&cluster, LANE).await;
+    let set_observe_only = |observe_only| {
         cluster.apply_external(ExternalBody::Rollout(RolloutCommand::SetLaneMode {
             lane: LANE,
             observe_only,
             reason: "trial".to_owned(),
         }));
     };
-    set_mode(true);
+    set_observe_only(true);
     let inspection_no = cluster.announce(CONTAINER);
     cluster.wait_for_conclusion(inspection_no).await;
-    set_mode(false);
+    set_observe_only(false);
     // Let the lane reconcile many times.
     tokio::time::sleep(Duration::from_secs(30)).await;
     assert_eq!(
-        (cluster.case(inspection_no).stage, orders.try_recv().ok()),
+        (cluster.case(inspection_no).stage, barrier_orders.try_recv().ok()),
         (Stage::UnderReview, None)
     );
 }

@@ -81,12 +81,12 @@ fn content(modality: Modality) -> ReadingContent {
     }
 }
 
-/// Returns the sensor's next reading with a defect. `old` is a reading that was accepted in an earlier pass.
+/// Returns the sensor's next reading with a defect. `earlier_reading` is a reading that was accepted in an earlier pass.
 fn defective_reading(
     device: &mut TestDevice,
     inspection: portcullis_domain::id::InspectionNo,
     (modality, defect): (Modality, Defect),
-    old: &SignedReading,
+    earlier_reading: &SignedReading,
 ) -> SignedReading {
     let mut header = device.next_header(Some(inspection), 1);
     let kind = match (defect, modality) {
@@ -104,7 +104,7 @@ fn defective_reading(
     let mut signed = device.sign(header, content(kind));
     match defect {
         Defect::Forged => signed.signature[3] ^= 1,
-        Defect::Replayed => return old.clone(),
+        Defect::Replayed => return earlier_reading.clone(),
         _ => {}
     }
     signed
@@ -122,7 +122,7 @@ async fn scan_with_each_defect(modality: Modality) -> Vec<(Tier, Vec<Finding>, V
     let _node = cluster.start_leader().await;
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
     let mut device = TestDevice::attach(&cluster, LANE, EXTRA_SENSOR).await;
-    let _orders = spawn_lane_devices(&cluster, LANE).await;
+    let _barrier_orders = spawn_lane_devices(&cluster, LANE).await;
 
     let first = cluster.announce(CONTAINER);
     let (inspection, pass) = device.expect_start().await;

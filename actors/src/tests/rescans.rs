@@ -39,7 +39,9 @@ async fn cluster_with_rescan_policy() -> (std::sync::Arc<TestCluster>, Node) {
         .retain(|requirement| requirement.modality != Modality::Weighbridge);
     policy.look_again = Some(RescanPolicy {
         with: Modality::Weighbridge,
+        // The risk threshold for a rescan, low enough that every container reaches it.
         from: -900_000,
+        // A rescan does not lower the review thresholds.
         lowers: 0,
         makes_up_for: Modality::Radiography,
         wait_s: 1_800,
@@ -113,7 +115,7 @@ async fn rescan_runs_on_another_lane_and_both_passes_count() {
 #[tokio::test(start_paused = true)]
 async fn wait_for_a_rescan_times_out() {
     let (cluster, _node) = cluster_with_rescan_policy().await;
-    let _orders = spawn_first_lane_devices(&cluster).await;
+    let _barrier_orders = spawn_first_lane_devices(&cluster).await;
     let inspection_no = cluster.announce(CONTAINER);
     cluster
         .wait_until("the container to queue for its rescan", |ledger| {

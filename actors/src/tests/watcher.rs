@@ -29,7 +29,7 @@ async fn lane_is_woken_only_by_changes_to_itself_or_its_inspections() {
     );
 
     let _node = cluster.start_leader().await;
-    let _orders = spawn_lane_devices(&cluster, LANE).await;
+    let _barrier_orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce(CONTAINER);
     cluster
         .wait_until("the pass to begin", |ledger| {

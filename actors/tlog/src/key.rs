@@ -35,7 +35,7 @@ impl VerifierKey {
         Self { name, kind, public_key }
     }
 
-    /// Returns the key name. For a log key, this is the log's origin.
+    /// Returns the key name. For a log key, this is the log's origin (its unique name).
     pub fn name(&self) -> &str {
         &self.name
     }

@@ -1,4 +1,4 @@
-//! The C2SP formats of a transparency log: signed notes, checkpoints, cosignatures, proofs and tiles.
+//! The transparency log formats specified at c2sp.org: signed notes, checkpoints, cosignatures, proofs and tiles.
 //!
 //! These formats let third parties verify the decision log. Start with `SignedCheckpoint` and `TrustedKeys::verify`; a
 //! `Receipt` then proves that an entry is in the log.

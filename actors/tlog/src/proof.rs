@@ -32,16 +32,17 @@ pub fn inclusion_ranges(index: u64, size: u64) -> Vec<Range<u64>> {
     ranges
 }
 
-/// Returns the subtrees in the consistency proof between two tree sizes. The result is empty unless `0 < old < new`.
-pub fn consistency_ranges(old: u64, new: u64) -> Vec<Range<u64>> {
-    let (mut tree, mut ranges) = (0..new, Vec::new());
-    if old == 0 || old >= new {
+/// Returns the subtrees in the consistency proof between two tree sizes. The result is empty unless `0 < old_size <
+/// new_size`.
+pub fn consistency_ranges(old_size: u64, new_size: u64) -> Vec<Range<u64>> {
+    let (mut tree, mut ranges) = (0..new_size, Vec::new());
+    if old_size == 0 || old_size >= new_size {
         return ranges;
     }
-    while tree.end != old {
+    while tree.end != old_size {
         let split = split_point(&tree);
         let (left, right) = (tree.start..split, split..tree.end);
-        let (child, sibling) = if old <= split { (left, right) } else { (right, left) };
+        let (child, sibling) = if old_size <= split { (left, right) } else { (right, left) };
         ranges.push(sibling);
         tree = child;
     }
@@ -63,9 +64,9 @@ pub fn prove_inclusion(hashes: &[Digest], index: u64) -> Vec<Digest> {
     subtree_roots(hashes, inclusion_ranges(index, hashes.len() as u64))
 }
 
-/// Builds the consistency proof between the first `old` leaf hashes and all of `hashes`, in linear time.
-pub fn prove_consistency(hashes: &[Digest], old: u64) -> Vec<Digest> {
-    subtree_roots(hashes, consistency_ranges(old, hashes.len() as u64))
+/// Builds the consistency proof between the first `old_size` leaf hashes and all of `hashes`, in linear time.
+pub fn prove_consistency(hashes: &[Digest], old_size: u64) -> Vec<Digest> {
+    subtree_roots(hashes, consistency_ranges(old_size, hashes.len() as u64))
 }
 
 /// Checks that the leaf with this hash is entry `index` of the checkpoint's tree.
@@ -85,8 +86,8 @@ pub fn verify_inclusion(leaf_hash: Digest, index: u64, proof: &[Digest], tree: &
     }
 }
 
-/// Checks that the tree of `old` is a prefix of the tree of `new`. Origins are not compared: a restored log continues the tree of
-/// its backup.
+/// Checks that the tree of `old` is a prefix of the tree of `new`. The logs' names (origins) are not compared, because
+/// a restored log has a new name but continues the tree of its backup.
 ///
 /// # Errors
 /// Fails with [`Error::Inconsistent`] if the proof is invalid.

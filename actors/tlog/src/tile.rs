@@ -7,6 +7,7 @@ use crate::error::Error;
 
 /// The number of hashes in a full tile, and of entries in a full bundle.
 pub const WIDTH: u64 = 256;
+/// The number of Merkle tree levels that one tile spans.
 const HEIGHT: u32 = 8;
 
 /// Identifies a tile or an entry bundle, each of which is one file.
@@ -136,7 +137,7 @@ impl Tiler {
             u16::try_from(entry.len()).map_err(|_| Error::malformed("entry", "it is longer than 65,535 bytes"))?;
         self.entries.extend(length.to_be_bytes());
         self.entries.extend(entry);
-        let (mut full, mut hash, mut index) = (Vec::new(), leaf_hash(entry), self.size / WIDTH);
+        let (mut completed_tiles, mut hash, mut index) = (Vec::new(), leaf_hash(entry), self.size / WIDTH);
         self.size += 1;
         let tile = |level, index| Tile {
             level,
@@ -144,7 +145,7 @@ impl Tiler {
             width: WIDTH,
         };
         if self.size.is_multiple_of(WIDTH) {
-            full.push((tile(None, index), std::mem::take(&mut self.entries)));
+            completed_tiles.push((tile(None, index), std::mem::take(&mut self.entries)));
         }
         for level in 0..8_u8 {
             if self.levels.len() == usize::from(level) {
@@ -155,11 +156,11 @@ impl Tiler {
             if (hashes.len() as u64) < WIDTH {
                 break;
             }
-            full.push((tile(Some(level), index), concat_hashes(hashes)));
+            completed_tiles.push((tile(Some(level), index), concat_hashes(hashes)));
             hash = root_of(hashes.drain(..));
             index /= WIDTH;
         }
-        Ok(full)
+        Ok(completed_tiles)
     }
 
     /// Returns the current partial bundle and tiles, with their contents.
@@ -178,9 +179,9 @@ impl Tiler {
         for level in &self.levels {
             let mut rest = &level[..];
             while !rest.is_empty() {
-                let (before, peak) = rest.split_at(rest.len() - (1 << rest.len().trailing_zeros()));
-                let peak = root_of(peak.iter().copied());
-                root = Some(root.map_or(peak, |right| node_hash(&peak, &right)));
+                let (before, subtree) = rest.split_at(rest.len() - (1 << rest.len().trailing_zeros()));
+                let subtree_root = root_of(subtree.iter().copied());
+                root = Some(root.map_or(subtree_root, |right| node_hash(&subtree_root, &right)));
                 rest = before;
             }
         }

@@ -7,7 +7,7 @@
 //! - `measure recall LIST` queries several variants of each entry's primary name, and counts how often the entry is
 //!   found.
 //! - `measure curve QUERIES LIST...` gives the hit rate and the recall by threshold, like `portcullis evaluate names --list`.
-//! - `measure pairs FILE` scores labelled pairs: all of them, and each half of the split by row hash.
+//! - `measure pairs FILE` scores labelled pairs: all of them, and separately a development half and a held-out half.
 
 #![allow(clippy::print_stdout, reason = "a command-line tool")]
 
@@ -44,6 +44,7 @@ fn read(path: &str) -> Result<Vec<u8>, String> {
 
 fn measure_pairs(path: &str) -> Result<(), Box<dyn Error>> {
     let text = String::from_utf8(read(path)?)?;
+    // The parity of a row's hash decides which half it belongs to.
     for (title, parities) in [("development", &[0][..]), ("held out", &[1]), ("all", &[0, 1])] {
         let rows = text
             .lines()

@@ -56,17 +56,17 @@ pub fn threshold_curve(index: &Index, names: &[u8]) -> Result<Vec<CurvePoint>, L
     let extended = variant_scores(index, |name| format!("{name} Trading"));
     let in_sentence = variant_scores(index, |name| format!("goods held by {name} until further notice"));
     let points = THRESHOLDS.map(|threshold| {
-        let share = |scores: &[u8]| {
+        let hit_rate = |scores: &[u8]| {
             let hits = scores.iter().filter(|score| **score >= threshold).count();
             (!scores.is_empty()).then(|| hits as f64 / scores.len() as f64)
         };
         CurvePoint {
             threshold,
-            hits_per_1000: 1_000.0 * share(&best_scores).unwrap_or_default(),
-            recall_wrapped: share(&wrapped),
-            recall_misspelt: share(&misspelt),
-            recall_extra_word: share(&extended),
-            recall_in_sentence: share(&in_sentence),
+            hits_per_1000: 1_000.0 * hit_rate(&best_scores).unwrap_or_default(),
+            recall_wrapped: hit_rate(&wrapped),
+            recall_misspelt: hit_rate(&misspelt),
+            recall_extra_word: hit_rate(&extended),
+            recall_in_sentence: hit_rate(&in_sentence),
         }
     });
     Ok(points.into())

@@ -64,7 +64,7 @@ pub fn evaluate_pairs(bytes: &[u8], threshold: u8) -> Result<PairsReport, ListEr
     else {
         return Err(no_header());
     };
-    let mut counts = [[0_usize; 2]; 2];
+    let mut confusion_matrix = [[0_usize; 2]; 2];
     for row in table.full_width_rows() {
         let row = row?;
         let expected = match row.get(label).to_lowercase().as_str() {
@@ -74,10 +74,10 @@ pub fn evaluate_pairs(bytes: &[u8], threshold: u8) -> Result<PairsReport, ListEr
         };
         let kind = EntryKind::from_label(row.get(kind)).unwrap_or(EntryKind::Party);
         let hit = compare_names(row.get(query), row.get(listed), kind).is_some_and(|found| found.score >= threshold);
-        counts[usize::from(expected)][usize::from(hit)] += 1;
+        confusion_matrix[usize::from(expected)][usize::from(hit)] += 1;
     }
-    let [[true_negatives, false_positives], [false_negatives, true_positives]] = counts;
-    let pairs = counts.as_flattened().iter().sum();
+    let [[true_negatives, false_positives], [false_negatives, true_positives]] = confusion_matrix;
+    let pairs = confusion_matrix.as_flattened().iter().sum();
     if pairs == 0 {
         return Err(ListError::Empty);
     }

@@ -19,7 +19,7 @@ pub enum Field {
     Container,
     /// A seal number.
     Seal,
-    /// The reference of the declaration, such as its MRN.
+    /// The reference of the declaration, such as its movement reference number (MRN).
     Reference,
     /// A vessel's IMO number or call sign.
     Vessel,
@@ -60,10 +60,11 @@ impl Field {
     }
 
     /// Returns whether `value` in this field can be an identifier of the same kind as `listed`. This filters out short
-    /// numbers from unrelated schemes that are equal by chance.
+    /// numbers from unrelated schemes that are equal by chance. `is_local` means that `listed` is on the port's own
+    /// list.
     pub fn can_match_identifier(self, value: &str, listed: &Identifier, is_local: bool) -> bool {
         let is_untyped_local = is_local && listed.kind == IdentifierKind::Other;
-        let is_short = |min_len| value.chars().all(|c| !c.is_alphabetic()) && listed.value.len() < min_len;
+        let is_short_number = |min_len| value.chars().all(|c| !c.is_alphabetic()) && listed.value.len() < min_len;
         match (self, listed.kind) {
             (Self::Container, _) => true,
             (Self::Seal | Self::Reference, _) => is_untyped_local,
@@ -72,11 +73,11 @@ impl Field {
             (Self::Vessel, kind) => matches!(kind, IdentifierKind::Imo | IdentifierKind::Other),
             (Self::Party(PartyRole::Carrier) | Self::Mention, IdentifierKind::Imo) => true,
             (Self::Party(_) | Self::Mention, IdentifierKind::Imo | IdentifierKind::Passport) => {
-                !is_short(MIN_OFFICIAL_ID_DIGITS)
+                !is_short_number(MIN_OFFICIAL_ID_DIGITS)
             }
             (Self::Party(_) | Self::Mention, _) => {
                 is_untyped_local
-                    || !is_short(if is_local {
+                    || !is_short_number(if is_local {
                         MIN_LOCAL_ID_DIGITS
                     } else {
                         MIN_OFFICIAL_ID_DIGITS

@@ -19,11 +19,13 @@ use crate::matching::spelling::hash;
 use crate::matching::vessel::{is_same_name, vessel_names};
 use crate::read::cell_numbers::extract_identifiers;
 
-/// Local lists below this size produce few chance matches, so the chance penalty does not apply to them.
+/// A match that looks coincidental normally loses points. A port's own lists are exempt if they have fewer entries than
+/// this, because short lists produce few coincidences.
 const LONG_LIST_MIN_ENTRIES: usize = 1_000;
 /// A shorter number in free text could be a postcode, a quantity or a tax office code.
 const MIN_EMBEDDED_IDENTIFIER_CHARS: usize = 10;
-/// The score threshold for vessel candidates. Low enough to find a listed vessel whose prefix counts as an extra word.
+/// The score threshold for vessel candidates. Low enough to find a listed vessel whose prefix, such as "Tanker", counts
+/// as an extra word.
 const VESSEL_CANDIDATE_SCORE: u8 = 50;
 
 /// The part of an entry that matched.
@@ -66,6 +68,7 @@ pub struct Hit<'i> {
 struct Location {
     list: u32,
     entry: u32,
+    /// Index into the entry's names or identifiers. Name 0 is the primary name.
     item: u32,
 }
 

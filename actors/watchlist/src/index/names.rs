@@ -1,7 +1,8 @@
 //! An inverted index that selects the candidate names to compare with a query. It stores only name ids and distinct
 //! words, not parsed names.
 //!
-//! Sets of words within a name are `u32` bit masks.
+//! Sets of words within a name are `u32` bit masks. A *span* is one word, or several consecutive words joined into one.
+//! A *required* word is any word other than a legal form, particle or number.
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -16,8 +17,9 @@ use crate::matching::spelling::{self, MIN_ABBREVIATION_LETTERS, WordSignature, h
 
 /// The bit width of a name id.
 const NAME_BITS: u32 = 27;
-/// The bit widths of a word position and of a span's word count.
+/// The bit width of a word's position in its name.
 const POSITION_BITS: u32 = 5;
+/// The bit width of a span's word count.
 const LENGTH_BITS: u32 = 3;
 const SPAN_BITS: u32 = NAME_BITS + POSITION_BITS + LENGTH_BITS;
 /// XORed into the keys of spans without a required word, such as "Co Ltd", so that most queries can skip them. Also
@@ -80,7 +82,9 @@ impl<const VALUE_BITS: u32> PackedMultimap<VALUE_BITS> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct TermFlags {
     required: bool,
+    /// The word is an initial, ends with a full stop, or may be truncated.
     shortened: bool,
+    /// The word was written in a script that omits most vowels.
     unvowelled: bool,
     /// The word may be part of a person's name, for which matching is more tolerant.
     personal: bool,
@@ -229,6 +233,7 @@ impl NameIndex {
         let reused = lock_pool().pop();
         let mut covered = reused.unwrap_or_else(|| vec![(0, 0); self.summaries.len()]);
         let bound = ScoreBound::new(passage, threshold);
+        // Minor words, such as initials and generic words, cannot produce a hit unless another word matches too.
         let minor_words = bound.minor_words();
         // Collect terms and span keys, each with the mask of the query words that it may pair with.
         let (mut terms, mut short_forms, mut span_keys) = (Vec::new(), Vec::new(), Vec::new());
@@ -241,9 +246,9 @@ impl NameIndex {
                 .flat_map(|key| self.terms_by_key.get(key));
             terms.extend(found.map(|term| (term as usize, span.word_mask)));
             let acronym = span.word_mask.is_power_of_two().then_some(!span.text_hash);
-            let [fine, coarse] = [span.sound_hash, span.coarse_key()].map(|key| (!span.acronym).then_some(key));
+            let [sound_key, coarse_key] = [span.sound_hash, span.coarse_key()].map(|key| (!span.acronym).then_some(key));
             span_keys.extend(
-                [fine, coarse, optional_key, acronym]
+                [sound_key, coarse_key, optional_key, acronym]
                     .into_iter()
                     .flatten()
                     .map(|key| (key, span.word_mask)),
@@ -255,7 +260,9 @@ impl NameIndex {
             .zip(0..)
             .filter(|(_, position)| query.required_mask >> position & 1 == 1)
         {
-            // Short forms cannot produce a match on their own, but can in combination with minor words.
+            // A match cannot consist only of abbreviations (short forms), so they normally need not select candidates.
+            // But an abbreviation plus a required minor word can be a match. If the query has such a word, treat
+            // abbreviations like any other term.
             self.for_each_similar_term(word, |term, is_short_form| {
                 match is_short_form && minor_words & query.required_mask == 0 {
                     true => short_forms.push((term, 1_u32 << position)),
@@ -268,17 +275,17 @@ impl NameIndex {
         let terms = Vec::from_iter(
             terms.map(|same_term| (same_term[0].0, same_term.iter().fold(0, |set, (_, words)| set | words))),
         );
-        let mut touched = Vec::new();
+        let mut candidate_ids = Vec::new();
         // The first pass collects candidates. The second only adds minor words and short forms to the masks of those
         // candidates.
         for is_first_pass in [true, false] {
-            let mut cover = |words: u32, (name, listed): (usize, u32)| {
+            let mut mark_pairable = |words: u32, (name, listed): (usize, u32)| {
                 let masks = &mut covered[name];
                 if masks.0 == 0 {
                     if !is_first_pass {
                         return;
                     }
-                    touched.push(name);
+                    candidate_ids.push(name);
                 }
                 *masks = (masks.0 | words, masks.1 | listed);
             };
@@ -287,20 +294,20 @@ impl NameIndex {
                 for value in self.spans.get(key) {
                     let (posting, length) = ((value >> LENGTH_BITS) as usize, value as usize % (1 << LENGTH_BITS));
                     let start = posting % 32;
-                    cover(words, (posting >> POSITION_BITS, range_mask(start, start + length)));
+                    mark_pairable(words, (posting >> POSITION_BITS, range_mask(start, start + length)));
                 }
             }
             let terms = terms.iter().filter(|(_, words)| belongs_to_pass(*words));
             for &(term, words) in terms.chain(short_forms.iter().filter(|_| !is_first_pass)) {
-                self.occurrences(term).for_each(|posting| cover(words, posting));
+                self.occurrences(term).for_each(|posting| mark_pairable(words, posting));
             }
         }
-        touched.retain(|&name| {
+        candidate_ids.retain(|&name| {
             let (paired_query, paired_listed) = std::mem::take(&mut covered[name]);
             bound.is_candidate(self.summaries[name], paired_query, paired_listed)
         });
         lock_pool().push(covered);
-        touched
+        candidate_ids
     }
 
     /// Calls `visit(term, is_short_form)` for each required term that is within a few edits of `word`, abbreviates it,
@@ -314,8 +321,8 @@ impl NameIndex {
         short_forms.dedup();
         short_forms.retain(|form| form.len() >= MIN_ABBREVIATION_LETTERS);
         // Compute the letters common to all short forms, and their minimum length.
-        let shortest = short_forms.iter().map(|form| WordSignature::of(form));
-        let shortest = shortest.fold(signature, |all, form| WordSignature {
+        let common_signature = short_forms.iter().map(|form| WordSignature::of(form));
+        let common_signature = common_signature.fold(signature, |all, form| WordSignature {
             letter_set: all.letter_set & form.letter_set,
             length: all.length.min(form.length),
             ..all
@@ -339,26 +346,26 @@ impl NameIndex {
                 )
             });
             if let Some(edit_limit) = max_edits(signature, group.signature, group.flags.personal) {
-                let close = terms
+                let similar_terms = terms
                     .clone()
                     .filter(|(other, _)| signature.may_be_close(*other, edit_limit));
-                let close = close.filter(|(_, term)| edits(self.text(*term)).is_some_and(|edits| edits <= edit_limit));
-                close.for_each(|(_, term)| visit(term, false));
+                let similar_terms = similar_terms.filter(|(_, term)| edits(self.text(*term)).is_some_and(|edits| edits <= edit_limit));
+                similar_terms.for_each(|(_, term)| visit(term, false));
             }
-            if length > shortest.length && (word.shortened && !rest.is_empty() || !short_forms.is_empty()) {
+            if length > common_signature.length && (word.shortened && !rest.is_empty() || !short_forms.is_empty()) {
                 let is_expansion = |listed: &str| {
                     word.shortened && listed.starts_with(text)
                         || short_forms.iter().any(|form| spelling::abbreviates(form, listed))
                 };
-                let full = terms.clone().filter(|(other, term)| {
-                    shortest.may_abbreviate(*other) && self.text(*term) != text && is_expansion(self.text(*term))
+                let expansions = terms.clone().filter(|(other, term)| {
+                    common_signature.may_abbreviate(*other) && self.text(*term) != text && is_expansion(self.text(*term))
                 });
-                full.for_each(|(_, term)| visit(term, true));
+                expansions.for_each(|(_, term)| visit(term, true));
             }
             if length < signature.length && shortened {
-                let short =
+                let abbreviations =
                     terms.filter(|(other, term)| other.may_abbreviate(signature) && text.starts_with(self.text(*term)));
-                short.for_each(|(_, term)| visit(term, true));
+                abbreviations.for_each(|(_, term)| visit(term, true));
             }
         }
         // If the first letters differ, only one edit is allowed: the first letter is replaced, dropped, added, or
