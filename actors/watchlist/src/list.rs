@@ -78,7 +78,7 @@ pub enum Format {
     UkXml,
     /// The US Consolidated Screening List as CSV.
     UsScreeningCsv,
-    /// A local list as CSV.
+    /// A local list (one that the port maintains itself) as CSV.
     PlainCsv,
     /// A local list as an Excel workbook.
     PlainXlsx,
@@ -333,6 +333,7 @@ pub(crate) fn is_imo_number(value: &str) -> bool {
 /// Returns whether a normalised value has the format of a container number.
 pub(crate) fn is_container_number(value: &str) -> bool {
     let parts = value.split_at_checked(4);
+    // The part after the owner code has seven digits, which is also the format of an IMO number.
     parts.is_some_and(|(owner, serial)| owner.bytes().all(|byte| byte.is_ascii_uppercase()) && is_imo_number(serial))
 }
 
@@ -370,9 +371,9 @@ impl fmt::Display for Shrinkage {
 /// a renamed column. A version may consist of several files. Each format present in both versions is also compared
 /// separately, so that a large file does not mask losses in a small one.
 pub fn suspicious_shrinkage(old: &[Watchlist], new: &[Watchlist]) -> Option<Shrinkage> {
-    let shared = new.iter().map(|list| list.format);
-    let shared = shared.filter(|format| old.iter().any(|list| list.format == *format));
-    std::iter::once(None).chain(shared.map(Some)).find_map(|format| {
+    let shared_formats = new.iter().map(|list| list.format);
+    let shared_formats = shared_formats.filter(|format| old.iter().any(|list| list.format == *format));
+    std::iter::once(None).chain(shared_formats.map(Some)).find_map(|format| {
         let compare = |what, count: fn(&Watchlist) -> usize| {
             let [old, new] = [old, new].map(|lists| {
                 let lists = lists

@@ -9,6 +9,7 @@ use crate::read::is_xml;
 pub fn memory_to_read(file: &[u8]) -> u64 {
     let count = |wanted: &[u8]| file.iter().filter(|byte| wanted.contains(byte)).count() as u64;
     let size = file.len() as u64;
+    // An Excel workbook is a ZIP archive.
     if file.starts_with(b"PK\x03\x04") {
         let unpacked = zip::ZipArchive::new(Cursor::new(file))
             .ok()

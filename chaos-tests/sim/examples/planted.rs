@@ -1,5 +1,5 @@
-//! Runs `portcullis` with the mutant (deliberate bug) named by the `PLANTED` environment variable, to test that drills
-//! detect it. The nodes of its demo inherit the mutant.
+//! Runs `portcullis` with the mutant (deliberate bug) named by the `PLANTED` environment variable, to test that the
+//! fault drills detect it. Nodes started by the `demo` command inherit the mutant.
 
 use std::process::ExitCode;
 

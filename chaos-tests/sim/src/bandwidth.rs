@@ -14,7 +14,8 @@ pub(crate) struct BandwidthLimits(Arc<Mutex<BTreeMap<Route, Limit>>>);
 #[derive(Debug)]
 struct Limit {
     bytes_per_second: u64,
-    /// Measured from the start of the simulation, because a machine's own clock resets on restart.
+    /// When the bytes received so far will have been transferred at the limited rate. Measured from the start of the
+    /// simulation, because a machine's own clock resets on restart.
     busy_until: Duration,
     throttled_bytes: u64,
 }

@@ -1,7 +1,7 @@
 //! The table of fault kinds. Plans pick from it at random, and the `fault` module implements each kind.
 
 macro_rules! kinds {
-    ($($family:ident $family_name:literal { $($kind:ident $name:literal $what:literal)* })*) => {
+    ($($family:ident $family_name:literal { $($kind:ident $name:literal $description:literal)* })*) => {
         /// The part of the system that a fault affects. Each family has a module in `fault`.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub(crate) enum Family {
@@ -18,7 +18,7 @@ macro_rules! kinds {
         /// A kind of fault.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub(crate) enum Kind {
-            $($(#[doc = $what] $kind,)*)*
+            $($(#[doc = $description] $kind,)*)*
         }
 
         impl Kind {
@@ -31,8 +31,8 @@ macro_rules! kinds {
             }
 
             /// Returns a one-line description.
-            pub(crate) fn what(self) -> &'static str {
-                match self { $($(Kind::$kind => $what,)*)* }
+            pub(crate) fn description(self) -> &'static str {
+                match self { $($(Kind::$kind => $description,)*)* }
             }
 
             pub(crate) fn family(self) -> Family {

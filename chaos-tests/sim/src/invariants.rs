@@ -31,7 +31,8 @@ pub(crate) struct InvariantChecker {
     offline_since: BTreeMap<u64, Duration>,
     /// For each node without a quorum of running voters, when it lost the quorum.
     no_quorum_since: BTreeMap<u64, Duration>,
-    /// The leader, its term, and the time since which it has had a quorum and only process faults have been active.
+    /// The leader, its term, and the start of its current stable period. A leader is stable while it has a quorum and
+    /// no faults other than process faults are active.
     stable_leader: Option<(u64, u64, Duration)>,
     violations: Vec<Violation>,
     sample_count: u64,
@@ -41,7 +42,7 @@ pub(crate) struct InvariantChecker {
 #[derive(Debug)]
 pub(crate) struct Observations {
     pub(crate) violations: Vec<Violation>,
-    /// Every log head observed on any node.
+    /// Every log head (size and Merkle root) observed on any node.
     pub(crate) heads: Vec<Head>,
     /// When each log size was first observed on any node.
     pub(crate) first_seen_at: BTreeMap<u64, Duration>,
@@ -72,8 +73,8 @@ impl InvariantChecker {
         self.check_readiness(world, &statuses);
     }
 
-    /// Checks invariant P18: a node must stop reporting ready if it lacks an entry that another node has applied, or if
-    /// no quorum of voters is running.
+    /// Checks that readiness is truthful (invariant P18): a node must stop reporting ready if it lacks an entry that
+    /// another node has applied, or if no quorum of voters is running.
     fn check_readiness(&mut self, world: &World, statuses: &BTreeMap<u64, Status>) {
         let now = world.now();
         self.no_quorum_since.retain(|id, _| statuses.contains_key(id));
@@ -158,7 +159,8 @@ impl InvariantChecker {
         }
     }
 
-    /// Checks that the term, commit index, applied index and log size never decrease within one incarnation.
+    /// Checks that the term, commit index, applied index and log size never decrease within one incarnation, that is,
+    /// between two restarts of a node.
     fn check_monotonic(&mut self, id: u64, incarnation: u64, status: &Status, now: Duration) {
         let current = NodeProgress {
             incarnation,
@@ -223,20 +225,20 @@ impl InvariantChecker {
     /// to have stored them.
     fn check_commit_quorum(&mut self, world: &World, statuses: &BTreeMap<u64, Status>) {
         let now = world.now();
-        let Some(newest) = statuses.values().max_by_key(|status| status.committed) else {
+        let Some(most_advanced) = statuses.values().max_by_key(|status| status.committed) else {
             return;
         };
-        let voters: Vec<u64> = newest.voters.keys().copied().collect();
+        let voters: Vec<u64> = most_advanced.voters.keys().copied().collect();
         let lost_data = |id: &u64| world.slots.get(id).is_some_and(|slot| slot.data_lost);
-        let lacks = |id: &&u64| {
+        let lacks_committed_entry = |id: &&u64| {
             let status = statuses.get(id).filter(|_| !lost_data(id));
-            status.is_some_and(|status| status.last_index < newest.committed && status.snapshot < newest.committed)
+            status.is_some_and(|status| status.last_index < most_advanced.committed && status.snapshot < most_advanced.committed)
         };
-        let lacking: Vec<&u64> = voters.iter().filter(lacks).collect();
-        if !voters.is_empty() && lacking.len() * 2 >= voters.len() && newest.committed.is_some() {
+        let lacking: Vec<&u64> = voters.iter().filter(lacks_committed_entry).collect();
+        if !voters.is_empty() && lacking.len() * 2 >= voters.len() && most_advanced.committed.is_some() {
             let message = format!(
                 "entry {:?} is committed, but missing on {lacking:?} (voters: {voters:?})",
-                newest.committed
+                most_advanced.committed
             );
             self.add_violation("raft", now, message);
         }

@@ -212,6 +212,7 @@ impl Machine {
             }),
             faults: Faults::default(),
             open_archive: Arc::clone(&self.inner.open_archive),
+            // Simulated nodes serve no web console.
             pages: no_console(),
         }
     }

@@ -89,11 +89,13 @@ fn main() -> ExitCode {
 fn simulate(cli: &Cli) -> anyhow::Result<bool> {
     if cli.list_faults {
         for kind in Kind::ALL {
-            let line = serde_json::json!({ "name": kind.name(), "family": kind.family().name(), "what": kind.what() });
+            let line =
+                serde_json::json!({ "name": kind.name(), "family": kind.family().name(), "what": kind.description() });
             writeln!(std::io::stdout(), "{line}")?;
         }
         return Ok(true);
     }
+    // The "places" are the code paths that a sweep must reach, each identified by its log message.
     if cli.list_places {
         for message in log_coverage::REQUIRED_MESSAGES {
             writeln!(std::io::stdout(), "{}", serde_json::json!(message))?;

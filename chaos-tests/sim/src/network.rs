@@ -70,6 +70,7 @@ impl TrafficMeters {
 /// A simulated TCP stream that counts traffic and applies bandwidth limits.
 struct MeteredStream {
     stream: TcpStream,
+    /// The host names of the connecting and the accepting machine.
     pair: Arc<(String, String)>,
     meters: TrafficMeters,
     /// Whether this side opened the connection.

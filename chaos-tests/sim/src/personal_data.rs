@@ -1,5 +1,5 @@
-//! Checks invariant P21 by reading the disks: acknowledged personal data is on two nodes, and a store that is reported
-//! complete is complete.
+//! Reads the disks to check that personal data is durable (invariant P21): every acknowledged record is on two nodes,
+//! and a node that reports its store as complete really has every record.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,8 +21,8 @@ pub(crate) fn store_files(machine: &Machine) -> Vec<std::path::PathBuf> {
     files
 }
 
-/// Returns the commitments of the intact records on a machine's disk. Each record is stored as commitment, kind, length
-/// and bytes.
+/// Returns the commitments (the hashes by which the log refers to records) of the intact records on a machine's disk.
+/// Each record is stored as commitment, kind, length and bytes.
 pub(crate) fn stored_records(machine: &Machine) -> BTreeSet<Digest> {
     let mut stored = BTreeSet::new();
     for file in store_files(machine) {
@@ -53,7 +53,7 @@ fn records_by_member(world: &World) -> Vec<BTreeSet<Digest>> {
 }
 
 /// Tracks when each record became fully replicated. Nodes quickly fetch missing records, so the final state would not
-/// reveal a premature commit.
+/// reveal that a log entry was committed before its record was replicated.
 #[derive(Debug, Default)]
 pub(crate) struct ReplicationTracker {
     /// The size of the longest log in the previous sample.
@@ -85,7 +85,7 @@ impl ReplicationTracker {
     }
 }
 
-pub(crate) fn check(evidence: &Evidence, world: &World, copies: &ReplicationTracker) -> Vec<Violation> {
+pub(crate) fn check(evidence: &Evidence, world: &World, replication: &ReplicationTracker) -> Vec<Violation> {
     let (mut referenced, mut erased) = (Vec::new(), BTreeSet::new());
     for (entry, leaf) in DecodedLog::from_evidence(evidence).leaves {
         match &leaf.event {
@@ -94,10 +94,10 @@ pub(crate) fn check(evidence: &Evidence, world: &World, copies: &ReplicationTrac
         }
     }
     referenced.retain(|(_, id)| !erased.contains(id));
-    let late = referenced
+    let replicated_late = referenced
         .iter()
-        .find(|(entry, id)| copies.was_replicated_late(*entry, id));
-    let late = late
+        .find(|(entry, id)| replication.was_replicated_late(*entry, id));
+    let replicated_late = replicated_late
         .map(|(entry, id)| format!("entry {entry} was applied before its record {id} was on {DEFAULT_REPLICAS} nodes"));
     let disks = records_by_member(world);
     let under_replicated = referenced.iter().find_map(|(entry, id)| {
@@ -115,6 +115,6 @@ pub(crate) fn check(evidence: &Evidence, world: &World, copies: &ReplicationTrac
                 "node {node} reported a complete store without record {id} of entry {entry}"
             ))
         });
-    let messages = late.into_iter().chain(under_replicated).chain(false_reports);
+    let messages = replicated_late.into_iter().chain(under_replicated).chain(false_reports);
     messages.map(|what| Violation { promise: "P21", what }).collect()
 }

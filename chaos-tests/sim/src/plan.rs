@@ -12,7 +12,7 @@ use crate::fault_kind::Kind;
 
 /// Faults are scheduled in pairs. The two faults of a pair may overlap.
 const FAULT_PAIRS: u32 = 3;
-/// Seeds divisible by this enable container selection.
+/// Seeds divisible by this scan only selected containers instead of all.
 const SELECTIVE_EVERY: u64 = 3;
 /// Seeds divisible by this also have a watch list.
 const WATCH_LIST_EVERY: u64 = 2 * SELECTIVE_EVERY;
@@ -20,9 +20,9 @@ const WATCH_LIST_EVERY: u64 = 2 * SELECTIVE_EVERY;
 const IMAGE_REVIEW_EVERY: u64 = 5 * SELECTIVE_EVERY;
 /// Seeds divisible by this also lose personal data stores.
 const STORE_LOST_EVERY: u64 = 2;
-/// Seeds divisible by this have a lane with installed scanners.
+/// Seeds divisible by this have a lane with standalone scanners, which deliver files instead of streaming readings.
 const INSTALLED_LANE_EVERY: u64 = 7;
-/// Seeds divisible by this let passes stop early.
+/// Seeds divisible by this let a scan stop early once its evidence is sufficient.
 const EARLY_STOPS_EVERY: u64 = 11;
 /// Every nth seed, starting at 1, rolls out candidate policies.
 const ROLLOUTS_EVERY: u64 = 4;
@@ -126,7 +126,8 @@ impl Plan {
             // Run fast, because readings are archived or deleted no sooner than an hour after their container has left.
             plan.speed = 240.0;
         }
-        // Try once per fault pair, because a store can be deleted only while the other nodes have all data.
+        // A store can be deleted only while the other nodes have all data, so an attempt may be skipped. Schedule as
+        // many attempts as there are fault pairs.
         for _ in (0..FAULT_PAIRS).filter(|_| seed.is_multiple_of(STORE_LOST_EVERY)) {
             plan.faults.push(Planned {
                 number: plan.faults.len() as u32,

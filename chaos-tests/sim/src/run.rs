@@ -98,9 +98,10 @@ pub(crate) fn run(plan: Plan, coverage: &LogCoverage) -> anyhow::Result<Outcome>
         violations: Vec::new(),
     };
     match run.execute() {
-        Ok((evidence, healed, concluded)) => Ok(run.into_outcome(evidence, healed, concluded, coverage)),
+        Ok((evidence, healed_at, concluded_at)) => Ok(run.into_outcome(evidence, healed_at, concluded_at, coverage)),
         Err(error) => {
             run.violations.push(Violation {
+                // The violated invariant: the cluster must recover in time once faults are healed.
                 promise: "P10",
                 what: format!("{error:#}"),
             });
@@ -118,11 +119,11 @@ impl Run {
             }
         })?;
         self.run_faults()?;
-        let healed = self.world.now();
+        let healed_at = self.world.now();
         self.run_for(POST_FAULT_LOAD_DURATION)?;
         self.world.wind_down_clients();
-        let concluded = self.run_until("everything is concluded", CONCLUSION_TIMEOUT, check_settled);
-        let concluded = match concluded {
+        let settled = self.run_until("everything is concluded", CONCLUSION_TIMEOUT, check_settled);
+        let concluded_at = match settled {
             Ok(()) => Some(self.world.now()),
             Err(error) => {
                 self.violations.push(Violation {
@@ -141,7 +142,7 @@ impl Run {
         let evidence = evidence
             .context("the logs were not read")?
             .map_err(|error| anyhow::anyhow!("reading the logs: {error}"))?;
-        Ok((evidence, healed, concluded))
+        Ok((evidence, healed_at, concluded_at))
     }
 
     /// Advances the simulation by one step and runs the periodic checks that are due.
@@ -211,7 +212,8 @@ impl Run {
             while self.world.now() < start + planned.at {
                 self.step()?;
             }
-            let begun = fault::begin(&mut self.world, planned.kind, planned.draw, planned.lasts);
+            let (fault_seed, duration) = (planned.draw, planned.lasts);
+            let begun = fault::begin(&mut self.world, planned.kind, fault_seed, duration);
             tracing::info!(fault = planned.kind.name(), possible = begun.is_some(), at = ?self.world.now(), "fault");
             match begun {
                 Some(active) => self.running_faults.push(RunningFault {
@@ -225,6 +227,7 @@ impl Run {
                 None => self.finished_faults.push(InjectedFault {
                     number: planned.number,
                     kind: planned.kind.name().to_owned(),
+                    // `proof` describes the fault's observed effect. This fault could not be injected.
                     proof: None,
                 }),
             }
@@ -316,19 +319,21 @@ impl Run {
         concluded_at: Option<Duration>,
         coverage: &LogCoverage,
     ) -> Outcome {
-        let served = evidence.history.operations.iter().filter(|operation| {
+        // `told` is the outcome that the client received.
+        let applied_writes = evidence.history.operations.iter().filter(|operation| {
             operation.invoked.at >= healed_at
                 && operation.request.context().is_some()
                 && matches!(operation.told, CallOutcome::Applied(_))
         });
-        let served = served.filter_map(|operation| operation.returned).map(|at| at.at).min();
+        let served = applied_writes.filter_map(|operation| operation.returned).map(|at| at.at).min();
         let sample_count = self.invariants.sample_count();
         let observations = std::mem::take(&mut self.invariants).into_observations();
         // List these violations first, because they explain why the run was aborted.
         self.violations.splice(0..0, observations.violations);
         let logs_were_read = !evidence.logs.is_empty();
         if logs_were_read {
-            // The nodes ran on briefly after their logs were read, so ignore later heads.
+            // The nodes ran on briefly after their logs were read, so ignore the log heads (size and root) observed
+            // beyond that point.
             let entries_read = evidence.logs.values().map(Vec::len).max().unwrap_or(0) as u64;
             evidence
                 .heads
@@ -337,7 +342,8 @@ impl Run {
             evidence.slack = DEADLINE_SLACK;
             self.violations
                 .extend(timestamps::check(&evidence, &self.world.base_config.clock));
-            // A device may briefly be attached twice. The two extra actors are the scheduler and placement.
+            // The limits on attached devices and on actors. A device may briefly be attached twice. Besides the lanes
+            // and fusion shards there are two more actors: the scheduler and the placement actor.
             let lanes = u64::from(self.plan.port.lanes);
             evidence.record_load_metrics(lanes * DEVICES_PER_LANE * 2, lanes + u64::from(FUSION_SHARDS) + 2);
             evidence.cut_off = std::mem::take(&mut self.isolation_periods);
@@ -376,7 +382,7 @@ impl Run {
         };
         let (operations, answered) = counts.total();
         self.finished_faults.sort_by_key(|injected| injected.number);
-        let total = self.world.meters.total();
+        let total_traffic = self.world.meters.total();
         let entries = evidence.logs.values().map(|log| log.len() as u64).max().unwrap_or(0);
         let millis =
             |from: Duration, to: Duration| u64::try_from(to.saturating_sub(from).as_millis()).unwrap_or(u64::MAX);
@@ -385,7 +391,7 @@ impl Run {
             digest.update(leaf);
         }
         digest.update(format!(
-            "{counts:?} {total:?} {} {:?}",
+            "{counts:?} {total_traffic:?} {} {:?}",
             self.steps, self.finished_faults
         ));
         Outcome {
@@ -400,7 +406,7 @@ impl Run {
             operations,
             answered,
             entries,
-            bytes: total.sent,
+            bytes: total_traffic.sent,
             starts: self.world.slots.values().map(|slot| slot.machine.start_count()).sum(),
             calls: counts.calls,
             events: counts.events,

@@ -25,6 +25,7 @@ pub(crate) fn check(evidence: &Evidence, clock: &PortClock) -> Option<Violation>
         let out_of_bounds = leaf.at > port_time(*observed_at + MAX_AHEAD)
             || leaf.at < port_time(observed_at.saturating_sub(MAX_BEHIND));
         out_of_bounds.then(|| Violation {
+            // The id of the violated invariant.
             promise: "P8",
             what: format!(
                 "entry {entry} was applied by {:.3} s, when the port's clock showed {}, but has timestamp {}",

@@ -28,8 +28,8 @@ use crate::plan::Plan;
 pub(crate) const CLIENT_HOST: &str = "port";
 /// Delay before the simulated supervisor restarts a process that exited.
 const RESTART_DELAY: Duration = Duration::from_secs(1);
-/// How far a node's scan for missing readings, which runs twice a second, may lag behind the log. Readings of newer
-/// entries were only just written to two nodes.
+/// Twice a second, each node scans the log for sensor readings that it is missing. This is how many entries that scan
+/// may lag. The lag is harmless, because the readings of the newest entries were only just written to two nodes.
 const MAX_REPLICA_SCAN_LAG_ENTRIES: u64 = 300;
 /// Timeout for reading all logs.
 const GATHER_TIMEOUT: Duration = Duration::from_secs(20);
@@ -87,7 +87,7 @@ pub(crate) struct World {
     final_counts: Arc<Mutex<Counts>>,
     /// The template for every node's configuration.
     pub(crate) base_config: NodeConfig,
-    /// Opens the port's archive, the same for every node.
+    /// Opens the object store for archived data, which all nodes share.
     archive: OpenArchive,
 }
 
@@ -174,7 +174,7 @@ impl World {
                 Ok(())
             }
         });
-        let (slot, nodes, meters) = (Arc::clone(&world.workload), world.nodes.clone(), world.meters.clone());
+        let (workload, nodes, meters) = (Arc::clone(&world.workload), world.nodes.clone(), world.meters.clone());
         let (stop, evidence, clients) = (
             world.workload_stop_token.clone(),
             Arc::clone(&world.evidence),
@@ -188,12 +188,12 @@ impl World {
                 nodes.add(id, connect(&address.to_string(), Some(id)));
             }
             port.start();
-            *slot.lock().unwrap_or_else(PoisonError::into_inner) = Some(port);
+            *workload.lock().unwrap_or_else(PoisonError::into_inner) = Some(port);
             tokio::select! {
                 () = stop.cancelled() => {}
                 () = clients.run() => {}
             }
-            let port = slot.lock().unwrap_or_else(PoisonError::into_inner).take();
+            let port = workload.lock().unwrap_or_else(PoisonError::into_inner).take();
             if let Some(port) = port {
                 *final_counts.lock().unwrap_or_else(PoisonError::into_inner) = port.counts();
                 let gathered = Evidence::gather(port.stop().await, &nodes, GATHER_TIMEOUT).await;
@@ -401,17 +401,18 @@ impl World {
         })
     }
 
-    /// Returns whether any one node could be lost without losing a conclusion's readings, according to the status that
-    /// an operator sees.
+    /// Returns whether any one node could be lost without losing the sensor readings behind any verdict, according to
+    /// the status that an operator sees.
     pub(crate) fn readings_are_on_two_nodes(&self) -> bool {
         let serving = self.slots.values().filter(|slot| !slot.removed);
         let mut serving = serving.filter_map(|slot| slot.machine.consensus());
         serving.all(|consensus| {
-            let (replicas, copies) = (consensus.reading_replicas(), consensus.reading_replication_status());
+            let (replicas, replication) = (consensus.reading_replicas(), consensus.reading_replication_status());
             let caught_up =
-                copies.checked + MAX_REPLICA_SCAN_LAG_ENTRIES >= consensus.with_ledger(|ledger| ledger.log().size());
+                replication.checked + MAX_REPLICA_SCAN_LAG_ENTRIES >= consensus.with_ledger(|ledger| ledger.log().size());
             let lost_data = |node: &NodeId| self.slots.get(&node.0).is_none_or(|slot| slot.data_lost);
-            caught_up && copies.missing == 0 && copies.keepers == replicas && !replicas.iter().any(lost_data)
+            // `keepers` lists the nodes that store readings, according to this status.
+            caught_up && replication.missing == 0 && replication.keepers == replicas && !replicas.iter().any(lost_data)
         })
     }
 

@@ -1,7 +1,9 @@
 //! Computes an upper bound on a match score from the words that may be paired, so that the index can skip most full
 //! comparisons.
 //!
-//! Sets of words within a name are `u32` bit masks.
+//! A score starts at 100, and each difference between the names has a *cost* in points. Sets of words within a name are
+//! `u32` bit masks. A *required* word is any word other than a legal form, particle or number. A *passage* is a run of
+//! consecutive words from the query.
 
 use super::name::{Name, Role};
 use super::query::{EMBEDDED_COST, MIN_EMBEDDED_LETTERS, Passage};
@@ -122,8 +124,8 @@ impl<'p> ScoreBound<'p> {
     }
 
     /// Returns `false` if `listed` cannot reach the threshold when at most the passage words in `paired_query` and the
-    /// listed words in `paired_listed` are paired. The masks need not include words matched by an initial in the
-    /// passage.
+    /// listed words in `paired_listed` are paired. This function adds the passage's initials, and the listed words that
+    /// they may stand for, to the masks.
     pub(crate) fn is_candidate(&self, listed: NameSummary, mut paired_query: u32, mut paired_listed: u32) -> bool {
         for &(letter, word) in &self.initials {
             let expansions = listed.words_beginning_with(letter);
@@ -140,13 +142,14 @@ impl<'p> ScoreBound<'p> {
             |cost: u32| cost + if listed.is_weak_alias { WEAK_ALIAS_COST } else { 0 } <= self.max_cost;
         let unpaired_listed = listed.required_mask & !paired_listed;
         let max_pairs = |part: u32| {
-            let sets = [
+            let pairable_masks = [
                 part & query.required_mask & paired_query,
                 listed.required_mask & paired_listed,
             ];
-            sets[0].count_ones().min(sets[1].count_ones()) as usize
+            pairable_masks[0].count_ones().min(pairable_masks[1].count_ones()) as usize
         };
         let may_match = |&(part, cost): &(u32, u8)| {
+            // Company names that share two rare words can match even if all their other words differ.
             if is_within_budget(OTHER_WORDS_MIN_COST + u32::from(cost))
                 && may_be_company(listed.kind)
                 && (listed.distinctive_mask & paired_listed).count_ones() >= 2
@@ -156,13 +159,13 @@ impl<'p> ScoreBound<'p> {
             }
             let unpaired_query = part & query.required_mask & !paired_query;
             let may_be_truncated = part & self.truncated_word != 0 && unpaired_query & !self.truncated_word == 0;
-            let conflict = unpaired_query != 0 && unpaired_listed != 0;
-            if conflict && !may_be_truncated || max_pairs(part) == 0 {
+            let both_have_unpaired_words = unpaired_query != 0 && unpaired_listed != 0;
+            if both_have_unpaired_words && !may_be_truncated || max_pairs(part) == 0 {
                 return false;
             }
             let personal = is_personal(listed.kind, part & self.business_mask != 0, listed.has_business_words);
-            let extra_words_cost = |role, [a, b]: [u32; 2]| {
-                ((unpaired_query & a).count_ones() + (unpaired_listed & b).count_ones())
+            let extra_words_cost = |role, [query_mask, listed_mask]: [u32; 2]| {
+                ((unpaired_query & query_mask).count_ones() + (unpaired_listed & listed_mask).count_ones())
                     * extra_word_cost(role, personal, max_pairs(part))
             };
             let distinctive = [self.distinctive_mask, listed.distinctive_mask];
@@ -176,7 +179,8 @@ impl<'p> ScoreBound<'p> {
             }
             is_within_budget(min_cost + u32::from(cost))
         };
-        // A legal form can count as one more word.
+        // `MIN_EMBEDDED_LETTERS` is indexed by the number of matched words minus one. Nothing is subtracted here,
+        // because a shared legal form may count as one more word.
         let may_be_embedded = || query.weight(paired_query) >= MIN_EMBEDDED_LETTERS[max_pairs(u32::MAX).min(2)];
         self.passage.parts.iter().any(may_match)
             || unpaired_listed == 0 && is_within_budget(EMBEDDED_COST.into()) && may_be_embedded()

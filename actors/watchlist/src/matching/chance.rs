@@ -1,5 +1,5 @@
-//! Detects chance matches, which ordinary names produce against a long list: inexact matches based on one short word or
-//! on common words.
+//! Detects chance matches. On a long list, many ordinary names resemble some entry by coincidence. Such matches are
+//! inexact, and rest on one short word or on common words.
 
 use super::name::{Name, Role, Word};
 use super::vocabulary::VOCABULARY;
@@ -10,7 +10,7 @@ use crate::list::EntryKind;
 const SHORT_WORD_MAX_LETTERS: usize = 7;
 /// Unrelated companies often share a whole name of this length.
 const ACRONYM_MAX_LETTERS: usize = 4;
-/// The maximum cost of a pair of words that sound the same.
+/// The maximum cost (points deducted from the score) of a pair of words that sound the same.
 const MAX_HOMOPHONE_COST: u32 = 7;
 const SINGLE_TYPO_COST: u32 = 12;
 const MIN_CHANCE_COST: u8 = 10;
@@ -46,13 +46,13 @@ pub(super) fn reason(
     if rare_pairs().count() > 1 {
         return None;
     }
-    let letters = |pair: &Difference| {
+    let min_letter_count = |pair: &Difference| {
         query
             .letter_count(pair.query_mask)
             .min(listed.letter_count(pair.listed_mask))
     };
     let only_common_words = rare_pairs().count() == 0;
-    let is_acronym = matches!(&comparison.required_pairs[..], [pair] if letters(pair) <= ACRONYM_MAX_LETTERS);
+    let is_acronym = matches!(&comparison.required_pairs[..], [pair] if min_letter_count(pair) <= ACRONYM_MAX_LETTERS);
     let is_weak_evidence = only_common_words || is_acronym;
     let is_inexact = rare_pairs().any(|pair| !matches!(pair.kind, DifferenceKind::Same | DifferenceKind::Spacing));
     if is_weak_evidence
@@ -71,12 +71,13 @@ pub(super) fn reason(
     let [pair] = comparison.required_pairs[..] else {
         return None;
     };
-    if letters(&pair) > SHORT_WORD_MAX_LETTERS && !only_common_words && pair.cost <= SINGLE_TYPO_COST {
+    if min_letter_count(&pair) > SHORT_WORD_MAX_LETTERS && !only_common_words && pair.cost <= SINGLE_TYPO_COST {
         return None;
     }
     let is_non_company = matches!(kind, EntryKind::Person | EntryKind::Vessel | EntryKind::Aircraft);
     let adds_legal_form = legal_forms(query).count() > 0 && legal_forms(listed).count() == 0;
-    // Matching remaining words support the match, such as the legal forms in "Zarvo LLC" and "OOO Zarko".
+    // The match is more credible if the remaining words have the same roles in both names. For example, "Zarvo LLC" and
+    // "OOO Zarko" each have just a legal form left.
     let other_roles = remaining_roles(query, pair.query_mask);
     let other_roles_match = !other_roles.is_empty() && other_roles == remaining_roles(listed, pair.listed_mask);
     let is_different_word = sounds_different(&pair) || is_weak_evidence && pair.kind == DifferenceKind::Transliteration;

@@ -2,11 +2,12 @@
 //!
 //! Words are paired greedily, best pairs first. The score starts at 100, and each difference has a cost in points. Sets
 //! of words are `u32` bit masks. The required words of a name are its distinctive and generic words, as opposed to
-//! legal forms, particles and numbers.
+//! legal forms, particles and numbers. A generic word is a business or geographic term such as "trading". A rare word
+//! is a distinctive word that is not an everyday word.
 //!
 //! The index relies on two invariants of every match. First, all required words of at least one name are paired, unless
-//! two rare words match. Second, at least one pair of required words is more than an abbreviation. The index also
-//! relies on [`bound`], which must be updated whenever a cost is lowered.
+//! two rare words match. Second, at least one pair of required words matches by something other than an initial or
+//! abbreviation. The index also relies on [`bound`], which must be updated whenever a cost is lowered.
 
 pub(crate) mod bound;
 mod chance;
@@ -71,10 +72,12 @@ enum DifferenceKind {
     Acronym,
     OnlyInQuery,
     OnlyInList,
+    /// The names share two rare words, but other required words are unpaired.
     OtherWords,
     Numbers,
     LegalForms,
     WordOrder,
+    /// The match is inexact and rests on few distinctive letters.
     WeakEvidence,
     WeakAlias,
 }
@@ -120,11 +123,11 @@ fn compare(query: &Name, listed: &Name, kind: EntryKind, is_weak_alias: bool) ->
         query.required_mask & !paired_query,
         listed.required_mask & !paired_listed,
     );
-    let conflict = unpaired_query != 0 && unpaired_listed != 0;
+    let both_have_unpaired = unpaired_query != 0 && unpaired_listed != 0;
     let has_rare_words = || may_be_company(kind) && share_two_rare_words(query, listed, &required_pairs);
     let only_short_forms = (required_pairs.iter())
         .all(|pair| matches!(pair.kind, DifferenceKind::Shortened | DifferenceKind::Abbreviated));
-    if only_short_forms || conflict && !has_rare_words() {
+    if only_short_forms || both_have_unpaired && !has_rare_words() {
         return None;
     }
 
@@ -152,7 +155,7 @@ fn compare(query: &Name, listed: &Name, kind: EntryKind, is_weak_alias: bool) ->
         .sum();
     let other_words_cost =
         OTHER_WORDS_MIN_COST + 2 * (unpaired_query.count_ones() + unpaired_listed.count_ones()).saturating_sub(2);
-    if conflict || other_words_cost < extra_cost && has_rare_words() {
+    if both_have_unpaired || other_words_cost < extra_cost && has_rare_words() {
         add(
             DifferenceKind::OtherWords,
             unpaired_query,
@@ -226,8 +229,8 @@ fn may_be_company(kind: EntryKind) -> bool {
     matches!(kind, EntryKind::Organisation | EntryKind::Party)
 }
 
-/// Returns whether the query contains two rare listed words unabbreviated. The first must precede any punctuation,
-/// because an address may begin there.
+/// Returns whether the query contains two rare listed words unabbreviated. The first of these words must come before
+/// any punctuation in the query, because the text after punctuation may be an address.
 fn share_two_rare_words(query: &Name, listed: &Name, pairs: &[Difference]) -> bool {
     let is_rare = |word: &&Word| word.text.len() >= MIN_RARE_LETTERS && word.is_rare();
     let rare_pairs = pairs.iter().filter(|pair| {
@@ -249,12 +252,12 @@ fn truncated_words(query: &Name, listed: &Name, paired_query: u32, paired_listed
         return None;
     }
     let tail = name::range_mask((u32::BITS - paired_listed.leading_zeros()) as usize, listed.words.len());
-    let continues = match paired_query & query.last_word_mask() {
+    let listed_continues_query = match paired_query & query.last_word_mask() {
         0 => last_word_is_prefix(query, listed, tail),
         paired => paired & query.required_mask != 0,
     };
     let has_unpaired_required = tail & listed.required_mask != 0 || query.required_mask & !paired_query != 0;
-    (continues && has_unpaired_required).then_some(tail)
+    (listed_continues_query && has_unpaired_required).then_some(tail)
 }
 
 /// Returns whether the last word of the query is a prefix of any listed word in `mask`.
@@ -353,12 +356,12 @@ fn pair_words(query: &Name, listed: &Name, personal: bool) -> Vec<Difference> {
     });
     let (mut paired_query, mut paired_listed) = (0, 0);
     candidates.retain(|pair| {
-        let free = pair.query_mask & paired_query == 0 && pair.listed_mask & paired_listed == 0;
-        if free {
+        let both_unpaired = pair.query_mask & paired_query == 0 && pair.listed_mask & paired_listed == 0;
+        if both_unpaired {
             paired_query |= pair.query_mask;
             paired_listed |= pair.listed_mask;
         }
-        free
+        both_unpaired
     });
     candidates.sort_by_key(|pair| pair.query_mask);
     candidates
@@ -377,6 +380,7 @@ fn match_spans(a: &Span, b: &Span, personal: bool) -> Option<(DifferenceKind, u3
         return (a.text_hash == b.text_hash && is_single_word.contains(&true))
             .then_some((DifferenceKind::Acronym, if personal { 14 } else { 20 }));
     }
+    // 1 if a span consists of several words joined together, otherwise 0.
     let joined = u32::from(is_single_word != [true, true]);
     if a.text_hash == b.text_hash {
         Some(if joined == 0 {
@@ -392,7 +396,7 @@ fn match_spans(a: &Span, b: &Span, personal: bool) -> Option<(DifferenceKind, u3
         let plausible = joined == 0 || personal && a.letter_count.max(b.letter_count) >= 9;
         plausible.then_some((DifferenceKind::Transliteration, 10 + 3 * joined))
     } else {
-        // Only the vowels differ. Short joined words would match by chance.
+        // Only the vowels differ. Joined words need twice as many letters, because short ones would match by chance.
         (personal && letters >= MIN_PATTERN_LETTERS << joined)
             .then_some((DifferenceKind::Transliteration, 11 + 2 * joined))
     }
@@ -400,9 +404,9 @@ fn match_spans(a: &Span, b: &Span, personal: bool) -> Option<(DifferenceKind, u3
 
 /// Returns the maximum edit distance at which words with these lengths and first letters can match.
 pub(crate) fn max_edits(a: WordSignature, b: WordSignature, personal: bool) -> Option<u32> {
-    let gap = u32::from(a.length.abs_diff(b.length));
+    let length_difference = u32::from(a.length.abs_diff(b.length));
     let letters = usize::from(a.length.min(b.length));
-    (gap..=a.edit_tolerance(b)).rfind(|edits| misspelling_cost(*edits, letters, personal).is_some())
+    (length_difference..=a.edit_tolerance(b)).rfind(|edits| misspelling_cost(*edits, letters, personal).is_some())
 }
 
 fn misspelling_cost(edits: u32, letters: usize, personal: bool) -> Option<u32> {

@@ -20,9 +20,12 @@ const FIELD_WIDTHS: [usize; 2] = [35, 70];
 /// The function of a word in a name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
+    /// A word that can identify a party: any word without one of the other roles.
     Distinctive,
+    /// A business or geographic word, such as "trading" or "europe".
     Generic,
     Number,
+    /// An article, conjunction, title or similar word, such as "the" or "van".
     Particle,
     /// A legal form such as "Ltd", with the index of its group of equivalent forms.
     LegalForm(u8),
@@ -136,7 +139,8 @@ impl Span {
         (!self.acronym && self.letter_count >= MIN_PATTERN_LETTERS).then_some(self.vowel_pattern_hash)
     }
 
-    /// Returns a key shared by all spans that match this span without edits, acronyms excepted.
+    /// Returns a key that is equal for any two spans that match exactly or phonetically. It does not cover matches by
+    /// edit distance or as an acronym.
     pub(crate) fn coarse_key(&self) -> u64 {
         self.consonant_hash.unwrap_or(self.vowel_pattern_hash)
     }
@@ -149,9 +153,11 @@ impl Span {
         }
     }
 
-    /// Returns the index keys of a listed word. Any query span that matches without edits has one of them among its
-    /// [`Self::query_keys`].
+    /// Returns the index keys of a listed word. Any query span that matches the word exactly or phonetically has one of
+    /// these keys among its [`Self::query_keys`].
     pub(crate) fn index_keys(&self, personal: bool) -> impl Iterator<Item = u64> + use<> {
+        // Consonants alone match only if one side is unvowelled. The inverted hash is a separate key for unvowelled
+        // words, so that a query with vowels finds only those.
         let unvowelled = self.consonant_hash.filter(|_| self.unvowelled).map(|key| !key);
         [
             Some(self.sound_hash),
@@ -166,10 +172,10 @@ impl Span {
     /// Returns the keys to look up for a query span. Short multi-word spans do not match by vowel pattern.
     pub(crate) fn query_keys(&self) -> impl Iterator<Item = u64> + use<> {
         let consonants = self.consonant_hash.map(|key| if self.unvowelled { key } else { !key });
-        let is_long = self.word_mask.is_power_of_two() || self.letter_count >= 2 * MIN_PATTERN_LETTERS;
+        let may_match_by_pattern = self.word_mask.is_power_of_two() || self.letter_count >= 2 * MIN_PATTERN_LETTERS;
         [
             Some(self.sound_hash),
-            self.pattern_key().filter(|_| is_long),
+            self.pattern_key().filter(|_| may_match_by_pattern),
             consonants,
         ]
         .into_iter()
@@ -321,8 +327,8 @@ fn build_spans(words: &[Word]) -> Vec<Span> {
                 joined.push_str(&word.text);
                 original.push_str(word.original());
                 spans.push(Span::new(mask, &joined, word.unvowelled, false));
-                // Also join the original spellings: a line break can leave a fragment that is normalised as an
-                // abbreviation, as in "TECH NIKA".
+                // Also join the original spellings. A line break can split "TECHNIKA" into "TECH NIKA", and
+                // normalisation would then expand "TECH" to "technology".
                 if position > start && original != joined {
                     spans.push(Span::new(mask, &original, word.unvowelled, false));
                 }
@@ -453,14 +459,14 @@ fn classify(tokens: &[Token], may_be_truncated: bool) -> Vec<Word> {
     let mut words: Vec<Word> = Vec::new();
     let mut rest = tokens;
     while let Some(token) = rest.first() {
-        let (count, text, role) = parse_incomplete_legal_form(rest, may_be_truncated)
+        let (token_count, text, role) = parse_incomplete_legal_form(rest, may_be_truncated)
             .filter(|_| !words.is_empty())
             .or_else(|| parse_legal_form(rest))
             .or_else(|| parse_number(rest, words.len()))
             .or_else(|| parse_split_word(rest))
             .unwrap_or_else(|| classify_plain_word(1, &token.text));
         let taken;
-        (taken, rest) = rest.split_at(count);
+        (taken, rest) = rest.split_at(token_count);
         let original = String::from_iter(taken.iter().map(|token| token.text.as_str()));
         words.push(Word {
             signature: WordSignature::of(&text),
@@ -476,7 +482,7 @@ fn classify(tokens: &[Token], may_be_truncated: bool) -> Vec<Word> {
     words
 }
 
-fn classify_plain_word(count: usize, text: &str) -> (usize, String, Role) {
+fn classify_plain_word(token_count: usize, text: &str) -> (usize, String, Role) {
     let text = VOCABULARY.synonyms.get(text).copied().unwrap_or(text);
     let role = if VOCABULARY.particles.contains(text) {
         Role::Particle
@@ -485,7 +491,7 @@ fn classify_plain_word(count: usize, text: &str) -> (usize, String, Role) {
     } else {
         Role::Distinctive
     };
-    (count, text.to_owned(), role)
+    (token_count, text.to_owned(), role)
 }
 
 /// Rejoins a word from the synonym table that was split by a line break, such as "SERVI CES".
@@ -512,20 +518,20 @@ fn parse_incomplete_legal_form(tokens: &[Token], may_be_truncated: bool) -> Opti
 fn parse_legal_form(tokens: &[Token]) -> Option<(usize, String, Role)> {
     let mut joined = String::new();
     let (mut exact, mut misspelt) = (None, None);
-    for (token, count) in tokens.iter().take(MAX_PHRASE_WORDS).zip(1..) {
-        if token.is_party_marker && count > 1 {
+    for (token, token_count) in tokens.iter().take(MAX_PHRASE_WORDS).zip(1..) {
+        if token.is_party_marker && token_count > 1 {
             break;
         }
         joined.push_str(&token.text);
         if let Some(group) = VOCABULARY.legal_form_group(&joined) {
             // Two initials at the start of a name, as in "A. S. Petrov", are not a legal form.
-            if count == 1 || joined.len() > 2 || tokens.len() == count {
-                (exact, misspelt) = (Some((count, joined.clone(), Role::LegalForm(group))), None);
+            if token_count == 1 || joined.len() > 2 || tokens.len() == token_count {
+                (exact, misspelt) = (Some((token_count, joined.clone(), Role::LegalForm(group))), None);
             }
         } else if token.text.len() > 2
             && let Some(group) = VOCABULARY.misspelt_legal_form(&joined, &token.text)
         {
-            misspelt = Some((count, joined.clone(), Role::LegalForm(group)));
+            misspelt = Some((token_count, joined.clone(), Role::LegalForm(group)));
         }
     }
     misspelt.or(exact)

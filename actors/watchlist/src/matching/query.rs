@@ -6,9 +6,10 @@ use super::name::{self, MAX_WORDS, Name, Role, Word, range_mask};
 use super::{Comparison, NameMatch, chance, compare, match_spans, match_words, shared_letters};
 use crate::list::EntryKind;
 
-/// The cost of matching a part of the text that is delimited by punctuation or a phrase such as "c/o".
+/// The cost (points deducted from the score) of matching a part of the text that is delimited by punctuation or a
+/// phrase such as "c/o".
 const DELIMITED_COST: u8 = 6;
-/// The cost of matching undelimited words anywhere in the text.
+/// The cost of an *embedded* match: words anywhere in the text, with no delimiter around them.
 pub(super) const EMBEDDED_COST: u8 = 22;
 /// The minimum number of distinctive letters in an embedded match of one, two, and three or more words. A legal form
 /// counts as a word.
@@ -17,7 +18,7 @@ pub(super) const MIN_EMBEDDED_LETTERS: [usize; 3] = [12, 8, 5];
 /// Up to [`MAX_WORDS`] consecutive words of a text.
 pub(crate) struct Passage {
     pub(crate) name: Name,
-    /// The word masks that may form a complete name, each with its cost.
+    /// The runs of words that may form a complete name. Each is a bit mask over the passage's words, with its cost.
     pub(super) parts: Vec<(u32, u8)>,
 }
 
@@ -28,7 +29,7 @@ pub(crate) struct Query {
     is_prose: bool,
 }
 
-/// Evidence beyond the names that exempts a likely chance match from the penalty.
+/// A match that looks coincidental normally loses points. This is the reason, if any, to waive that penalty.
 pub(crate) enum Corroboration {
     None,
     /// The list is too short for chance matches.
@@ -151,11 +152,11 @@ fn delimited_parts(name: &Name, is_first_passage: bool) -> Vec<(u32, u8)> {
     for start in (0..words.len()).filter(may_start_name) {
         for end in start + 1..=words.len() {
             let may_end_name = words.get(end).is_none_or(|next| {
-                let rest = name.required_mask & !range_mask(0, end);
+                let later_required_words = name.required_mask & !range_mask(0, end);
                 let is_separate = next.after_break || next.role == Role::Number && words[end - 1].text.len() > 1;
-                let may_start_address = is_separate && rest.count_ones() >= 2;
+                let may_start_address = is_separate && later_required_words.count_ones() >= 2;
                 next.is_party_marker
-                    || !next.is_legal_form() && (may_start_address || words[end - 1].is_legal_form() && rest != 0)
+                    || !next.is_legal_form() && (may_start_address || words[end - 1].is_legal_form() && later_required_words != 0)
             });
             let mask = range_mask(start, end);
             if may_end_name && mask != whole && !words[end - 1].is_party_marker && mask & name.required_mask != 0 {
@@ -166,7 +167,8 @@ fn delimited_parts(name: &Name, is_first_passage: bool) -> Vec<(u32, u8)> {
     parts
 }
 
-/// Returns whether `mask` selects a single required word, without a legal form, after a phrase such as "attn".
+/// Returns whether `mask` selects a one-word name (ignoring particles and numbers) that has no legal form and follows a
+/// phrase such as "attn".
 fn is_single_word_contact(name: &Name, mask: u32) -> bool {
     (mask & name.required_mask).is_power_of_two()
         && name.words_in(mask >> 1 & !mask).any(Word::introduces_contact)

@@ -40,7 +40,7 @@ impl PhoneticHashes {
     pub(super) fn of(word: &str) -> Self {
         let (mut all_sounds, mut vowel_pattern, mut consonants) =
             (FNV_OFFSET_BASIS, FNV_OFFSET_BASIS, FNV_OFFSET_BASIS);
-        let (mut rest, mut last, mut count) = (word.as_bytes(), 0, 0);
+        let (mut rest, mut last, mut consonant_count) = (word.as_bytes(), 0, 0);
         while !rest.is_empty() {
             let (length, letters) = next_sound(rest);
             for &letter in letters {
@@ -54,7 +54,7 @@ impl PhoneticHashes {
                     vowel_pattern = mix(vowel_pattern, b'*');
                 }
                 if !is_vowel(letter) && letter != b'v' {
-                    (consonants, count) = (mix(consonants, letter), count + 1);
+                    (consonants, consonant_count) = (mix(consonants, letter), consonant_count + 1);
                 }
                 last = letter;
             }
@@ -63,7 +63,7 @@ impl PhoneticHashes {
         Self {
             all_sounds,
             vowel_pattern,
-            consonants: (count >= 3).then_some(consonants),
+            consonants: (consonant_count >= 3).then_some(consonants),
         }
     }
 }
@@ -114,14 +114,16 @@ impl WordSignature {
     /// Returns `false` only if the words certainly differ by more than `max_edits`, which must be 1 or 2.
     #[inline]
     pub(crate) fn may_be_close(self, other: Self, max_edits: u32) -> bool {
-        // Each letter unique to `a` costs one edit, in addition to the insertions that make `a` as long as `b`.
-        let excess = |a: Self, b: Self| {
+        // Each letter unique to `a` costs one edit, in addition to the insertions that make `a` as long as `b`. `x & (x
+        // - 1)` removes one letter from the set for each edit that remains. If any letter is left over, the words are
+        // too far apart.
+        let excess_letters = |a: Self, b: Self| {
             let remaining_edits = max_edits.saturating_sub(b.length.saturating_sub(a.length).into());
             let unique_letters = a.letter_set & !b.letter_set;
             let unique_letters = unique_letters & unique_letters.wrapping_sub(u32::from(remaining_edits > 0));
             unique_letters & unique_letters.wrapping_sub(u32::from(remaining_edits > 1))
         };
-        (u32::from(self.length.abs_diff(other.length)) <= max_edits) & (excess(self, other) | excess(other, self) == 0)
+        (u32::from(self.length.abs_diff(other.length)) <= max_edits) & (excess_letters(self, other) | excess_letters(other, self) == 0)
     }
 
     /// Returns `false` if this word cannot be an abbreviation of `other`.
@@ -148,9 +150,9 @@ fn osa_distance(mut a: &[u8], mut b: &[u8], max_edits: u32) -> Option<u32> {
     {
         (a, b) = (rest_a, rest_b);
     }
-    let gap = u32::try_from(a.len().abs_diff(b.len())).ok()?;
-    if gap > max_edits || a.is_empty() || b.is_empty() {
-        return (gap <= max_edits).then_some(gap);
+    let length_difference = u32::try_from(a.len().abs_diff(b.len())).ok()?;
+    if length_difference > max_edits || a.is_empty() || b.is_empty() {
+        return (length_difference <= max_edits).then_some(length_difference);
     }
     let max_edits = max_edits.checked_sub(1)?;
     let mut best = None;

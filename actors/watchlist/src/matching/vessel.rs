@@ -7,7 +7,7 @@ use super::name::{MAX_WORDS, Name};
 /// Ship prefixes and labels, without spaces or punctuation.
 const PREFIXES: &str = "mv mt ms ss my sv fv rv mn nm cv mts mfv mcv lpg lng lpgc lngc tkh vsl vessel ship name motorvessel \
     motorship motortanker motonave oceanvessel mothervessel containership feeder tanker tug barge";
-/// Words that introduce another name of the vessel, or a substitute.
+/// Words that introduce another name of the vessel, or a substitute vessel.
 const NAME_MARKERS: &str = "ex exname former formerly formerlyknownas previously prev fka aka now renamed or";
 /// Words that introduce a voyage or another number.
 const NUMBER_MARKERS: &str = "v vy voy voyage voyno voyageno vno vn viaje reise trip imo imono mmsi callsign";
@@ -60,11 +60,11 @@ fn phrase_length(tokens: &[Token], phrases: &str) -> Option<usize> {
 /// Returns the number of leading tokens that form a voyage number. A bare number below 100 does not count, because such
 /// numbers distinguish sister ships.
 fn voyage_length(tokens: &[Token]) -> Option<usize> {
-    let marker = phrase_length(tokens, NUMBER_MARKERS).unwrap_or(0);
-    let number = tokens.get(marker).filter(|token| token.has_digit())?;
-    let length = marker + 1 + phrase_length(&tokens[marker + 1..], DIRECTIONS).unwrap_or(0);
-    let is_ordinal = !number.text.starts_with('0') && matches!(number.text.parse::<u8>(), Ok(..100));
-    (length > 1 || !is_ordinal).then_some(length)
+    let marker_length = phrase_length(tokens, NUMBER_MARKERS).unwrap_or(0);
+    let number = tokens.get(marker_length).filter(|token| token.has_digit())?;
+    let length = marker_length + 1 + phrase_length(&tokens[marker_length + 1..], DIRECTIONS).unwrap_or(0);
+    let is_sister_ship_number = !number.text.starts_with('0') && matches!(number.text.parse::<u8>(), Ok(..100));
+    (length > 1 || !is_sister_ship_number).then_some(length)
 }
 
 /// Returns the substrings of a vessel field that may be a complete vessel name. The first is the whole text.
@@ -80,11 +80,11 @@ pub fn vessel_names(text: &str) -> Vec<&str> {
     let (mut names, mut next_start) = (vec![text], 0);
     for (start, first) in tokens.iter().enumerate() {
         let rest = &tokens[start..];
-        let marker = phrase_length(rest, NAME_MARKERS);
-        if start < next_start || start > next_start && !first.after_break && marker.is_none() {
+        let marker_length = phrase_length(rest, NAME_MARKERS);
+        if start < next_start || start > next_start && !first.after_break && marker_length.is_none() {
             continue;
         }
-        let skipped = marker
+        let skipped = marker_length
             .or_else(|| phrase_length(rest, PREFIXES))
             .or_else(|| voyage_length(rest))
             .unwrap_or(0);

@@ -122,7 +122,7 @@ const TENS: &str = "twenty thirty forty fifty sixty seventy eighty ninety";
 /// Roman numerals, starting at 1. "xi" is omitted because it is a common Chinese syllable.
 const ROMAN: &str = "i ii iii iv v vi vii viii ix x - xii xiii xiv xv xvi xvii xviii xix xx";
 
-/// Legal forms of at least this length tolerate one edit per this many letters.
+/// The minimum length of a legal form that may be misspelt. One edit is tolerated per multiple of this length.
 const LONG_FORM_MIN_LETTERS: usize = 12;
 
 pub(super) struct Vocabulary {
@@ -197,17 +197,18 @@ impl Vocabulary {
         SLASHED_MARKERS.contains(&letters)
     }
 
-    /// Returns the group of a long legal form that is misspelt or transliterated differently in `text`. `last_word`
-    /// must reduce the edit distance; otherwise a short name after the legal form would be absorbed as a misspelling.
+    /// Returns the group of a long legal form that is misspelt or transliterated differently in `text`. `text` must be
+    /// closer to the legal form with its `last_word` than without it; otherwise a short name after the legal form would
+    /// be absorbed as a misspelling.
     pub(super) fn misspelt_legal_form(&self, text: &str, last_word: &str) -> Option<u8> {
         if text.len() < LONG_FORM_MIN_LETTERS - 1 {
             return None;
         }
         let similar = |form: &str| {
-            let edits = form.len() / LONG_FORM_MIN_LETTERS;
+            let max_edits = form.len() / LONG_FORM_MIN_LETTERS;
             form.get(..2) == text.get(..2)
-                && form.len().abs_diff(text.len()) <= edits
-                && strsim::osa_distance(form, text) <= edits
+                && form.len().abs_diff(text.len()) <= max_edits
+                && strsim::osa_distance(form, text) <= max_edits
                 && strsim::osa_distance(form, text)
                     < strsim::osa_distance(form, text.strip_suffix(last_word).unwrap_or_default())
         };

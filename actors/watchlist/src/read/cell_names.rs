@@ -1,11 +1,12 @@
-//! Splits a cell that contains several names. The unsplit cell would not match any of them.
+//! Splits a cell that contains several names. A query for one of these names would not match the unsplit cell.
 
 use crate::list::{Entry, EntryKind};
 use crate::matching::name::{
     ends_with_legal_form, has_business_words, has_legal_form, has_only_common_words, is_distinctive, is_only_legal_form,
 };
 
-/// Phrases that separate two names, in lower case. A phrase must precede any shorter phrase that would also match.
+/// Phrases that separate two names, in lower case. The first match wins, so a phrase must be listed before any shorter
+/// phrase that would also match.
 const CONNECTORS: [&str; 41] = [
     "/",
     "aka",
@@ -92,6 +93,7 @@ pub(super) fn is_surname_first(text: &str) -> bool {
         .is_some_and(|(first, rest)| is_surname(first) && !rest.contains(',') && !has_business_words(rest))
 }
 
+/// Appends the names in `text` to `names`, each with a flag that is set if it might not be a name.
 fn collect_names(text: &str, commas: CommaMode, depth: usize, names: &mut Vec<(String, bool)>) {
     for piece in split_at_connectors(text) {
         names.extend(name_before_address(piece).map(|name| (name.to_owned(), false)));
@@ -115,16 +117,16 @@ fn collect_brackets(text: &str, depth: usize, names: &mut Vec<(String, bool)>) {
     let last_unbracketed = parts
         .iter()
         .rposition(|part| !part.starts_with(OPENING_BRACKETS) && part.contains(char::is_alphanumeric));
-    let (mut outer, mut before) = (String::new(), "");
+    let (mut outer, mut text_before_bracket) = (String::new(), "");
     for (index, part) in parts.into_iter().enumerate() {
         let Some(inner) = part.strip_prefix(OPENING_BRACKETS) else {
-            before = part;
+            text_before_bracket = part;
             outer.push_str(part);
             continue;
         };
-        let (inner, before) = (
+        let (inner, text_before_bracket) = (
             inner.strip_suffix(CLOSING_BRACKETS).unwrap_or(inner).trim(),
-            std::mem::take(&mut before),
+            std::mem::take(&mut text_before_bracket),
         );
         let is_note = inner.starts_with(char::is_lowercase) || inner.contains(':');
         if let Some(aliases) = strip_connector(inner) {
@@ -134,9 +136,9 @@ fn collect_brackets(text: &str, depth: usize, names: &mut Vec<(String, bool)>) {
                 CommaMode::Separator
             };
             collect_names(aliases, commas, depth + 1, names);
-        } else if is_acronym(inner, before) {
+        } else if is_acronym(inner, text_before_bracket) {
             names.push((inner.to_owned(), true));
-        } else if !is_note && is_distinctive(inner) && (has_legal_form(inner) || is_acronym(before.trim(), inner)) {
+        } else if !is_note && is_distinctive(inner) && (has_legal_form(inner) || is_acronym(text_before_bracket.trim(), inner)) {
             collect_names(inner, CommaMode::Unknown, depth + 1, names);
         } else if Some(index) < last_unbracketed || is_only_legal_form(inner) {
             outer.push_str(part);
@@ -208,8 +210,8 @@ fn split_name_list(text: &str, commas: CommaMode) -> Vec<&str> {
     let (mut items, mut start, mut end, mut previous) = (Vec::new(), 0, 0, "");
     for part in split_outside_brackets(text, |c| SEPARATORS.contains(&c)) {
         // "Zarvenko Co., Ltd." is one item.
-        let continues = strip_prefix_ignore_case(part.trim_start(), "ltd").is_some();
-        if end > start && !continues && !is_only_legal_form(part.split(OPENING_BRACKETS).next().unwrap_or(part)) {
+        let continues_previous_item = strip_prefix_ignore_case(part.trim_start(), "ltd").is_some();
+        if end > start && !continues_previous_item && !is_only_legal_form(part.split(OPENING_BRACKETS).next().unwrap_or(part)) {
             items.push(&text[std::mem::replace(&mut start, end)..end]);
         }
         for word in split_outside_brackets(part, |c| c == ' ' || c == '/') {

@@ -9,11 +9,12 @@ const SCHEME_LABELS: [&str; 18] = [
     "ИНН", "ОГРН", "КПП",
 ];
 const MAX_PREFIX_CHARS: usize = 4;
-/// The minimum number of digits for part of a value to count as a complete identifier. If a value has several such
-/// parts, one digit fewer is enough.
+/// The text between two labels may contain several numbers. One of them counts as an identifier on its own if it has at
+/// least this many digits. The minimum is one lower (six) if the text has two or more numbers of six or more digits.
 const MIN_IDENTIFIER_DIGITS: usize = 7;
 
-/// Returns all identifiers in `field`, unnormalised. An ambiguous value yields every possible interpretation.
+/// Returns all identifiers in `field`, unnormalised. If the text can be split into identifiers in several ways, the
+/// results of all of them are returned.
 pub(crate) fn extract_identifiers(field: &str) -> Vec<String> {
     let has_bic = field.contains("SWIFT") || field.contains("BIC");
     let mut identifiers = Vec::new();
@@ -21,10 +22,10 @@ pub(crate) fn extract_identifiers(field: &str) -> Vec<String> {
     for piece in pieces.flat_map(|piece| piece.split(", ")) {
         let words = Vec::from_iter(piece.split_whitespace().flat_map(split_joined_labels));
         let words = Vec::from_iter(words.into_iter().filter(|word| word.contains(char::is_alphanumeric)));
-        for value in words.split(|word| is_label(word)) {
+        for words_between_labels in words.split(|word| is_label(word)) {
             let is_first = identifiers.is_empty();
             identifiers.extend(
-                candidate_identifiers(value)
+                candidate_identifiers(words_between_labels)
                     .into_iter()
                     .filter(|candidate| is_first || !is_date(candidate)),
             );
@@ -91,12 +92,12 @@ fn candidate_identifiers(words: &[&str]) -> Vec<String> {
     if words.iter().filter(is_long).count() < 2 {
         candidates.push(words.join(" "));
     }
-    for prefixed in words.chunk_by(|_, next| digit_count(next) > 0) {
-        let bare = &prefixed[usize::from(digit_count(prefixed[0]) == 0)..];
-        if bare.iter().filter(is_long).count() < 2
-            && digit_count(&bare.concat()) >= MIN_IDENTIFIER_DIGITS - usize::from(has_multiple_numbers)
+    for with_prefix in words.chunk_by(|_, next| digit_count(next) > 0) {
+        let without_prefix = &with_prefix[usize::from(digit_count(with_prefix[0]) == 0)..];
+        if without_prefix.iter().filter(is_long).count() < 2
+            && digit_count(&without_prefix.concat()) >= MIN_IDENTIFIER_DIGITS - usize::from(has_multiple_numbers)
         {
-            candidates.extend([prefixed.join(" "), bare.join(" ")]);
+            candidates.extend([with_prefix.join(" "), without_prefix.join(" ")]);
         }
     }
     if has_multiple_numbers {

@@ -41,8 +41,8 @@ fn xml_entry(element: &Element<'_>) -> Entry {
             "regulation" => entry.add_programme(value("programme")),
             "nameAlias" => {
                 let parts = ["firstName", "middleName", "lastName"].map(value).join(" ");
-                let whole = Some(value("wholeName")).filter(|name| !name.is_empty());
-                entry.add_name(whole.unwrap_or(&parts), value("strong") == "false");
+                let whole_name = Some(value("wholeName")).filter(|name| !name.is_empty());
+                entry.add_name(whole_name.unwrap_or(&parts), value("strong") == "false");
             }
             "identification" => {
                 identifiers::add_from_field(&mut entry, value("identificationTypeCode"), value("number"))
@@ -96,7 +96,7 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<ParsedList, ListError> {
     ]
     .map(column);
     let countries = ["addresscountrydescription", "citizenshipcountrydescription"].map(column);
-    let (mut entries, mut positions, mut published) = (Vec::new(), BTreeMap::new(), None);
+    let (mut entries, mut entry_index_by_id, mut published) = (Vec::new(), BTreeMap::new(), None);
     for row in table.full_width_rows() {
         let row = row?;
         let id = [reference, logical_id]
@@ -107,7 +107,7 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<ParsedList, ListError> {
         let id = id.or(is_nameless.then_some(""));
         let id = id.ok_or_else(|| row.error("Entity_LogicalId is missing; download the file again".to_owned()))?;
         published = published.or_else(|| iso_date(row.get(date), DateOrder::DayFirst));
-        let position = *positions.entry(id.to_owned()).or_insert_with(|| {
+        let position = *entry_index_by_id.entry(id.to_owned()).or_insert_with(|| {
             entries.push(Entry::new(
                 id,
                 EntryKind::from_label(row.get(kind)).unwrap_or(EntryKind::Party),
@@ -116,11 +116,11 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<ParsedList, ListError> {
         });
         check_limit(entries.len(), MAX_ENTRIES, "entries")?;
         let entry = &mut entries[position];
-        let (whole, parts) = (row.get(name), parts.map(|index| row.get(index)).join(" "));
+        let (whole_name, parts) = (row.get(name), parts.map(|index| row.get(index)).join(" "));
         entry.add_address(address.map(|index| row.get(index)));
         countries.iter().for_each(|index| entry.add_country(row.get(*index)));
         entry.add_name(
-            if whole.is_empty() { &parts } else { whole },
+            if whole_name.is_empty() { &parts } else { whole_name },
             row.get(strong).eq_ignore_ascii_case("false"),
         );
         entry.add_programme(row.get(programme));

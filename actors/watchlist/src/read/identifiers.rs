@@ -53,8 +53,8 @@ pub(super) fn add_from_field(entry: &mut Entry, label: &str, value: &str) {
         true => IdentifierKind::Imo,
         false => kind_of(label).unwrap_or(IdentifierKind::Other),
     };
-    // Unless the field is a list or a sentence, also treat it as a single code, such as "FN 100200 a". A call sign or a
-    // BIC may have no digits.
+    // Unless the field is a list or a sentence, also treat it as a single code, such as "FN 100200 a". The code need
+    // not contain digits, because a call sign or a bank identifier code (BIC) may have none.
     let is_description = |word: &str| word.contains(char::is_lowercase) && !word.contains(char::is_numeric);
     let code = value.split(" (").next().unwrap_or_default().split_whitespace();
     let code = Vec::from_iter(code.skip_while(|word| is_description(word)));

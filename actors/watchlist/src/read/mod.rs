@@ -71,12 +71,13 @@ impl ParsedList {
         is_nameless.then(|| "the file gives no names".to_owned())
     }
 
+    /// Returns whether this is a list that the port maintains itself, as opposed to an official one.
     fn is_local(&self) -> bool {
         matches!(self.format, Format::PlainCsv | Format::PlainXlsx)
     }
 
     /// Removes entries with neither a name nor an identifier, and returns a warning about them. Rejecting the file
-    /// instead would block its new listings.
+    /// instead would keep its newly listed parties from being screened.
     fn skip_blank_entries(&mut self) -> Option<String> {
         let is_blank = |entry: &Entry| entry.names.is_empty() && entry.identifiers.is_empty();
         let (first, before) = (self.entries.iter().position(is_blank)?, self.entries.len());
@@ -200,7 +201,8 @@ fn parse(bytes: &[u8], origin: FileOrigin, warnings: &mut Vec<String>) -> Result
 }
 
 pub(crate) fn is_xml(bytes: &[u8]) -> bool {
-    let content = bytes.iter().skip(DetectedEncoding::detect(bytes).mark);
+    let byte_order_mark_len = DetectedEncoding::detect(bytes).mark;
+    let content = bytes.iter().skip(byte_order_mark_len);
     content.copied().find(|byte| *byte != 0 && !byte.is_ascii_whitespace()) == Some(b'<')
 }
 
@@ -261,7 +263,8 @@ fn parse_csv(bytes: &[u8], origin: FileOrigin, warnings: &mut Vec<String>) -> Re
         return plain::read_csv(&table, warnings).map(FileContent::list);
     };
     let mut parsed = match result {
-        // Release 0.3.0 read the UK and US layouts as local lists, whose rows may be short.
+        // Release 0.3.0 read UK and US files with the local list parser, which accepts rows with missing cells. Fall
+        // back to that parser so that such stored files remain usable.
         Err(_) if origin == FileOrigin::Stored => return plain::read_csv(&table, warnings).map(FileContent::list),
         result => result?,
     };
@@ -366,7 +369,7 @@ fn build_watchlist(
     })
 }
 
-/// Splits each name of a validated entry that contains several names, and adds the parts.
+/// Finds the name fields of a validated entry that hold several names, and adds each of those names separately.
 fn split_names(entry: &mut Entry, format: Format) -> Result<(), ListError> {
     // OpenSanctions quotes an alias whose semicolon is not a separator, so such an alias must not be split.
     let is_quoted =

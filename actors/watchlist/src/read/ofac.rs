@@ -1,4 +1,5 @@
-//! Parses OFAC lists: `sdn.csv` with `alt.csv`, and `sdn.xml`. The consolidated non-SDN files have the same layouts.
+//! Parses the lists of the US Office of Foreign Assets Control (OFAC): `sdn.csv` with `alt.csv`, and `sdn.xml`. The
+//! consolidated non-SDN files have the same layouts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,6 +19,7 @@ const END_OF_FILE: char = '\u{1a}';
 const MISSING_ALIASES_WARNING: &str =
     "the alias file is missing, so most aliases are not checked; pass alt.csv together with sdn.csv";
 
+/// The XML elements that are parsed only once per parent.
 pub(super) const SINGLETON_ELEMENTS: &str = "firstName lastName idNumber";
 /// The remaining parsed elements, followed by those that are safe to ignore because they never name the listed party.
 pub(super) const KNOWN_ELEMENTS: &str = "Publish_Date Record_Count uid sdnType category program callSign idType address1 address2 \

@@ -50,8 +50,8 @@ pub(super) fn read(table: &Table<'_>) -> Result<ParsedList, ListError> {
         split_values(row.get(countries))
             .iter()
             .for_each(|value| entry.add_country(value));
-        let source = Some(row.get(programmes)).filter(|cell| !cell.is_empty());
-        for programme in split_values(source.unwrap_or(row.get(dataset))) {
+        let programmes_cell = Some(row.get(programmes)).filter(|cell| !cell.is_empty());
+        for programme in split_values(programmes_cell.unwrap_or(row.get(dataset))) {
             entry.add_programme(&programme);
         }
         published = published.max(iso_date(row.get(last_seen), DateOrder::DayFirst));

@@ -1,4 +1,4 @@
-//! Parses local lists of parties, vessels and containers, with one entry per row of a CSV file or workbook.
+//! Parses a port's own lists of parties, vessels and containers, with one entry per row of a CSV file or workbook.
 
 use super::cell_names::{CommaMode, add_split_names};
 use super::cell_numbers::extract_identifiers;
@@ -150,7 +150,8 @@ pub(super) fn read_csv(table: &Table<'_>, warnings: &mut Vec<String>) -> Result<
     let (mut rows, mut has_names) = (table.rows().peekable(), false);
     while let Some(row) = rows.next() {
         let row = row?;
-        // People omit trailing empty cells, so a short row counts as truncation only if the text ends inside it.
+        // People omit trailing empty cells, so a short row counts as truncation only if it is the last row and has no
+        // line break.
         let is_truncated =
             rows.peek().is_none() && !table.text.ends_with(['\n', '\r']) && row.cells.len() < columns.len();
         if is_truncated || table::has_extra_values(&row, columns.len()) {
@@ -176,8 +177,8 @@ fn has_name(row: &Row, columns: &[Option<Column>]) -> bool {
     })
 }
 
-/// If the table has no primary names, records its first unread text column as their likely location. Tables that list
-/// only containers are exempt.
+/// If the table has no primary names, records the first unrecognised text column as the one that probably holds them.
+/// Tables that list only containers are exempt.
 fn record_suspected_name_column(unread: &mut UnreadContent, has_names: bool, entries: &[Entry]) {
     let is_container = |entry: &Entry| {
         entry.names.is_empty()
@@ -201,7 +202,7 @@ fn is_unreadable_cell(cell: &str) -> bool {
 
 fn record_unreadable_cell(
     unread: &mut UnreadContent,
-    prefix: &str,
+    sheet_prefix: &str,
     header: &Header,
     columns: &[Option<Column>],
     row: &Row,
@@ -213,7 +214,7 @@ fn record_unreadable_cell(
     {
         unread.cell_error.get_or_insert_with(|| {
             row.error(format!(
-                "{prefix}column {} has an error, a date or a formula without a result; enter the value as text, or clear the cell",
+                "{sheet_prefix}column {} has an error, a date or a formula without a result; enter the value as text, or clear the cell",
                 quoted(header.row.get(index))
             ))
         });
@@ -221,9 +222,9 @@ fn record_unreadable_cell(
 }
 
 /// Records a row above the header as unread. Such a row is usually a title, but may be an entry.
-fn record_title_row(unread: &mut UnreadContent, prefix: &str, row: &Row) {
+fn record_title_row(unread: &mut UnreadContent, sheet_prefix: &str, row: &Row) {
     unread.record(
-        format!("{prefix}line {}, above the header", row.line),
+        format!("{sheet_prefix}line {}, above the header", row.line),
         row.cells.as_slice(),
     );
 }
@@ -233,9 +234,9 @@ pub(super) fn read_workbook(sheets: &[Sheet], warnings: &mut Vec<String>) -> Res
     let (mut entries, mut unread) = (Vec::new(), UnreadContent::default());
     let mut only_unknown_sheets = None;
     for sheet in sheets.iter().filter(|sheet| !sheet.rows.is_empty()) {
-        let prefix = format!("sheet {}, ", quoted(&sheet.name));
+        let sheet_prefix = format!("sheet {}, ", quoted(&sheet.name));
         let header = Header::find(sheet.rows.iter().cloned(), is_header_cell);
-        let layout = header.and_then(|header| Some((classify_columns(&header, &prefix, warnings).ok()?, header)));
+        let layout = header.and_then(|header| Some((classify_columns(&header, &sheet_prefix, warnings).ok()?, header)));
         *only_unknown_sheets.get_or_insert(true) &= layout.is_none();
         let Some((columns, header)) = layout else {
             warnings.push(format!(
@@ -245,17 +246,17 @@ pub(super) fn read_workbook(sheets: &[Sheet], warnings: &mut Vec<String>) -> Res
             continue;
         };
         let known = Vec::from_iter(columns.iter().map(Option::is_some));
-        let above = sheet.rows.iter().take_while(|row| row.line < header.row.line);
-        above.for_each(|row| record_title_row(&mut unread, &prefix, row));
+        let rows_above_header = sheet.rows.iter().take_while(|row| row.line < header.row.line);
+        rows_above_header.for_each(|row| record_title_row(&mut unread, &sheet_prefix, row));
         let (first_entry, mut has_names) = (entries.len(), false);
         for row in sheet.rows.iter().filter(|row| row.line > header.row.line) {
-            unread.record_row(&prefix, &header, &known, row);
+            unread.record_row(&sheet_prefix, &header, &known, row);
             has_names |= has_name(row, &columns);
-            record_unreadable_cell(&mut unread, &prefix, &header, &columns, row);
+            record_unreadable_cell(&mut unread, &sheet_prefix, &header, &columns, row);
             entries.extend(parse_entry(
                 row,
                 &columns,
-                &format!("{prefix}row {}", row.line),
+                &format!("{sheet_prefix}row {}", row.line),
                 warnings,
             ));
             check_limit(entries.len(), MAX_ENTRIES, "entries")?;
@@ -275,7 +276,7 @@ pub(super) fn read_workbook(sheets: &[Sheet], warnings: &mut Vec<String>) -> Res
 
 fn classify_columns(
     header: &Header,
-    prefix: &str,
+    sheet_prefix: &str,
     warnings: &mut Vec<String>,
 ) -> Result<Vec<Option<Column>>, ListError> {
     let mut columns: Vec<Option<Column>> = header.names.iter().map(|name| column_for_header(name)).collect();
@@ -298,7 +299,7 @@ fn classify_columns(
         .filter(|(name, column)| column.is_none() && !name.is_empty());
     let ignored = Vec::from_iter(ignored.map(|(name, _)| quoted(name)));
     if !ignored.is_empty() {
-        warnings.push(format!("{prefix}ignored columns: {}", ignored.join(", ")));
+        warnings.push(format!("{sheet_prefix}ignored columns: {}", ignored.join(", ")));
     }
     Ok(columns)
 }
@@ -330,7 +331,7 @@ fn parse_entry(row: &Row, columns: &[Option<Column>], location: &str, warnings: 
             {
                 entry.add_identifier(IdentifierKind::Container, cell);
             }
-            Column::Name(implied) => {
+            Column::Name(implied_kind) => {
                 if cell.contains('\n') {
                     warnings.push(format!("{location}: the name spans several lines; check the quotes"));
                 }
@@ -342,7 +343,7 @@ fn parse_entry(row: &Row, columns: &[Option<Column>], location: &str, warnings: 
                 {
                     warnings.push(format!("{location} was read as an entry; remove it if it is a total"));
                 }
-                kind.get_or_insert(implied);
+                kind.get_or_insert(implied_kind);
                 entry.add_name(cell, false);
                 split_names_with_warning(&mut entry, cell, false, CommaMode::Unknown, location, warnings);
             }
@@ -357,8 +358,8 @@ fn parse_entry(row: &Row, columns: &[Option<Column>], location: &str, warnings: 
         for alias in cells_of(Column::Aliases { weak }).flat_map(|cell| cell.split([';', '|', '\n'])) {
             entry.add_name(alias, weak);
             // "Tolvane, Mirko" is one name.
-            let commas = kind != Some(EntryKind::Person) || alias.split(',').all(|part| part.trim().contains(' '));
-            let commas = if commas {
+            let is_list = kind != Some(EntryKind::Person) || alias.split(',').all(|part| part.trim().contains(' '));
+            let commas = if is_list {
                 CommaMode::Separator
             } else {
                 CommaMode::Unknown
@@ -419,7 +420,7 @@ fn add_identifiers(entry: &mut Entry, kind: IdentifierKind, cell: &str, location
             warnings.push(format!("{location}: the {kind} {} {problem}", quoted(text)));
         }
         let value = normalize_identifier(text);
-        let expected = match kind {
+        let expected_format = match kind {
             _ if matches!(value.as_str(), "" | "NA" | "NONE" | "UNKNOWN") => continue,
             IdentifierKind::Imo if !is_imo_number(&value) => Some("7 digits"),
             IdentifierKind::Container if !is_container_number(&value) => Some("4 letters and 7 digits"),
@@ -435,13 +436,13 @@ fn add_identifiers(entry: &mut Entry, kind: IdentifierKind, cell: &str, location
                     _ => number.len() >= MIN_EXTRACTED_IDENTIFIER_LEN,
                 }
         });
-        if let Some(expected) = expected {
+        if let Some(expected_format) = expected_format {
             let effect = match extracted.is_empty() {
                 true => "it matches only as written".to_owned(),
                 false => format!("it was also read as {}", quoted(&extracted.join(", "))),
             };
             warnings.push(format!(
-                "{location}: the {kind} {} should have {expected}; {effect}",
+                "{location}: the {kind} {} should have {expected_format}; {effect}",
                 quoted(text)
             ));
         }

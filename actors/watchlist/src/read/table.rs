@@ -12,7 +12,8 @@ const SEPARATORS: [u8; 5] = [0x1f, b',', b';', b'\t', b'|'];
 /// The header must be within this many rows; a title may precede it.
 const HEADER_SEARCH_ROWS: usize = 20;
 const MAX_COLUMNS: usize = 1_000;
-/// Appended to the input to detect an unclosed quote, which prevents the sentinel from being parsed as a separate row.
+/// Appended to the input to detect an unclosed quote. Normally the sentinel is parsed as a row of its own, but after an
+/// unclosed quote it becomes part of the quoted cell.
 const SENTINEL: &str = "\n\u{1}";
 
 /// A row with its 1-based line number.

@@ -33,6 +33,7 @@ pub(super) const KNOWN_COLUMNS: &str = "uniqueid name1 name2 name3 name4 name5 n
     ukstatementofreasons phonenumber website emailaddress datedesignated dob nationalidentifieradditionalinformation \
     passportadditionalinformation position gender townofbirth countryofbirth typeofentity subsidiaries parentcompany \
     currentowneroperators previousowneroperators previousflags typeofship tonnageofship lengthofship yearbuilt";
+/// The XML elements that are parsed only once per parent.
 pub(super) const SINGLETON_ELEMENTS: &str = "Name1 Name2 Name3 Name4 Name5 Name6";
 pub(super) const KNOWN_ELEMENTS: &str = "DateGenerated UniqueID NameType AliasStrength NameNonLatinScript RegimeName \
     IndividualEntityShip AddressLine1 AddressLine2 AddressLine3 AddressLine4 AddressLine5 AddressLine6 AddressPostalCode \
@@ -68,7 +69,7 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<ParsedList, ListError> {
     let countries = ["addresscountry", "nationalityies", "currentbelievedflagofship"].map(column);
     let address = (0..table.header.names.len()).filter(|index| table.header.names[*index].starts_with("address"));
     let address = Vec::from_iter(address);
-    let (mut entries, mut positions) = (Vec::new(), BTreeMap::new());
+    let (mut entries, mut entry_index_by_id) = (Vec::new(), BTreeMap::new());
     for row in table.full_width_rows() {
         let row = row?;
         if row.get(id).is_empty()
@@ -79,7 +80,7 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<ParsedList, ListError> {
         {
             return Err(row.error("Unique ID is missing; download the file again".to_owned()));
         }
-        let position = *positions.entry(row.get(id).to_owned()).or_insert_with(|| {
+        let position = *entry_index_by_id.entry(row.get(id).to_owned()).or_insert_with(|| {
             let kind = EntryKind::from_label(row.get(kind)).unwrap_or(EntryKind::Party);
             entries.push(Entry::new(row.get(id), kind));
             entries.len() - 1
@@ -161,8 +162,8 @@ fn add_name(entry: &mut Entry, parts: [&str; 6], name_type: &str, strength: &str
     }
 }
 
-/// Adds the identifiers in `field`. A field with neither digits nor a BIC is a remark, such as "UNKNOWN", and is
-/// skipped.
+/// Adds the identifiers in `field`. A field with neither digits nor a bank identifier code (BIC) is a remark, such as
+/// "UNKNOWN", and is skipped.
 fn add_identifiers(entry: &mut Entry, label: &str, field: &str) {
     if field.contains(char::is_numeric) || field.contains("SWIFT") || field.contains("BIC") {
         identifiers::add_from_field(entry, label, field);

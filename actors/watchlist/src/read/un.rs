@@ -5,6 +5,7 @@ use portcullis_documents::xml::Element;
 use super::{DateOrder, ParsedList, identifiers, iso_date};
 use crate::list::{Entry, EntryKind, Format};
 
+/// The XML elements that are parsed only once per parent.
 pub(super) const SINGLETON_ELEMENTS: &str = "FIRST_NAME SECOND_NAME THIRD_NAME FOURTH_NAME ALIAS_NAME NUMBER";
 /// The remaining parsed elements, followed by those that are safe to ignore because they contain no names.
 pub(super) const KNOWN_ELEMENTS: &str = "REFERENCE_NUMBER DATAID NAME_ORIGINAL_SCRIPT QUALITY TYPE_OF_DOCUMENT UN_LIST_TYPE COMMENTS1 \
@@ -78,7 +79,8 @@ fn add_alias(entry: &mut Entry, field: &str, weak: bool) {
     for name in names.split(';') {
         entry.add_name(name, weak);
     }
-    // Notes such as "birth name" start in lower case. A single word is an abbreviation or a variant of one name part.
+    // Skip notes such as "birth name", which start in lower case. A single word is added as a weak alias, because it is
+    // only an abbreviation or a variant of one part of the name.
     for name in note
         .split(';')
         .map(str::trim)

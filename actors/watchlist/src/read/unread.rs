@@ -47,15 +47,15 @@ impl UnreadContent {
 
     /// Records the cells of `row` in unknown columns. `known` flags the columns that are parsed or deliberately
     /// ignored.
-    pub(super) fn record_row(&mut self, prefix: &str, header: &Header, known: &[bool], row: &Row) {
+    pub(super) fn record_row(&mut self, sheet_prefix: &str, header: &Header, known: &[bool], row: &Row) {
         for (index, cell) in row.cells.iter().enumerate() {
             if known.get(index) == Some(&true) || !cell.contains(char::is_alphanumeric) {
                 continue;
             }
             let title = header.row.get(index);
             let location = match title {
-                "" => format!("{prefix}column {} without a header", index + 1),
-                _ => format!("{prefix}column {}", quoted(title)),
+                "" => format!("{sheet_prefix}column {} without a header", index + 1),
+                _ => format!("{sheet_prefix}column {}", quoted(title)),
             };
             if Relevance::of_unknown_field(cell) == Relevance::Text {
                 if self.name_column.is_none() && is_name_header(title) {
@@ -99,8 +99,8 @@ impl UnreadContent {
 }
 
 fn is_name_header(title: &str) -> bool {
-    let folded = normalize_header(title);
-    let contains_any = |parts: &str| parts.split(' ').any(|part| folded.contains(part));
+    let normalized = normalize_header(title);
+    let contains_any = |parts: &str| parts.split(' ').any(|part| normalized.contains(part));
     let words = title.replace(['.', '/'], "").to_lowercase();
     let mut words = words.split(|c: char| !c.is_alphabetic());
     let is_name = contains_any(NAME_HEADER_SUBSTRINGS)

@@ -62,7 +62,8 @@ pub(super) fn read(table: &Table<'_>) -> Result<ParsedList, ListError> {
     Ok(ParsedList::new(Format::UsScreeningCsv, None, entries))
 }
 
-/// Drops the State Department's "and any successor, sub-unit, or subsidiary thereof".
+/// Removes a clause such as "and any successor, sub-unit, or subsidiary thereof", which the State Department appends to
+/// names.
 fn strip_successor_clause(name: &str) -> &str {
     let lower = name.to_ascii_lowercase();
     let clauses = [

@@ -49,7 +49,7 @@ pub(super) fn read_sheets(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Ve
         }
         drop(reader);
         let mut reader = workbook.worksheet_cells_reader(&name).map_err(workbook_error)?;
-        let (mut rows, mut rounded): (Vec<Row>, _) = (Vec::new(), BTreeMap::new());
+        let (mut rows, mut rounded_line_by_column): (Vec<Row>, _) = (Vec::new(), BTreeMap::new());
         while let Some((cell, style)) = reader.next_cell_with_style_id().map_err(workbook_error)? {
             let (line, column) = (u64::from(cell.get_position().0) + 1, cell.get_position().1 as usize);
             let text = match cell.get_value() {
@@ -59,7 +59,7 @@ pub(super) fn read_sheets(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Ve
                 DataRef::Int(number) => number.to_string(),
                 DataRef::Float(number) => {
                     if *number >= ROUNDING_THRESHOLD {
-                        rounded.entry(column + 1).or_insert(line);
+                        rounded_line_by_column.entry(column + 1).or_insert(line);
                     }
                     let format = reader
                         .styles()
@@ -97,7 +97,7 @@ pub(super) fn read_sheets(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Ve
             row.cells.extend(std::iter::repeat_n("", gap));
             row.cells.push_field(&text);
         }
-        warnings.extend(rounded.iter().map(|(column, line)| {
+        warnings.extend(rounded_line_by_column.iter().map(|(column, line)| {
             let problem =
                 "a spreadsheet rounds numbers of over 15 digits; format the column as text and enter them again";
             format!("sheet {}, row {line}, column {column}: {problem}", quoted(&name))
@@ -112,9 +112,9 @@ fn apply_number_format(digits: &str, format: &str) -> Option<String> {
     if format.len() > MAX_FORMAT_BYTES || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
-    let (mut before, mut after, mut width, mut chars) = (String::new(), String::new(), 0, format.chars());
+    let (mut prefix, mut suffix, mut width, mut chars) = (String::new(), String::new(), 0, format.chars());
     while let Some(c) = chars.next() {
-        let literal = if width == 0 { &mut before } else { &mut after };
+        let literal = if width == 0 { &mut prefix } else { &mut suffix };
         match c {
             ';' => break,
             '.' if format.matches('.').count() == 1 || format.contains(';') => break,
@@ -126,7 +126,7 @@ fn apply_number_format(digits: &str, format: &str) -> Option<String> {
             _ => {}
         }
     }
-    let shown = format!("{before}{digits:0>width$}{after}");
+    let shown = format!("{prefix}{digits:0>width$}{suffix}");
     (width > 1).then(|| shown.replace(|c: char| !c.is_alphanumeric(), ""))
 }
 

@@ -1,4 +1,5 @@
-//! Tests of chance matches, corroborating details, and the threshold curve.
+//! Tests of names that match by coincidence (chance matches), of details that corroborate them, and of the curve of hit
+//! rate by threshold.
 
 use portcullis_watchlist::{DEFAULT_THRESHOLD, Index, ListError, read_list, threshold_curve};
 

@@ -27,14 +27,14 @@ fn mutate(bytes: &[u8], random: &mut Random) -> Vec<u8> {
     for _ in 0..=random.below(4) {
         let start = random.below(bytes.len() + 1);
         let end = (start + random.below(30)).min(bytes.len());
-        let (range, new) = match random.below(8) {
+        let (range, replacement) = match random.below(8) {
             0 => (start..bytes.len(), Vec::new()),
             1 | 2 => (start..end, Vec::new()),
             3 => (start..start, bytes[start..end].repeat(random.below(20))),
             4 => (start..end.min(start + 1), vec![random.below(256) as u8]),
             _ => (start..start, random.pick(&INSERTS).as_bytes().to_vec()),
         };
-        bytes.splice(range, new);
+        bytes.splice(range, replacement);
     }
     bytes
 }

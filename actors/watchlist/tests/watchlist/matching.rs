@@ -334,13 +334,13 @@ fn identifiers_match_exactly_and_weak_aliases_score_less() {
 #[test]
 fn name_is_found_anywhere_in_a_long_text() {
     let index = Index::new(vec![read_list(b"Name\nZarvenko Shipping LLC\n").unwrap()]);
-    for before in 0..70 {
+    for words_before in 0..70 {
         let text = format!(
             "{}Zarvenko Shipping LLC{}",
-            "pump ".repeat(before),
-            " valve".repeat(70 - before)
+            "pump ".repeat(words_before),
+            " valve".repeat(70 - words_before)
         );
-        assert_eq!(index.check_name(&text, DEFAULT_THRESHOLD).unwrap().len(), 1, "{before}");
+        assert_eq!(index.check_name(&text, DEFAULT_THRESHOLD).unwrap().len(), 1, "{words_before}");
     }
 }
 

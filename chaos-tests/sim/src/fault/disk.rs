@@ -109,7 +109,7 @@ impl ActiveFault for SlowSyncs {
 struct OfflineChange {
     victim: u64,
     starts_before: u64,
-    leftovers: Vec<PathBuf>,
+    leftover_temp_files: Vec<PathBuf>,
 }
 
 fn begin_offline_change(world: &mut World, kind: Kind, victim: u64) -> Option<Box<dyn ActiveFault>> {
@@ -117,7 +117,7 @@ fn begin_offline_change(world: &mut World, kind: Kind, victim: u64) -> Option<Bo
     let slot = world.slot(victim);
     let starts_before = slot.machine.start_count();
     let data_dir = slot.machine.config().node.data_dir;
-    let mut leftovers = Vec::new();
+    let mut leftover_temp_files = Vec::new();
     if kind == Kind::Leftovers {
         for file in [
             "tlog/7.bundle.3.tmp",
@@ -125,7 +125,7 @@ fn begin_offline_change(world: &mut World, kind: Kind, victim: u64) -> Option<Bo
             "blobs/1.table.9.tmp",
             "meta/node.2.tmp",
         ] {
-            leftovers.push(data_dir.join(file));
+            leftover_temp_files.push(data_dir.join(file));
             slot.machine.disk.put(&data_dir.join(file), b"half".to_vec());
         }
     } else {
@@ -135,7 +135,7 @@ fn begin_offline_change(world: &mut World, kind: Kind, victim: u64) -> Option<Bo
     Some(Box::new(OfflineChange {
         victim,
         starts_before,
-        leftovers,
+        leftover_temp_files,
     }))
 }
 
@@ -144,7 +144,7 @@ impl ActiveFault for OfflineChange {
 
     fn observed_effect(&mut self, world: &mut World) -> Option<String> {
         let machine = &world.slot(self.victim).machine;
-        let cleaned_up = self.leftovers.iter().all(|file| !machine.disk.exists(file));
+        let cleaned_up = self.leftover_temp_files.iter().all(|file| !machine.disk.exists(file));
         let started = machine.start_count() > self.starts_before && machine.consensus().is_some();
         (cleaned_up && started).then(|| format!("node {} started over it", self.victim))
     }

@@ -21,7 +21,7 @@ const RPC_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_DELAY: Duration = Duration::from_millis(300);
 
 pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Duration) -> Option<Box<dyn ActiveFault>> {
-    let changes = |removed: &[u64], world: &mut World| -> Box<dyn ActiveFault> {
+    let replace_nodes = |removed: &[u64], world: &mut World| -> Box<dyn ActiveFault> {
         let replacements: Vec<Replacement> = removed.iter().map(|id| Replacement::new(*id)).collect();
         let mut changes = MembershipChanges { replacements };
         changes.tick(world, Duration::ZERO);
@@ -38,15 +38,15 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
             slot.data_lost = true;
             slot.restart_blockers += 1;
             slot.machine.disk.wipe();
-            Some(changes(&[victim], world))
+            Some(replace_nodes(&[victim], world))
         }
         Kind::RemoveLeader => {
             let leader = world.leader()?;
-            can_lose_node_data(world).then(|| changes(&[leader], world))
+            can_lose_node_data(world).then(|| replace_nodes(&[leader], world))
         }
         Kind::TwoOperators => {
             let (leader_id, follower_id) = (world.leader()?, random_follower(world, rng)?);
-            can_lose_node_data(world).then(|| changes(&[leader_id, follower_id], world))
+            can_lose_node_data(world).then(|| replace_nodes(&[leader_id, follower_id], world))
         }
         Kind::Join => {
             let mut joining = Replacement::join_only();
@@ -117,8 +117,11 @@ pub(super) struct Replacement {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ReplacementState {
+    /// Waiting for the new node to become a voter. `None` until its machine has been added.
     Joining(Option<u64>),
+    /// Requesting the removal of the old node.
     Removing,
+    /// The removal of this node was accepted, but the leader may still list it as a member.
     Leaving(u64),
     Done,
 }
@@ -151,18 +154,18 @@ impl Replacement {
                 world.joining_node = Some(world.add_joining_node());
                 self.state = ReplacementState::Joining(world.joining_node);
             }
-            ReplacementState::Joining(Some(new)) => {
+            ReplacementState::Joining(Some(new_node)) => {
                 let is_voter = world
                     .statuses()
                     .values()
-                    .any(|status| status.leader == Some(status.node) && status.voters.contains_key(&new));
+                    .any(|status| status.leader == Some(status.node) && status.voters.contains_key(&new_node));
                 if is_voter {
                     world.joining_node = None;
                     self.state = match self.node_to_remove {
                         Some(_) => ReplacementState::Removing,
                         None => ReplacementState::Done,
                     };
-                    self.summary = Some(format!("node {new} joined"));
+                    self.summary = Some(format!("node {new_node} joined"));
                 }
             }
             ReplacementState::Removing => self.remove(world),
@@ -223,8 +226,8 @@ impl Replacement {
         world.kill(node);
         world.nodes.remove(node);
         self.state = ReplacementState::Done;
-        let before = self.summary.take().unwrap_or_default();
-        self.summary = Some(format!("{before} node {node} was removed").trim().to_owned());
+        let earlier_steps = self.summary.take().unwrap_or_default();
+        self.summary = Some(format!("{earlier_steps} node {node} was removed").trim().to_owned());
     }
 }
 

@@ -73,7 +73,7 @@ fn can_lose_node_data(world: &mut World) -> bool {
         .values()
         .filter(|slot| !slot.removed && slot.restart_blockers > 0)
         .count();
-    // Losing a second disk before re-replication finishes would lose readings, so wait as an operator would.
+    // Losing a second disk before re-replication finishes would lose sensor readings, so wait as an operator would.
     (lost_count + 1) * 2 < members.len()
         && down_count == 0
         && !world.is_repairing_store

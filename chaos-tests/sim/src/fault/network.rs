@@ -38,9 +38,9 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
             partition(peer_links(follower), world)
         }
         Kind::Split => {
-            let mut parts = nodes.clone();
-            parts.shuffle(rng);
-            let (minority, majority) = parts.split_at(rng.random_range(1..=parts.len().max(2) / 2).min(parts.len()));
+            let mut shuffled_nodes = nodes.clone();
+            shuffled_nodes.shuffle(rng);
+            let (minority, majority) = shuffled_nodes.split_at(rng.random_range(1..=shuffled_nodes.len().max(2) / 2).min(shuffled_nodes.len()));
             let links = minority.iter().flat_map(|node| {
                 majority
                     .iter()
@@ -67,6 +67,7 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
                 .map(|(a, b)| (host_name(nodes[a]), host_name(nodes[b])));
             partition(links.collect(), world)
         }
+        // A deaf node can send but not receive. A mute node can receive but not send.
         Kind::DeafLeader => {
             let leader = world.leader()?;
             partition(
@@ -148,6 +149,7 @@ struct Partition {
     flap_schedule: Option<(Duration, Duration)>,
     broken: bool,
     break_count: u32,
+    /// Each link's traffic counters at the time when losses were last counted.
     baseline: Vec<Meter>,
     lost_bytes: u64,
     refused_connections: u64,

@@ -146,6 +146,7 @@ impl ActiveFault for RestartStorm {
 /// Restarts nodes gracefully, one at a time.
 struct GracefulRestart {
     remaining: Vec<u64>,
+    /// The node that is restarting now, and its start count before the restart.
     restarting: Option<(u64, u64)>,
     restarted: Vec<u64>,
 }
@@ -170,14 +171,14 @@ impl ActiveFault for GracefulRestart {
                     self.restarting = Some((id, world.slot(id).machine.start_count()));
                 }
             }
-            Some((id, starts)) => {
+            Some((id, starts_before)) => {
                 if !world.is_running(id) {
                     world.start(id);
                 }
                 let slot = world.slot(id);
                 if slot.removed || slot.restart_blockers > 0 {
                     self.restarting = None;
-                } else if slot.machine.start_count() > starts && slot.machine.consensus().is_some() {
+                } else if slot.machine.start_count() > starts_before && slot.machine.consensus().is_some() {
                     self.restarted.push(id);
                     self.restarting = None;
                 }

@@ -1,4 +1,5 @@
-//! Deletes a node's personal data store, then waits, as an operator would, until the node reports it complete again.
+//! Deletes a node's personal data store, then waits, as an operator would, until the node reports that it has restored
+//! the store from other nodes.
 
 use std::time::Duration;
 
@@ -52,6 +53,7 @@ impl StoreLost {
             _ if self.complete => {}
             // The node was removed, and removal waits until the other nodes have the data.
             _ if world.slot(victim).removed => (self.complete, world.is_repairing_store) = (true, false),
+            // The status request is still in flight.
             Some(None) => {}
             Some(Some(Some(log_size))) => {
                 let stored = stored_records(&world.slot(victim).machine);
@@ -62,6 +64,7 @@ impl StoreLost {
                 });
                 (self.complete, world.is_repairing_store) = (true, false);
             }
+            // No request has been sent yet, or the last one did not find the store complete.
             None | Some(Some(None)) => {
                 let max_log_size = world
                     .statuses()
