@@ -125,18 +125,19 @@ async fn measure(harness: &mut Harness, args: &ReportBenchArgs) -> anyhow::Resul
         containers: args.inspections,
         ..Scenario::month(7)
     };
-    // Start the port's clock at the end of the month, so that the Today page has a busy week to show.
-    let clock = vec![
+    // Start the node's clock at the end of the simulated month, so that the console's Today page has a busy week to
+    // show.
+    let clock_overrides = vec![
         format!("clock.origin_ms={}", scenario.end().0),
         format!("clock.epoch_ms={}", unix_ms()),
     ];
     let (node, index_timeout) = (
-        SingleNode::configure(harness, clock)?,
+        SingleNode::configure(harness, clock_overrides)?,
         Duration::from_secs(args.within_s),
     );
-    let target = node.clone();
+    let node_for_writer = node.clone();
     let entries = harness
-        .run_blocking(move |interrupt| write_history(&target, scenario, interrupt))
+        .run_blocking(move |interrupt| write_history(&node_for_writer, scenario, interrupt))
         .await?;
     harness.advance_progress();
 

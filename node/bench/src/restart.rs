@@ -34,14 +34,15 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
         !global.endpoints_given,
         "bench restart creates its own data directories and nodes: omit --endpoint"
     );
+    let cluster_args = &args.bed;
     anyhow::ensure!(
-        args.bed.nodes >= 3,
+        cluster_args.nodes >= 3,
         "--nodes: 3 nodes or more are needed, because all but one start with the history and must form a quorum"
     );
     harness.start_progress(5);
     harness.set_message(&format!("writing a history of {} closed inspections", args.closed));
     let cluster = ClusterId(rand::random());
-    let mut system = System::portcullis_with_id(harness.dir(), &args.bed, false, cluster)?;
+    let mut system = System::portcullis_with_id(harness.dir(), cluster_args, false, cluster)?;
     let data_dirs: Vec<_> = system
         .servers
         .keys()
@@ -52,11 +53,12 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
         .iter()
         .map(|(id, address)| (*id, Member::new(address.clone())))
         .collect();
-    // The last node is left empty; it catches up over the network.
-    let (empty_node, seeded) = data_dirs.split_last().context("the cluster has no nodes")?;
-    let (closed, seeded) = (args.closed, seeded.to_vec());
+    // Every node except the last is seeded with the history. The last node starts empty and catches up over the
+    // network.
+    let (empty_node, seeded_nodes) = data_dirs.split_last().context("the cluster has no nodes")?;
+    let (closed_inspections, seeded_nodes) = (args.closed, seeded_nodes.to_vec());
     let written =
-        harness.run_blocking(move |interrupt| write_history(cluster, &seeded, &members, closed, |_| None, interrupt));
+        harness.run_blocking(move |interrupt| write_history(cluster, &seeded_nodes, &members, closed_inspections, |_| None, interrupt));
     let entries = written.await.context("writing the history")?;
     let history_bytes = dir_size(&harness.dir().join("node-1/data"))?;
     harness.advance_progress();
@@ -94,8 +96,8 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
     system.server(empty_node.0)?.start()?;
     let address = system.address(empty_node.0)?.to_owned();
     let has_full_log = |status: &pb::GetNodeStatusResponse| {
-        let reached = status.node.as_ref().map_or(0, |node| node.log_size);
-        reached >= entries && status.missing_bundle.is_none()
+        let log_size = status.node.as_ref().map_or(0, |node| node.log_size);
+        log_size >= entries && status.missing_bundle.is_none()
     };
     wait_for_status(system, &address, max_wait, has_full_log).await?;
     result.catch_up_s = started.elapsed().as_secs_f64();
@@ -104,11 +106,11 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
 
     let system = &mut harness.systems[0];
     wait_for_status(system, &address, max_wait, |status| status.indexed >= entries).await?;
-    let resident = system
+    let peak_memory_mb = system
         .servers
         .values()
         .filter_map(|server| super::cpu::peak_resident_mb(server.pid()?));
-    result.rss_mb = resident.fold(0.0, f64::max);
+    result.rss_mb = peak_memory_mb.fold(0.0, f64::max);
     let mut report = Report::new(harness.machine.clone());
     system.wait_for_catch_up(None).await?;
     result.replicas_agree = system.replicas_agree().await?;
@@ -125,8 +127,8 @@ pub(super) fn write_history(
     cluster: ClusterId,
     data_dirs: &[(u64, std::path::PathBuf)],
     members: &BTreeMap<u64, Member>,
-    closed: u64,
-    mut cargo: impl FnMut(u64) -> Option<Cargo>,
+    closed_inspections: u64,
+    mut cargo_for_inspection: impl FnMut(u64) -> Option<Cargo>,
     interrupt: &Interrupt,
 ) -> anyhow::Result<u64> {
     let mut writers = Vec::new();
@@ -134,7 +136,7 @@ pub(super) fn write_history(
         let settings = Settings::new(data_dir, cluster, *node, Arc::new(|| Some(Timestamp(unix_ms()))));
         writers.push(HistoryWriter::create(&settings)?);
     }
-    let mut history = HistoryGenerator::bootstrap(cluster, Timestamp(unix_ms()), closed)?;
+    let mut history = HistoryGenerator::bootstrap(cluster, Timestamp(unix_ms()), closed_inspections)?;
     let mut entries = 0;
     let mut push = |leaves: Vec<Vec<u8>>| -> anyhow::Result<()> {
         for leaf in leaves {
@@ -147,9 +149,9 @@ pub(super) fn write_history(
         Ok(())
     };
     push(history.take_leaves())?;
-    for number in 0..closed {
+    for number in 0..closed_inspections {
         interrupt.check()?;
-        push(history.add_inspection(number, cargo(number))?)?;
+        push(history.add_inspection(number, cargo_for_inspection(number))?)?;
     }
     for writer in writers {
         writer.finish(history.ledger(), members.clone())?;

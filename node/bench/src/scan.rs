@@ -1,5 +1,5 @@
-//! `bench scan`: measures intake through the gateway: the latency from a complete scanner record to its case, and the
-//! time to clear a backlog.
+//! `bench scan`: measures how fast the gateway takes in scans. It times how long a scanner's completed record file
+//! takes to be recorded in a case, and how long a backlog of such files takes to clear.
 
 mod archive;
 
@@ -55,7 +55,7 @@ struct Measurement {
     node_memory_bytes: [u64; 2],
     /// Total CPU time of the nodes per backlog scan.
     node_cpu_ms: Option<f64>,
-    /// Total size of the image files, each counted once per container that it shows.
+    /// Total size of the image files. A file that shows several containers is counted once for each of them.
     file_bytes: u64,
     /// Size of one replica of the stored raw readings.
     stored_bytes: u64,
@@ -70,7 +70,8 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs) -> anyhow:
         !global.endpoints_given,
         "bench scan starts its own nodes: omit --endpoint"
     );
-    ensure!(!args.bed.tls, "bench scan does not support --tls");
+    let cluster_args = &args.bed;
+    ensure!(!cluster_args.tls, "bench scan does not support --tls");
     let entries =
         std::fs::read_dir(&args.images).with_context(|| format!("--images: listing {}", args.images.display()))?;
     let mut images = Vec::from_iter(entries.flatten().map(|entry| entry.path()));
@@ -84,14 +85,14 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs) -> anyhow:
     if args.archive.is_some() {
         return Box::pin(archive::run(global, args, &images)).await;
     }
-    let measured = Harness::run(args.bed.dir.as_deref(), async |harness| {
+    let measured = Harness::run(cluster_args.dir.as_deref(), async |harness| {
         Ok((measure(harness, args, &images).await?, harness.machine.clone()))
     });
     let Some((measured, machine)) = measured.await? else {
         return Ok(Exit::Interrupted.into());
     };
     let per_scan_ms = measured.backlog_s * 1000.0 / f64::from(args.scans);
-    let [first, second] = measured.node_memory_bytes.map(|bytes| bytes >> 20);
+    let [first_half_mib, second_half_mib] = measured.node_memory_bytes.map(|bytes| bytes >> 20);
     let mut facts = vec![
         (
             "record to case",
@@ -113,7 +114,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs) -> anyhow:
         ),
         (
             "node memory",
-            format!("{first} MiB in the first half, {second} MiB in the second"),
+            format!("{first_half_mib} MiB in the first half, {second_half_mib} MiB in the second"),
         ),
     ];
     facts.extend(
@@ -135,7 +136,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs) -> anyhow:
     Ok(Exit::Ok.into())
 }
 
-/// Writes the nth scan as a scanner would: its image, then its record.
+/// Writes the files of scan number `nth` as a scanner would: the image, then the XML record that describes it.
 fn write_scan_files(folder: &Path, images: &[PathBuf], nth: u32) -> anyhow::Result<()> {
     let image = &images[nth as usize % images.len()];
     let name = format!(
@@ -162,7 +163,7 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
     }
     let decode_ms = started.elapsed().as_secs_f64() * 1000.0 / sample.len() as f64;
 
-    let (folder, state) = (harness.dir().join("scanner"), harness.dir().join("gateway"));
+    let (folder, gateway_state_dir) = (harness.dir().join("scanner"), harness.dir().join("gateway"));
     let Cluster { nodes, lanes, .. } = Cluster::prepare(&ClusterSpec {
         tls: false,
         dir: harness.dir().to_owned(),
@@ -171,6 +172,7 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
         outfit: SensorSet::Basic,
         port: 0,
         clock: PortClock::REAL,
+        // Keep the production timeout for declaring a node down.
         hasty: false,
         set: args.bed.set.clone(),
     })?;
@@ -195,29 +197,29 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
     std::fs::create_dir_all(&folder)?;
 
     let recorded = Cell::new(0);
-    let containers = RefCell::new(BTreeMap::new());
+    let container_counts_by_scan = RefCell::new(BTreeMap::new());
     let on_submitted = |_: &str, response: &pb::SubmitScanResponse| {
         recorded.update(|count| count + 1);
         let number = response
             .parts
             .first()
             .and_then(|part| part.equipment_id.strip_prefix(OWNER_CODE));
-        if let Some(nth) = number.and_then(|digits| digits.parse::<usize>().ok()) {
-            containers.borrow_mut().insert(nth, response.parts.len() as u64);
+        if let Some(scan_index) = number.and_then(|digits| digits.parse::<usize>().ok()) {
+            container_counts_by_scan.borrow_mut().insert(scan_index, response.parts.len() as u64);
         }
     };
     // Waits for `count` recorded scans, and returns the highest node memory use seen while waiting.
     let wait_for_scans = async |count: u32| {
-        let (mut memory, mut progress) = (0, (recorded.get(), Instant::now()));
+        let (mut memory, mut last_progress) = (0, (recorded.get(), Instant::now()));
         while recorded.get() < count {
             sleep(Duration::from_millis(20)).await;
-            if recorded.get() > progress.0 {
-                progress = (recorded.get(), Instant::now());
+            if recorded.get() > last_progress.0 {
+                last_progress = (recorded.get(), Instant::now());
                 let loads = nodes.status().await?.nodes.into_iter().filter_map(|node| node.load);
                 memory = loads.map(|load| load.memory_bytes).fold(memory, u64::max);
             }
             ensure!(
-                progress.1.elapsed() < SCAN_TIMEOUT,
+                last_progress.1.elapsed() < SCAN_TIMEOUT,
                 "no scan was recorded for {} s",
                 SCAN_TIMEOUT.as_secs()
             );
@@ -226,14 +228,14 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
     };
     let work = async {
         let mut single_latencies_s = Vec::new();
-        for nth in 0..SINGLE_RECORDS {
-            write_scan_files(&folder, images, nth)?;
+        for scan_index in 0..SINGLE_RECORDS {
+            write_scan_files(&folder, images, scan_index)?;
             let started = Instant::now();
-            wait_for_scans(nth + 1).await?;
+            wait_for_scans(scan_index + 1).await?;
             single_latencies_s.push(started.elapsed().as_secs_f64());
         }
         single_latencies_s.sort_by(f64::total_cmp);
-        (SINGLE_RECORDS..SINGLE_RECORDS + args.scans).try_for_each(|nth| write_scan_files(&folder, images, nth))?;
+        (SINGLE_RECORDS..SINGLE_RECORDS + args.scans).try_for_each(|scan_index| write_scan_files(&folder, images, scan_index))?;
         let system = &harness.systems[0];
         let (started, cpu_before) = (Instant::now(), system.cpu_time());
         let node_memory_bytes = [
@@ -246,8 +248,8 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
             .zip(cpu_before)
             .map(|(after, before)| after.saturating_sub(before));
         let (mut file_bytes, mut stored_bytes) = (0, 0);
-        for (nth, count) in containers.take() {
-            file_bytes += count * std::fs::metadata(&images[nth % images.len()])?.len();
+        for (scan_index, count) in container_counts_by_scan.take() {
+            file_bytes += count * std::fs::metadata(&images[scan_index % images.len()])?.len();
         }
         for node in system.addresses.keys() {
             stored_bytes += dir_size(&harness.dir().join(format!("node-{node}/data/blobs")))?;
@@ -266,6 +268,6 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
     };
     tokio::select! {
         measured = work => measured,
-        Err(failure) = watch(client, (SCANNER, &folder), &state, &on_submitted) => Err(to_anyhow(failure)),
+        Err(failure) = watch(client, (SCANNER, &folder), &gateway_state_dir, &on_submitted) => Err(to_anyhow(failure)),
     }
 }

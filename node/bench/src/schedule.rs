@@ -1,5 +1,5 @@
-//! `bench schedule`: compares the deadlines missed under the scheduler's lane advice and under round robin, at four
-//! lanes with installed scanners.
+//! `bench schedule`: simulates four lanes with scanners, and compares how many trucks miss their deadline under two
+//! strategies: following the lane that the scheduler advises, and round robin.
 
 mod outage;
 mod terminal;
@@ -20,14 +20,14 @@ pub(super) fn run(global: &GlobalOptions, args: &ScheduleBenchArgs) -> anyhow::R
     );
     let totals = outage::simulate(args.seed, args.runs)
         .map_err(|refusal| anyhow!("the simulation with seed {} failed: {refusal}", args.seed))?;
-    let (by_advice, by_round_robin) = (totals.missed_by_advice, totals.missed_by_round_robin);
-    let ratio = (by_round_robin > 0).then(|| by_advice as f64 / by_round_robin as f64);
+    let (missed_by_advice, missed_by_round_robin) = (totals.missed_by_advice, totals.missed_by_round_robin);
+    let ratio = (missed_by_round_robin > 0).then(|| missed_by_advice as f64 / missed_by_round_robin as f64);
     let mut facts = vec![
         ("runs", args.runs.to_string()),
         ("trucks", totals.trucks.to_string()),
         (
             "missed deadlines",
-            format!("{by_advice} with advice, {by_round_robin} with round robin"),
+            format!("{missed_by_advice} with advice, {missed_by_round_robin} with round robin"),
         ),
     ];
     facts.extend(ratio.map(|ratio| ("ratio", format!("{ratio:.2}"))));
@@ -35,8 +35,8 @@ pub(super) fn run(global: &GlobalOptions, args: &ScheduleBenchArgs) -> anyhow::R
         "seed": args.seed,
         "runs": args.runs,
         "trucks": totals.trucks,
-        "missed_by_advice": by_advice,
-        "missed_by_round_robin": by_round_robin,
+        "missed_by_advice": missed_by_advice,
+        "missed_by_round_robin": missed_by_round_robin,
         "ratio": ratio,
     });
     print_document(

@@ -121,12 +121,12 @@ pub(super) async fn run(global: &GlobalOptions, args: &SearchBenchArgs) -> anyho
 async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catalogue) -> anyhow::Result<Measurement> {
     harness.start_progress(4);
     harness.set_message(&format!("writing a history of {} closed inspections", args.closed));
-    let (closed, index_timeout) = (args.closed, Duration::from_secs(args.within_s));
+    let (closed_inspections, index_timeout) = (args.closed, Duration::from_secs(args.within_s));
     let node = SingleNode::configure(harness, Vec::new())?;
     let (cluster, data_dirs, members) = (node.cluster, [(1, node.data_dir.clone())], node.members());
     let cargo = move |number| Some(generate_cargo(&catalogue, number));
     let written =
-        harness.run_blocking(move |interrupt| write_history(cluster, &data_dirs, &members, closed, cargo, interrupt));
+        harness.run_blocking(move |interrupt| write_history(cluster, &data_dirs, &members, closed_inspections, cargo, interrupt));
     let entries = written.await?;
     harness.advance_progress();
 
@@ -145,7 +145,7 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
     harness.set_message("searching");
     let pid = node.start(harness, entries, index_timeout).await?;
     let (memory, channel) = (MemoryGrowth::from_now(pid)?, connect(&node.address)?);
-    let (mut rows, mut before) = (Vec::new(), Vec::new());
+    let (mut rows, mut results_before_rebuild) = (Vec::new(), Vec::new());
     for (name, request) in &searches {
         let (mut latencies, mut results) = (Vec::new(), Vec::new());
         for _ in 0..REPEATS {
@@ -154,10 +154,10 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
             latencies.push(started.elapsed());
         }
         rows.push(Row::new(name, Some(results.len()), latencies));
-        before.push(results);
+        results_before_rebuild.push(results);
     }
     let search_memory_mb = memory.peak_growth_mb()?;
-    let mut baseline = Vec::new();
+    let mut baseline_write_latencies = Vec::new();
     let (namespace, mut number) = (IdNamespace::random(), 0);
     let template = RequestTemplate::new(&namespace.announce_request(), namespace);
     let mut announce = async || -> anyhow::Result<Duration> {
@@ -171,9 +171,9 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
         Ok(started.elapsed())
     };
     for _ in 0..BASELINE_WRITES {
-        baseline.push(announce().await?);
+        baseline_write_latencies.push(announce().await?);
     }
-    rows.push(Row::new("write", None, baseline));
+    rows.push(Row::new("write", None, baseline_write_latencies));
     harness.advance_progress();
 
     harness.set_message("rebuilding the search index under writes");
@@ -181,32 +181,32 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
     let index = node.data_dir.join("search");
     let (index_mb, started) = (dir_size(&index)? / 1_000_000, Instant::now());
     std::fs::remove_dir_all(&index).with_context(|| format!("deleting {}", index.display()))?;
-    let rebuilt = std::cell::Cell::new(None);
+    let rebuild_duration = std::cell::Cell::new(None);
     let searching = async {
-        let mut after = Vec::new();
+        let mut results_after_rebuild = Vec::new();
         for (_, request) in &searches {
-            after.push(search(&channel, request, index_timeout).await?);
+            results_after_rebuild.push(search(&channel, request, index_timeout).await?);
         }
-        rebuilt.set(Some(started.elapsed()));
-        anyhow::Ok(after)
+        rebuild_duration.set(Some(started.elapsed()));
+        anyhow::Ok(results_after_rebuild)
     };
     let writing = async {
         let mut latencies = vec![announce().await?];
-        while rebuilt.get().is_none() {
+        while rebuild_duration.get().is_none() {
             latencies.push(announce().await?);
         }
         Ok(latencies)
     };
-    let (after, during) = tokio::try_join!(searching, writing)?;
-    rows.push(Row::new("write during a rebuild", None, during));
+    let (results_after_rebuild, rebuild_write_latencies) = tokio::try_join!(searching, writing)?;
+    rows.push(Row::new("write during a rebuild", None, rebuild_write_latencies));
     harness.advance_progress();
     Ok(Measurement {
         rows,
-        rebuild_s: (rebuilt.get().unwrap_or_default().as_secs_f64() * 10.0).round() / 10.0,
+        rebuild_s: (rebuild_duration.get().unwrap_or_default().as_secs_f64() * 10.0).round() / 10.0,
         search_memory_mb,
         rebuild_memory_mb: memory.peak_growth_mb()?,
         index_mb,
-        same_results: before == after,
+        same_results: results_before_rebuild == results_after_rebuild,
     })
 }
 

@@ -14,7 +14,7 @@ use super::restart::wait_for_status;
 use super::system::System;
 use crate::args::NodesArgs;
 
-/// Node 1 of the harness's first system.
+/// The cluster's only node: node 1 of `harness.systems[0]`.
 #[derive(Clone)]
 pub(super) struct SingleNode {
     pub(super) cluster: ClusterId,

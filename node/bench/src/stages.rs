@@ -15,7 +15,7 @@ pub(super) struct StageLatencies {
     pub(super) clients: u32,
     /// Commands in one entry of the Raft log, on average.
     pub(super) commands_per_entry: f64,
-    /// Time from the request handler until the batch is dequeued.
+    /// Time that a command waits in the proposal queue, from the request handler until its batch is dequeued.
     pub(super) queue_us: f64,
     /// Time until a quorum has persisted the entry.
     pub(super) agree_us: f64,
@@ -44,21 +44,21 @@ pub(super) fn means_between(
     before: &pb::CommitStages,
     after: &pb::CommitStages,
 ) -> Option<StageLatencies> {
-    let stage = |field: fn(&pb::CommitStages) -> Option<pb::StageTime>| {
+    let count_and_mean_us = |field: fn(&pb::CommitStages) -> Option<pb::StageTime>| {
         let (before, after) = (field(before).unwrap_or_default(), field(after).unwrap_or_default());
         let count = after.count.checked_sub(before.count).filter(|count| *count > 0)?;
         let micros = after.total_us.checked_sub(before.total_us)? as f64 / count as f64;
         Some((count as f64, (micros * 10.0).round() / 10.0))
     };
-    let (commands, queue_us) = stage(|stages| stages.queue)?;
-    let (entries, agree_us) = stage(|stages| stages.agree)?;
+    let (commands, queue_us) = count_and_mean_us(|stages| stages.queue)?;
+    let (entries, agree_us) = count_and_mean_us(|stages| stages.agree)?;
     Some(StageLatencies {
         clients,
         commands_per_entry: (commands / entries * 10.0).round() / 10.0,
         queue_us,
         agree_us,
-        apply_us: stage(|stages| stages.apply)?.1,
-        answer_us: stage(|stages| stages.answer)?.1,
+        apply_us: count_and_mean_us(|stages| stages.apply)?.1,
+        answer_us: count_and_mean_us(|stages| stages.answer)?.1,
     })
 }
 

@@ -151,15 +151,15 @@ fn configure(
     id: u64,
     listen: SocketAddr,
     advertise: SocketAddr,
-    cluster: &str,
+    cluster_toml: &str,
 ) -> anyhow::Result<Server> {
     let dir = dir.join(format!("node-{id}"));
     let (config, log) = (dir.join("node.toml"), dir.join("log.txt"));
     let data = serde_json::to_string(&dir.join("data")).context("--dir: expected a UTF-8 path")?;
-    let node =
+    let node_toml =
         format!("id = {id}\nzone = 'site-{id}'\ndata_dir = {data}\nlisten = '{listen}'\nadvertise = '{advertise}'");
     std::fs::create_dir_all(&dir)
-        .and_then(|()| std::fs::write(&config, format!("[cluster]\n{cluster}\n[node]\n{node}\n")))
+        .and_then(|()| std::fs::write(&config, format!("[cluster]\n{cluster_toml}\n[node]\n{node_toml}\n")))
         .with_context(|| format!("writing {}", config.display()))?;
     let mut arguments = Vec::from(["node", "run", "--stop-with-stdin", "--config"].map(OsString::from));
     arguments.push(config.into());
@@ -169,7 +169,7 @@ fn configure(
 /// Starts the standby, and waits until it has replicated all log entries, personal records and readings written before
 /// it started.
 async fn catch_up(system: &mut System, client: &Client, link: &Link, max_wait: Duration) -> anyhow::Result<CatchUp> {
-    let (start, before) = (Instant::now(), link.bytes_to_standby());
+    let (start, bytes_before) = (Instant::now(), link.bytes_to_standby());
     let standby = system.server(STANDBY)?;
     standby.start()?;
     link.set_standby_pid(standby.pid());
@@ -179,18 +179,18 @@ async fn catch_up(system: &mut System, client: &Client, link: &Link, max_wait: D
         system.check_processes()?;
         let elapsed = start.elapsed();
         let status = client.status().await.map_err(to_anyhow)?;
-        let is_current = |lag: Option<u64>| lag.is_some_and(|ms| Duration::from_millis(ms) < elapsed);
+        let is_replicated_past_start = |lag: Option<u64>| lag.is_some_and(|ms| Duration::from_millis(ms) < elapsed);
         let lag = status.nodes.iter().find_map(|node| node.standby);
         caught_up = lag.is_some_and(|lag| {
             [lag.log_ms, lag.personal_ms, lag.readings_ms]
                 .into_iter()
-                .all(is_current)
+                .all(is_replicated_past_start)
         });
     }
     Ok(CatchUp {
         caught_up,
         seconds: start.elapsed().as_secs_f64(),
-        bytes_sent: link.bytes_to_standby() - before,
+        bytes_sent: link.bytes_to_standby() - bytes_before,
     })
 }
 

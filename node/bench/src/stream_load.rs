@@ -26,7 +26,8 @@ pub(super) trait StreamWorkload {
     fn request(&self, number: u64) -> Bytes;
     /// Returns the number of commands per request.
     fn batch_size(&self) -> u64;
-    /// Returns the request number of a response and, if any commands failed, their count and an error message.
+    /// Returns the request number that `response` echoes. If any commands failed, also returns how many, with an error
+    /// message.
     ///
     /// # Errors
     /// Fails if the response is malformed.
@@ -99,11 +100,11 @@ async fn run_stream(
         .context("the stream was not opened in time")?
         .map_err(|status| anyhow::anyhow!("the stream was refused: {status}"))?;
     let mut in_flight = u64::from(window);
-    let batch = workload.batch_size();
+    let batch_size = workload.batch_size();
     while in_flight > 0 {
         let Ok(response) = timeout_at(until + DRAIN_TIMEOUT, responses.message()).await else {
             let error = format!("no response within {} s after the run ended", DRAIN_TIMEOUT.as_secs());
-            tally.record_failure(in_flight * batch, error);
+            tally.record_failure(in_flight * batch_size, error);
             break;
         };
         let response = response
@@ -117,7 +118,7 @@ async fn run_stream(
             .get_mut(usize::try_from(number)?)
             .with_context(|| format!("received a response to request {number}, which was not sent"))?;
         let failed = failures.as_ref().map_or(0, |(count, _)| *count);
-        tally.record_success(*sent_at, received_at, batch - failed.min(batch));
+        tally.record_success(*sent_at, received_at, batch_size - failed.min(batch_size));
         if let Some((count, error)) = failures {
             tally.record_failure(count, error);
         }

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use portcullis_command::global::GlobalOptions;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::submission::Command;
-use portcullis_proto::v1::submit_result::Result as Answer;
+use portcullis_proto::v1::submit_result::Result as CommandResult;
 use prost::Message;
 use prost::encoding::encode_varint;
 use tonic::codegen::http::uri::PathAndQuery;
@@ -49,8 +49,8 @@ impl SubmitWorkload {
             }],
         };
         Self {
-            // A batch number of zero is not encoded, and protobuf merges concatenated messages. Repeating this template
-            // therefore builds one request with many submissions.
+            // Protobuf omits a zero field, so the encoded template holds only the submission. Protobuf also merges
+            // concatenated messages, so repeating the template builds one request with many submissions.
             template: RequestTemplate::new(&single_request, namespace),
             batch_size: u64::from(batch),
             next_number: Cell::new(0),
@@ -92,8 +92,8 @@ impl StreamWorkload for SubmitWorkload {
         let mut failed = None;
         for result in &response.results {
             let outcome = match &result.result {
-                Some(Answer::Announced(announced)) => commit::check_newly_written(announced),
-                Some(Answer::Failure(failure)) => Err(failure.message.clone()),
+                Some(CommandResult::Announced(announced)) => commit::check_newly_written(announced),
+                Some(CommandResult::Failure(failure)) => Err(failure.message.clone()),
                 _ => Err("unexpected result type".to_owned()),
             };
             if let Err(reason) = outcome {
@@ -106,12 +106,13 @@ impl StreamWorkload for SubmitWorkload {
 
 /// Runs `bench stream`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &StreamArgs) -> anyhow::Result<Report> {
-    harness.start_progress(u64::from(args.pace.rounds) * args.other.system_count());
+    let (cluster_args, comparison_args) = (&args.bed, &args.other);
+    harness.start_progress(u64::from(args.pace.rounds) * comparison_args.system_count());
     harness
-        .start_systems(global, &args.bed, &args.other, args.actors, &[])
+        .start_systems(global, cluster_args, comparison_args, args.actors, &[])
         .await?;
     let mut report = Report::new(harness.machine.clone());
-    let before = stages::read_counters(&mut harness.systems[0]).await?;
+    let counters_before = stages::read_counters(&mut harness.systems[0]).await?;
     let mut rounds: Vec<Vec<Round>> = harness.systems.iter().map(|_| Vec::new()).collect();
     let etcd_client = ClientArgs {
         connections: ETCD_CONNECTIONS,
@@ -130,18 +131,18 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &St
             harness.advance_progress();
         }
     }
-    let ours = LoadResult::from_rounds("portcullis", "stream", args.window, args.batch, &rounds[0]);
-    let other = rounds
+    let portcullis_result = LoadResult::from_rounds("portcullis", "stream", args.window, args.batch, &rounds[0]);
+    let etcd_result = rounds
         .get(1)
         .map(|rounds| LoadResult::from_rounds("etcd", "commit", ETCD_CLIENTS, 1, rounds));
     report
         .ratios
-        .extend(other.iter().map(|other| Ratio::between(&ours, other)));
-    report.rows.extend_load_rows([ours].into_iter().chain(other));
-    if let (Some(before), Some(after)) = (before, stages::read_counters(&mut harness.systems[0]).await?) {
+        .extend(etcd_result.iter().map(|etcd_result| Ratio::between(&portcullis_result, etcd_result)));
+    report.rows.extend_load_rows([portcullis_result].into_iter().chain(etcd_result));
+    if let (Some(counters_before), Some(counters_after)) = (counters_before, stages::read_counters(&mut harness.systems[0]).await?) {
         report
             .stages
-            .extend(stages::means_between(args.window, &before, &after));
+            .extend(stages::means_between(args.window, &counters_before, &counters_after));
     }
     Ok(report)
 }
@@ -189,7 +190,7 @@ mod tests {
     fn counts_failed_commands_and_rejects_incomplete_response() {
         let workload = SubmitWorkload::new(2);
         let good = pb::SubmitResult {
-            result: Some(Answer::Announced(pb::AnnounceResponse {
+            result: Some(CommandResult::Announced(pb::AnnounceResponse {
                 inspection: 1,
                 known: false,
                 applied: Some(pb::Applied {
@@ -201,7 +202,7 @@ mod tests {
             })),
         };
         let bad = pb::SubmitResult {
-            result: Some(Answer::Failure(pb::Failure {
+            result: Some(CommandResult::Failure(pb::Failure {
                 message: "full".to_owned(),
                 ..pb::Failure::default()
             })),

@@ -175,10 +175,10 @@ impl System {
     /// Returns the ID of a follower.
     pub(super) fn follower(&self, leader: u64) -> anyhow::Result<u64> {
         // Pick the next ID after the leader, wrapping around, so that leadership transfers rotate through all nodes.
-        let after = self.addresses.keys().find(|node| **node > leader);
-        let first = self.addresses.keys().find(|node| **node != leader);
-        after
-            .or(first)
+        let next_after_leader = self.addresses.keys().find(|node| **node > leader);
+        let first_follower = self.addresses.keys().find(|node| **node != leader);
+        next_after_leader
+            .or(first_follower)
             .copied()
             .context("a single-node cluster has no follower")
     }
@@ -190,8 +190,8 @@ impl System {
             .with_context(|| format!("there is no process of node {node}"))
     }
 
-    /// Waits until `node`, or every node if `None`, has applied everything that any node had applied at the time of the
-    /// call.
+    /// Finds the highest index that any node has applied, and waits until `node` has applied it too. If `node` is
+    /// `None`, waits for every node.
     ///
     /// # Errors
     /// Fails on timeout or if a node exits.
@@ -248,7 +248,7 @@ impl System {
     }
 
     async fn agreed_leader(&self) -> anyhow::Result<u64> {
-        let mut leaders = Vec::new();
+        let mut leader_reports = Vec::new();
         for (endpoint_id, address) in &self.addresses {
             let mut client = ClusterServiceClient::new(connect(address)?);
             let call = tokio::time::timeout(STATUS_TIMEOUT, client.get_status(pb::GetStatusRequest {}));
@@ -261,14 +261,15 @@ impl System {
                 bail!("node {} is not up", down.id);
             }
             let leader = status.leader.with_context(|| format!("{address} knows no leader"))?;
-            leaders.push((leader, status.answering_node, *endpoint_id));
+            leader_reports.push((leader, status.answering_node, *endpoint_id));
         }
-        let leader = leaders.first().context("there are no nodes")?.0;
-        if leaders.iter().any(|(other, ..)| *other != leader) {
+        let leader = leader_reports.first().context("there are no nodes")?.0;
+        if leader_reports.iter().any(|(other, ..)| *other != leader) {
             bail!("the nodes disagree about the leader");
         }
-        // For an existing cluster, only the nodes given with --endpoint are known.
-        leaders
+        // Translate the leader's node ID into its key in `addresses`. The leader of an existing cluster may be missing
+        // there, because only the nodes given with --endpoint are known.
+        leader_reports
             .iter()
             .find(|(_, node, _)| *node == leader)
             .map(|(_, _, endpoint_id)| *endpoint_id)

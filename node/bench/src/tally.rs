@@ -8,8 +8,8 @@ use tokio::time::Instant;
 /// Upper bound of the latency histogram, in microseconds.
 const MAX_LATENCY_US: u64 = 600_000_000;
 
-/// Statistics for one round. Latency covers every request that was due within the window, even if its response arrived
-/// later. Throughput counts only responses that arrived within the window.
+/// Statistics for one round of a benchmark. Latency covers every request that was due to be sent within the window,
+/// even if its response arrived later. Throughput counts only responses that arrived within the window.
 pub(super) struct Tally {
     pub(super) from: Instant,
     pub(super) until: Instant,
@@ -39,7 +39,7 @@ impl Tally {
         }
     }
 
-    /// Records `count` successful commands that were due at `due` and completed at `done`.
+    /// Records `count` successful commands that were due to be sent at `due` and completed at `done`.
     pub(super) fn record_success(&mut self, due: Instant, done: Instant, count: u64) {
         if done >= self.from && done < self.until {
             self.completed_in_window += count;

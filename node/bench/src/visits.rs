@@ -27,9 +27,9 @@ pub(super) fn refusal_error(refusal: Refusal) -> anyhow::Error {
 
 /// Applies one step of a benchmark. Every step must write to the log, or the benchmark would repeat it for ever.
 pub(super) fn apply_step(driver: &mut LedgerDriver, body: CommandBody) -> anyhow::Result<()> {
-    let size = driver.ledger.log().size();
+    let log_size_before = driver.ledger.log().size();
     driver.apply(body).map_err(refusal_error)?;
-    ensure!(driver.ledger.log().size() > size, "a step changed nothing");
+    ensure!(driver.ledger.log().size() > log_size_before, "a step changed nothing");
     Ok(())
 }
 
@@ -56,7 +56,7 @@ impl VisitGenerator {
         })
     }
 
-    /// Returns the commands that define lanes 1 to `lanes` and place every actor.
+    /// Returns the commands that define lanes 1 to `lanes` and assign every actor to a node.
     pub(super) fn setup_commands(&mut self, lanes: u32) -> anyhow::Result<Vec<CommandBody>> {
         let mut commands = Vec::new();
         for lane in (1..=lanes).map(LaneId) {
@@ -176,14 +176,14 @@ impl VisitGenerator {
         now: Timestamp,
         raw_readings: &mut Vec<(Digest, Bytes)>,
     ) -> Evidence {
-        let first = self.reading_count + 1;
+        let first_sequence = self.reading_count + 1;
         self.reading_count += 10;
-        let content = (self.make_readings)(first);
+        let content = (self.make_readings)(first_sequence);
         let digest = Digest::of(&content);
         raw_readings.push((digest, content));
         let readings = modality.is_measured().then(|| ReadingRange {
-            last: first + 9,
-            ..build::reading(lane, modality, first)
+            last: first_sequence + 9,
+            ..build::reading(lane, modality, first_sequence)
         });
         Evidence {
             readings,

@@ -70,8 +70,8 @@ impl ReadingSigner {
         self.key.verifying_key().to_bytes()
     }
 
-    /// Builds and signs the next reading. For measurements between passes, `pass` is `None` and `equipment` is
-    /// optional.
+    /// Builds and signs the next reading. `pass` identifies the container's trip through the lane. For a measurement
+    /// taken between passes, `pass` is `None` and `equipment` (the container number) is optional.
     pub fn sign_next_reading(
         &self,
         content: ReadingContent,
@@ -98,8 +98,8 @@ impl ReadingSigner {
         if signed.body.len() <= READING_BODY_MAX {
             return signed;
         }
-        // The reading is too large, so drop the spectra. The counts already hold the channel totals, so only energy
-        // resolution is lost.
+        // The reading is too large, so drop the radiation spectra. Each detector's `counts` field already holds the
+        // total over its spectrum's channels, so only the energy resolution is lost.
         if let ReadingContent::Radiation(sample) = &mut reading.content {
             sample
                 .detectors
@@ -212,8 +212,8 @@ impl Attachment {
                 Err(status) => status,
             };
             let owner = LaneOwner::from_status(&status).ok_or(status)?;
-            // A second redirect to the same node means that the lane has not moved, so that node is unreachable from
-            // here.
+            // We already failed to attach to this owner, and the seed node still redirects to it. So the lane has not
+            // moved, and its owner is unreachable from here. Relay through the seed node instead.
             if failed_owner.as_ref() == Some(&owner) {
                 return open(seed_node, false).await;
             }
@@ -319,7 +319,7 @@ mod tests {
         ReadingSigner::new(DeviceId::new("rpm-1").unwrap(), 5, SigningKey::from_bytes(&[7; 32]))
     }
 
-    fn counts(channels: usize) -> ReadingContent {
+    fn radiation_content(channels: usize) -> ReadingContent {
         let spectrum = Spectrum {
             calibration_kev: Vec::new(),
             counts: vec![u32::MAX; channels],
@@ -347,7 +347,7 @@ mod tests {
         let key = VerifyingKey::from_bytes(&signer.public_key()).unwrap();
         for sequence in 1..=3 {
             let pass = (InspectionNo(41), PassNo(2));
-            let signed = signer.sign_next_reading(counts(4), Timestamp(9), Some(pass), None, SampleNo(1));
+            let signed = signer.sign_next_reading(radiation_content(4), Timestamp(9), Some(pass), None, SampleNo(1));
             let signature = Signature::from_slice(&signed.signature).unwrap();
             key.verify_strict(&signed.digest().0, &signature).unwrap();
             let header = decode_reading(&signed.body).unwrap().header;
@@ -360,7 +360,7 @@ mod tests {
 
     #[test]
     fn a_reading_too_large_to_send_loses_its_spectra_and_keeps_its_counts() {
-        let signed = signer().sign_next_reading(counts(65_536), Timestamp(9), None, None, SampleNo(1));
+        let signed = signer().sign_next_reading(radiation_content(65_536), Timestamp(9), None, None, SampleNo(1));
         assert!(signed.body.len() < READING_BODY_MAX);
         let ReadingContent::Radiation(sample) = decode_reading(&signed.body).unwrap().content else {
             panic!("expected a radiation reading");

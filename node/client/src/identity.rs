@@ -23,7 +23,8 @@ static CREDENTIALS: OnceLock<Credentials> = OnceLock::new();
 pub enum Credentials {
     /// An mTLS client certificate.
     Certificate(Identity),
-    /// A user who has logged in or is about to, or whose certificate only the nodes can map to a name.
+    /// A user who has logged in or is about to. Also used for a client certificate that this process cannot map to a
+    /// name, which is left to the nodes.
     Person {
         /// The TLS configuration for verifying nodes. Connections are plaintext if `None`.
         visitor: Option<AnonymousClient>,
@@ -60,7 +61,8 @@ impl Credentials {
             let files = IdentityFiles::from_bundle(path);
             return match Identity::read(files.clone(), rules.clone()) {
                 Ok(identity) => Ok(Self::Certificate(identity)),
-                // Present the certificate anyway, and let the nodes validate it.
+                // This process cannot derive an identity from the certificate. Present it anyway, and let the nodes
+                // validate it.
                 Err(_) => Ok(Self::Person {
                     visitor: Some(AnonymousClient::with_certificate(&files)?.with_rules(rules)),
                     session: None,
@@ -207,10 +209,10 @@ mod tests {
         let authority = Authority::init(&dir.path().join("pki"), "north").unwrap();
         let path = dir.path().join("session");
         write_secret(&path, &format_session_file("c2VjcmV0", authority.certificate())).unwrap();
-        let Credentials::Person { visitor, session } = Credentials::read(&path).unwrap() else {
+        let Credentials::Person { visitor: tls_client, session } = Credentials::read(&path).unwrap() else {
             panic!("expected a session")
         };
-        assert!(visitor.is_some() && session.unwrap().0 == "Bearer c2VjcmV0");
+        assert!(tls_client.is_some() && session.unwrap().0 == "Bearer c2VjcmV0");
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o644)).unwrap();
         assert!(Credentials::read(&path).is_err());
         let issued = authority.issue(&"person/ana".parse().unwrap(), &[], std::time::Duration::from_secs(60));

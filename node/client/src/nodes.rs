@@ -152,12 +152,12 @@ impl FailoverClient {
         if let Some(channel) = node.cached_channel().clone() {
             return Ok((channel, address));
         }
-        let limit = if self.nodes.len() == 1 {
+        let time_limit = if self.nodes.len() == 1 {
             self.timeout
         } else {
             self.timeout.min(FAILOVER_CONNECT_TIMEOUT)
         };
-        match timeout(limit, crate::identity::connect(&node.endpoint)).await {
+        match timeout(time_limit, crate::identity::connect(&node.endpoint)).await {
             Ok(Ok(channel)) => {
                 *node.cached_channel() = Some(channel.clone());
                 Ok((channel, address))
@@ -182,7 +182,7 @@ impl FailoverClient {
             Some(_) => write_retry_delay,
             None => read_retry_delay,
         };
-        let call = |channel, limit| send(channel, R::METHOD, self.stream_request(body.clone()), limit);
+        let call = |channel, time_limit| send(channel, R::METHOD, self.stream_request(body.clone()), time_limit);
         let response = self.call_with_failover(retry_delay, split, &call).await?;
         decode(response).map_err(|status| CallError {
             status,
@@ -211,17 +211,17 @@ impl FailoverClient {
                 let (mut cert_error, mut cert_accepted) = (None, false);
                 for index in 0..self.nodes.len() {
                     let remaining = deadline.saturating_duration_since(Instant::now());
-                    let timeout_shares = if round == 0 && split == TimeoutSplit::Share {
+                    let nodes_sharing_timeout = if round == 0 && split == TimeoutSplit::Share {
                         self.nodes.len() - index
                     } else {
                         1
                     };
-                    let limit = remaining / u32::try_from(timeout_shares).unwrap_or(1);
+                    let time_limit = remaining / u32::try_from(nodes_sharing_timeout).unwrap_or(1);
                     last_error = match self.connect(index).await {
                         Err(status) => status,
                         Ok((channel, _)) => {
                             all_unreachable = false;
-                            let status = match call(channel, limit).await {
+                            let status = match call(channel, time_limit).await {
                                 Ok(response) => return Ok(response),
                                 Err(status) => status,
                             };
@@ -341,7 +341,7 @@ mod tests {
     #[tokio::test]
     async fn fails_over_to_next_node_and_retries_write_with_unknown_outcome() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let live = listener.local_addr().unwrap().to_string();
+        let live_address = listener.local_addr().unwrap().to_string();
         // Connecting is all that is needed here: the calls below never use the channel.
         tokio::spawn(async move {
             let mut open = Vec::new();
@@ -349,10 +349,10 @@ mod tests {
                 open.push(stream);
             }
         });
-        let nodes = FailoverClient::new([dead_port().as_str(), &live], TIMEOUT).unwrap();
+        let nodes = FailoverClient::new([dead_port().as_str(), &live_address], TIMEOUT).unwrap();
         let tries = AtomicU32::new(0);
-        let call = |_, limit| {
-            assert!(limit <= TIMEOUT);
+        let call = |_, time_limit| {
+            assert!(time_limit <= TIMEOUT);
             let response = match tries.fetch_add(1, Ordering::Relaxed) {
                 0 | 1 => Err(Status::unavailable("the leader changes")),
                 _ => Ok(Bytes::from_static(b"7")),
@@ -370,11 +370,11 @@ mod tests {
     #[tokio::test]
     async fn timeout_split_controls_timeout_of_first_node() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let (live, hour) = (listener.local_addr().unwrap().to_string(), Duration::from_secs(3600));
-        let nodes = FailoverClient::new([live.as_str(), &live], hour).unwrap();
+        let (live_address, hour) = (listener.local_addr().unwrap().to_string(), Duration::from_secs(3600));
+        let nodes = FailoverClient::new([live_address.as_str(), &live_address], hour).unwrap();
         for split in [TimeoutSplit::Share, TimeoutSplit::Whole] {
-            let call = |_, limit| {
-                assert_eq!(limit > hour / 2, split == TimeoutSplit::Whole);
+            let call = |_, time_limit| {
+                assert_eq!(time_limit > hour / 2, split == TimeoutSplit::Whole);
                 let response: BoxFuture<'static, _> = Box::pin(std::future::ready(Ok(Bytes::new())));
                 response
             };

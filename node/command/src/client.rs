@@ -93,7 +93,7 @@ impl Cluster {
         }
     }
 
-    /// Like `call`, with `split` controlling how the timeout is divided in the first round.
+    /// Like `call`. `split` controls how much of the timeout each node gets when it is tried for the first time.
     pub async fn call_with_split<R: Call>(&self, request: &R, split: TimeoutSplit) -> Result<R::Answer, Failure> {
         let kind = request.request_id().map_or(CallKind::Read, CallKind::Write);
         let response = self.nodes.call_with_split(request, split).await;
@@ -105,8 +105,8 @@ impl Cluster {
         self.call(&v1::GetStatusRequest {}).await
     }
 
-    /// Prints a warning for each observe-only lane, for commands that connect a terminal's system. Best effort: errors
-    /// are ignored.
+    /// Prints a warning for each observe-only lane, whose results are not enforced. Used by commands that connect a
+    /// container terminal's system to the cluster. Best effort: errors are ignored.
     pub async fn warn_if_observe_only(&self) {
         if let Ok(status) = Box::pin(self.status()).await {
             for lane in status.observe_only_lanes {
@@ -165,7 +165,8 @@ impl Cluster {
             if *outcome_unknown && failure.write != Some(FailedWriteOutcome::Unknown) {
                 failure.exit = Exit::Unreachable;
                 failure.write = Some(FailedWriteOutcome::Unknown);
-                failure.next.insert(0, retry_write_hint(id));
+                let hints = &mut failure.next;
+                hints.insert(0, retry_write_hint(id));
             } else if *all_unreachable && !outcome_unknown {
                 failure.write = Some(FailedWriteOutcome::Refused);
             }

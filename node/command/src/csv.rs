@@ -13,7 +13,7 @@ struct Sheet {
 }
 
 thread_local! {
-    // Thread-local because `Layout` is `Copy`, so it cannot accumulate the rows itself.
+    // `Layout::table` adds its rows here. `Layout` is `Copy`, so it cannot accumulate the rows itself.
     static SHEET: RefCell<Sheet> = RefCell::default();
 }
 
@@ -38,20 +38,20 @@ pub(crate) fn add_table(titles: &[&str], rows: Vec<Vec<String>>) {
     });
 }
 
-/// Runs `print` and returns its tables as CSV, along with its remaining text.
+/// Runs `print`. Returns the tables that it added, as CSV, and the text that it returned.
 pub(crate) fn collect(escape: Escape, print: impl FnOnce() -> String) -> (String, String) {
     let text = print();
     let Sheet { titles, rows } = SHEET.take();
-    let field = |cell: Option<&String>| match cell.map(String::as_str) {
+    let format_field = |cell: Option<&String>| match cell.map(String::as_str) {
         None | Some("" | "-") => String::new(),
         Some(number) if number.parse::<f64>().is_ok_and(f64::is_finite) && !number.starts_with('+') => {
             number.to_owned()
         }
         Some(text) => escape(text),
     };
-    let line =
-        |row: &Vec<String>| Vec::from_iter((0..titles.len()).map(|index| field(row.get(index)))).join(",") + "\r\n";
-    let csv = String::from_iter([&titles].into_iter().chain(&rows).map(line));
+    let format_line =
+        |row: &Vec<String>| Vec::from_iter((0..titles.len()).map(|index| format_field(row.get(index)))).join(",") + "\r\n";
+    let csv = String::from_iter([&titles].into_iter().chain(&rows).map(format_line));
     // Excel needs a byte order mark to detect UTF-8.
     let bom = if csv.is_ascii() { "" } else { "\u{feff}" };
     (format!("{bom}{csv}"), text)

@@ -33,7 +33,7 @@ pub enum Exit {
     Degraded = 11,
     /// Verification failed.
     VerificationFailed = 12,
-    /// A check failed during a drill.
+    /// A check failed during a drill (a test that injects faults into a running cluster).
     DrillFailed = 13,
     /// A drill was inconclusive.
     DrillInconclusive = 14,
@@ -117,8 +117,8 @@ impl Failure {
     }
 
     /// Adds a hint that suggests a next step to the user.
-    pub fn with_hint(mut self, next: impl Into<String>) -> Self {
-        self.next.push(next.into());
+    pub fn with_hint(mut self, hint: impl Into<String>) -> Self {
+        self.next.push(hint.into());
         self
     }
 

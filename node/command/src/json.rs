@@ -121,12 +121,12 @@ mod tests {
             json!({"entry": 41, "command_number": 0, "at_ms": 0, "kind": "concluded", "inspections": [],
                    "equipment_id": "", "lane": 3, "detail": {"tier": "release"}})
         );
-        let newer = v1::Event {
+        let typed_details_only = v1::Event {
             detail_json: "{}".to_owned(),
             details: Some(v1::event::Details::LaneOpened(v1::event::LaneOpened { lane: 7 })),
             ..event
         };
-        assert_eq!(to_json("Event", &newer)["detail"], json!({"lane": 7}));
+        assert_eq!(to_json("Event", &typed_details_only)["detail"], json!({"lane": 7}));
         let inspection = to_json(
             "Inspection",
             &v1::Inspection {

@@ -24,7 +24,7 @@ const MAX_UNBREAKABLE_LEN: usize = 64;
 pub struct Layout {
     /// Line width in characters. None for a file or a pipe, where no column is hidden and no line is wrapped.
     width: Option<usize>,
-    /// The date that timestamps omit, in days since 1970.
+    /// Timestamps on this day are printed without their date. Counted in days since 1970.
     implied_day: Option<u64>,
     /// Tables go to a CSV document instead of into the text.
     csv: bool,
@@ -140,7 +140,8 @@ impl Layout {
         self.csv
     }
 
-    /// Omits the date of `ms` from timestamps, for text below a line that already shows it.
+    /// Returns a layout that prints timestamps without their date if they are on the same day as `ms`. Use it below a
+    /// line that already shows that date.
     pub fn with_implied_date(self, ms: u64) -> Self {
         Self {
             implied_day: (!self.csv).then_some(ms / time::DAY_MS),
@@ -205,7 +206,8 @@ impl Layout {
         lines.join("\n")
     }
 
-    /// Indices of the columns that fit. Empty columns are hidden first, then by priority, from the right.
+    /// Returns the indices of the columns that fit. Empty columns are hidden first. After that, the lowest priority is
+    /// hidden first, and the rightmost column among those of equal priority.
     fn visible_columns(self, columns: &[Column<'_>], sizes: &[ColumnSize]) -> Vec<usize> {
         let mut visible: Vec<usize> = (0..columns.len()).collect();
         let Some(available) = self.width else { return visible };
@@ -214,11 +216,11 @@ impl Layout {
             visible.retain(|index| sizes[*index].has_content || !can_hide(index));
         }
         while total_width(visible.iter().map(|index| sizes[*index].min_width)) > available {
-            let hide = visible.iter().copied().filter(can_hide);
-            let Some(hide) = hide.min_by_key(|index| (columns[*index].priority, Reverse(*index))) else {
+            let hideable = visible.iter().copied().filter(can_hide);
+            let Some(column_to_hide) = hideable.min_by_key(|index| (columns[*index].priority, Reverse(*index))) else {
                 break;
             };
-            visible.retain(|index| *index != hide);
+            visible.retain(|index| *index != column_to_hide);
         }
         visible
     }
@@ -229,11 +231,11 @@ impl Layout {
         let mut spare_width = self
             .width
             .map(|available| available.saturating_sub(total_width(widths.iter().copied())));
-        let mut by_demand: Vec<usize> = (0..visible.len()).collect();
-        by_demand.sort_by_key(|index| sizes[visible[*index]].max_width - sizes[visible[*index]].min_width);
-        for (done, index) in by_demand.iter().enumerate() {
-            let demand = sizes[visible[*index]].max_width - sizes[visible[*index]].min_width;
-            let granted = spare_width.map_or(demand, |spare_width| demand.min(spare_width / (by_demand.len() - done)));
+        let mut by_extra_wanted: Vec<usize> = (0..visible.len()).collect();
+        by_extra_wanted.sort_by_key(|index| sizes[visible[*index]].max_width - sizes[visible[*index]].min_width);
+        for (columns_done, index) in by_extra_wanted.iter().enumerate() {
+            let extra_wanted = sizes[visible[*index]].max_width - sizes[visible[*index]].min_width;
+            let granted = spare_width.map_or(extra_wanted, |spare_width| extra_wanted.min(spare_width / (by_extra_wanted.len() - columns_done)));
             widths[*index] += granted;
             spare_width = spare_width.map(|spare_width| spare_width - granted);
         }
@@ -271,9 +273,9 @@ impl Layout {
         let Some(width) = self.width.filter(|width| text.width() > *width) else {
             return text.to_owned();
         };
-        let ends = text.match_indices(' ').map(|(index, _)| text[..index].trim_end());
-        let fits = ends.take_while(|part| part.width() + ELLIPSIS.len() <= width).last();
-        fits.unwrap_or_default().to_owned() + ELLIPSIS
+        let prefixes = text.match_indices(' ').map(|(index, _)| text[..index].trim_end());
+        let longest_prefix = prefixes.take_while(|part| part.width() + ELLIPSIS.len() <= width).last();
+        longest_prefix.unwrap_or_default().to_owned() + ELLIPSIS
     }
 
     /// Renders a bulleted list.

@@ -25,7 +25,8 @@ pub enum Format {
     Csv,
 }
 
-/// The format for output that is usually redirected to a file, such as a checkpoint or TOML.
+/// The format for a command that prints the contents of a file, such as a checkpoint or a TOML document. Such output is
+/// usually redirected.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum FileFormat {
     /// A table on a terminal, if the command has one; otherwise the file contents.

@@ -16,7 +16,8 @@ use tonic_types::{ErrorDetails, StatusExt as _};
 
 use crate::response;
 
-/// Error messages are truncated because they quote the request and pass through a gRPC header inside the node.
+/// Error messages can quote arbitrarily long parts of the request, but must fit in a gRPC header inside the node, so
+/// they are truncated to this length.
 const MAX_MESSAGE_CHARS: usize = 300;
 
 /// The `google.rpc` descriptors, used to render the `debug` field of each error detail.
@@ -149,12 +150,12 @@ pub(crate) fn json_body(status: &Status, is_write: bool) -> Value {
     });
     let info = status.get_details_error_info();
     let metadata = |key: &str| Some(info.as_ref()?.metadata.get(key)?.as_str());
-    let before_any_handler = matches!(
+    let failed_before_handler = matches!(
         status.code(),
         Code::Unimplemented | Code::Unauthenticated | Code::PermissionDenied
     );
     let outcome = metadata("write")
-        .or(before_any_handler.then_some("refused"))
+        .or(failed_before_handler.then_some("refused"))
         .or(is_write.then_some("unknown"));
     let reason = info.as_ref().map(|info| info.reason.as_str());
     for (key, value) in [("reason", reason), ("field", metadata("field")), ("outcome", outcome)] {

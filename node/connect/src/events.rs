@@ -26,10 +26,11 @@ use crate::response;
 pub(crate) const PATH: &str = "/events";
 /// The gRPC method behind the event stream.
 pub(crate) const WATCH_METHOD: &str = "/portcullis.v1.InspectionService/Watch";
-/// `Watch` sends a bookmark every second. On an idle stream, one in this many is forwarded as a keep-alive.
+/// `Watch` sends a bookmark (a message with only the stream's position) every second. On an idle stream, one bookmark
+/// in this many is forwarded as a keep-alive.
 const BOOKMARKS_PER_KEEP_ALIVE: u32 = 5;
-/// An `EventSource` is disconnected once the node has been unready for this many bookmarks, which is longer than an
-/// election takes.
+/// A browser's `EventSource` is disconnected if the node is unready at this many consecutive bookmarks. That takes
+/// longer than a leader election.
 const MAX_UNREADY_BOOKMARKS: u32 = 4;
 /// The shortest delay before a client reconnects.
 const MIN_RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -48,7 +49,8 @@ pub(crate) async fn open(
 /// The client of one stream.
 pub(crate) struct Subscriber {
     node: Arc<dyn Node>,
-    /// An `EventSource` reconnects when a stream ends, but stops permanently on any status other than 200.
+    /// Whether the client is an `EventSource`. Such a client reconnects when a stream ends, but stops permanently on
+    /// any status other than 200.
     is_event_source: bool,
     is_http1: bool,
     last_id: Option<String>,
@@ -87,7 +89,7 @@ impl Subscriber {
         let reason = status.get_details_error_info().map(|info| info.reason);
         match reason.as_deref() {
             Some("ENTRY_BEYOND_HEAD" | "TOKEN_VERSION_UNKNOWN") => true,
-            // A node that is catching up may not have applied the grant or the login yet.
+            // A node that is catching up may not yet know about the client's role or login.
             Some("NOT_PERMITTED" | "SESSION_ENDED") => !self.node.is_ready(),
             _ => matches!(
                 status.code(),

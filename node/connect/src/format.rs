@@ -16,7 +16,8 @@ use crate::error::{Rejection, invalid_argument};
 use crate::grpc::FRAME_HEADER_BYTES;
 use crate::json;
 
-/// Ratio of the body size limit to the protobuf size limit. JSON includes field names, and base64 adds a third.
+/// An HTTP body may be this many times larger than the size limit for protobuf, because JSON includes field names and
+/// base64 makes bytes a third longer.
 const JSON_SIZE_FACTOR: usize = 2;
 const UNARY_CONTENT_TYPES: [&str; 2] = ["application/json", "application/proto"];
 const STREAMING_CONTENT_TYPES: [&str; 2] = ["application/connect+json", "application/connect+proto"];
@@ -41,7 +42,7 @@ pub(crate) fn is_streaming(headers: &HeaderMap) -> bool {
 impl Format {
     /// Parses the request format. Rejects every content type that a web page could send without a CORS preflight.
     pub(crate) fn from_headers(headers: &HeaderMap, streaming: bool) -> Result<Self, Status> {
-        let (supported, encoding) = match streaming {
+        let (supported, encoding_header) = match streaming {
             true => (STREAMING_CONTENT_TYPES, "connect-content-encoding"),
             false => (UNARY_CONTENT_TYPES, "content-encoding"),
         };
@@ -68,7 +69,7 @@ impl Format {
                 "only version 1 is supported",
             ));
         }
-        let gzip = match normalized_header(headers, encoding).as_str() {
+        let gzip = match normalized_header(headers, encoding_header).as_str() {
             "" | "identity" => false,
             "gzip" => true,
             _ => {
@@ -142,7 +143,8 @@ impl Format {
         })
     }
 
-    /// Removes the envelope of a streaming request. Returns whether the message is compressed.
+    /// Removes the envelope (the flags and length before the message) of a streaming request. Returns whether the
+    /// message is compressed.
     fn unframe(self, content: &mut Vec<u8>) -> Result<bool, Status> {
         if UNARY_CONTENT_TYPES.contains(&self.content_type) {
             return Ok(self.gzip);

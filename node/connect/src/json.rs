@@ -10,7 +10,8 @@ use tonic::Status;
 
 use crate::error::invalid_argument;
 
-/// Default values are written too: otherwise entry 0 would have no `entry`, and `false` would have to be inferred.
+/// Fields with default values are written too. Otherwise log entry number 0 would have no `entry` field, and clients
+/// would have to infer `false` from a missing field.
 const SERIALIZE_OPTIONS: SerializeOptions = SerializeOptions::new().skip_default_fields(false);
 
 /// The descriptors of all messages and services, decoded on first use.

@@ -22,8 +22,8 @@ use crate::node::Node;
 use crate::{blocking, events, json, methods, openapi, origin, response, streaming, unary};
 
 const OPENAPI_PATH: &str = "/openapi.json";
-/// This layer must time out before the server does. The server's timeout produces a gRPC response, which an HTTP client
-/// would mistake for an empty success.
+/// The fraction of the call's timeout after which this layer gives up. It must time out before the server does, because
+/// the server's timeout produces a gRPC response, which an HTTP client would mistake for an empty success.
 const TIMEOUT_FRACTION: f64 = 0.95;
 
 /// Adds the HTTP API to gRPC services by turning each request into one gRPC call. Apply it outside the access-control
@@ -87,13 +87,13 @@ async fn respond(
     request: Request<Body>,
     received_at: Instant,
 ) -> Result<Response<Body>, Status> {
-    static DESCRIPTORS: Once = Once::new();
-    static DOCUMENT: LazyLock<Bytes> = LazyLock::new(|| format!("{:#}\n", openapi::document()).into());
+    static DESCRIPTOR_POOL_INIT: Once = Once::new();
+    static OPENAPI_DOCUMENT: LazyLock<Bytes> = LazyLock::new(|| format!("{:#}\n", openapi::document()).into());
 
     let (request, body) = request.into_parts();
     origin::check(&request, node.is_encrypted(&request))?;
-    blocking::run(!DESCRIPTORS.is_completed(), || {
-        DESCRIPTORS.call_once(|| {
+    blocking::run(!DESCRIPTOR_POOL_INIT.is_completed(), || {
+        DESCRIPTOR_POOL_INIT.call_once(|| {
             LazyLock::force(&json::DESCRIPTOR_POOL);
         });
     });
@@ -110,7 +110,7 @@ async fn respond(
     };
     match request.uri.path() {
         OPENAPI_PATH | events::PATH if request.method != Method::GET => Ok(method_not_allowed("GET", "use GET")),
-        OPENAPI_PATH => Ok(response::json(blocking::run(true, || DOCUMENT.clone()))),
+        OPENAPI_PATH => Ok(response::json(blocking::run(true, || OPENAPI_DOCUMENT.clone()))),
         events::PATH => {
             let subscriber = events::Subscriber::new(node, &request);
             let opened = activity
@@ -119,13 +119,13 @@ async fn respond(
             subscriber.respond(opened.await.map_err(timed_out).flatten())
         }
         path => {
-            let unknown = |description| Rejection::UnknownMethod.with_message(description);
+            let unknown_method = |description| Rejection::UnknownMethod.with_message(description);
             let method = match methods::find_by_path(path) {
                 Some(method) if methods::is_unary(&method) => method,
                 Some(method) if !method.is_client_streaming() && format::is_streaming(&request.headers) => method,
-                Some(_) if path == events::WATCH_METHOD => return Err(unknown("use GET /events, or gRPC")),
-                Some(_) => return Err(unknown("this method is a stream, which needs gRPC")),
-                None => return Err(unknown("there is no such method; /openapi.json lists them")),
+                Some(_) if path == events::WATCH_METHOD => return Err(unknown_method("use GET /events, or gRPC")),
+                Some(_) => return Err(unknown_method("this method is a stream, which needs gRPC")),
+                None => return Err(unknown_method("there is no such method; /openapi.json lists them")),
             };
             if request.method != Method::POST {
                 return Ok(method_not_allowed(
@@ -139,10 +139,10 @@ async fn respond(
                     "methods take no query parameters; put the fields into the JSON body",
                 ));
             }
-            let limit = node.request_limit(method.parent_service().full_name());
+            let max_request_bytes = node.request_limit(method.parent_service().full_name());
             if method.is_server_streaming() {
                 let (format, path) = (Format::from_headers(&request.headers, true)?, methods::path(&method));
-                let message = format.read_request(method.input(), body, limit);
+                let message = format.read_request(method.input(), body, max_request_bytes);
                 let call = grpc::call(services, request, &path, timeout, message);
                 let opened = activity.timeout(idle_timeout, call).since(received_at).await;
                 return Ok(streaming::respond(
@@ -151,7 +151,7 @@ async fn respond(
                     method.output(),
                 ));
             }
-            let call = unary::call(services, &method, (request, body), timeout, limit);
+            let call = unary::call(services, &method, (request, body), timeout, max_request_bytes);
             let timed_call = activity.timeout(idle_timeout, call).since(received_at);
             let response = timed_call.await.map_err(timed_out).flatten();
             Ok(response.unwrap_or_else(|status| error::respond(&status, methods::is_write(&method))))

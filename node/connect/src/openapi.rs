@@ -93,16 +93,16 @@ fn watch_operation(schemas: &mut Schemas) -> Value {
 }
 
 fn error_schema() -> Value {
-    let text = |description: &str| json!({ "type": "string", "description": description });
+    let string_schema = |description: &str| json!({ "type": "string", "description": description });
     json!({
         "type": "object",
         "additionalProperties": true,
         "required": ["code", "message", "details"],
         "properties": {
             "code": { "type": "string", "enum": CODES.map(|(_, name, _)| name) },
-            "message": text("A human-readable description of the error."),
-            "reason": text("A stable code, which `portcullis errors` explains."),
-            "field": text("The field of the request that is wrong."),
+            "message": string_schema("A human-readable description of the error."),
+            "reason": string_schema("A stable code, which `portcullis errors` explains."),
+            "field": string_schema("The field of the request that is wrong."),
             "outcome": {
                 "type": "string",
                 "enum": ["refused", "unknown"],
@@ -115,8 +115,8 @@ fn error_schema() -> Value {
                     "additionalProperties": true,
                     "required": ["type", "value"],
                     "properties": {
-                        "type": text("A message of google.rpc."),
-                        "value": text("The encoded message, in base64 without padding."),
+                        "type": string_schema("A message of google.rpc."),
+                        "value": string_schema("The encoded message, in base64 without padding."),
                         "debug": { "type": "object", "description": "The message as JSON." },
                     },
                 },
@@ -177,7 +177,8 @@ impl Schemas {
                 .collect();
             let description = self.comment(&message.parent_file(), message.path());
             let mut schema = json!({ "type": "object", "description": description, "properties": properties });
-            // This is the default of JSON Schema, but generated clients reject unknown fields unless it is stated.
+            // JSON Schema allows additional properties by default, but generated clients reject unknown fields unless
+            // the schema allows them explicitly.
             schema["additionalProperties"] = json!(true);
             if message.full_name() == CONTEXT_MESSAGE {
                 schema["required"] = message

@@ -13,7 +13,7 @@ use crate::format::Format;
 use crate::grpc::{ResponseMessages, frame_header};
 use crate::{error, response};
 
-/// The flag of the last envelope, which is JSON in either codec.
+/// Marks the last envelope (length-prefixed frame) of a stream. Its content is JSON even if the messages are protobuf.
 const END_OF_STREAM: u8 = 2;
 
 /// Builds the streaming response. The HTTP status is always 200; errors are reported in the last envelope.

@@ -98,7 +98,7 @@ async fn exchange(request: Builder, body: impl Into<axum::body::Body>, script: S
             let frames = stream::iter(messages).then(|message| async move {
                 tokio::time::sleep(Duration::from_secs(1)).await;
                 let length = u32::try_from(message.len()).unwrap().to_be_bytes();
-                // Byte by byte: a message may be split anywhere.
+                // Send one byte at a time, to check that the layer handles a message that is split anywhere.
                 stream::iter([&[0][..], &length, &message].concat()).map(|byte| Ok::<_, Status>(vec![byte]))
             });
             Ok(Response::new(Body::new(axum::body::Body::from_stream(

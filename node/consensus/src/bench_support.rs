@@ -43,12 +43,12 @@ pub fn unpack(entry: &Bytes) -> Vec<Command> {
 /// A standalone Raft log store.
 pub struct Log {
     store: LogStore,
-    next: u64,
+    next_index: u64,
 }
 
 impl std::fmt::Debug for Log {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Log").field("next", &self.next).finish_non_exhaustive()
+        f.debug_struct("Log").field("next", &self.next_index).finish_non_exhaustive()
     }
 }
 
@@ -63,19 +63,19 @@ impl Log {
         let store = LogStore::open(&disk, folder, &LogSettings::default(), false, Blocking::Threads);
         Log {
             store: store.expect("failed to create the log"),
-            next: 0,
+            next_index: 0,
         }
     }
 
     /// Appends `count` entries in one call and waits until they are durable. Periodically purges all but the newest
-    /// 20,000.
+    /// 20,000 entries.
     ///
     /// # Panics
     /// Panics if the append or purge fails.
     #[allow(clippy::expect_used, reason = "benchmarks may panic")]
     pub async fn append(&mut self, count: u64, payload: &Bytes) {
-        let next = self.next;
-        let entries = (next..next + count).map(|index| {
+        let next_index = self.next_index;
+        let entries = (next_index..next_index + count).map(|index| {
             let payload = EntryPayload::Normal(Proposal(payload.clone()));
             Entry::new(log_id(1, 1, index), payload)
         });
@@ -86,9 +86,9 @@ impl Log {
             .await
             .expect("flush callback was dropped")
             .expect("flush failed");
-        self.next += count;
-        if next / 256 != self.next / 256 && self.next > 20_000 {
-            let purged = self.store.purge(log_id(1, 1, self.next - 20_000)).await;
+        self.next_index += count;
+        if next_index / 256 != self.next_index / 256 && self.next_index > 20_000 {
+            let purged = self.store.purge(log_id(1, 1, self.next_index - 20_000)).await;
             purged.expect("purge failed");
         }
     }

@@ -31,7 +31,8 @@ const WARM_UP: Duration = Duration::from_secs(5);
 const POLL_TIMEOUT: Duration = Duration::from_secs(90);
 /// Maximum wait for the case to appear, and for each alarm.
 const RESULT_TIMEOUT: Duration = Duration::from_secs(75);
-/// Used to count polls. This directory holds the newest file, so every gateway version opens it once per poll.
+/// A subdirectory whose open events are used to count the gateway's polls. It holds the newest file, so every version
+/// of the gateway opens it once per poll.
 const MARKER_DIR: &str = "latest";
 
 /// The optional durations are `None` if they exceed [`RESULT_TIMEOUT`].
@@ -43,18 +44,21 @@ struct Measurement {
     idle_core_share: f64,
     peak_memory_mb: f64,
     scan_to_case_s: Option<f64>,
+    /// Time from killing a gateway until the alarm is raised.
     dead_gateway_s: Option<f64>,
+    /// Time from replacing a watched directory with an empty one until the alarm is raised.
     vanished_folder_s: Option<f64>,
 }
 
 pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs, images: &[PathBuf]) -> anyhow::Result<ExitCode> {
-    let measured = Harness::run(args.bed.dir.as_deref(), async |harness| {
+    let cluster_args = &args.bed;
+    let measured = Harness::run(cluster_args.dir.as_deref(), async |harness| {
         Ok((measure(harness, args, images).await?, harness.machine.clone()))
     });
     let Some((row, machine)) = measured.await? else {
         return Ok(Exit::Interrupted.into());
     };
-    let seconds =
+    let format_seconds =
         |time: Option<f64>| time.map_or(format!("over {} s", RESULT_TIMEOUT.as_secs()), |s| format!("{s:.1} s"));
     let mut facts = vec![
         ("old files", row.old_files.to_string()),
@@ -64,9 +68,9 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs, images: &[
         ),
         ("idle load", format!("{:.1}% of a core", row.idle_core_share * 100.0)),
         ("peak memory", format!("{:.0} MB", row.peak_memory_mb)),
-        ("new scan to case", seconds(row.scan_to_case_s)),
-        ("dead gateway to alarm", seconds(row.dead_gateway_s)),
-        ("vanished folder to alarm", seconds(row.vanished_folder_s)),
+        ("new scan to case", format_seconds(row.scan_to_case_s)),
+        ("dead gateway to alarm", format_seconds(row.dead_gateway_s)),
+        ("vanished folder to alarm", format_seconds(row.vanished_folder_s)),
     ];
     let program = args.program.as_ref().map(|path| path.display().to_string());
     facts.extend(program.clone().map(|path| ("binary", path)));
@@ -79,7 +83,8 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs, images: &[
     Ok(Exit::Ok.into())
 }
 
-/// Writes pairs of a record and an empty image, dated backwards from two days ago.
+/// Writes `files` old files, two per scan: an XML record and an empty image. The first scan is dated two days ago, and
+/// each further scan is older.
 fn write_archive(folder: &Path, files: u32, is_flat: bool, interrupt: &Interrupt) -> anyhow::Result<()> {
     for nth in 0..files {
         interrupt.check()?;
@@ -114,6 +119,7 @@ async fn start_gateway(node: &NodeRunner, dir: &Path, name: &str) -> anyhow::Res
     )?;
     node.run_command(dir, &["scanner", "add", name, "--terminal", "T1"])
         .await?;
+    // `bench tied` runs the gateway so that it exits when this process does.
     Command::new(std::env::current_exe()?)
         .args(["bench", "tied", "--to", &std::process::id().to_string()])
         .arg(&node.binary)
@@ -156,7 +162,7 @@ async fn seconds_until(interval: Duration, condition: impl AsyncFn() -> bool) ->
     timeout(RESULT_TIMEOUT, Box::pin(wait)).await.ok()
 }
 
-async fn has_alarm(node: &NodeRunner, dir: &Path, name: &str) -> bool {
+async fn has_active_alarm(node: &NodeRunner, dir: &Path, name: &str) -> bool {
     let output = node.run_command(dir, &["alarm", "ls"]).await.unwrap_or_default();
     let mut alarms = output["alarms"].as_array().into_iter().flatten();
     alarms.any(|alarm| alarm["name"] == name && alarm["returned_at_ms"].is_null())
@@ -175,7 +181,8 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
         .await
         .context("writing the archive")?;
     Box::pin(node.start(harness, &dir.join("node"), true)).await?;
-    let _small = start_gateway(&node, &dir, "small").await?;
+    // The gateway "large" watches the archive. The gateway "small" exists only to lose its directory later.
+    let _small_gateway = start_gateway(&node, &dir, "small").await?;
     let mut gateway = start_gateway(&node, &dir, "large").await?;
     let pid = gateway.id().context("the gateway has exited")?;
 
@@ -216,8 +223,8 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
     fs::create_dir(dir.join("small"))?;
     let interval = Duration::from_millis(500);
     let (dead_gateway_s, vanished_folder_s) = tokio::join!(
-        seconds_until(interval, async || has_alarm(&node, &dir, "scanner:large").await),
-        seconds_until(interval, async || has_alarm(&node, &dir, "scanner:small").await),
+        seconds_until(interval, async || has_active_alarm(&node, &dir, "scanner:large").await),
+        seconds_until(interval, async || has_active_alarm(&node, &dir, "scanner:small").await),
     );
     Ok(Measurement {
         old_files,

@@ -1,8 +1,8 @@
 //! Simulates a lane outage. Four lanes each scan one truck per minute in FIFO order, and one lane is down for the
 //! second hour of a four-hour run.
 //!
-//! Both strategies get the same trucks. Round robin detects the failure at the same time as the scheduler, and then
-//! diverts that lane's queue.
+//! The same trucks are assigned to lanes by two strategies: the scheduler's advice, and round robin. Round robin
+//! detects the failure at the same time as the scheduler, and then diverts the trucks queued at the failed lane.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -56,8 +56,8 @@ impl Yard {
     fn scan(&mut self, minute: u64, trucks: &[Truck]) -> Vec<(usize, usize)> {
         let mut scanned = Vec::new();
         for (lane, queue) in self.queues.iter_mut().enumerate() {
-            if let Some(&(truck, reaches_lane)) = queue.front()
-                && reaches_lane <= minute
+            if let Some(&(truck, at_lane_minute)) = queue.front()
+                && at_lane_minute <= minute
                 && is_working(lane, minute)
             {
                 queue.pop_front();

@@ -1,4 +1,5 @@
-//! A ledger with four lanes of installed equipment, driven as its gateways and actors would drive it. Lanes are indices into [`LANES`].
+//! A simulated terminal: a ledger with four lanes of installed scanners, which receives the commands that gateways and
+//! actors would send. A `lane: usize` parameter is an index into [`LANES`].
 
 use std::collections::BTreeMap;
 
@@ -20,6 +21,7 @@ use portcullis_driver::{LedgerDriver, Version, build};
 
 pub(super) const LANES: [LaneId; 4] = [LaneId(1), LaneId(2), LaneId(3), LaneId(4)];
 const SENSORS: [Modality; 3] = [Modality::Radiation, Modality::Radiography, Modality::Weighbridge];
+/// The key for the random selection of containers.
 const DRAW_KEY: SecretKey = SecretKey([9; 32]);
 const MINUTE_MS: u64 = 60_000;
 
@@ -57,6 +59,7 @@ impl Terminal {
                         id: scanner_id(lane, sensor),
                         terminal: id.clone(),
                         public_key: None,
+                        // Never consider the scanner down just because it is idle.
                         quiet_ms: 0,
                     },
                     lane: Some(lane),
@@ -67,8 +70,8 @@ impl Terminal {
                 driver.send_external("admin", ExternalBody::Scan(install))?;
             }
         }
-        for place in build::placements([ActorKey::Scheduler(id.clone())]) {
-            driver.send_as_leader(place)?;
+        for placement_command in build::placements([ActorKey::Scheduler(id.clone())]) {
+            driver.send_as_leader(placement_command)?;
         }
         Ok(Self {
             id,
@@ -144,7 +147,7 @@ impl Terminal {
         }
     }
 
-    /// Records a clean scan from each device of the lane, concludes, and reports the departure.
+    /// Records a clean scan from each device of the lane, concludes the inspection, and reports the truck's departure.
     pub(super) fn scan_and_depart(&mut self, truck: usize, lane: usize) -> Result<(), Refusal> {
         let case = self.driver.inspection(self.inspections[&truck]);
         for sensor in SENSORS {
@@ -158,6 +161,7 @@ impl Terminal {
                 },
                 limited_to: None,
                 captured_at,
+                // The container number as the scanner read it.
                 named: case.equipment.clone(),
                 position: 0,
                 containers: 1,

@@ -1,12 +1,15 @@
-//! Lossless compression of raw readings. Images are delta-encoded: neighbouring columns are similar, so most high bytes are 0.
-//! The result is Huffman-coded. Decompressed content has its original digest.
+//! Lossless compression of raw readings. Images are delta-encoded: neighbouring columns are similar, so the high byte
+//! of most 16-bit deltas is 0. The result is Huffman-coded. Decompression restores the exact bytes, so the digest of a
+//! blob does not change.
 //!
 //! ```text
 //! "PBLS"  u32 length  u16 pictures, each: u32 pixels per column  u32 strips, each: u32 offset  u32 length
 //! DEFLATE of: all bytes outside strips, in order; then for each picture the high bytes of all its deltas, then the low bytes
 //! ```
-//! Integers are big-endian. A strip is a run of 16-bit pixels, column after column. A delta is the difference from the same pixel
-//! of the previous column, in strip order, zigzag-encoded: twice its magnitude, less 1 if it is negative.
+//! Integers are big-endian. A picture is an X-ray image at one beam energy, and consists of strips. A strip is a
+//! sequence of 16-bit pixels, stored column after column. A delta is the difference between a pixel and the pixel in
+//! the same row of the previous column, which may be in the previous strip. Deltas are zigzag-encoded: 0, -1, 1 and -2
+//! become 0, 1, 2 and 3.
 
 use std::ops::Range;
 
@@ -25,8 +28,9 @@ use super::derived::blob_key;
 use super::pack::MAX_BLOB_BYTES;
 
 const MAGIC: &[u8; 4] = b"PBLS";
-/// Raw DEFLATE without match search: noise has no repetitions.
+/// A negative value selects raw DEFLATE, without a zlib header.
 const WINDOW_BITS: i32 = -15;
+/// The DEFLATE strategy that does not search for repeated sequences. The deltas are noise, which does not repeat.
 const HUFFMAN_ONLY: i32 = 2;
 
 /// The strips of an image at one energy.
@@ -166,10 +170,10 @@ fn encode_deltas(picture: &Picture, content: &[u8], out: &mut Vec<u8>) {
 
 fn decode_deltas(picture: &Picture, high: &[u8], low: &[u8], content: &mut [u8]) -> Option<()> {
     let mut pixels: Vec<u16> = Vec::with_capacity(high.len());
-    for (at, (high, low)) in high.iter().zip(low).enumerate() {
+    for (index, (high, low)) in high.iter().zip(low).enumerate() {
         let zigzag = u16::from_be_bytes([*high, *low]);
         let delta = (zigzag >> 1) ^ 0_u16.wrapping_sub(zigzag & 1);
-        let previous = at.checked_sub(picture.height).map_or(0, |previous| pixels[previous]);
+        let previous = index.checked_sub(picture.height).map_or(0, |previous| pixels[previous]);
         pixels.push(previous.wrapping_add(delta));
     }
     let mut pixels = pixels.into_iter();
@@ -181,7 +185,8 @@ fn decode_deltas(picture: &Picture, high: &[u8], low: &[u8], content: &mut [u8])
     Some(())
 }
 
-/// Locates the images in one source's readings of one pass. The result is empty if the source is not a scanner.
+/// Locates the images in `readings`, which one device produced during one pass of a container. The result is empty if
+/// the device is not a scanner.
 fn find_pictures(readings: &Bytes) -> Result<Vec<Picture>, CodecError> {
     let reader = &mut Reader::new(readings);
     let mut pictures: Vec<Picture> = Vec::new();
@@ -246,8 +251,8 @@ pub(super) mod tests {
         };
         let mut image = |width: u32| EnergyImage {
             pixels: (0..width * height)
-                .flat_map(|at| {
-                    ((at % height) as u16)
+                .flat_map(|index| {
+                    ((index % height) as u16)
                         .wrapping_mul(300)
                         .wrapping_add(random())
                         .to_be_bytes()
@@ -289,13 +294,13 @@ pub(super) mod tests {
     fn corrupt_header_never_yields_wrong_content() {
         let content = scanner_readings(5);
         let (compressed, digest) = (compress(&content).unwrap(), Digest::of(&content));
-        for at in 0..60 {
+        for index in 0..60 {
             for damage in 1..=u8::MAX {
                 let mut damaged = compressed.clone();
-                damaged[at] ^= damage;
+                damaged[index] ^= damage;
                 assert!(
                     decode_verified(damaged, digest).is_none_or(|decoded| decoded == content),
-                    "{at}: {damage}"
+                    "{index}: {damage}"
                 );
             }
         }
@@ -325,10 +330,10 @@ pub(super) mod tests {
             let digest = Digest::of(&content);
             if let Some(mut compressed) = compress(&content) {
                 prop_assert_eq!(decode_verified(compressed.clone(), digest), Some(content.clone()));
-                let at = damage.0 as usize % compressed.len();
-                compressed[at] ^= damage.1.max(1);
-                // Trailing padding bits carry no data.
-                prop_assert!(decode_verified(compressed, digest).is_none_or(|opened| opened == content));
+                let index = damage.0 as usize % compressed.len();
+                compressed[index] ^= damage.1.max(1);
+                // Decoding may still succeed if the damage hit the trailing padding bits, which carry no data.
+                prop_assert!(decode_verified(compressed, digest).is_none_or(|decoded| decoded == content));
             }
         }
     }

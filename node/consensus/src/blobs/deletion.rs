@@ -1,5 +1,5 @@
-//! Blob deletion. Packs are append-only, so the surviving blobs are copied to the current pack and the old file is
-//! removed.
+//! Blob deletion. Blobs are stored in append-only pack files. To delete from a pack, its surviving blobs are copied to
+//! the current pack and the old file is removed.
 
 use std::collections::HashSet;
 use std::io;
@@ -57,7 +57,7 @@ impl Inner {
             );
         }
         if !survivors.is_empty() {
-            // Clear the flag, or `write_to` would skip the survivors as duplicates.
+            // Clear the old pack's `written_by_this_process`, or `write_to` would skip the survivors as duplicates.
             let mut packs = locked(&self.packs);
             let old_pack = packs.iter_mut().find(|pack| pack.number == number);
             if let Some(contents) = old_pack.and_then(|pack| pack.contents.as_mut()) {
@@ -72,7 +72,7 @@ impl Inner {
         let removed = self.disk.remove(&path);
         removed.map_err(|error| Self::io_error("remove", &path, &error))?;
         locked(&self.packs).retain(|pack| pack.number != number);
-        // Best effort: an orphaned table is ignored.
+        // Best effort: a lookup table whose pack no longer exists is ignored.
         let _ = self.disk.remove(&self.path(&table::file_name(number)));
         Ok(deleted_count)
     }

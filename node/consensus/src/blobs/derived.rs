@@ -1,4 +1,4 @@
-//! Readings that are stored as a recipe, because they can be computed from other blobs.
+//! Readings that can be computed from other blobs. Only a recipe, the instructions for computing them, is stored.
 //!
 //! The recipe is stored, copied and deleted under the digest of the readings, and is opaque to this module. Its
 //! checksum only detects corruption: code that computes readings from a recipe must verify their digest.
@@ -6,8 +6,9 @@
 //! ```text
 //! u32 1   u32 length of the body   body: "\0PBLD"  32 bytes digest  recipe   u32 32   SHA-256 of the body
 //! ```
-//! This is the layout of a list of one reading, so that the API can carry it to a backup. No device can produce it: a protobuf message
-//! never starts with a zero byte.
+//! This is also the encoding of a list with one `SignedReading`, so the API for readings can transfer a recipe to a
+//! backup. A recipe cannot be confused with a device's reading, whose body is a protobuf message and therefore never
+//! starts with a zero byte.
 
 use bytes::Bytes;
 use portcullis_domain::codec::{Canonical as _, Reader, to_bytes};
@@ -16,7 +17,7 @@ use portcullis_domain::reading::SignedReading;
 
 const MAGIC: &[u8] = b"\0PBLD";
 
-/// A blob that holds a recipe instead of the readings themselves. Written from cluster version 6.
+/// A blob that holds a recipe instead of the readings themselves. Only clusters at version 6 or later write such blobs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DerivedReadings<'a> {
     /// SHA-256 of the readings.

@@ -257,11 +257,12 @@ impl Inner {
     fn load(&self) -> io::Result<()> {
         let names = self.disk.list(&self.folder);
         let names = names.map_err(|error| Self::io_error("list", &self.folder, &error))?;
-        let tables = names.iter().filter_map(|name| table::parse_file_name(name));
+        let table_numbers = names.iter().filter_map(|name| table::parse_file_name(name));
         let mut numbers: Vec<u64> = names.iter().filter_map(|name| pack::parse_file_name(name)).collect();
         numbers.sort_unstable();
-        // Skip the numbers of orphaned tables, so that a new pack is never paired with a stale table.
-        let next = numbers.iter().copied().chain(tables).max().map_or(0, |last| last + 1);
+        // A table may remain after its pack was deleted. Do not reuse its number, or a new pack would be paired with
+        // the stale table.
+        let next = numbers.iter().copied().chain(table_numbers).max().map_or(0, |last| last + 1);
         self.next_pack_number.store(next, Ordering::Relaxed);
         for number in numbers {
             let contents = match names.contains(&table::file_name(number)) {
@@ -474,7 +475,7 @@ impl Inner {
             let read = file.read_at(extent.offset.into(), extent.length as usize);
             match self.verify_read(number, extent, digest, read) {
                 Ok(Some(content)) => return Ok(Some(content)),
-                // Unindex the damaged blob, so that a replacement is not skipped as a duplicate.
+                // Remove the damaged blob from the index, so that a replacement is not skipped as a duplicate.
                 Ok(None) => self.remove_extent(number, digest, extent),
                 Err(error) => failure = failure.or(Some(error)),
             }

@@ -2,10 +2,11 @@
 //!
 //! ```text
 //! "PBLP"  u8 format  u64 number
-//! any number of   u32 length   32 bytes SHA-256 of the content   u32 CRC-32 (IEEE) of both   content
+//! any number of   u32 length   32 bytes SHA-256 of the content   u32 CRC-32 (IEEE) of length and SHA-256   content
 //! ```
 //! Integers are big-endian. In format 2 the content may be compressed (see `compression.rs`), and `length` is the
-//! stored length. The CRC identifies record boundaries, so corruption only loses the blobs that it overlaps.
+//! stored length. After a corrupt region, a reader finds the next record by searching for a header with a valid CRC, so
+//! only the blobs in that region are lost.
 
 use std::collections::HashMap;
 use std::io;
@@ -160,7 +161,8 @@ fn next_blob(file: &dyn RandomAccess, from: u64, file_length: u64) -> Option<u64
     while begin + (RECORD_HEADER_BYTES as u64) < file_length {
         if let Ok(window) = file.read_at(begin, RECOVERY_SCAN_BYTES + RECORD_HEADER_BYTES) {
             for (offset, bytes) in (0_u64..).zip(window.windows(RECORD_HEADER_BYTES)) {
-                // A cheap length check rules out most offsets before the checksum is computed.
+                // The first byte is the high byte of the length. Checking it rules out most offsets before the checksum
+                // is computed.
                 let plausible = bytes[0] <= (MAX_BLOB_BYTES >> 24) as u8;
                 if plausible
                     && parse_record_header(bytes).is_some()

@@ -22,7 +22,8 @@ impl Blobs {
     pub(crate) fn scrub(&self, number: u64) -> io::Result<()> {
         let inner = &*self.0;
         let path = inner.path(&pack::file_name(number));
-        // Retention may delete the pack during the scrub, so check again for each blob.
+        // Expired readings may be deleted during the scrub, and the pack with them. This closure returns a guard that
+        // blocks deletion, or `None` if the pack is gone. It is called again for each blob.
         let pin_pack = || {
             let guard = inner.deletion_lock.read().unwrap_or_else(PoisonError::into_inner);
             locked(&inner.packs)

@@ -1,4 +1,5 @@
-//! The lookup table of a sealed pack, which maps digests to extents. It can be rebuilt from the pack.
+//! The lookup table of a sealed pack (a blob file that is no longer appended to). It maps each blob's digest to its
+//! offset and length, and can be rebuilt from the pack.
 //!
 //! ```text
 //! "PBLT"  u8 format 1  u64 number of the pack

@@ -155,12 +155,12 @@ async fn corruption_loses_only_the_affected_blobs() {
     let path = Path::new(FOLDER).join(pack::file_name(0));
     let intact = disk.read(&path).unwrap();
     // Corrupt the file header, then the record headers of the first and second blobs.
-    let second = pack::HEADER_BYTES + pack::record_bytes(&blob(0).1) as usize;
+    let second_record_offset = pack::HEADER_BYTES + pack::record_bytes(&blob(0).1) as usize;
     for (at, lost) in [
         (2, 0..0),
         (pack::HEADER_BYTES + 1, 0..1),
-        (second + 7, 1..2),
-        (second + 38, 1..2),
+        (second_record_offset + 7, 1..2),
+        (second_record_offset + 38, 1..2),
     ] {
         let mut damaged = intact.clone();
         damaged[at] ^= 0x10;
@@ -248,25 +248,26 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
     #[test]
     fn interrupted_deletion_loses_no_other_blobs_and_can_be_retried(
-        deletes in any::<u64>(), call in 0..3_usize, after in 0..6_u64, crash in prop::option::of(any::<u64>())
+        deletion_mask in any::<u64>(), call in 0..3_usize, calls_before_failure in 0..6_u64,
+        crash_seed in prop::option::of(any::<u64>())
     ) {
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         let disk = SimulatedDisk::default();
         let blobs = open_store(&disk);
         runtime.block_on(put(&blobs, 0..60)).unwrap();
-        let should_delete = |number: &u64| deletes >> number & 1 == 1;
+        let should_delete = |number: &u64| deletion_mask >> number & 1 == 1;
         let to_delete = digests((0..60).filter(should_delete));
-        disk.fail([DiskCall::Write, DiskCall::Sync, DiskCall::SyncDir][call], after, ENOSPC);
-        let first = blobs.remove(&to_delete);
+        disk.fail([DiskCall::Write, DiskCall::Sync, DiskCall::SyncDir][call], calls_before_failure, ENOSPC);
+        let first_attempt = blobs.remove(&to_delete);
         disk.fail([DiskCall::Write, DiskCall::Sync, DiskCall::SyncDir][call], u64::MAX, ENOSPC);
-        let blobs = match crash {
+        let blobs = match crash_seed {
             Some(seed) => {
                 disk.crash(seed);
                 open_store(&disk)
             }
             None => blobs,
         };
-        prop_assert!(missing(&blobs, 0..60).iter().all(should_delete), "after {:?}", first);
+        prop_assert!(missing(&blobs, 0..60).iter().all(should_delete), "after {:?}", first_attempt);
         blobs.remove(&to_delete).unwrap();
         prop_assert_eq!(missing(&blobs, 0..60), (0..60).filter(should_delete).collect::<Vec<_>>());
     }

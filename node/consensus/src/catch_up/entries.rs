@@ -1,4 +1,5 @@
-//! Reads any range of the decision log, fetching missing bundles from peers first.
+//! Reads any range of the decision log. The log is stored in bundles (files of consecutive entries), and a missing
+//! bundle is first fetched from a peer.
 
 use std::sync::Arc;
 use std::time::Duration;

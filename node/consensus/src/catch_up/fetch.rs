@@ -1,4 +1,5 @@
-//! Fetches missing data from peers: bundles after a snapshot install, and blobs that this replica never received.
+//! Fetches missing data from peers: bundles (files of consecutive decision log entries) after a snapshot install, and
+//! blobs that this replica never received.
 //!
 //! All data is verified: a bundle against the Merkle root known from the local ledger, and a blob against its digest.
 //! Bundle downloads are pipelined: one batch is verified and synced while the next is received.
@@ -29,8 +30,8 @@ use crate::state::state_machine::Raft;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Used when no peer could supply the missing bundles.
 const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(8));
-/// Requests are sized to take about this long, up to `MAX_BUNDLES_PER_CALL`. Readers can fetch their bundles between
-/// calls.
+/// Each call requests as many bundles as can be downloaded in about this time, up to `MAX_BUNDLES_PER_CALL`. Short
+/// calls let a read of the log fetch the bundle that it needs in between.
 const TARGET_CALL_DURATION: Duration = Duration::from_secs(1);
 const MAX_BUNDLES_PER_CALL: u64 = 1024;
 /// A batch is written and synced once it has this many bundles, or reaches `BATCH_BYTES`.
@@ -101,15 +102,16 @@ impl Fetcher {
     /// Downloads, verifies and stores consecutive bundles from the first peer that supplies any. Succeeds if at least
     /// one bundle was stored, or if the first requested bundle is already present.
     pub(crate) async fn fetch_bundles(&self, wanted: Range<u64>) -> Result<FetchStats, String> {
-        // Proceed without the lock if its holder has stalled, such as a stream whose client has stopped reading.
+        // Proceed without the lock if its holder makes no progress. That happens, for example, if the holder is serving
+        // a stream whose client has stopped reading.
         let _download = self
             .bundle_activity
             .timeout(IDLE_TIMEOUT, self.bundle_download_lock.lock())
             .await;
-        let present = wanted
+        let first_present = wanted
             .clone()
             .find(|number| self.replica.decision_log.bundles.contains(*number));
-        let wanted = wanted.start..present.unwrap_or(wanted.end);
+        let wanted = wanted.start..first_present.unwrap_or(wanted.end);
         if wanted.is_empty() {
             return Ok(FetchStats::default());
         }
@@ -166,30 +168,30 @@ impl Fetcher {
             );
             let stored = self.replica.blocking.run(move || {
                 let bundles = &replica.decision_log.bundles;
-                let mut checked = Vec::with_capacity(batch.len());
-                let mut bad = None;
+                let mut verified = Vec::with_capacity(batch.len());
+                let mut mismatch = None;
                 for (number, file) in batch {
                     let root = bundles.root(number).unwrap_or(Digest([0; 32]));
                     match Bundle::verify(number, root, file) {
-                        Ok(bundle) => checked.push(bundle),
+                        Ok(bundle) => verified.push(bundle),
                         Err(error) => {
-                            bad = Some(format!("its bundle {number} does not match the log: {error}"));
+                            mismatch = Some(format!("its bundle {number} does not match the log: {error}"));
                             break;
                         }
                     }
                 }
-                bundles.write(&checked)?;
-                Ok((checked.len() as u64, bad))
+                bundles.write(&verified)?;
+                Ok((verified.len() as u64, mismatch))
             });
             match stored.await {
                 Ok((_, None)) => {
                     stats.bundles += count;
                     stats.bytes += bytes;
                 }
-                Ok((valid_count, Some(bad))) => {
+                Ok((valid_count, Some(mismatch))) => {
                     stats.bundles += valid_count;
-                    tracing::error!(bad, "a node sent a bundle that is not in the log");
-                    return Err(bad);
+                    tracing::error!(bad = mismatch, "a node sent a bundle that is not in the log");
+                    return Err(mismatch);
                 }
                 Err(error) => return Err(error.to_string()),
             }
@@ -197,7 +199,8 @@ impl Fetcher {
         Ok(())
     }
 
-    /// Downloads and verifies one blob. Downloads that may queue behind each other must share `activity`.
+    /// Downloads and verifies one blob. `activity` records progress for the idle timeout. Downloads that may queue
+    /// behind each other must share it, so that a waiting download does not time out while another one progresses.
     pub(crate) async fn fetch_blob(&self, digest: Digest, activity: &Activity) -> Result<Bytes, BlobFetchError> {
         let (mut errors, mut not_found) = (Vec::new(), 0);
         for (node, address) in self.peers_by_preference() {
@@ -288,20 +291,20 @@ async fn receive(
 ) -> Result<(), String> {
     let mut batch = Batch::new();
     let mut bytes = 0;
-    let mut next = wanted.start;
+    let mut next_bundle = wanted.start;
     let mut partial_file = BytesMut::new();
     let result = loop {
         let piece = match activity.timeout(IDLE_TIMEOUT, pieces.message()).await {
             Ok(Ok(Some(piece))) => piece,
             Ok(Ok(None)) if partial_file.is_empty() => break Ok(()),
-            Ok(Ok(None)) => break Err(format!("the transfer of bundle {next} was interrupted")),
+            Ok(Ok(None)) => break Err(format!("the transfer of bundle {next_bundle} was interrupted")),
             Ok(Err(status)) => break Err(status.message().to_owned()),
             Err(_) => break Err(timeout_message()),
         };
         let length = partial_file.len() as u64 + piece.data.len() as u64;
-        if piece.bundle != next || !wanted.contains(&next) || piece.length > MAX_BUNDLE_BYTES || length > piece.length {
+        if piece.bundle != next_bundle || !wanted.contains(&next_bundle) || piece.length > MAX_BUNDLE_BYTES || length > piece.length {
             break Err(format!(
-                "sent {length} of {} bytes of bundle {}, but bundle {next} was expected",
+                "sent {length} of {} bytes of bundle {}, but bundle {next_bundle} was expected",
                 piece.length, piece.bundle
             ));
         }
@@ -315,8 +318,8 @@ async fn receive(
             partial_file.split().freeze()
         };
         bytes += file.len();
-        batch.push((next, file));
-        next += 1;
+        batch.push((next_bundle, file));
+        next_bundle += 1;
         if batch.len() == BATCH_BUNDLES || bytes >= BATCH_BYTES {
             bytes = 0;
             if batches.send(std::mem::take(&mut batch)).await.is_err() {

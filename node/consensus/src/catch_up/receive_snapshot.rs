@@ -53,16 +53,16 @@ pub(crate) async fn receive_snapshot(
     progress: mpsc::Sender<Result<pb::SnapshotProgress, Status>>,
 ) {
     use pb::snapshot_progress::Progress;
-    let received = Arc::new(AtomicU64::new(0));
+    let received_bytes = Arc::new(AtomicU64::new(0));
     let path = replica.snapshots.incoming_path(transfer_id);
-    let work = receive(&raft, &replica, path, chunks, Arc::clone(&received));
+    let work = receive(&raft, &replica, path, chunks, Arc::clone(&received_bytes));
     tokio::pin!(work);
     let mut tick = interval(PROGRESS_INTERVAL);
     let result = loop {
         tokio::select! {
             result = &mut work => break result,
             _ = tick.tick() => {
-                let progress_now = Progress::Received(received.load(Ordering::Relaxed));
+                let progress_now = Progress::Received(received_bytes.load(Ordering::Relaxed));
                 // Drop the report if the channel is full. The next report supersedes it.
                 let _ = progress.try_send(Ok(pb::SnapshotProgress { progress: Some(progress_now) }));
             }
@@ -73,7 +73,7 @@ pub(crate) async fn receive_snapshot(
     let response = result.map(|vote| pb::SnapshotProgress {
         progress: Some(Progress::Installed(messages::encode_vote(&vote))),
     });
-    // A failure means that the sender is no longer listening.
+    // Sending fails only if the leader is no longer listening.
     let _ = timeout(IDLE_TIMEOUT, progress.send(response)).await;
 }
 
@@ -82,7 +82,7 @@ async fn receive(
     replica: &Arc<Replica>,
     path: PathBuf,
     mut chunks: Streaming<pb::SnapshotChunk>,
-    received: Arc<AtomicU64>,
+    received_bytes: Arc<AtomicU64>,
 ) -> Result<Vote, Status> {
     use pb::snapshot_chunk::Part;
     let disk = Arc::clone(replica.snapshots.disk());
@@ -136,7 +136,7 @@ async fn receive(
             .run(move || file.write(&piece.data).map(|()| file))
             .await
             .map_err(write_error)?;
-        received.store(length, Ordering::Relaxed);
+        received_bytes.store(length, Ordering::Relaxed);
     }
     if length != start.length {
         return Err(Status::aborted(format!(

@@ -1,4 +1,4 @@
-//! Streams decision log bundles to a peer.
+//! Streams bundles (files of consecutive decision log entries) to a peer.
 
 use std::sync::Arc;
 use std::time::Duration;

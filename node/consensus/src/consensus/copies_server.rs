@@ -13,11 +13,12 @@ use crate::blobs::pack::MAX_BLOB_BYTES;
 
 /// Further uploads wait, with back-pressure on their connections.
 pub(super) const MAX_CONCURRENT_UPLOADS: usize = 16;
-/// Limit for one call: the maximum size of a pass's readings, plus a margin.
+/// Limit for one call: the maximum size of the readings from one pass of a container through a lane, plus a margin.
 const MAX_UPLOAD_BYTES: usize = 256 << 20;
 
 #[tonic::async_trait]
 impl ReadingCopies for PeerService {
+    /// Stores copies of the uploaded readings on this node.
     async fn keep(&self, request: Request<Streaming<pb::ReadingPiece>>) -> Result<Response<pb::KeepResponse>, Status> {
         self.check_request(&request)?;
         let _permit = self.upload_permits.acquire().await;
@@ -33,16 +34,17 @@ impl ReadingCopies for PeerService {
     ) -> Result<Response<pb::GetCopiesResponse>, Status> {
         self.check_request(&request)?;
         let mut response = replication_status_to_proto(self.consensus.reading_replication_status());
+        // If `lost_after` is set, the caller also wants the page of lost readings that follows that digest.
         if let Some(after) = &request.get_ref().lost_after {
             let page = self
                 .consensus
                 .readings()
                 .lost_readings_page(after[..].try_into().ok().map(Digest));
-            let blob = |(digest, inspection): (Digest, InspectionNo)| pb::LostBlob {
+            let to_lost_blob = |(digest, inspection): (Digest, InspectionNo)| pb::LostBlob {
                 digest: Bytes::copy_from_slice(&digest.0),
                 inspection: inspection.0,
             };
-            response.lost_page = page.into_iter().map(blob).collect();
+            response.lost_page = page.into_iter().map(to_lost_blob).collect();
         }
         Ok(Response::new(response))
     }
@@ -52,15 +54,15 @@ impl ReadingCopies for PeerService {
 async fn receive(mut pieces: Streaming<pb::ReadingPiece>) -> Result<Vec<(Digest, Bytes)>, Status> {
     let invalid = |reason: String| Status::invalid_argument(format!("ReadingPiece: {reason}"));
     let mut readings = Vec::new();
-    let mut total = 0;
-    while let Some(first) = pieces.message().await? {
-        let digest = <[u8; 32]>::try_from(&first.digest[..]).map_err(|_| invalid("digest: not 32 bytes".to_owned()))?;
-        let length = first.length as usize;
-        total += length;
-        if length > MAX_BLOB_BYTES || total > MAX_UPLOAD_BYTES {
-            return Err(invalid(format!("{length} bytes ({total} in total) exceed the limit")));
+    let mut total_bytes = 0;
+    while let Some(first_piece) = pieces.message().await? {
+        let digest = <[u8; 32]>::try_from(&first_piece.digest[..]).map_err(|_| invalid("digest: not 32 bytes".to_owned()))?;
+        let length = first_piece.length as usize;
+        total_bytes += length;
+        if length > MAX_BLOB_BYTES || total_bytes > MAX_UPLOAD_BYTES {
+            return Err(invalid(format!("{length} bytes ({total_bytes} in total) exceed the limit")));
         }
-        let mut content = BytesMut::from(first.data);
+        let mut content = BytesMut::from(first_piece.data);
         while content.len() < length {
             let next = pieces.message().await?;
             let next = next.filter(|next| next.digest.is_empty() && !next.data.is_empty());

@@ -14,8 +14,8 @@ const STREAM_BATCH_SIZE: usize = 256;
 impl Consensus {
     /// Returns the numbers and canonical bytes of up to `max` decision log entries, starting at `from`.
     ///
-    /// Returns fewer if the entries are large or a bundle ends, and none if entry `from` does not exist yet. Missing
-    /// bundles are fetched from peers.
+    /// Returns fewer than `max` if the entries are large or the read reaches the end of a bundle (one file of the log).
+    /// Returns no entries if entry `from` does not exist yet. Missing bundles are fetched from peers.
     ///
     /// # Errors
     /// Fails with [`ReadError::NotHere`] if no peer supplies a missing bundle, or [`ReadError::Storage`] if a file is
@@ -24,7 +24,7 @@ impl Consensus {
         Box::pin(async move { read_entries(self.fetcher(), from, max).await })
     }
 
-    /// Returns the decoder for this log's entries, which caches the newest leaves.
+    /// Returns the cache that decodes this log's entries (the leaves of its Merkle tree) and retains the newest ones.
     pub fn leaf_cache(&self) -> &crate::LeafCache {
         &self.inner.leaf_cache
     }
