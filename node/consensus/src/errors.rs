@@ -216,7 +216,7 @@ pub enum ReadError {
         /// Time spent before giving up.
         waited: Duration,
     },
-    /// The entry's bundle is missing on this replica, and no peer supplied it.
+    /// The decision log file (bundle) that holds the entry is missing on this replica, and no peer supplied it.
     #[error(
         "entry {entry} of the decision log is not on this node yet and no other node supplied it: {detail}; try \
          again or use another node"

@@ -1,9 +1,10 @@
 //! Offline access to a node's history (its decision log and snapshot): writes it to an empty data directory, or reads
 //! and verifies it in a directory that is not in use.
 //!
-//! The writer produces full bundles and a snapshot, as if a node had applied and then purged its whole Raft log. A node
-//! can open the result directly. Benchmarks, backups and restores need this, because applying millions of inspections
-//! through consensus takes hours.
+//! The log's entries are called leaves, and are stored in bundle files of 4096 leaves each. The writer produces full
+//! bundles and a snapshot, as if a node had applied and then purged its whole Raft log. A node can open the result
+//! directly. Benchmarks, backups and restores need this, because applying millions of inspections through consensus
+//! takes hours.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -167,7 +168,8 @@ impl HistoryWriter {
     pub fn finish(mut self, ledger: &Ledger, members: BTreeMap<u64, Member>) -> Result<(), HistoryError> {
         self.flush_bundles()?;
         let (size, _) = log_size_and_root(ledger);
-        // Use a synthetic log id: one Raft entry per leaf, in the term before the first election.
+        // There is no real Raft log, so make up its last log id. Pretend that each leaf took one Raft entry, all in
+        // term 0, before the first election.
         let last_log_id = Some(log_id(0, 0, size));
         let voters: BTreeSet<u64> = members.keys().copied().collect();
         let membership =
@@ -368,6 +370,7 @@ impl HistoryReader {
         let folder = self.folder.join("blobs");
         self.disk.create_dir_all(&folder)?;
         let blobs = Blobs::open(Arc::clone(&self.disk), folder)?;
+        // Older binaries cannot read compressed images, so compression depends on the cluster version.
         if self.ledger().is_rule_active(Rule::ImagesTakeLessRoom) {
             blobs.enable_compression();
         }

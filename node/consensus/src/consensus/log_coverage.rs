@@ -1,7 +1,8 @@
 //! Reports how much of the decision log this node or a peer has on disk.
 //!
-//! A node that caught up from a snapshot votes and serves requests before it has fetched all bundles. Membership
-//! changes must check for this, because a bundle is lost when the last node that stores it leaves.
+//! The log is stored in bundles, which are files of consecutive entries. A node that caught up from a snapshot votes
+//! and serves requests before it has fetched all bundles. Membership changes must check for such nodes, because a
+//! bundle is lost when the last node that stores it leaves.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -89,6 +90,7 @@ impl Consensus {
                 .get(&node)
                 .ok_or_else(|| format!("node {node} is not a member of the cluster"))?;
             let mut client = self.peers().client(node, &member.address, TrafficClass::Control);
+            // `GetHolding` is the RPC that returns a node's log coverage.
             let request = self.peers().request(node, pb::GetHoldingRequest {});
             match timeout(max_wait, client.get_holding(request)).await {
                 Ok(Ok(response)) => {

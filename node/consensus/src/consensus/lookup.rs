@@ -20,7 +20,7 @@ use crate::index::state_store::{
 const SCAN_BATCH_SIZE: usize = 256;
 
 impl Consensus {
-    /// Runs `query` once the index has caught up with the current view.
+    /// Runs `query` once the index covers every entry that this replica has applied.
     async fn query_index<T: Send + 'static>(
         &self,
         query: impl FnOnce(&dyn StateStore) -> io::Result<T> + Send + 'static,
@@ -33,7 +33,8 @@ impl Consensus {
             .map_err(|error| ReadError::Storage(error.to_string()))
     }
 
-    /// Returns up to `max` entry numbers of an open or closed inspection, in ascending order starting at `from`.
+    /// Returns the numbers of up to `max` log entries about an inspection, in ascending order starting at `from`. The
+    /// inspection may be open or closed.
     ///
     /// # Errors
     /// Fails with [`ReadError::IndexBehind`] while the index is being opened or rebuilt, or [`ReadError::Storage`] if
@@ -50,7 +51,8 @@ impl Consensus {
         })
     }
 
-    /// Returns up to `max` numbers of a container's open and closed inspections, in ascending order starting at `from`.
+    /// Returns the numbers of up to `max` inspections of a container, open or closed, in ascending order starting at
+    /// `from`.
     ///
     /// # Errors
     /// Same as [`Consensus::entries_of_inspection`].
@@ -85,7 +87,7 @@ impl Consensus {
         .await
     }
 
-    /// Returns up to `max` numbers of open and closed inspections, in ascending order starting at `from`.
+    /// Returns the numbers of up to `max` inspections, open or closed, in ascending order starting at `from`.
     ///
     /// # Errors
     /// Same as [`Consensus::entries_of_inspection`].
@@ -105,8 +107,8 @@ impl Consensus {
     /// Same as [`Consensus::entries_of_inspection`]. Also fails if the entries cannot be read.
     pub fn first_entry_since(&self, at: Timestamp) -> BoxFuture<'_, Result<u64, ReadError>> {
         Box::pin(async move {
-            // The index stores the time of each bundle's first entry. Scan from the last bundle that starts before
-            // `at`: the target is in that bundle or immediately after it.
+            // The log is split into files called bundles, and the index stores the time of each bundle's first entry.
+            // Scan from the last bundle that starts before `at`: the target is in that bundle or immediately after it.
             let bundle_start = self.query_index(move |store| {
                 let bundle_start = store.last(TIME_PREFIX, &time_prefix(at))?;
                 bundle_start.map(|key| number_at_end(&key)).transpose()

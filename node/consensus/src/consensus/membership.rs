@@ -49,7 +49,8 @@ impl Consensus {
         members.map(resolve_address).collect()
     }
 
-    /// Returns a member's current address: the override for its `registered` address, or else `registered` itself.
+    /// Returns a member's current address. This is the `registered` address from the Raft membership, unless
+    /// [`Consensus::override_address`] has replaced it.
     pub fn resolve_address(&self, node: u64, registered: String) -> String {
         self.peers().resolve_address(node, registered)
     }
@@ -65,7 +66,7 @@ impl Consensus {
         });
     }
 
-    /// Subscribes to the address overrides, a map from node id to registered and discovered address.
+    /// Subscribes to the address overrides, a map from node id to `(registered address, discovered address)`.
     pub fn address_overrides(&self) -> watch::Receiver<BTreeMap<u64, (String, String)>> {
         self.peers().address_overrides().subscribe()
     }
@@ -144,8 +145,8 @@ impl Consensus {
         })
     }
 
-    /// Changes a member's registered address. The caller must have verified that it belongs to the same node. Leader
-    /// only.
+    /// Changes a member's registered address. The caller must have verified that the same node is listening at the new
+    /// address. Leader only.
     ///
     /// # Errors
     /// Fails if this node is not the leader or the change times out.
@@ -199,10 +200,10 @@ impl Consensus {
     async fn change_members(
         &self,
         change: ChangeMembers<u64, Member>,
-        retain: bool,
+        keep_as_learners: bool,
         max_wait: Duration,
     ) -> Result<(), ChangeError> {
-        let changed = self.raft().change_membership(change, retain);
+        let changed = self.raft().change_membership(change, keep_as_learners);
         map_change_result(timeout(max_wait, changed).await, max_wait)
     }
 
@@ -264,11 +265,12 @@ impl Consensus {
 
     /// Waits until all appended entries are applied on this node and durable on node `to`.
     async fn wait_for_catch_up(&self, to: u64, deadline: Instant) -> Result<(), ChangeError> {
-        // This query is queued behind all earlier writes, whereas the last index in the metrics may be stale.
-        let last = self
+        // Get the last index from Raft's own state, because that query runs after all earlier writes. The last index in
+        // the metrics may be stale.
+        let last_index = self
             .raft()
             .with_raft_state(|state| state.log_ids.last().map(|id| id.index));
-        let last = last.await.map_err(|fatal| ChangeError::Stopped(fatal.to_string()))?;
+        let last_index = last_index.await.map_err(|fatal| ChangeError::Stopped(fatal.to_string()))?;
         let mut metrics = self.raft().metrics();
         loop {
             let (applied, matched) = {
@@ -278,7 +280,7 @@ impl Consensus {
                 let applied = metrics.last_applied.map(|id| id.index);
                 (applied, matched.map(|id| id.index))
             };
-            if matched >= last && applied >= last {
+            if matched >= last_index && applied >= last_index {
                 return Ok(());
             }
             match timeout_at(deadline, metrics.changed()).await {
@@ -288,7 +290,7 @@ impl Consensus {
                     return Err(ChangeError::Refused(format!(
                         "node {to} is too far behind to lead: it has entry {}, the last is {}",
                         matched.unwrap_or(0),
-                        last.unwrap_or(0)
+                        last_index.unwrap_or(0)
                     )));
                 }
             }

@@ -73,7 +73,7 @@ struct Inner {
     default_timeout: Duration,
     /// How long a leader's lease lasts after a quorum has acknowledged it.
     lease: Duration,
-    /// When any leader lease that this node granted before its restart has expired.
+    /// The time by which every leader lease that this node granted before its restart has expired.
     prior_lease_expiry: Option<Instant>,
     raft: Raft,
     replica: Arc<Replica>,
@@ -190,12 +190,12 @@ impl Consensus {
         self.inner.node
     }
 
-    /// The incarnation of this node's data directory.
+    /// Returns the random id of this node's data directory, which changes if the directory is wiped.
     pub fn incarnation(&self) -> Incarnation {
         self.inner.incarnation
     }
 
-    /// Compares another replica's log with this one.
+    /// Compares another replica's Merkle `root` with the root that this replica's decision log had at `size` entries.
     pub fn check_root(&self, size: u64, root: &Digest) -> RootComparison {
         self.inner.replica.check_root(size, root)
     }

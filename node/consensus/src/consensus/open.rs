@@ -50,7 +50,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
     let OpenedStorage {
         data_folder,
         log,
-        machine,
+        state_machine,
         replica,
         blobs,
     } = opened;
@@ -75,13 +75,14 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
     };
     let stop = CancellationToken::new();
     let tasks = TaskTracker::new();
-    // Start the writer first, because the log replay in `Raft::new` already produces bundles.
+    // Start the decision log's writer first, because `Raft::new` replays the Raft log, which already produces decision
+    // log entries to write.
     {
         let decision_log = Arc::clone(&replica.decision_log);
         let writer = decision_log.write_bundles(settings.blocking, stop.clone());
         spawn_critical(&tasks, &replica, "writing the decision log", writer);
     }
-    let raft = match Box::pin(Raft::new(settings.node, config, network, log.clone(), machine)).await {
+    let raft = match Box::pin(Raft::new(settings.node, config, network, log.clone(), state_machine)).await {
         Ok(raft) => raft,
         Err(fatal) => {
             stop.cancel();
@@ -230,7 +231,7 @@ fn look_up_node(replica: &Replica, node: u64) -> KnownNode {
 fn spawn_critical(
     tasks: &TaskTracker,
     replica: &Arc<Replica>,
-    what: &'static str,
+    task_name: &'static str,
     task: impl Future<Output = io::Result<()>> + Send + 'static,
 ) {
     let replica = Arc::clone(replica);
@@ -239,8 +240,8 @@ fn spawn_critical(
         let result =
             result.unwrap_or_else(|panic| Err(io::Error::other(format!("it panicked: {}", panic_message(&*panic)))));
         if let Err(error) = result {
-            tracing::error!(%error, what, "this node has to stop");
-            replica.set_fatal(format!("{what}: {error}"));
+            tracing::error!(%error, what = task_name, "this node has to stop");
+            replica.set_fatal(format!("{task_name}: {error}"));
         }
     });
 }
@@ -257,7 +258,7 @@ fn panic_message(panic: &(dyn Any + Send)) -> &str {
 struct OpenedStorage {
     data_folder: DataFolder,
     log: LogStore,
-    machine: StateMachine,
+    state_machine: StateMachine,
     replica: Arc<Replica>,
     blobs: Blobs,
 }
@@ -299,7 +300,7 @@ fn open_files(settings: &Settings) -> Result<OpenedStorage, OpenError> {
     let data_folder = open_folder(settings)?;
 
     let snapshots = Snapshots::new(Arc::clone(disk), data_folder.snapshot_dir(), settings.cluster);
-    let mut newest = snapshots.newest()?;
+    let mut snapshot_scan = snapshots.newest()?;
 
     let decision_log =
         DecisionLog::open(Arc::clone(disk), data_folder.bundle_dir()).map_err(|source| OpenError::DecisionLog {
@@ -326,13 +327,13 @@ fn open_files(settings: &Settings) -> Result<OpenedStorage, OpenError> {
             folder: data_folder.raft_dir(),
             source,
         })?;
-    let snapshot = newest.snapshot.as_ref().and_then(|(content, _)| content.last_log_id);
+    let snapshot = snapshot_scan.snapshot.as_ref().and_then(|(content, _)| content.last_log_id);
     let snapshot = snapshot.map(|id| id.index);
     if let Some(purged) = purged
         && snapshot.is_none_or(|last| last < purged)
     {
         // If a damaged snapshot caused the gap, report the damage instead.
-        return Err(match newest.damaged.into_iter().next() {
+        return Err(match snapshot_scan.damaged.into_iter().next() {
             Some(damaged) => OpenError::NeededSnapshot(damaged),
             None => OpenError::Gap {
                 folder: data_folder.snapshot_dir(),
@@ -341,15 +342,16 @@ fn open_files(settings: &Settings) -> Result<OpenedStorage, OpenError> {
             },
         });
     }
-    // A restored directory has no Raft log yet, so it needs its snapshot even though nothing was purged.
-    if newest
+    // If the Raft log ends before a damaged snapshot, replay cannot rebuild that snapshot's state, even if nothing was
+    // purged. This happens in a directory restored from a backup, which has no Raft log yet.
+    if snapshot_scan
         .newest_damaged_index()
-        .is_some_and(|needed| last.is_none_or(|last| last < needed))
-        && let Some(damaged) = newest.damaged.pop()
+        .is_some_and(|damaged_index| last.is_none_or(|last| last < damaged_index))
+        && let Some(damaged) = snapshot_scan.damaged.pop()
     {
         return Err(OpenError::NeededSnapshot(damaged));
     }
-    snapshots.quarantine(&newest.damaged).map_err(|source| {
+    snapshots.quarantine(&snapshot_scan.damaged).map_err(|source| {
         OpenError::DataFolder(DataFolderError::Io {
             doing: "set aside a damaged snapshot in",
             path: data_folder.snapshot_dir(),
@@ -357,7 +359,7 @@ fn open_files(settings: &Settings) -> Result<OpenedStorage, OpenError> {
         })
     })?;
 
-    let (content, file) = match newest.snapshot {
+    let (content, file) = match snapshot_scan.snapshot {
         Some((content, file)) => (content, Some(file)),
         None => (SnapshotContent::empty(), None),
     };
@@ -367,12 +369,12 @@ fn open_files(settings: &Settings) -> Result<OpenedStorage, OpenError> {
     if let Some(file) = file {
         replica.set_current_snapshot(content.meta(), file);
     }
-    let machine =
+    let state_machine =
         StateMachine::new(Arc::clone(&replica), content).map_err(|error| OpenError::Restore(error.to_string()))?;
     Ok(OpenedStorage {
         data_folder,
         log,
-        machine,
+        state_machine,
         replica,
         blobs,
     })

@@ -1,4 +1,6 @@
 //! Inclusion proofs of the decision log, and the subtree roots that consistency proofs consist of (RFC 6962).
+//!
+//! Each log entry is a leaf of the Merkle tree. A bundle is a subtree of `BUNDLE_LEAVES` consecutive leaves.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -45,35 +47,35 @@ impl Consensus {
             if entry >= size {
                 return Ok(None);
             }
-            let bundles = self.bundle_roots(size).await?;
+            let bundle_roots = self.bundle_roots(size).await?;
             let number = entry / BUNDLE_LEAVES;
             let leaves = self.bundle_leaves(number, size).await?;
             let position = (entry % BUNDLE_LEAVES) as usize;
             let mut steps = inclusion_path(&hashes(&leaves), position);
-            steps.extend(inclusion_path(&bundles, number as usize));
+            steps.extend(inclusion_path(&bundle_roots, number as usize));
             Ok(leaves.get(position).map(|leaf| Proof {
                 leaf: leaf.clone(),
                 path: steps,
                 size,
-                root: root(&bundles),
+                root: root(&bundle_roots),
             }))
         })
     }
 
-    /// Returns the Merkle root of each range of entries. Each range must be a node of the tree whose size is the
-    /// largest range end.
+    /// Returns the Merkle root of each range of entries. The tree is that of the log up to the highest `end` in
+    /// `ranges`. Each range must hold exactly the leaves of one of its subtrees.
     ///
     /// # Errors
     /// As for [`Consensus::proof_at`].
     pub fn subtree_roots(&self, ranges: Vec<Range<u64>>) -> BoxFuture<'_, Result<Vec<Digest>, ReadError>> {
         Box::pin(async move {
             let size = ranges.iter().map(|range| range.end).max().unwrap_or(0);
-            let bundles = self.bundle_roots(size).await?;
+            let bundle_roots = self.bundle_roots(size).await?;
             let (mut hashes_by_bundle, mut roots) = (BTreeMap::new(), Vec::new());
             for Range { start, end } in ranges {
                 let number = start / BUNDLE_LEAVES;
                 if end - start >= BUNDLE_LEAVES {
-                    roots.push(root(&bundles[number as usize..end.div_ceil(BUNDLE_LEAVES) as usize]));
+                    roots.push(root(&bundle_roots[number as usize..end.div_ceil(BUNDLE_LEAVES) as usize]));
                     continue;
                 }
                 let leaves = match hashes_by_bundle.entry(number) {
@@ -90,12 +92,12 @@ impl Consensus {
     /// Returns the root of each bundle at log size `size`. The last bundle may be partial.
     async fn bundle_roots(&self, size: u64) -> Result<Vec<Digest>, ReadError> {
         // Use the stored roots of written bundles, and hash the remaining leaves from memory.
-        let written = &self.replica().decision_log.bundles;
-        let mut bundles = written.roots(written.count().min(size / BUNDLE_LEAVES));
-        for number in bundles.len() as u64..size.div_ceil(BUNDLE_LEAVES) {
-            bundles.push(root(&hashes(&self.bundle_leaves(number, size).await?)));
+        let bundle_store = &self.replica().decision_log.bundles;
+        let mut bundle_roots = bundle_store.roots(bundle_store.count().min(size / BUNDLE_LEAVES));
+        for number in bundle_roots.len() as u64..size.div_ceil(BUNDLE_LEAVES) {
+            bundle_roots.push(root(&hashes(&self.bundle_leaves(number, size).await?)));
         }
-        Ok(bundles)
+        Ok(bundle_roots)
     }
 
     /// Returns the leaves of a bundle, truncated at log size `size`.

@@ -58,6 +58,7 @@ impl Consensus {
         timeout: Duration,
     ) -> BoxFuture<'_, Result<Arc<View>, ReadError>> {
         Box::pin(async move {
+            // `mutant!` injects a deliberate bug for mutation testing. Production evaluates only the last argument.
             if portcullis_domain::mutant!(LinearizableReadsLocal, true, consistency == Consistency::Local) {
                 return Ok(self.view());
             }
@@ -99,6 +100,7 @@ impl Consensus {
     /// Returns the index that a linearizable read must wait for, or `None` if this node cannot confirm that it is the
     /// leader.
     pub(crate) async fn read_index(&self, consistency: Consistency, until: Instant) -> Option<u64> {
+        // This deliberate bug for mutation testing is compiled out in production.
         portcullis_domain::mutant!(
             LeaseTooLong,
             if consistency == Consistency::Lease {

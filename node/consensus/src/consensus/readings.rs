@@ -19,8 +19,8 @@ use crate::network::peers::TrafficClass;
 use crate::readings::{LOST_PAGE, ReadingReplicationStatus};
 
 impl Consensus {
-    /// Stores an inspection's readings durably on the configured number of nodes, or on all nodes in service if there
-    /// are fewer. Each reading must be paired with its [`blob_key`](crate::blob_key). Idempotent.
+    /// Stores an inspection's readings durably on the configured number of nodes. If fewer nodes are in service, stores
+    /// them on all of those. Each reading must be paired with its [`blob_key`](crate::blob_key). Idempotent.
     ///
     /// # Errors
     /// Fails if a reading exceeds [`MAX_BLOB_BYTES`] or too few copies were stored.
@@ -30,10 +30,10 @@ impl Consensus {
         readings: Vec<(Digest, Bytes)>,
     ) -> BoxFuture<'_, Result<(), ReadError>> {
         Box::pin(async move {
-            if let Some((_, large)) = readings.iter().find(|(_, content)| content.len() > MAX_BLOB_BYTES) {
+            if let Some((_, oversized)) = readings.iter().find(|(_, content)| content.len() > MAX_BLOB_BYTES) {
                 return Err(ReadError::Storage(format!(
                     "readings of {} bytes; the limit is {MAX_BLOB_BYTES}",
-                    large.len()
+                    oversized.len()
                 )));
             }
             let stored = self.readings().replicate(inspection, readings).await;
@@ -41,8 +41,9 @@ impl Consensus {
         })
     }
 
-    /// Returns the readings stored under `digest`, from this node or a peer, or `None` if no node has them. An
-    /// installed scanner's image may be returned as [`DerivedReadings`](crate::DerivedReadings).
+    /// Returns the readings stored under `digest`, from this node or a peer, or `None` if no node has them. For an
+    /// image from an installed scanner, the result may be an encoded [`DerivedReadings`](crate::DerivedReadings), which
+    /// describes how to compute the readings.
     ///
     /// # Errors
     /// Fails on a disk error, or if a node that may have the readings does not respond.
@@ -176,11 +177,13 @@ impl Consensus {
                 let node = *node;
                 match self.reading_replication_status_of(node, max_wait).await {
                     Ok(None) => Ok(()),
-                    Ok(Some(copies)) if copies.keepers.contains(&leaving) || copies.checked < entries => {
+                    // `keepers` lists the nodes that `node` believes store readings, and `checked` is the number of log
+                    // entries that it has scanned.
+                    Ok(Some(status)) if status.keepers.contains(&leaving) || status.checked < entries => {
                         Err(format!("{node} is still checking for missing readings"))
                     }
-                    Ok(Some(copies)) if copies.missing > 0 => {
-                        Err(format!("{node} still has to copy {} readings", copies.missing))
+                    Ok(Some(status)) if status.missing > 0 => {
+                        Err(format!("{node} still has to copy {} readings", status.missing))
                     }
                     Ok(Some(_)) => Ok(()),
                     Err(error) => Err(error),
@@ -201,6 +204,7 @@ pub(super) fn replication_status_to_proto(status: ReadingReplicationStatus) -> p
         checked: status.checked,
         deleted: status.deleted,
         missing: status.missing,
+        // The number of readings whose only copy is on this node.
         alone: status.alone,
         lost: status.lost,
         lost_page: Vec::new(),

@@ -12,7 +12,7 @@ use crate::consensus::Consensus;
 const THROTTLE_FACTOR: u32 = 19;
 
 impl Consensus {
-    /// Checks every bundle of the decision log. Use [`Self::log_damage`] to get the result.
+    /// Checks every bundle (file) of the decision log. Use [`Self::log_damage`] to get the result.
     pub fn scrub_log(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
             for number in 0..self.log_coverage().bundles {
@@ -57,8 +57,8 @@ impl Consensus {
         intact
     }
 
-    /// Checks every raw reading. Begins at position `start` modulo the pack count, so that restarts do not leave the
-    /// same packs unchecked.
+    /// Checks every raw reading, one pack file at a time. Begins with the pack at index `start` modulo the pack count.
+    /// Varying `start` prevents repeated restarts from always leaving the same packs unchecked.
     pub fn scrub_readings(&self, start: usize) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let mut packs = self.readings().blobs().pack_numbers();
@@ -80,7 +80,8 @@ impl Consensus {
         self.readings().blobs().damaged_count()
     }
 
-    /// Queues damaged readings, and those whose pack is missing, to be copied again or counted as lost.
+    /// Finds the readings that are damaged or whose pack file is missing, and queues them to be copied from another
+    /// node. A reading that no node has is counted as lost.
     pub fn repair_readings(&self) -> BoxFuture<'_, ()> {
         Box::pin(self.readings().find_absent(THROTTLE_FACTOR))
     }

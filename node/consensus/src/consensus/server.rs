@@ -54,11 +54,11 @@ impl Consensus {
             next_transfer_id: Arc::default(),
             upload_permits: Arc::new(Semaphore::new(MAX_CONCURRENT_UPLOADS)),
         };
-        let copies = ReadingCopiesServer::new(service.clone());
-        let server = RaftServer::new(service)
+        let reading_copies_server = ReadingCopiesServer::new(service.clone());
+        let raft_server = RaftServer::new(service)
             .max_decoding_message_size(MAX_MESSAGE_BYTES)
             .max_encoding_message_size(MAX_MESSAGE_BYTES);
-        Routes::new(server).add_service(copies)
+        Routes::new(raft_server).add_service(reading_copies_server)
     }
 }
 
@@ -74,11 +74,11 @@ impl PeerService {
         self.consensus
             .peers()
             .check_identity(request.metadata())
-            .map_err(|refused| {
-                if refused.fatal {
-                    self.consensus.report_fatal_error(refused.status.message());
+            .map_err(|mismatch| {
+                if mismatch.fatal {
+                    self.consensus.report_fatal_error(mismatch.status.message());
                 }
-                refused.status
+                mismatch.status
             })
     }
 }
@@ -226,6 +226,7 @@ impl RaftService for PeerService {
         Ok(Response::new(ReceiverStream::new(outgoing)))
     }
 
+    /// Reports how much of the decision log this node has on disk.
     async fn get_holding(&self, request: Request<pb::GetHoldingRequest>) -> Reply<pb::GetHoldingResponse> {
         self.check_request(&request)?;
         let LogCoverage { bundles, missing } = self.consensus.log_coverage();

@@ -11,7 +11,8 @@ use crate::consensus::Consensus;
 use crate::proposals::stages::CommitStages;
 use crate::raft_log::types::Member;
 
-/// A snapshot of a node's state. Indexes are Raft indexes, and sizes count decision log entries.
+/// A node's state at one moment. The fields from `last_index` to `purged` are indexes into the Raft log, whereas
+/// `log_size` and `indexed` count decision log entries.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Status {
     /// This node's id.
@@ -38,7 +39,7 @@ pub struct Status {
     pub log_root: Digest,
     /// Number of indexed entries. Below `log_size` while the index is being rebuilt or lags behind a busy log.
     pub indexed: u64,
-    /// The oldest bundle of the decision log that this node lacks.
+    /// The number of the oldest bundle (file) of the decision log that this node lacks.
     pub missing_bundle: Option<u64>,
     /// Voting members.
     pub voters: BTreeMap<u64, Member>,

@@ -1,4 +1,5 @@
-//! The bundle format: a file of 4096 consecutive decision log leaves, byte-identical on every replica.
+//! The bundle format: a file of 4096 consecutive decision log entries, byte-identical on every replica. The entries are
+//! called leaves, because they are the leaves of the log's Merkle tree.
 //!
 //! ```text
 //! "PTLB"  u8 format 2  u16 group  u64 number  u32 leaves
@@ -59,8 +60,8 @@ impl HashedLeaf {
     /// Splits newly applied leaves into individual values that share one allocation.
     pub(crate) fn split_batch(leaves: Leaves) -> impl Iterator<Item = Self> {
         let (mut bytes, ends) = leaves.into_parts();
-        // Leaves stay in memory for a long time, so release unused capacity, such as that left by a batch of duplicate
-        // requests.
+        // Leaves stay in memory for a long time, so release unused capacity. For example, a batch of duplicate requests
+        // produces no leaves, so most of its buffer is unused.
         if bytes.len() < bytes.capacity() / 2 {
             bytes.shrink_to_fit();
         }
@@ -205,8 +206,8 @@ impl BundleHeader {
 
     /// Returns a page's offset and length in bytes.
     pub(crate) fn page_extent(&self, index: usize) -> (u64, usize) {
-        let before: u64 = self.pages[..index].iter().map(|(length, _)| u64::from(*length)).sum();
-        (HEADER_BYTES as u64 + before, self.pages[index].0 as usize)
+        let preceding_page_bytes: u64 = self.pages[..index].iter().map(|(length, _)| u64::from(*length)).sum();
+        (HEADER_BYTES as u64 + preceding_page_bytes, self.pages[index].0 as usize)
     }
 
     /// Decodes a page's leaves and verifies them against the page root.

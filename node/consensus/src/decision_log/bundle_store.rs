@@ -1,4 +1,5 @@
-//! On-disk storage of full bundles. Tracks their presence and Merkle roots, and reads their pages.
+//! On-disk storage of bundles, which are files of 4096 decision log entries (leaves). Tracks which bundles are present
+//! and their Merkle roots, and reads them one page of 256 leaves at a time.
 //!
 //! The roots of all full bundles are held in memory (32 bytes per 4096 leaves). They come from snapshots and applied
 //! entries, never from the files, so every file is verified against this replica's own ledger.
@@ -63,7 +64,8 @@ impl BundleStore {
         self.inventory.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the number of written or missing full bundles, which is also the number of the next bundle to write.
+    /// Returns how many full bundles are known, whether they are on disk or still have to be fetched. The next bundle
+    /// to write gets this number.
     pub(crate) fn count(&self) -> u64 {
         self.inventory().roots.len() as u64
     }

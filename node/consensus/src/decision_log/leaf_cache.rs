@@ -1,11 +1,12 @@
-//! Caches the newest decoded leaves, so that a node's projections do not each decode them.
+//! Caches the newest decision log entries (leaves) in decoded form. Several tasks on a node follow the log, and would
+//! otherwise each decode every entry.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use portcullis_domain::codec::{self, CodecError};
 use portcullis_domain::event::Leaf;
 
-/// Enough for projections that lag a tenth of a second behind a log at full load.
+/// Enough for a reader that lags a tenth of a second behind the log at full load.
 const SLOTS: usize = 1024;
 /// Larger leaves are rare, and are not cached: that bounds the memory.
 const LEAF_BYTES_MAX: usize = 2048;
@@ -29,8 +30,8 @@ impl LeafCache {
     /// Fails if this binary cannot decode the bytes as a leaf.
     pub fn decode(&self, entry: u64, bytes: &[u8]) -> Result<Arc<Leaf>, CodecError> {
         let slot = (entry % SLOTS as u64) as usize;
-        if let Some((cached, leaf)) = &self.slots()[slot]
-            && *cached == entry
+        if let Some((cached_entry, leaf)) = &self.slots()[slot]
+            && *cached_entry == entry
         {
             return Ok(Arc::clone(leaf));
         }

@@ -13,21 +13,21 @@ const MIN_SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 #[derive(Debug)]
 pub struct LogLoad {
     size: u64,
-    since: Instant,
+    sampled_at: Instant,
 }
 
 impl LogLoad {
     /// Starts measuring at this size of the log.
     pub fn new(size: u64) -> Self {
-        let since = Instant::now();
-        Self { size, since }
+        let sampled_at = Instant::now();
+        Self { size, sampled_at }
     }
 
     /// Records the current log size and returns whether the log was busy since the previous sample.
     pub fn check_busy(&mut self, size: u64) -> bool {
-        let last = std::mem::replace(self, Self::new(size));
-        let grown = size.saturating_sub(last.size) as f64;
-        grown > BUSY_ENTRIES_PER_SEC * (self.since - last.since).max(MIN_SAMPLE_INTERVAL).as_secs_f64()
+        let previous_sample = std::mem::replace(self, Self::new(size));
+        let new_entries = size.saturating_sub(previous_sample.size) as f64;
+        new_entries > BUSY_ENTRIES_PER_SEC * (self.sampled_at - previous_sample.sampled_at).max(MIN_SAMPLE_INTERVAL).as_secs_f64()
     }
 }
 

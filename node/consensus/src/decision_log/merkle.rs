@@ -1,7 +1,8 @@
 //! RFC 6962 Merkle trees, computed from the hashes of equally sized subtrees.
 //!
-//! Pages (256 leaves) and bundles (4096 leaves) are complete subtrees. The log's root can therefore be computed from
-//! one hash per bundle, including a final partial bundle, and a bundle's root from one hash per page.
+//! The decision log is stored in pages of 256 leaves and bundles of 4096 leaves, and each is a complete subtree. A
+//! bundle's root can therefore be computed from one hash per page. Likewise, the log's root can be computed from one
+//! hash per bundle, where the last bundle may be partial.
 
 use bytes::Bytes;
 use portcullis_domain::id::Digest;

@@ -1,4 +1,5 @@
-//! A replica's decision log. The newest leaves are in memory, and full bundles are in immutable files.
+//! A replica's decision log. Its entries are the leaves of a Merkle tree. The newest leaves are in memory, and each
+//! full bundle of 4096 leaves is in an immutable file.
 //!
 //! The state machine appends leaves in order, and a writer task persists each full bundle. Until then, the leaves can
 //! be recovered from the Raft log and the tail stored in the snapshot. After a snapshot install, a replica has the
@@ -158,9 +159,9 @@ impl DecisionLog {
     /// Appends leaves, and wakes the writer if a bundle is now full.
     pub(crate) fn append(&self, leaves: impl IntoIterator<Item = HashedLeaf>) {
         let mut tail = self.tail();
-        let full = tail.size() / BUNDLE_LEAVES;
+        let full_bundles_before = tail.size() / BUNDLE_LEAVES;
         tail.leaves.extend(leaves);
-        if tail.size() / BUNDLE_LEAVES > full {
+        if tail.size() / BUNDLE_LEAVES > full_bundles_before {
             drop(tail);
             self.bundle_filled.notify_one();
         }
@@ -179,7 +180,7 @@ impl DecisionLog {
 
     async fn wait_for_progress(&self, is_done: impl Fn(u64) -> bool) -> io::Result<()> {
         let mut progress = self.writer_progress.subscribe();
-        // The sender lives as long as self.
+        // `wait_for` cannot fail, because `self` owns the sender.
         let current = progress
             .wait_for(|progress| is_done(progress.next_bundle) || progress.stop_reason.is_some())
             .await
@@ -213,11 +214,11 @@ impl DecisionLog {
     async fn writer_loop(self: &Arc<Self>, blocking: Blocking, stop: &CancellationToken) -> io::Result<()> {
         let mut buffer = BytesMut::new();
         loop {
-            let full = self.bundle_filled.notified();
+            let bundle_filled = self.bundle_filled.notified();
             let batch = self.next_write_batch();
             if batch.is_empty() {
                 tokio::select! {
-                    () = full => continue,
+                    () = bundle_filled => continue,
                     () = stop.cancelled() => return Ok(()),
                 }
             }
@@ -228,8 +229,8 @@ impl DecisionLog {
 
     fn next_write_batch(&self) -> Vec<(u64, Vec<HashedLeaf>)> {
         let tail = self.tail();
-        let full = tail.size() / BUNDLE_LEAVES;
-        (self.bundles.count()..full)
+        let full_bundles = tail.size() / BUNDLE_LEAVES;
+        (self.bundles.count()..full_bundles)
             .take(WRITE_BATCH_BUNDLES)
             .map(|number| {
                 let leaves = tail.leaves(number * BUNDLE_LEAVES, BUNDLE_LEAVES as usize);
@@ -258,7 +259,8 @@ impl DecisionLog {
         let written: Vec<_> = bundles.iter().map(|bundle| (bundle.number, bundle.root)).collect();
         let next = {
             let mut tail = self.tail();
-            // A snapshot may have been installed meanwhile; it never moves the log back.
+            // A snapshot may have been installed during the write. That can only have advanced the log, and
+            // `append_roots` skips the roots that the snapshot already added.
             self.bundles.append_roots(&written);
             let next = self.bundles.count();
             while tail.leaves.len() >= MIN_TAIL_LEAVES + BUNDLE_LEAVES as usize && tail.first / BUNDLE_LEAVES < next {
@@ -268,7 +270,7 @@ impl DecisionLog {
             next
         };
         self.writer_progress
-            .send_modify(|written| written.next_bundle = written.next_bundle.max(next));
+            .send_modify(|progress| progress.next_bundle = progress.next_bundle.max(next));
         Ok(buffer)
     }
 

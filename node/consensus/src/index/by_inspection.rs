@@ -70,7 +70,7 @@ impl PostingLists {
     /// Builds the batch for the entries that follow those in the store. Loads uncached posting lists from the store.
     pub(crate) fn build_batch(&mut self, store: &dyn StateStore, entries: &[(u64, Bytes)]) -> io::Result<StateBatch> {
         let mut batch = StateBatch::default();
-        let (mut touched, mut closed) = (BTreeSet::new(), Vec::new());
+        let (mut touched, mut to_evict) = (BTreeSet::new(), Vec::new());
         for (entry, leaf) in entries {
             let leaf = codec::from_bytes::<Leaf>(leaf)
                 .map_err(|error| invalid(format!("entry {entry} of the decision log: {error}")))?;
@@ -79,8 +79,8 @@ impl PostingLists {
                     .puts
                     .push((numbered_key(time_prefix(leaf.at), *entry), Vec::new()));
             }
-            let opens = matches!(leaf.event, Event::Announced { .. });
-            let closes =
+            let opens_inspection = matches!(leaf.event, Event::Announced { .. });
+            let closes_inspection =
                 leaf.event.closed_inspection().is_some() || matches!(leaf.event, Event::ReadingsDeleted { .. });
             let subjects = leaf.event.subjects();
             for inspection in subjects.inspections {
@@ -88,9 +88,10 @@ impl PostingLists {
                 let list = match self.open.entry(inspection_no) {
                     std::collections::hash_map::Entry::Occupied(cached) => cached.into_mut(),
                     std::collections::hash_map::Entry::Vacant(slot) => {
-                        // A report can arrive after the inspection has closed, and no later event would evict its list.
-                        closed.extend(matches!(leaf.event, Event::Reported { .. }).then_some(inspection_no));
-                        slot.insert(OpenPostingList::load(store, inspection_no, opens)?)
+                        // A report can arrive after the inspection has closed. No closing event would follow, so evict
+                        // the list from the cache at the end of this batch.
+                        to_evict.extend(matches!(leaf.event, Event::Reported { .. }).then_some(inspection_no));
+                        slot.insert(OpenPostingList::load(store, inspection_no, opens_inspection)?)
                     }
                 };
                 if list.last.is_none_or(|last| last < *entry) {
@@ -98,10 +99,10 @@ impl PostingLists {
                     list.last = Some(*entry);
                 }
                 touched.insert(inspection_no);
-                if closes {
-                    closed.push(inspection_no);
+                if closes_inspection {
+                    to_evict.push(inspection_no);
                 }
-                if let Some(container) = subjects.equipment.as_ref().filter(|_| opens) {
+                if let Some(container) = subjects.equipment.as_ref().filter(|_| opens_inspection) {
                     batch
                         .puts
                         .push((numbered_key(container_prefix(container), inspection_no), Vec::new()));
@@ -118,7 +119,7 @@ impl PostingLists {
             Some((inspection_key(inspection_no), list.postings.clone()))
         });
         batch.puts.extend(lists);
-        for inspection_no in closed {
+        for inspection_no in to_evict {
             self.open.remove(&inspection_no);
         }
         Ok(batch)
@@ -181,8 +182,8 @@ mod tests {
             // Groups of inspections go through their ten steps concurrently.
             let entries: Vec<(u64, Bytes)> = (next..until)
                 .map(|entry| {
-                    let (group, within) = (entry / (OPEN * STEPS), entry % (OPEN * STEPS));
-                    let leaf = samples::leaf(entry, group * OPEN + within % OPEN, within / OPEN, STEPS);
+                    let (group, index_in_group) = (entry / (OPEN * STEPS), entry % (OPEN * STEPS));
+                    let leaf = samples::leaf(entry, group * OPEN + index_in_group % OPEN, index_in_group / OPEN, STEPS);
                     (entry, leaf)
                 })
                 .collect();

@@ -39,15 +39,16 @@ use crate::state::replay_check::check_replay;
 use crate::state::replica::Replica;
 use crate::storage::remedy::remedy;
 
-/// Large enough that, during a rebuild, most inspections open and close within one batch and are written only once.
+/// Large enough that, during a rebuild, most inspections open and close within one batch. The list of an inspection's
+/// entries is then written only once.
 const BATCH_ENTRIES: usize = 4 * 1024;
 const ENTRIES_PER_READ: usize = 1024;
 /// Pause between batches, unless a query is waiting. Each batch wakes several threads, whereas extra entries in a batch
 /// are cheap.
 const MIN_PAUSE: Duration = Duration::from_millis(50);
-/// While the log is busy, the indexer uses smaller batches and pauses for `BUSY_PAUSE_FACTOR` times each batch's
-/// duration. It catches up when the load drops or a query arrives.
+/// The smaller batch size used while the log is busy. The indexer catches up when the load drops or a query arrives.
 const BUSY_BATCH_ENTRIES: usize = 1024;
+/// While the log is busy, the indexer pauses after each batch for this multiple of the batch's duration.
 const BUSY_PAUSE_FACTOR: u32 = 100;
 /// Caps the pause, because a batch may have been slowed by a disk stall rather than by load.
 const MAX_PAUSE: Duration = Duration::from_secs(3);
@@ -188,11 +189,13 @@ impl Index {
             }
             let started = Instant::now();
             let head = replica.ledger.checkpoint();
-            // Also yield to bundle downloads: the replica cannot serve its whole log until they finish.
+            // Also slow down while missing log files (bundles) are being downloaded, because the replica cannot serve
+            // its whole log until it has them.
             let fetching = !replica.decision_log.bundles.first_missing_range(1).is_empty();
             let busy = (load.check_busy(head.log_size) || fetching) && !query_waiting;
             let max_entries = if busy { BUSY_BATCH_ENTRIES } else { BATCH_ENTRIES };
-            // Skipped while the store is ahead of the log replay.
+            // After a restart, the store can be ahead of the log until the replay catches up. This loop does not run
+            // during that time.
             while self.indexed_count() <= head.log_size {
                 let from = self.indexed_count();
                 let (updated_lists, written) = self
@@ -219,7 +222,7 @@ impl Index {
             {
                 self.flush(replica).await?;
             }
-            // Commits do not wait for the index, so throttle indexing to leave them the resources.
+            // Commits do not depend on the index, so indexing can pause to leave CPU and disk time for commits.
             let pause = if busy {
                 started.elapsed() * BUSY_PAUSE_FACTOR
             } else {
@@ -267,8 +270,10 @@ impl Index {
         })
     }
 
-    /// Indexes one batch of entries, and stores a checkpoint if the batch reaches `head`. The outer `Option` is `None`
-    /// if the node is stopping or the entries are unavailable.
+    /// Indexes one batch of entries, and stores a checkpoint if the batch reaches `head`.
+    ///
+    /// Returns `posting_lists` for reuse. The second value is `None` if nothing was written, because the node is
+    /// stopping or the entries are unavailable. Otherwise it holds the stored checkpoint, if there is one.
     async fn index_batch(
         &self,
         fetcher: &Fetcher,
@@ -281,12 +286,12 @@ impl Index {
         let mut entries: Vec<(u64, Bytes)> = Vec::new();
         let mut next = from;
         while next < head.log_size && entries.len() < max_entries {
-            let want = usize::try_from(head.log_size - next)
+            let entries_to_read = usize::try_from(head.log_size - next)
                 .unwrap_or(ENTRIES_PER_READ)
                 .min(ENTRIES_PER_READ)
                 .min(max_entries);
             let read = tokio::select! {
-                read = read_entries(fetcher, next, want) => read,
+                read = read_entries(fetcher, next, entries_to_read) => read,
                 () = stop.cancelled() => return Ok((posting_lists, None)),
             };
             match read {
@@ -330,7 +335,7 @@ impl Index {
         entries.map_err(|error| ReadError::Storage(error.to_string()))
     }
 
-    /// Waits until the index covers the current view, then returns the store.
+    /// Waits until the index covers every entry that this replica has applied, then returns the store.
     pub(crate) async fn caught_up_store(&self, replica: &Replica) -> Result<Arc<dyn StateStore>, ReadError> {
         let size = replica.ledger.checkpoint().log_size;
         let mut indexed = self.indexed.subscribe();

@@ -75,7 +75,7 @@ impl SledStore {
             .path(folder)
             .cache_capacity(CACHE_BYTES)
             .flush_every_ms(None);
-        // sled asserts in its recovery code; damage must not take the node down.
+        // sled's recovery code can panic on a damaged store. Catch the panic, so that it does not stop the node.
         let opened = std::panic::catch_unwind(AssertUnwindSafe(|| {
             let db = config.open()?;
             let tree = db.open_tree(format!("{TREE_PREFIX}{FORMAT}"))?;
@@ -127,7 +127,8 @@ impl OpenFailure {
             sled::Error::Io(error) if error.to_string().contains("could not acquire lock") => {
                 OpenFailure::Locked(error)
             }
-            // An I/O error without an OS code comes from sled itself and indicates corrupt data.
+            // An error with an OS code comes from the file system. One without comes from sled itself and indicates
+            // corrupt data, so it falls through to `Damaged`.
             sled::Error::Io(error) if error.raw_os_error().is_some() && error.kind() != io::ErrorKind::IsADirectory => {
                 OpenFailure::Io(error)
             }
@@ -190,9 +191,9 @@ impl StateStore for SledStore {
             changes.insert(CHECKPOINT_KEY, checkpoint.encode());
         }
         self.tree.apply_batch(changes).map_err(to_io_error)?;
-        // Each change leaves a stale page copy, and sled reclaims a few of them periodically, based on the number of
-        // calls. A batch counts as one call, so without these dummy reads, batches of thousands of changes use
-        // gigabytes of memory.
+        // Each change leaves a stale copy of a page in memory. sled frees a few such copies every so many API calls,
+        // and a whole batch counts as only one call. So make one dummy read per change. Otherwise, batches of thousands
+        // of changes use gigabytes of memory.
         for _ in 0..count {
             self.tree.get(INDEXED_COUNT_KEY).map_err(to_io_error)?;
         }

@@ -61,8 +61,8 @@ pub(crate) fn inspection_key(inspection: u64) -> Vec<u8> {
     key
 }
 
-/// Returns a container's key prefix, to be followed by an inspection number. Container numbers never contain the zero
-/// terminator.
+/// Returns a container's key prefix, to be followed by an inspection number. The prefix ends in a zero byte, which
+/// never occurs in a container number.
 pub(crate) fn container_prefix(container: &EquipmentId) -> Vec<u8> {
     let text = container.as_str();
     let mut key = Vec::with_capacity(text.len() + 10);

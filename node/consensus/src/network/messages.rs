@@ -153,16 +153,17 @@ pub(crate) fn encode_vote_request(request: &VoteRequest<TypeConfig>) -> pb::Vote
 }
 
 pub(crate) fn decode_vote_request(request: &pb::VoteRequest) -> Result<VoteRequest<TypeConfig>, WireError> {
-    // A candidate running 0.4.0 omits `transfer_from`, so this is treated as an ordinary election. The candidate still
-    // wins, because the leader's transfer request ends the lease on every voter.
-    let from = request
+    // A candidate running release 0.4.0 omits `transfer_from`, so its request during a leadership transfer is treated
+    // as an ordinary election. The candidate still wins, because the old leader's transfer request has already ended
+    // that leader's lease on every voter.
+    let transferring_leader = request
         .transfer_from
         .as_ref()
-        .map(|from| decode_vote("VoteRequest", Some(from)));
+        .map(|transferring_leader| decode_vote("VoteRequest", Some(transferring_leader)));
     Ok(VoteRequest {
         vote: decode_vote("VoteRequest", request.vote.as_ref())?,
         last_log_id: decode_optional_log_id(request.last.as_ref()),
-        leadership_transfer_from: from.transpose()?,
+        leadership_transfer_from: transferring_leader.transpose()?,
     })
 }
 

@@ -42,7 +42,7 @@ pub(crate) enum TrafficClass {
     Data,
     /// Commands forwarded to the leader.
     Forward,
-    /// New readings, whose replication a scan in progress waits for.
+    /// Copies of new readings. A scan in progress waits for them to be stored.
     Readings,
     /// Snapshots, bundles, old readings.
     Bulk,
@@ -180,8 +180,8 @@ impl Peers {
         request
     }
 
-    /// Checks that a request is addressed to this node, and that its sender was not removed and has the expected
-    /// incarnation.
+    /// Checks that a request is addressed to this node. Also checks that the sender was not removed from the cluster,
+    /// and still uses the data directory (incarnation) that its node id is bound to.
     pub(crate) fn check_identity(&self, metadata: &MetadataMap) -> Result<(), IdentityMismatch> {
         let header = |key: &str| metadata.get(key).and_then(|value| value.to_str().ok());
         let refuse = |message: String, fatal: bool| {
@@ -251,7 +251,8 @@ pub fn tuned_endpoint(address: &str) -> Endpoint {
         .http2_keep_alive_interval(Duration::from_secs(2))
         .keep_alive_timeout(Duration::from_secs(2))
         .keep_alive_while_idle(true)
-        // A full stream window drains in 4 s at 2 Mbit/s, well within the timeout of a call that is queued behind it.
+        // At 2 Mbit/s, a full stream window takes 4 s to transmit. A call that is queued behind that data therefore
+        // does not time out.
         .initial_stream_window_size(1 << 20)
         .initial_connection_window_size(32 << 20)
 }

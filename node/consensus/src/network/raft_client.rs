@@ -54,7 +54,8 @@ pub(crate) struct Network {
     pub(crate) peers: Peers,
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) blocking: Blocking,
-    /// openraft's own limit is the heartbeat interval, which a slow fsync can exceed.
+    /// How long an append may go without progress. Replaces openraft's own timeout, the heartbeat interval, which a
+    /// slow fsync can exceed.
     pub(crate) append_idle_timeout: Duration,
 }
 
@@ -221,18 +222,21 @@ impl NetStreamAppend<TypeConfig> for Peer {
     }
 }
 
-/// openraft finds the end of a follower's log by bisection, with streams of one full batch each. The follower rejects or already has
-/// most of those entries, so only the first few are sent. openraft continues after the last one that is acknowledged.
+/// Shortens `first` to `MAX_PROBE_BYTES` if it is the only request of its stream.
+///
+/// openraft finds the end of a follower's log by bisection. Each probe is a stream with a single request that holds a
+/// full batch of entries. The follower rejects or already has most of those entries, so sending the first few is
+/// enough. openraft continues after the last entry that is acknowledged.
 fn truncate_probe<S: Stream + Unpin>(first: &mut AppendEntriesRequest<TypeConfig>, rest: &mut Peekable<S>) {
     let mut bytes = 0;
-    let excess = first.entries.iter().position(|entry| {
+    let first_over_limit = first.entries.iter().position(|entry| {
         bytes += Record::from_payload(&entry.payload).body.len() + size_of::<pb::RaftLogId>();
         bytes > MAX_PROBE_BYTES
     });
-    if let Some(excess) = excess
+    if let Some(first_over_limit) = first_over_limit
         && matches!(Pin::new(rest).peek().now_or_never(), Some(None))
     {
-        first.entries.truncate(excess.max(1));
+        first.entries.truncate(first_over_limit.max(1));
     }
 }
 
@@ -251,8 +255,9 @@ fn until_dropped<S: Stream>(requests: S) -> (impl Stream<Item = S::Item>, DropGu
 
 /// Delays a request that only updates the commit index, and drops it if a later request supersedes it.
 ///
-/// Under load, new entries soon carry the same update, which saves a wake-up on both sides. Followers apply at most
-/// `COALESCE_DELAY` later. This is safe because openraft treats a response as acknowledging all earlier requests.
+/// Under load, a request with new entries soon carries the same commit index, so dropping the first request saves a
+/// wake-up on both nodes. Followers apply entries at most `COALESCE_DELAY` later. Dropping is safe because openraft
+/// treats a response as acknowledging all earlier requests.
 fn coalesced<S>(input: S) -> impl Stream<Item = AppendEntriesRequest<TypeConfig>>
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
@@ -262,8 +267,8 @@ where
         Request(AppendEntriesRequest<TypeConfig>),
         End,
     }
-    stream::unfold((input, Lookahead::Nothing), |(mut input, ahead)| async move {
-        let mut request = match ahead {
+    stream::unfold((input, Lookahead::Nothing), |(mut input, lookahead)| async move {
+        let mut request = match lookahead {
             Lookahead::Request(request) => return Some((request, (input, Lookahead::Nothing))),
             Lookahead::End => return None,
             Lookahead::Nothing => input.next().await?,
@@ -295,8 +300,9 @@ struct InFlightRequests {
 }
 
 impl InFlightRequests {
-    /// Counts each request. The end of the stream also counts, so that it can time out: openraft keeps a closed
-    /// replication task alive until its response stream ends.
+    /// Counts each request as in flight. The end of the stream is counted like a request, so that a peer that never
+    /// closes its response stream times out. Without that timeout, openraft would keep the closed replication task
+    /// alive until the response stream ends.
     fn track<S: Stream>(self: Arc<Self>, requests: S) -> impl Stream<Item = S::Item> {
         let with_end = requests.map(Some).chain(stream::iter([None]));
         with_end

@@ -10,21 +10,21 @@ use super::command_result::CommandResult;
 
 /// Records which commands of a batch were refused before being proposed.
 pub(crate) struct Admission {
-    /// For each command, in order; empty if all were admitted.
+    /// The refusal for each command, in order, or `None` for an admitted command. Empty if no command needed checking.
     refused: Vec<Option<Refusal>>,
 }
 
 impl Admission {
-    /// Removes the commands that the active cluster version does not allow, and converts findings to that version's
-    /// encoding. The `ledger` callback gives access to the latest state, and is only called if a command needs more
-    /// than version 1.
-    pub(crate) fn filter_commands(commands: &mut Vec<Command>, ledger: impl FnOnce(&mut dyn FnMut(&Ledger))) -> Self {
+    /// Removes the commands that the active cluster version does not allow. Commands are first downgraded to that
+    /// version's encoding where possible. `with_ledger` runs a closure on the latest ledger state, and is only called
+    /// if a command needs more than version 1.
+    pub(crate) fn filter_commands(commands: &mut Vec<Command>, with_ledger: impl FnOnce(&mut dyn FnMut(&Ledger))) -> Self {
         let mut refused = Vec::new();
         if commands
             .iter()
             .any(|command| command.body.required_version() > Version::V1)
         {
-            ledger(&mut |ledger| {
+            with_ledger(&mut |ledger| {
                 let version = Version::from_number(ledger.version()).unwrap_or(Version::V1);
                 commands
                     .iter_mut()

@@ -26,8 +26,8 @@ use crate::state::state_machine::Raft;
 /// due to load.
 const QUORUM_LOSS_TIMEOUTS: u32 = 2;
 
-/// Returns the port's time for timestamping commands, or `None` while the clock is not trusted. Commands always get the
-/// leader's time.
+/// Returns the current time for timestamping commands, or `None` while the clock is not trusted. Commands are always
+/// timestamped by the leader's clock.
 pub type Clock = Arc<dyn Fn() -> Option<Timestamp> + Send + Sync>;
 
 /// Appends commands to the Raft log while this node is the leader.
@@ -70,6 +70,7 @@ impl Appender {
             return self.retry.requeue(batch, reason);
         };
         let dequeued_at = Instant::now();
+        // `groups[i]` holds the commands of the Raft entry `proposals[i]`.
         let mut groups: Vec<Vec<PendingCommand>> = Vec::new();
         let mut proposals = Vec::new();
         let mut group = Vec::new();
@@ -131,6 +132,7 @@ impl Appender {
                     self.meters.respond.add(timing.published_at.elapsed());
                 }
                 debug_assert_eq!(outcomes.len(), group.len());
+                // `mutant!` injects a deliberate bug for mutation testing. Production uses `outcomes` as is.
                 let ordered_outcomes = portcullis_domain::mutant!(
                     AnswersMixedUp,
                     outcomes.into_iter().rev().collect::<Vec<_>>(),
@@ -157,8 +159,9 @@ impl Appender {
     }
 }
 
-/// Calls `on_result` with each group and its result. Results are matched by position only. After one fails or times
-/// out, all later groups fail too, because a late result could otherwise go to the wrong group.
+/// Calls `on_result` with each group (the commands of one Raft entry) and its result. Results are matched by position
+/// only. After one result fails or times out, all later groups fail too, because a late result could otherwise go to
+/// the wrong group.
 async fn match_results<G, T, E: Display>(
     groups: Vec<G>,
     mut results: impl Stream<Item = Result<T, E>> + Unpin,

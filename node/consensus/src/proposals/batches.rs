@@ -10,8 +10,8 @@ use crate::errors::{NotAppliedReason, ProposeError};
 use crate::proposals::submission::PendingCommand;
 use crate::raft_log::proposal::MAX_ENTRY_COMMANDS;
 
-/// Each batch waits for two disks and the network, so batches are pipelined. With a limit of 2, a loaded machine was
-/// idle 20% of the time; a much higher limit would produce small batches.
+/// A commit waits for the leader's disk, a follower's disk and the network, so several batches are in flight at once.
+/// With a limit of 2, a loaded machine was idle 20% of the time; a much higher limit would produce small batches.
 const MAX_IN_FLIGHT: usize = 8;
 const MAX_BATCH_COMMANDS: usize = 1024;
 /// Limits the wait for more commands, because the in-flight batches may be stuck on a failed leader.
@@ -85,6 +85,7 @@ async fn fill_batch<T>(
     if none_in_flight {
         return;
     }
+    // Asks for one permit more than is free, so this resolves when an in-flight batch releases its permit.
     let batch_completed = permits.acquire_many(free as u32 + 1);
     tokio::pin!(batch_completed);
     while batch.len() < MAX_ENTRY_COMMANDS && batch.iter().all(&can_wait) {

@@ -25,34 +25,34 @@ pub(crate) fn too_large(size: usize) -> ProposeError {
 
 /// Encodes a result for the node that forwarded the command.
 pub(crate) fn encode_result(result: CommandResult) -> pb::ProposeAnswer {
-    use pb::propose_answer::{Answer as Pb, NotApplied, Stopped, Unknown};
+    use pb::propose_answer::{Answer as WireResult, NotApplied, Stopped, Unknown};
     let result = match result {
-        Ok(outcome) => Pb::Outcome(codec::to_bytes(&outcome).into()),
+        Ok(outcome) => WireResult::Outcome(codec::to_bytes(&outcome).into()),
         Err(ProposeError::NotApplied {
             reason,
             detail,
             retry_after,
-        }) => Pb::NotApplied(NotApplied {
+        }) => WireResult::NotApplied(NotApplied {
             reason: reason.as_str().to_owned(),
             detail,
             retry_after_ms: u32::try_from(retry_after.as_millis()).unwrap_or(u32::MAX),
         }),
-        Err(ProposeError::Unknown { detail }) => Pb::Unknown(Unknown { detail }),
-        Err(ProposeError::Stopped { detail }) => Pb::Stopped(Stopped { detail }),
+        Err(ProposeError::Unknown { detail }) => WireResult::Unknown(Unknown { detail }),
+        Err(ProposeError::Stopped { detail }) => WireResult::Stopped(Stopped { detail }),
     };
     pb::ProposeAnswer { answer: Some(result) }
 }
 
 /// Decodes a result received from the leader.
 pub(crate) fn decode_result(response: pb::ProposeAnswer) -> CommandResult {
-    use pb::propose_answer::Answer as Pb;
+    use pb::propose_answer::Answer as WireResult;
     match response.answer {
-        Some(Pb::Outcome(bytes)) => codec::from_bytes(&bytes).map_err(|error| {
+        Some(WireResult::Outcome(bytes)) => codec::from_bytes(&bytes).map_err(|error| {
             ProposeError::unknown(format!(
                 "it was applied, but this version cannot read the outcome: {error}"
             ))
         }),
-        Some(Pb::NotApplied(rejection)) => match NotAppliedReason::parse(&rejection.reason) {
+        Some(WireResult::NotApplied(rejection)) => match NotAppliedReason::parse(&rejection.reason) {
             Some(reason) => Err(ProposeError::NotApplied {
                 reason,
                 detail: rejection.detail,
@@ -63,8 +63,8 @@ pub(crate) fn decode_result(response: pb::ProposeAnswer) -> CommandResult {
                 rejection.reason, rejection.detail
             ))),
         },
-        Some(Pb::Unknown(unknown)) => Err(ProposeError::Unknown { detail: unknown.detail }),
-        Some(Pb::Stopped(stopped)) => Err(ProposeError::Stopped { detail: stopped.detail }),
+        Some(WireResult::Unknown(unknown)) => Err(ProposeError::Unknown { detail: unknown.detail }),
+        Some(WireResult::Stopped(stopped)) => Err(ProposeError::Stopped { detail: stopped.detail }),
         None => Err(ProposeError::unknown("the leader's response is empty")),
     }
 }

@@ -70,18 +70,18 @@ impl Forwarder {
         for (commands, result) in self.send(leader, commands).await {
             match result {
                 ForwardResult::Completed(responses) => {
-                    let mut refused = Vec::new();
+                    let mut to_retry = Vec::new();
                     for (command, response) in commands.into_iter().zip(responses) {
                         match response {
                             Err(ProposeError::NotApplied {
                                 reason: NotAppliedReason::NoLeader,
                                 ..
                             })
-                            | Err(ProposeError::Stopped { .. }) => refused.push(command),
+                            | Err(ProposeError::Stopped { .. }) => to_retry.push(command),
                             response => command.finish(response),
                         }
                     }
-                    self.retry.requeue(refused, "the leader changed");
+                    self.retry.requeue(to_retry, "the leader changed");
                 }
                 ForwardResult::NotSent(detail) => self.retry.requeue(commands, &detail),
                 ForwardResult::Lost(detail) => self.retry.requeue_if_idempotent(commands, &detail),
@@ -122,12 +122,12 @@ impl Forwarder {
         batch: pb::ProposeBatch,
     ) -> Result<oneshot::Receiver<Vec<pb::ProposeAnswer>>, &'static str> {
         let mut leadership = self.leadership.clone();
-        let closed = "the stream to the leader closed";
+        let closed_reason = "the stream to the leader closed";
         // A stalled leader must not block callers past their deadline.
         let permit = tokio::select! {
             biased;
-            () = stream.closed.cancelled() => return Err(closed),
-            permit = stream.batches.reserve() => permit.map_err(|_| closed)?,
+            () = stream.closed.cancelled() => return Err(closed_reason),
+            permit = stream.batches.reserve() => permit.map_err(|_| closed_reason)?,
             _ = leadership.wait_for(|current| current.leader.is_some_and(|leader| leader != stream.leader)) => {
                 return Err("the leader changed");
             }
@@ -135,7 +135,7 @@ impl Forwarder {
                 return Err("the leader accepted nothing before the deadline");
             }
         };
-        stream.send(permit, batch).ok_or(closed)
+        stream.send(permit, batch).ok_or(closed_reason)
     }
 
     async fn wait_for_response(
@@ -267,6 +267,7 @@ fn split_into_messages(
         size += bytes.len();
         if let Some((group, batch)) = batches.last_mut() {
             let timeout_ms = command.deadline().saturating_duration_since(now).as_millis();
+            // `patience_ms` is the timeout that the leader applies to the whole batch.
             batch.patience_ms = batch.patience_ms.max(u32::try_from(timeout_ms).unwrap_or(u32::MAX));
             batch.commands.push(bytes);
             group.push(command);

@@ -1,5 +1,6 @@
-//! A node's proposal queue. Its capacity covers both queued and in-flight commands. Streaming clients may use half of
-//! it, which leaves the rest for callers that are rejected when the queue is full.
+//! A node's proposal queue. Its capacity covers both queued and in-flight commands. Streaming clients wait for free
+//! capacity, and may use only half of the queue. The other half stays available to all other callers, who do not wait
+//! and are rejected when the queue is full.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -111,8 +112,8 @@ impl SlotPool {
         }
     }
 
-    /// Returns the slots needed by `commands` commands totalling `bytes`. The charge for size is capped at the
-    /// capacity, so that a very large command still fits in an empty queue.
+    /// Returns the slots needed by `commands` commands totalling `bytes`. The extra slots for large commands never take
+    /// the result above the capacity, so a very large command still fits in an empty queue.
     fn slots_needed(&self, commands: usize, bytes: usize) -> u32 {
         let by_size = commands.saturating_add(bytes / BYTES_PER_SLOT).min(self.capacity);
         u32::try_from(by_size.max(commands)).unwrap_or(u32::MAX)
@@ -126,10 +127,10 @@ mod tests {
 
     #[test]
     fn large_commands_need_more_slots_up_to_capacity() {
-        let (many, few) = (SlotPool::new(1000), SlotPool::new(16));
-        assert_eq!(many.slots_needed(64, 64 * 60), 64, "small commands take one slot each");
-        assert_eq!(many.slots_needed(1, 40 * BYTES_PER_SLOT), 41);
-        assert_eq!(few.slots_needed(1, MAX_COMMAND_BYTES), 16);
-        assert_eq!(few.slots_needed(17, 0), 17, "too many commands do not fit");
+        let (large_pool, small_pool) = (SlotPool::new(1000), SlotPool::new(16));
+        assert_eq!(large_pool.slots_needed(64, 64 * 60), 64, "small commands take one slot each");
+        assert_eq!(large_pool.slots_needed(1, 40 * BYTES_PER_SLOT), 41);
+        assert_eq!(small_pool.slots_needed(1, MAX_COMMAND_BYTES), 16);
+        assert_eq!(small_pool.slots_needed(17, 0), 17, "too many commands do not fit");
     }
 }

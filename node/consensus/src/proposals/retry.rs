@@ -56,7 +56,8 @@ impl Retry {
         let mut pause = BACKOFF.max();
         let mut to_retry = Vec::with_capacity(commands.len());
         for mut command in commands {
-            // A forwarded command is retried by its origin, which may learn of the new leader before this node does.
+            // A forwarded command is retried by the node that forwarded it, which may learn of the new leader before
+            // this node does.
             if command.is_forwarded() || command.deadline() <= now + BACKOFF.initial() {
                 command.finish(Err(no_leader(reason)));
                 continue;
@@ -86,6 +87,7 @@ impl Retry {
         let earliest_retry = Instant::now() + BACKOFF.initial();
         let (mut to_retry, mut to_fail) = (Vec::new(), Vec::new());
         for mut command in commands {
+            // `mutant!` injects a deliberate bug for mutation testing. Production evaluates only the last argument.
             let idempotent = portcullis_domain::mutant!(LostIsRefused, true, command.mark_in_doubt());
             match idempotent && !command.is_forwarded() && command.deadline() > earliest_retry {
                 true => to_retry.push(command),

@@ -30,7 +30,8 @@ struct Submission {
     done_tx: Mutex<Option<oneshot::Sender<()>>>,
     submitted_at: Instant,
     deadline: Instant,
-    /// Whether a peer forwarded these commands. They are not forwarded again: the origin retries instead.
+    /// Whether a peer forwarded these commands. If this node is not the leader, it does not forward them again. That
+    /// peer retries them instead.
     forwarded: bool,
     /// Holds the queue slots until the caller and all commands are done.
     _permit: OwnedSemaphorePermit,
@@ -245,7 +246,7 @@ mod tests {
 
     #[tokio::test]
     async fn in_doubt_command_is_never_reported_as_not_applied() {
-        let (commands, waiting) = submit_three(Duration::from_secs(5));
+        let (commands, pending_results) = submit_three(Duration::from_secs(5));
         for (number, mut command) in commands.into_iter().enumerate() {
             assert!(command.try_mark_sent());
             assert!(!command.mark_in_doubt(), "compare-and-set commands are not idempotent");
@@ -257,7 +258,7 @@ mod tests {
                 _ => command.finish(Err(ProposeError::stopped("gone"))),
             }
         }
-        let results = waiting.wait_all().await;
+        let results = pending_results.wait_all().await;
         assert_eq!(results[0], applied(7));
         for result in &results[1..] {
             assert!(matches!(result, Err(ProposeError::Unknown { .. })), "{result:?}");
@@ -266,22 +267,22 @@ mod tests {
 
     #[tokio::test]
     async fn results_are_in_submission_order() {
-        let (mut commands, waiting) = submit_three(Duration::from_secs(5));
+        let (mut commands, pending_results) = submit_three(Duration::from_secs(5));
         assert!(commands.iter().all(PendingCommand::try_mark_sent));
         commands.reverse();
         for (number, command) in commands.into_iter().enumerate() {
             command.finish(applied(number as u64));
         }
-        assert_eq!(waiting.wait_all().await, [applied(2), applied(1), applied(0)]);
+        assert_eq!(pending_results.wait_all().await, [applied(2), applied(1), applied(0)]);
     }
 
     #[tokio::test]
     async fn timeout_reports_sent_as_unknown_and_queued_as_not_applied() {
-        let (commands, waiting) = submit_three(Duration::from_millis(10));
+        let (commands, pending_results) = submit_three(Duration::from_millis(10));
         assert!(commands[1].try_mark_sent());
         assert!(commands[2].try_mark_sent());
         commands[2].mark_requeued();
-        let results = waiting.wait_all().await;
+        let results = pending_results.wait_all().await;
         assert!(matches!(results[0], Err(ProposeError::NotApplied { .. })));
         assert!(matches!(results[1], Err(ProposeError::Unknown { .. })));
         assert!(matches!(results[2], Err(ProposeError::NotApplied { .. })));
@@ -293,10 +294,10 @@ mod tests {
 
     #[tokio::test]
     async fn dropped_command_has_unknown_outcome() {
-        let (commands, waiting) = submit_three(Duration::from_secs(5));
+        let (commands, pending_results) = submit_three(Duration::from_secs(5));
         assert!(commands.iter().all(PendingCommand::try_mark_sent));
         drop(commands);
-        let results = waiting.wait_all().await;
+        let results = pending_results.wait_all().await;
         assert!(
             results
                 .iter()

@@ -39,7 +39,8 @@ pub(super) fn find_bit_flip(prefix: &[u8], content: &[u8], checksum: u32) -> Opt
     if syndrome.is_power_of_two() {
         return Some(BitFlipLocation::Checksum(syndrome.leading_zeros() as usize / 8));
     }
-    // The syndromes of a bit flip in the last byte, then in the one before, and so on.
+    // A syndrome is the XOR of the computed and the stored CRC. Start with the syndromes that flipping each of the last
+    // byte's 8 bits would cause. Each iteration then derives those of the byte before.
     let mut candidate_syndromes: [u32; 8] = array::from_fn(|bit| CRC_TABLE[1 << bit]);
     (0..content.len()).rev().find_map(|at| {
         let found = candidate_syndromes.contains(&syndrome);

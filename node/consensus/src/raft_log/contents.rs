@@ -80,7 +80,8 @@ impl LogContents {
         self.slots.front().map(|slot| slot.position.segment)
     }
 
-    /// Returns the last entry that was in a deleted segment but never purged, which indicates data loss.
+    /// Detects data loss during recovery. If entries precede the first slot but were never purged, their segment is
+    /// missing, and this returns the id of the last of them.
     pub(super) fn last_missing(&self) -> Option<LogId> {
         self.prev_log_id
             .filter(|prev| self.purged.is_none_or(|purged| purged.index < prev.index))
@@ -175,8 +176,8 @@ impl LogContents {
     /// Entries with `from <= index < to`.
     pub(super) fn range(&self, from: u64, to: u64) -> impl Iterator<Item = &Slot> {
         let first = self.slots.front().map_or(0, |slot| slot.id.index);
-        let at = |index: u64| (index.saturating_sub(first) as usize).min(self.slots.len());
-        let (start, end) = (at(from), at(to));
+        let slot_index = |index: u64| (index.saturating_sub(first) as usize).min(self.slots.len());
+        let (start, end) = (slot_index(from), slot_index(to));
         self.slots.range(start..end.max(start))
     }
 }

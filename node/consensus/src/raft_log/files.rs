@@ -19,7 +19,8 @@ use crate::storage::blocking::Blocking;
 use crate::storage::disk::{Disk, RandomAccess};
 
 const MAX_SPARE_FILES: usize = 2;
-/// Each later segment is four times larger, up to the configured size, so that a lightly used log stays small.
+/// The size of the first segment. It is small, so that a lightly used log stays small. Each later segment is four times
+/// the size of the previous one, up to the configured size.
 const FIRST_SEGMENT_BYTES: u64 = 1 << 20;
 /// Segment capacities and the end of each batch write are aligned to this size.
 pub(super) const BLOCK_BYTES: u64 = 4096;
@@ -61,10 +62,10 @@ impl LogFileName {
 
 /// Returns the capacity of segment `number` in bytes, enlarged if necessary to fit a record of `record_bytes`.
 pub(super) fn segment_capacity(settings: &LogSettings, number: u64, record_bytes: u32) -> u64 {
-    let grown = FIRST_SEGMENT_BYTES << (2 * number.saturating_sub(1).min(16));
-    let usual = grown.min(settings.segment_bytes).max(BLOCK_BYTES);
+    let uncapped_capacity = FIRST_SEGMENT_BYTES << (2 * number.saturating_sub(1).min(16));
+    let default_capacity = uncapped_capacity.min(settings.segment_bytes).max(BLOCK_BYTES);
     let needed = u64::from(FIRST_RECORD_OFFSET) + u64::from(record_bytes);
-    usual.max(needed).next_multiple_of(BLOCK_BYTES)
+    default_capacity.max(needed).next_multiple_of(BLOCK_BYTES)
 }
 
 /// The log directory, with its pool of spare files and its total size.
@@ -107,8 +108,8 @@ impl LogDir {
         let path = LogFileName::Segment(number).path(&self.path);
         let spare = {
             let mut spares = self.spares.lock().unwrap_or_else(PoisonError::into_inner);
-            let fitting = spares.iter().position(|(_, length)| *length == capacity);
-            fitting.map(|at| spares.swap_remove(at).0)
+            let same_size_index = spares.iter().position(|(_, length)| *length == capacity);
+            same_size_index.map(|at| spares.swap_remove(at).0)
         };
         let prepared = match spare {
             Some(spare) => self.reuse(spare, &path),
@@ -224,8 +225,8 @@ impl SegmentAllocator {
         let pending = self.pending.take();
         match pending.and_then(|pending| pending.recv().ok()) {
             Some(Ok(segment)) if segment.number == number && segment.capacity == capacity => Ok(segment),
-            // No file was prepared, it is too small for a large entry, or preparing it failed (disk space may have been
-            // freed since).
+            // Create the file now. Either none was prepared, or the prepared file is too small for a large entry, or
+            // preparing it failed. A failure is worth retrying, because disk space may have been freed since.
             _ => {
                 let path = LogFileName::Segment(number).path(self.folder.path());
                 if self.folder.disk.exists(&path) {

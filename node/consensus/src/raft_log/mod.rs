@@ -147,8 +147,8 @@ impl LogStore {
         Ok((purged.map(|id| id.index), last.map(|id| id.index)))
     }
 
-    /// Marks every entry as committed, so that all are applied during this startup. Only safe for a copy that will
-    /// never rejoin its cluster.
+    /// Marks every entry as committed, so that all are applied during this startup. Only safe for a copy of a data
+    /// directory that will never rejoin its cluster.
     pub(crate) fn commit_all(&self) -> io::Result<()> {
         self.inner
             .queue
@@ -312,6 +312,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
         let (done, durable) = oneshot::channel();
         self.inner.queue.modify(|state| {
+            // `mutant!` injects a deliberate bug for mutation testing. Production evaluates only the last argument.
             portcullis_domain::mutant!(
                 VoteForgotten,
                 state.contents.vote = Some(*vote),
@@ -328,8 +329,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         self.inner.queue.with_state(|state| {
-            // This is only a hint for the next startup. After a snapshot install it can be past the end of the log, and
-            // is then not needed.
+            // The committed id is only a hint for the next startup. After a snapshot install it can be past the end of
+            // the log. It is ignored in that case, because the snapshot already covers it.
             if committed > state.commit_hint && committed <= state.contents.last_log_id() {
                 state.commit_hint = committed;
             }
@@ -372,8 +373,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             let upto = portcullis_domain::mutant!(
                 PurgesTooMuch,
                 {
-                    let more = state.contents.range(upto.index + 1, upto.index + 2).next();
-                    more.map_or(upto, |slot| slot.id)
+                    let next_slot = state.contents.range(upto.index + 1, upto.index + 2).next();
+                    next_slot.map_or(upto, |slot| slot.id)
                 },
                 upto
             );

@@ -21,11 +21,11 @@ pub(crate) const MAX_COMMAND_BYTES: usize = 4 << 20;
 #[derive(Debug, Clone)]
 pub(crate) struct EncodedCommand {
     pub(crate) bytes: Bytes,
-    /// Whether the ledger deduplicates this command. A repeated compare-and-set is refused instead, even if the first
-    /// attempt succeeded.
+    /// Whether the ledger deduplicates this command, which makes it safe to retry. Cluster commands are not
+    /// deduplicated. They are compare-and-set operations, so a retry is refused even if the first attempt succeeded.
     pub(crate) idempotent: bool,
-    /// Whether a client sent this command. Actors' commands are latency-sensitive, because each is only issued after
-    /// the previous one is applied.
+    /// Whether a client sent this command. Only such commands may be delayed to fill a batch. An actor's commands are
+    /// latency-sensitive, because it issues each one only after the previous one is applied.
     pub(crate) from_client: bool,
 }
 

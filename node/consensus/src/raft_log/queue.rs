@@ -28,7 +28,7 @@ pub(super) enum Op {
     Write(Change, Position),
     /// Switch to a new segment.
     StartSegment(Box<SegmentHeader>),
-    /// Retire the segments below this number, once all earlier operations are durable.
+    /// Recycle or delete the segments below this number, once all earlier operations are durable.
     Retire(u64),
 }
 
@@ -230,8 +230,8 @@ impl WriteQueue {
     }
 
     fn state(&self) -> MutexGuard<'_, QueueState> {
-        // Poisoning can be ignored: a panicking `Writer` records a failure on drop, and callers update the state in
-        // single steps.
+        // Poisoning can be ignored. If the `Writer` panics, dropping it marks the log as failed. All other callers
+        // update the state in single steps, so a panic cannot leave it half updated.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -314,8 +314,8 @@ impl WriteQueue {
         }
     }
 
-    /// Blocks until a batch is ready and moves it into `batch`. With `flush_when_idle`, returns after at most
-    /// `IDLE_FLUSH_DELAY` with any changes that need no sync.
+    /// Blocks until a batch is ready and moves it into `batch`. With `flush_when_idle`, waits for at most
+    /// `IDLE_FLUSH_DELAY`, and then takes the queued changes even though none of them needs a sync.
     pub(super) fn next_batch_blocking(&self, batch: &mut Batch, flush_when_idle: bool) {
         let mut state = self.state();
         while !state.is_batch_ready() {

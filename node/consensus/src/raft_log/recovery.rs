@@ -6,8 +6,8 @@
 //! was written. Recovery works as follows:
 //!
 //! - The log ends at its first invalid record, at offset X.
-//! - If the sync mark or a valid record header after X has a durable offset beyond X, synced data is corrupt and
-//!   opening fails.
+//! - If the sync mark (see below) or a valid record header after X has a durable offset beyond X, synced data is
+//!   corrupt and opening fails.
 //! - Otherwise, nothing from X onwards was acknowledged. That tail is truncated and zeroed, so that later appends
 //!   cannot make its records reachable again.
 //!
@@ -15,9 +15,9 @@
 //! protects the last batch. Without it, as after a power loss under load, corruption of the last batch looks like a
 //! torn write. A single bit flip is still detected, because a torn write loses whole sectors.
 //!
-//! A segment with an invalid header counts as unused, by the same rule with X = 0. An older segment's sync mark records
-//! that its successor is durable, so a missing newest segment is detected. Older segments must be intact up to the end
-//! offset and last checksum stored in the next segment's header.
+//! A segment with an invalid header counts as unused, unless its sync mark or one of its records shows that part of it
+//! was durable. An older segment's sync mark records that its successor is durable, so a missing newest segment is
+//! detected. Older segments must be intact up to the end offset and last checksum stored in the next segment's header.
 //!
 //! Once created, a log must have at least one segment with a valid header. Otherwise the node would forget its vote and
 //! could vote twice. The log's creation is recorded outside its directory, in `meta/raft`.
@@ -100,8 +100,8 @@ pub(super) fn open(
         return create(disk, folder, settings, &unused, &spares);
     };
 
-    // Some retired segments may have been left behind, so use only the newest contiguous run. Missing entries are
-    // detected after the replay.
+    // The files of some purged segments may not have been deleted, so use only the segments that are numbered
+    // consecutively up to the newest. Missing entries are detected after the replay.
     let first = (1..=newest)
         .rev()
         .take_while(|number| headers.contains_key(number))
@@ -109,7 +109,7 @@ pub(super) fn open(
         .unwrap_or(newest);
     let mut contents = LogContents::from_header(&headers[&first]);
     let mut segments = BTreeMap::new();
-    let mut end = (0, 0);
+    let mut end_and_checksum = (0, 0);
     for (&number, header) in headers.range(first..) {
         let path = LogFileName::Segment(number).path(path);
         let bytes = disk.read(&path)?;
@@ -117,13 +117,13 @@ pub(super) fn open(
             let reason = format!("the file ends here, it was {} bytes long", header.capacity);
             return Err(corruption_at(&path, bytes.len() as u32, &reason));
         }
-        end = replay(&path, number, &bytes, &mut contents)?;
+        end_and_checksum = replay(&path, number, &bytes, &mut contents)?;
         match headers.get(&(number + 1)) {
             Some(next) => {
-                check_complete(&path, end, next)?;
+                check_complete(&path, end_and_checksum, next)?;
                 check_state(&LogFileName::Segment(number + 1).path(folder.path()), next, &contents)?;
             }
-            None => truncate_torn_tail(disk, &path, number, &bytes, end.0)?,
+            None => truncate_torn_tail(disk, &path, number, &bytes, end_and_checksum.0)?,
         }
         let file = disk.open(&path)?;
         let capacity = header.capacity;
@@ -167,7 +167,7 @@ pub(super) fn open(
     folder.register_existing(segments.values().map(|segment| segment.capacity).sum(), spares);
     let tail = Position {
         segment: newest,
-        offset: end.0,
+        offset: end_and_checksum.0,
     };
     let segment = Arc::clone(&segments[&newest]);
     // The replay may have read records that were written but not synced before a crash.
@@ -180,7 +180,7 @@ pub(super) fn open(
         segments,
         newest: segment,
         tail,
-        last_checksum: end.1,
+        last_checksum: end_and_checksum.1,
     })
 }
 
@@ -250,11 +250,11 @@ fn replay(path: &Path, number: u64, bytes: &[u8], contents: &mut LogContents) ->
 }
 
 /// Checks that a segment ends with the offset and checksum recorded in its successor's header.
-fn check_complete(path: &Path, end: (u32, u32), next: &SegmentHeader) -> io::Result<()> {
-    if end == next.previous_end {
+fn check_complete(path: &Path, end_and_checksum: (u32, u32), next: &SegmentHeader) -> io::Result<()> {
+    if end_and_checksum == next.previous_end {
         return Ok(());
     }
-    let reason = match end.0.cmp(&next.previous_end.0) {
+    let reason = match end_and_checksum.0.cmp(&next.previous_end.0) {
         std::cmp::Ordering::Less => format!(
             "this record is invalid, but valid records continue up to {}",
             next.previous_end.0
@@ -264,7 +264,7 @@ fn check_complete(path: &Path, end: (u32, u32), next: &SegmentHeader) -> io::Res
             next.previous_end.0
         ),
     };
-    Err(corruption_at(path, end.0, &reason))
+    Err(corruption_at(path, end_and_checksum.0, &reason))
 }
 
 fn check_state(path: &Path, header: &SegmentHeader, contents: &LogContents) -> io::Result<()> {
@@ -319,7 +319,7 @@ fn truncate_torn_tail(disk: &Arc<dyn Disk>, path: &Path, number: u64, bytes: &[u
 
 /// Returns whether the record at the start of `bytes` was fully written and is invalid only because of one flipped bit.
 fn has_bit_flip(bytes: &[u8], number: u64, offset: u32) -> bool {
-    let (content_start, checksum, flipped) = match RecordHeader::parse(bytes, number, offset) {
+    let (content_start, checksum_start, flipped) = match RecordHeader::parse(bytes, number, offset) {
         Some(header) => {
             let body = header.body(bytes);
             let flipped = body.and_then(|(body, checksum)| find_bit_flip(&[], body, checksum));
@@ -333,20 +333,20 @@ fn has_bit_flip(bytes: &[u8], number: u64, offset: u32) -> bool {
     };
     let at = flipped.map(|flipped| match flipped {
         BitFlipLocation::Content(at) => content_start + at,
-        BitFlipLocation::Checksum(at) => checksum + at,
+        BitFlipLocation::Checksum(at) => checksum_start + at,
     });
     at.is_some_and(|at| is_sector_written(bytes, offset as usize, at))
 }
 
-/// Returns whether the sector containing `record[at]` was written. In an unwritten sector the record's bytes are all
-/// zero, which could differ from the intended bytes by just one bit.
+/// Returns whether the sector containing `record[at]` was written. An unwritten sector reads as zeros. If the record
+/// has only one set bit in that sector, a torn write would look like a bit flip without this check.
 fn is_sector_written(record: &[u8], offset: usize, at: usize) -> bool {
     let sector_start = (offset + at) / SECTOR_BYTES * SECTOR_BYTES;
     let part = sector_start.saturating_sub(offset)..(sector_start + SECTOR_BYTES - offset).min(record.len());
     record[part].iter().any(|byte| *byte != 0)
 }
 
-/// A segment without a valid header must never have held anything durable.
+/// Fails if a segment without a valid header shows signs of having held durable records.
 fn check_unused(disk: &Arc<dyn Disk>, path: &Path, number: u64) -> io::Result<()> {
     let bytes = disk.read(path)?;
     match scan_tail(&bytes, number, 0).durable {

@@ -1,6 +1,9 @@
 //! The segment file format: a sync mark, a header and contiguous records, followed by zeros or by stale data in a
 //! recycled file.
 //!
+//! Each field below is preceded by its size in bytes. The header is listed in two columns, the left one first.
+//! `0 | 1` is a byte that tells whether an optional value is present.
+//!
 //! ```text
 //! header, 256 bytes at offset 24, big-endian
 //!   8  magic "PCRAFTLG"          25  vote: 0 | 1, term, node, and (1 byte) whether it is committed
@@ -44,7 +47,7 @@ pub(super) const RECORD_HEADER_BYTES: u32 = 24;
 pub(super) const BODY_CHECKSUM_OFFSET: usize = 12;
 /// Record alignment in bytes.
 pub(super) const RECORD_ALIGN: u32 = 8;
-/// Limited because offsets are 32 bits wide.
+/// The body size is limited because offsets within a segment are 32 bits wide.
 pub(super) const MAX_BODY_BYTES: u32 = 1 << 30;
 /// Sentinel for a sync mark's `durable` field, written once the next segment is durable.
 pub(super) const HAS_SUCCESSOR: u32 = u32::MAX;
@@ -198,17 +201,17 @@ impl Change {
             Change::Purge(id) | Change::Committed(id) => put_log_id(out, Some(id)),
             Change::SyncMark => {}
         }
-        let body = start + RECORD_HEADER_BYTES as usize;
-        let length = (out.len() - body) as u32;
-        let body_checksum = crc32fast::hash(&out[body..]);
-        let mut header = &mut out[start + 4..body];
+        let body_start = start + RECORD_HEADER_BYTES as usize;
+        let length = (out.len() - body_start) as u32;
+        let body_checksum = crc32fast::hash(&out[body_start..]);
+        let mut header = &mut out[start + 4..body_start];
         header.put_u32(length);
         header.put_u32(durable);
         header.put_u32(body_checksum);
         header.put_u8(self.kind());
         header.put_u8(0);
         header.put_u16(GROUP);
-        let checksum = header_checksum(&out[start + 4..body], number, offset);
+        let checksum = header_checksum(&out[start + 4..body_start], number, offset);
         (&mut out[start..]).put_u32(checksum);
         out.resize(start + padded_record_bytes(length) as usize, 0);
         Ok(checksum)
@@ -240,6 +243,7 @@ impl Change {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct RecordHeader {
     pub(super) checksum: u32,
+    /// The offset up to which the segment was on disk when this record was written.
     pub(super) durable: u32,
     length: u32,
     body_checksum: u32,

@@ -78,7 +78,8 @@ async fn hints_need_no_sync_and_idle_log_does_no_io() {
     log.save_committed(Some(log_id(1, 1, 7))).await.unwrap();
     log.truncate_after(Some(log_id(1, 1, 8))).await.unwrap();
     log.purge(log_id(1, 1, 2)).await.unwrap();
-    // Once the log is idle, expect one write for these changes and one for the sync mark.
+    // Once the log is idle, expect one write for these changes and one for the sync mark, which records how much of the
+    // file is durable.
     let deadline = Instant::now() + Duration::from_secs(10);
     while disk.call_count(DiskCall::Write) < writes + 2 {
         assert!(Instant::now() < deadline);
@@ -114,7 +115,7 @@ async fn failed_sync_permanently_fails_the_log() {
     assert!(error.contains("cannot sync /raft/00000000000000000001.log"), "{error}");
     assert!(queued.durable().await.is_err());
     let syncs = disk.call_count(DiskCall::Sync);
-    // A second sync could succeed although the data is gone.
+    // The log must not sync again, because a second sync could succeed although the data is gone.
     assert!(log.save_vote(&Vote::new(1, 1)).await.is_err());
     assert!(append(&mut log, vec![entry(1, 3, 20)]).await.is_err());
     assert!(log.purge(log_id(1, 1, 0)).await.is_err());
@@ -206,19 +207,19 @@ async fn log_rotated_under_load_reopens_intact_after_close() {
         cache_bytes: 8 << 10,
     };
     let mut log = open_threaded(folder.path(), &settings);
-    let mut last = None;
+    let mut last_append = None;
     for round in 0..200_u64 {
         let entries = (round * 20..round * 20 + 20)
             .map(|index| entry(1, index, 200))
             .collect();
-        last = Some(append(&mut log, entries).await.unwrap());
+        last_append = Some(append(&mut log, entries).await.unwrap());
         if round % 10 == 9 {
             log.purge(log_id(1, 1, round * 20 - 100)).await.unwrap();
             let from = round * 20 - 50;
             assert_eq!(log.limited_get_log_entries(from, from + 40).await.unwrap().len(), 40);
         }
     }
-    last.unwrap().durable().await.unwrap();
+    last_append.unwrap().durable().await.unwrap();
     let state = read_contents(&mut log).await;
     let clone = log.clone();
     log.close().await;

@@ -127,7 +127,7 @@ async fn bit_flip_in_last_batch_is_not_mistaken_for_torn_write() {
 #[tokio::test]
 async fn torn_record_is_truncated_at_any_alignment() {
     const SECTOR_BYTES: usize = 512;
-    let mut torn = 0;
+    let mut torn_cases = 0;
     for bytes in (0..SECTOR_BYTES).step_by(8) {
         let disk = SimulatedDisk::default();
         let mut log = open(&disk).unwrap();
@@ -158,11 +158,11 @@ async fn torn_record_is_truncated_at_any_alignment() {
                 recover(&copy)
                     .await
                     .unwrap_or_else(|error| panic!("{bytes} bytes, torn at {cut}: {error}"));
-                torn += 1;
+                torn_cases += 1;
             }
         }
     }
-    assert!(torn > 10, "{torn}");
+    assert!(torn_cases > 10, "{torn_cases}");
 }
 
 #[tokio::test]
