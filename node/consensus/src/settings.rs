@@ -66,7 +66,7 @@ pub struct Settings {
     pub cluster: ClusterId,
     /// The node's ID, starting at 1. Never reused for another data directory.
     pub node: u64,
-    /// The port's clock, which timestamps commands while this node is the leader.
+    /// The clock that timestamps commands while this node is the leader.
     pub clock: Clock,
     /// Heartbeat and election timeouts.
     pub timing: Timing,
@@ -87,8 +87,9 @@ pub struct Settings {
     /// Where blocking work is run.
     pub blocking: Blocking,
     /// Applies the whole Raft log at startup, including entries not known to be committed. Used to recover from a copy
-    /// of the last surviving node's data directory, because a follower only learns of a commit with the leader's next
-    /// message. Must never be set for a cluster member.
+    /// of the last surviving node's data directory. That node's last entries may be committed without it knowing,
+    /// because a follower only learns of a commit with the leader's next message. Must never be set for a cluster
+    /// member.
     pub commit_whole_log: bool,
     /// Opens the index store.
     pub open_store: StoreOpener,
@@ -136,7 +137,8 @@ impl Settings {
                 "heartbeat, snapshot_every and queue must be above zero".to_owned(),
             ));
         }
-        // Replicated entries replace heartbeats, unless that could trigger a follower's election timeout.
+        // Skip heartbeats while entries are being replicated, unless the longer gap between messages could trigger a
+        // follower's election timeout.
         let margin = (heartbeat / 5).max(1);
         let suppress_heartbeats = election_min > 2 * heartbeat + margin;
         Config {
@@ -146,9 +148,11 @@ impl Settings {
             election_timeout_min: election_min,
             election_timeout_max: election_max,
             enable_pre_vote: Some(true),
-            // See `Consensus::wait_for_prior_leases`.
+            // Elections are enabled later, once any leader lease granted before the restart has expired. See
+            // `Consensus::wait_for_prior_leases`.
             enable_elect: false,
-            // A restarted leader must not serve a state that it has not caught up with.
+            // A restarted leader must be elected again. Otherwise it could serve requests before its state has caught
+            // up.
             enable_leader_restore: Some(false),
             // Recovers from a one-way partition in which the leader reaches the followers but they cannot reach it.
             quorum_loss_probe_interval: Some(2 * election_max),

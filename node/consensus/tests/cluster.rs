@@ -125,6 +125,7 @@ impl Cluster {
             .collect();
         cluster.node(0).initialize(members.clone()).await.unwrap();
         cluster.node(0).initialize(members).await.unwrap();
+        // `Found` creates (founds) the cluster in the ledger.
         let bootstrap = ClusterCommand::Found {
             cluster: CLUSTER,
             policy: Policy::initial().into(),
@@ -155,8 +156,8 @@ impl Cluster {
         self.nodes[index].take().unwrap().kill().await;
     }
 
-    fn node(&self, at: usize) -> &Consensus {
-        &self.nodes[at].as_ref().unwrap().consensus
+    fn node(&self, index: usize) -> &Consensus {
+        &self.nodes[index].as_ref().unwrap().consensus
     }
 
     fn running(&self) -> impl Iterator<Item = &Consensus> {
@@ -332,25 +333,25 @@ async fn losing_the_leader_loses_no_acknowledged_command() {
             acknowledged
         }));
     }
-    let watched = cluster.node(survivors[0]).clone();
-    let target_size = watched.view().log_size + 200;
+    let observer = cluster.node(survivors[0]).clone();
+    let target_size = observer.view().log_size + 200;
     eventually("commands are applied", || {
-        (watched.view().log_size > target_size).then_some(())
+        (observer.view().log_size > target_size).then_some(())
     })
     .await;
 
-    let killed = Instant::now();
+    let killed_at = Instant::now();
     cluster.kill(leader).await;
     let new_leader = cluster.leader().await;
     assert_ne!(new_leader, leader);
     let size = cluster.node(new_leader).view().log_size;
     eventually("commands are applied again", || {
-        (watched.view().log_size > size + 100).then_some(())
+        (observer.view().log_size > size + 100).then_some(())
     })
     .await;
     eprintln!(
         "served again {} ms after the leader was killed",
-        killed.elapsed().as_millis()
+        killed_at.elapsed().as_millis()
     );
 
     cluster.start(leader).await;
@@ -619,7 +620,7 @@ async fn leadership_transfer_fails_no_request() {
         })
         .await;
         let to = (leader + 1) % 3;
-        // An error would mean that the transfer failed and a timeout had to resolve it.
+        // The transfer must succeed. An error would mean that the nodes fell back to an election after a timeout.
         let transferred = cluster.node(leader).transfer_leader(to as u64 + 1, DEADLINE).await;
         transferred.unwrap();
         leader = to;

@@ -21,7 +21,7 @@ use crate::language::say;
 
 type FormPairs = Vec<(String, String)>;
 
-/// Distinguishes a recovery code from a six-character TOTP code.
+/// An entered code of at least this length is a recovery code. TOTP codes have six characters.
 const RECOVERY_CODE_CHARACTERS: usize = 16;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -111,7 +111,7 @@ pub(crate) fn section(name: &str, recovery_codes_left: u32) -> Markup {
 }
 
 async fn show(task: AccountTask, api: ApiClient, mut query: FormPairs) -> Response {
-    // A link must not be able to choose the TOTP key.
+    // Drop all other parameters. Otherwise a crafted link could preset the TOTP key.
     query.retain(|(key, _)| key == "name" || key == "invitation");
     let mut draft = FormDraft::new(query);
     if task == Enrol {
@@ -149,8 +149,8 @@ fn page(task: AccountTask, draft: &FormDraft) -> Response {
 
 /// Renders the form for `task`. Passwords and codes are never sent back to the browser.
 fn form(task: AccountTask, draft: &FormDraft) -> Markup {
-    let password = |name: &str, text: String, purpose: &str| html! { label { span { (text) } input type="password" name=(name) autocomplete=(purpose) required; } };
-    let code = |name: &str, text: String| html! { label { span { (text) } input name=(name) autocomplete="one-time-code" spellcheck="false" required; } };
+    let password_input = |name: &str, text: String, autocomplete_hint: &str| html! { label { span { (text) } input type="password" name=(name) autocomplete=(autocomplete_hint) required; } };
+    let code_input = |name: &str, text: String| html! { label { span { (text) } input name=(name) autocomplete="one-time-code" spellcheck="false" required; } };
     html! {
         form.gap method="post" action=(task.path()) {
             label {
@@ -158,17 +158,19 @@ fn form(task: AccountTask, draft: &FormDraft) -> Markup {
                 input name="name" value=(draft.get("name")) autocomplete="username" autocapitalize="none" spellcheck="false" readonly[task == Enrol] autofocus[task == LogIn] required;
             }
             @if task == Enrol { input type="hidden" name="invitation" value=(draft.get("invitation")); }
-            @if !matches!(task, Enrol | ForgottenPassword) { (password("password", say!("account-password"), "current-password")) }
-            @if matches!(task, ForgottenPassword | LostPhone) { (code("recovery", say!("account-recovery-code"))) }
-            @if task == ForgottenPassword { (code("code", say!("account-app-code"))) }
-            @else if !matches!(task, Enrol | LostPhone) { (code("code", say!("account-any-code"))) }
+            @if !matches!(task, Enrol | ForgottenPassword) { (password_input("password", say!("account-password"), "current-password")) }
+            @if matches!(task, ForgottenPassword | LostPhone) {
+                (code_input("recovery", say!("account-recovery-code")))
+            }
+            @if task == ForgottenPassword { (code_input("code", say!("account-app-code"))) }
+            @else if !matches!(task, Enrol | LostPhone) { (code_input("code", say!("account-any-code"))) }
             @if task.sets_password() {
-                (password("new-password", say!("account-new-password"), "new-password"))
-                (password("repeated", say!("account-repeat-password"), "new-password"))
+                (password_input("new-password", say!("account-new-password"), "new-password"))
+                (password_input("repeated", say!("account-repeat-password"), "new-password"))
             }
             @if task.sets_totp_key() {
                 (secrets::key_field(draft.get("name"), draft.get("key")))
-                (code("new-code", say!("account-new-code")))
+                (code_input("new-code", say!("account-new-code")))
             }
             button.go { @if task == LogIn { (say!("log-in")) } @else { (say!("account-save")) } }
         }

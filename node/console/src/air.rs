@@ -32,7 +32,7 @@ fn detected_concentration(reading: &pb::GasReading) -> Option<f64> {
 }
 
 fn format_reading(reading: &pb::GasReading) -> String {
-    let text = |value| {
+    let format_value = |value| {
         if reading.unit == PERCENT_LEL {
             format_quantity(value, PERCENT_LEL)
         } else {
@@ -40,9 +40,9 @@ fn format_reading(reading: &pb::GasReading) -> String {
         }
     };
     match detected_concentration(reading) {
-        Some(value) if reading.over_range => format!(">\u{a0}{}", text(value)),
-        Some(value) => text(value),
-        None => format!("<\u{a0}{}", text(reading.detection_limit)),
+        Some(value) if reading.over_range => format!(">\u{a0}{}", format_value(value)),
+        Some(value) => format_value(value),
+        None => format!("<\u{a0}{}", format_value(reading.detection_limit)),
     }
 }
 
@@ -58,11 +58,11 @@ fn format_limit(gas: &pb::GasResult) -> Option<String> {
 /// Returns warnings for the hazards declared in the documents.
 fn declared_hazards(air: &pb::ContainerAir) -> Vec<String> {
     let numbers = Vec::from_iter(air.gas_emitting_goods.iter().map(|number| format!("UN {number}"))).join(", ");
-    let emitting = (!numbers.is_empty()).then(|| say!("air-emitting", numbers = numbers));
+    let gas_emitting_warning = (!numbers.is_empty()).then(|| say!("air-emitting", numbers = numbers));
     air.fumigation_declared
         .then(|| say!("air-fumigated"))
         .into_iter()
-        .chain(emitting)
+        .chain(gas_emitting_warning)
         .collect()
 }
 
@@ -103,8 +103,8 @@ pub(crate) fn tags(case: &pb::Inspection) -> Markup {
     }
 }
 
-/// Renders the warning at the top of the case page. Known hazards are always shown; uncertain air is shown only while
-/// the container is held.
+/// Renders the warning at the top of the case page. Known hazards are always shown. If the air is merely not known to
+/// be safe, the warning is shown only while the container is held.
 pub(crate) fn case_warning(case: &pb::Inspection) -> Markup {
     let held = case.stage() == pb::Stage::Held;
     let needs_warning = |air: &pb::ContainerAir| {
@@ -148,6 +148,7 @@ fn format_named_reading(reading: &pb::GasReading) -> String {
 }
 
 fn row(gas: &pb::GasResult, reading: &pb::GasReading) -> Markup {
+    // A marker is a gas whose presence points to a family of threats.
     let (exposure, is_marker) = (gas.exposure(), gas.marker_of() != pb::ThreatFamily::Unspecified);
     html! {
         tr {
@@ -174,8 +175,8 @@ fn row(gas: &pb::GasResult, reading: &pb::GasReading) -> Markup {
     }
 }
 
-/// Renders the effective reading of each gas, followed by all measurements. Renders nothing if there are no
-/// measurements.
+/// Renders a table with the reading that counts for each gas, followed by all measurements. Renders nothing if there
+/// are no measurements.
 pub(crate) fn section(case: &pb::Inspection) -> Markup {
     let Some(air) = case.air.as_ref().filter(|air| !air.measurements.is_empty()) else {
         return Markup::default();

@@ -114,14 +114,15 @@ fn render_alarm(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> 
                 (priority_badge(alarm)) h2 { (title) }
                 span.s.m.nw {
                     (time(alarm.raised_at_ms, now))
-                    @if let Some(returned) = alarm.returned_at_ms { " – " (time(returned, now)) }
+                    @if let Some(cleared_at) = alarm.returned_at_ms { " – " (time(cleared_at, now)) }
                 }
             }
             @if kind != "node" && !title.contains(&detail) && (alarm.times > 1 || crate::catalogue::translate_detail(&alarm.detail).is_none()) { p.m lang="en" { (detail) } }
             p {
                 (remedy(alarm))
                 @if matches!(kind, "radiation" | "exit" | "late" | "alone" | "transit" | "manifest" | "storage" | "scan") { " " a href=(format!("/log?find={subject_id}")) { (say!("open-the-case")) " " (container_number(subject_id)) } }
-                // Link to the search page, because the visit has usually ended by now.
+                // Link to the search page, because the container has usually left the port by the time this alarm is
+                // read.
                 @if kind == "collector" { " " a href=(format!("/search?in=container&q={subject_id}")) { (say!("open-the-case")) " " (container_number(subject_id)) } }
             }
             @if let Some(text) = instruction.filter(|text| kind == "radiation" && !text.is_empty()) { p.instruction { (text) } }

@@ -44,8 +44,8 @@ pub(crate) const SESSION_COOKIE: &str = "portcullis-session";
 const RETRY_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// Calls the node with the peer identity and session of the page request. Calls that fail for lack of a quorum are
-/// retried. Writes reuse their request ID, so retries are idempotent.
+/// Calls the node as the user who requested the page, using the identity of their connection and their session. Calls
+/// that fail for lack of a quorum are retried. Writes reuse their request ID, so retries are idempotent.
 #[derive(Clone)]
 pub(crate) struct ApiClient {
     backend: Backend,
@@ -203,7 +203,8 @@ async fn call_with_retries(backend: Backend, request: Request<Body>, deadline: I
             return response;
         };
         if !is_retryable(&status) || Instant::now() >= deadline {
-            // A refused retry does not prove that an earlier attempt had no effect.
+            // If an earlier attempt had an unknown outcome, report that. A refused retry does not prove that the
+            // earlier attempt had no effect.
             return unknown_outcome.unwrap_or(response);
         }
         if is_outcome_unknown(&status) {

@@ -20,8 +20,8 @@ pub(crate) fn script(path: &str) -> Markup {
     html! { script type="module" src=(asset_url(path)) {} }
 }
 
-/// Serves `assets` under any version prefix, or none, because during a rolling upgrade the page may come from another
-/// release.
+/// Serves `assets` both without a prefix and under the prefix of any version. During a rolling upgrade, the page that
+/// requests an asset may come from a node with another release.
 pub(crate) fn versioned(assets: Router) -> Router {
     assets
         .clone()

@@ -1,5 +1,5 @@
-//! The bill of lading page, with the bill's containers and holds. Also renders the case page's list of containers on
-//! the same bills, shown after a find.
+//! The bill of lading page, with the bill's containers and holds. Also renders a list for the case page: after a find
+//! (a discovery during an examination), it shows the other containers on the same bills.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,8 @@ use crate::language::say;
 use crate::{Backend, search, targeting};
 
 const GET_BILL_METHOD: &str = "VisitService/GetBill";
-/// Maximum number of a case's bills to look up after a find. Master bills take priority.
+/// Maximum number of a case's bills to look up after a find. A carrier's master bills take priority over forwarders'
+/// house bills.
 const RELATED_BILLS_MAX: usize = 20;
 
 pub(crate) fn routes() -> Router<Backend> {
@@ -55,7 +56,7 @@ fn content(frame: &Frame, title: &str, response: &pb::GetBillResponse) -> Markup
         "approved" => Some(say!("approvals-done")),
         _ => None,
     };
-    let next = url_with_query(&bill_page_url(&response.bill), &[("page", &response.next_page_token)]);
+    let next_page_url = url_with_query(&bill_page_url(&response.bill), &[("page", &response.next_page_token)]);
     html! {
         (notice(confirmation))
         h1.free { (title) }
@@ -71,7 +72,9 @@ fn content(frame: &Frame, title: &str, response: &pb::GetBillResponse) -> Markup
                         @if results.is_empty() { p.m { (say!("bill-none")) } } @else { (search::results_table(results)) }
                     }
                 }
-                @if !response.next_page_token.is_empty() { p.gap { a.btn href=(next) { (say!("lookup-older")) } } }
+                @if !response.next_page_token.is_empty() {
+                    p.gap { a.btn href=(next_page_url) { (say!("lookup-older")) } }
+                }
             }
             div { (targeting::bill_hold_form(frame, &response.bill)) }
         }
@@ -115,15 +118,15 @@ fn render_other_containers(current_case: u64, pages: Vec<pb::GetBillResponse>, c
     let mut seen = BTreeSet::from([current_case]);
     let mut is_new =
         |result: &pb::SearchResult| result.inspection.as_ref().is_some_and(|case| seen.insert(case.number));
-    let (mut in_port, mut left) = (Vec::new(), Vec::new());
+    let (mut in_port, mut departed) = (Vec::new(), Vec::new());
     for page in pages {
         in_port.extend(page.in_port.into_iter().filter(&mut is_new));
-        left.extend(page.left.into_iter().filter(&mut is_new));
+        departed.extend(page.left.into_iter().filter(&mut is_new));
     }
     html! {
         @if !complete { p.caution { (say!("bill-related-incomplete")) } }
-        @else if in_port.is_empty() && left.is_empty() { p.m { (say!("bill-none")) } }
-        @for (title, results) in [(say!("bill-left"), &left), (say!("bill-in-port"), &in_port)] {
+        @else if in_port.is_empty() && departed.is_empty() { p.m { (say!("bill-none")) } }
+        @for (title, results) in [(say!("bill-left"), &departed), (say!("bill-in-port"), &in_port)] {
             @if !results.is_empty() { h3.gap { (title) } (search::results_table(results)) }
         }
     }

@@ -72,8 +72,8 @@ pub(crate) async fn security_middleware(mut request: Request, next: Next) -> Res
         ),
         (X_FRAME_OPTIONS, "DENY"),
         (X_CONTENT_TYPE_OPTIONS, "nosniff"),
-        // URLs that contain a secret must not leak to other sites. With `no-referrer`, our own forms would send
-        // `Origin: null`.
+        // URLs that contain a secret must not leak to other sites. The stricter `no-referrer` is not usable, because
+        // our own forms would then send `Origin: null`.
         (REFERRER_POLICY, "same-origin"),
         (CACHE_CONTROL, "no-store"),
     ];
@@ -101,8 +101,8 @@ fn is_loopback_host(headers: &HeaderMap) -> bool {
 
 /// Returns whether the request came from one of the console's own pages.
 fn is_same_origin(headers: &HeaderMap, encrypted: bool) -> bool {
-    let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
-    match (text("sec-fetch-site"), text(ORIGIN.as_str())) {
+    let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
+    match (header("sec-fetch-site"), header(ORIGIN.as_str())) {
         (Some(site), _) => site == "same-origin",
         (None, Some(origin)) => node_origin(headers, encrypted).as_deref() == Some(origin),
         // Not a browser, so no cookies are attached automatically and CSRF does not apply.

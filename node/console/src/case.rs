@@ -8,7 +8,7 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::headline::{Control, Status as Standing};
+use portcullis_proto::v1::headline::{Control, Status as HeadlineStatus};
 use tonic::{Code, Status};
 
 use crate::api_client::{ApiClient, is_outcome_unknown};
@@ -66,8 +66,8 @@ async fn decide(
     }
 }
 
-/// Renders the case page. `fields` holds `since`, the log entry after which changes are listed, and the input of a
-/// refused decision.
+/// Renders the case page. The field `since` in `fields` is a log entry number, and the page lists the changes after it.
+/// If a decision was refused, `fields` also holds the user's input.
 async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, refusal: Option<&Status>) -> Response {
     let mut response = match load(&api, inspection, pb::InspectionView::Full).await {
         Ok(response) => response,
@@ -91,7 +91,8 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
         false => Tools::Viewing,
     };
     let grounds = targeting::grounds(api, &frame, inspection).await;
-    // Show a hold's note or a rule's instruction at the top of the page if it is the reason the container is waiting.
+    // The grounds for targeting the container include a hold's note or a rule's instruction. Show them at the top of
+    // the page if they are the reason that the container is waiting.
     let show_grounds_first = matches!(
         case.headline.as_ref().map(pb::Headline::control),
         Some(Control::Hold | Control::Examination | Control::DocumentCheck)
@@ -104,13 +105,13 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
         @if !scans.is_empty() { a href=(format!("/case/{inspection}/compare")) { (say!("compare-title")) } }
         button.link #print type="button" hidden { (say!("print-record")) }
     };
-    let hits = match gate::has_condition(case, "watchlist_hit") {
+    let watchlist_hits = match gate::has_condition(case, "watchlist_hit") {
         true => Box::pin(targeting::hits(api, &frame, inspection)).await,
         false => Markup::default(),
     };
     let related = Box::pin(bills::related_containers_section(api, &frame, case)).await;
     let verdicts = Box::pin(image_verdicts::section(api, &frame, case)).await;
-    let is_adverse = image_verdicts::is_adverse(case);
+    let has_adverse_image = image_verdicts::is_adverse(case);
     let has_changed = !changes::relevant_events_since(&response.timeline, fields.get("since")).is_empty();
     let panel = Box::pin(decision::panel(
         api,
@@ -129,7 +130,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
                 (render_header(&frame, case, &links, casework.radiation.is_some()))
                 div data-live="radiation" { (notes::radiation_section(&casework)) (crate::air::case_warning(case)) }
                 @if let Some(casework_error) = &casework_error { div role="alert" { b { (say!("casework-unreadable")) } (casework_error) } }
-                div data-live="controls" { (hits) @if show_grounds_first { (grounds) } }
+                div data-live="controls" { (watchlist_hits) @if show_grounds_first { (grounds) } }
                 @if let Some(scan) = scans.first() { (image_section(api, case, scan, &casework.notes, tools()).await) }
                 div.declared data-live="declared" { (declaration::goods(case)) (selection::parties(api, &frame, case, search::trader_url).await) }
             }
@@ -142,11 +143,11 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
                 }
                 (changes::notice(&format!("/case/{inspection}"), case, &response.timeline, fields.get("since")))
                 div data-live="decision" { (panel) }
-                div.conditions data-live="conditions" { (release_conditions) @if is_adverse { (verdicts) } }
+                div.conditions data-live="conditions" { (release_conditions) @if has_adverse_image { (verdicts) } }
             }
             div.rest {
                 (related)
-                div data-live="verdicts" { @if !is_adverse { (verdicts) } }
+                div data-live="verdicts" { @if !has_adverse_image { (verdicts) } }
                 @if let Some(scan) = scans.first() {
                     section.rule { h2 { (say!("image-findings", source = modality_label(scan.evidence.modality()))) } (image_findings(scan)) }
                 }
@@ -222,14 +223,17 @@ fn render_header(frame: &Frame, case: &pb::Inspection, links: &Markup, has_radia
     let concluded = score_breakdown::explained_verdict(case);
     let headline_status = case.headline.as_ref().map(pb::Headline::status);
     let can_examine =
-        headline_status == Some(Standing::Examination) && frame.may_call("ExaminationService/RecordExamination");
-    // The release conditions normally show this warning, but before cluster version 4 they have no radiation entry.
+        headline_status == Some(HeadlineStatus::Examination) && frame.may_call("ExaminationService/RecordExamination");
+    // The list of release conditions normally warns of radiation. Before cluster version 4 it has no such condition, so
+    // the header must show the warning.
     let needs_radiation_warning = has_radiation && !gate::has_condition(case, "radiation");
     let left_unreleased = case.headline.as_ref().map(pb::Headline::control) == Some(Control::LeftUnreleased);
-    let needs_step = case.release_gate.is_empty()
+    let release_conditions = &case.release_gate;
+    let awaits_another_officer = case.awaited.is_some();
+    let show_next_step = release_conditions.is_empty()
         || (left_unreleased && case.stage() == pb::Stage::Seized)
         || needs_radiation_warning
-        || (case.awaited.is_some() && !gate::has_condition(case, "decision"));
+        || (awaits_another_officer && !gate::has_condition(case, "decision"));
     let has_find = case.headline.as_ref().is_some_and(|item| !item.finds.is_empty());
     let flagged = !has_find && concluded.is_some_and(|item| selection::recommendation(case, item) != pb::Tier::Release);
     let is_finished = matches!(case.stage(), pb::Stage::Closed | pb::Stage::Seized) || left_unreleased;
@@ -242,18 +246,18 @@ fn render_header(frame: &Frame, case: &pb::Inspection, links: &Markup, has_radia
             }
             p.verdict #headline { (verdict::headline_sentence(case)) }
             (verdict::key_facts(case))
-            @if let Some(step) = verdict::next_step(case).filter(|_| needs_step) {
+            @if let Some(step) = verdict::next_step(case).filter(|_| show_next_step) {
                 p.step.noprint {
                     b { (say!("step-next")) } " " @if needs_radiation_warning { (say!("step-radiation")) } @else { (step) }
-                    @if can_examine && !has_radiation && case.release_gate.is_empty() { " " a href=(format!("/examinations/{}", case.number)) { (say!("step-open-examination")) } }
+                    @if can_examine && !has_radiation && release_conditions.is_empty() { " " a href=(format!("/examinations/{}", case.number)) { (say!("step-open-examination")) } }
                 }
             }
             dl.facts {
                 (declaration::dangerous_goods(case))
                 @if let Some(concluded) = concluded {
                     div { dt { (say!("proposal")) } dd { (tier_badge(selection::recommendation(case, concluded))) } }
-                    @if let Some(sum) = score_breakdown::headline_family(case).filter(|_| flagged) {
-                        div { dt { (say!("likelihood")) } dd { (format_probability(sum.probability_ppm)) } }
+                    @if let Some(family) = score_breakdown::headline_family(case).filter(|_| flagged) {
+                        div { dt { (say!("likelihood")) } dd { (format_probability(family.probability_ppm)) } }
                     }
                     div { dt { (say!("scanned")) } dd { span.noprint { (time(concluded.concluded_at_ms, now)) } span.paper { (full_timestamp(concluded.concluded_at_ms)) } } }
                 }

@@ -11,8 +11,9 @@ const LOOKUPS_MAX: u32 = 32;
 
 pub(crate) struct Catalogue {
     exact: HashMap<String, String>,
-    /// Entries with placeholders. Patterns that start with literal text come first, and each group is sorted longest
-    /// first.
+    /// The `(English pattern, translation)` pairs that have placeholders, in the order in which they are tried.
+    /// Patterns that start with literal text come before those that start with a placeholder. Within each group, longer
+    /// patterns come first.
     patterns: Vec<(String, String)>,
 }
 
@@ -45,8 +46,9 @@ impl Catalogue {
         patterns.find_map(|(source, target)| self.fill(target, &match_pattern(source, text)?, lookups_left))
     }
 
-    /// Substitutes `variables` into `target`. Returns `None` if a `{n}` variable is not a number or a `{t}` variable
-    /// has no translation.
+    /// Substitutes `variables` for the placeholders of the translation `target`, in order. `{}` copies the variable,
+    /// `{n}` localizes a number, `{t}` translates it, and `{w}` translates it if possible. Returns `None` if a `{n}`
+    /// variable is not a number or a `{t}` variable has no translation.
     fn fill(&self, target: &str, variables: &[&str], lookups_left: &mut u32) -> Option<String> {
         let mut pieces = target.split('{');
         let mut text = pieces.next()?.to_owned();
@@ -124,15 +126,16 @@ pub(crate) fn readable_alarm_detail(detail: &str) -> String {
     })
 }
 
-/// Translates the reason for a name match, if the user's language is German and the catalogue has every part of it.
+/// Translates the explanation of why a name matched a watch list, if the user's language is German and the catalogue
+/// has every part of it.
 pub(crate) fn translate_match_reason(text: &str) -> Option<String> {
     static GERMAN: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::from_po(include_str!("../texts/de/matches.po")));
     if language() != Language::German {
         return None;
     }
     let parts = text.split("; ").map(|part| {
-        let (words, cost) = part.split_at(part.rfind(" (-").unwrap_or(part.len()));
-        Some(GERMAN.get(words)? + cost)
+        let (words, score_penalty) = part.split_at(part.rfind(" (-").unwrap_or(part.len()));
+        Some(GERMAN.get(words)? + score_penalty)
     });
     Some(parts.collect::<Option<Vec<_>>>()?.join("; "))
 }

@@ -29,8 +29,8 @@ const ROUTINE_EVENT_KINDS: [&str; 8] = [
 /// Maximum number of goods items listed per change.
 const MAX_ITEMS_SHOWN: usize = 3;
 
-/// Returns the revision of an inspection, or an empty body if it is not open. Uses a basic-view listing, which the
-/// access log does not count as a read of the case.
+/// Returns the revision of an inspection, or an empty body if it is not open. Lists the container's inspections instead
+/// of loading the case, so that the access log does not record each poll as a read of the case.
 pub(crate) async fn live_revision(
     api: ApiClient,
     Path(inspection): Path<u64>,
@@ -53,8 +53,9 @@ pub(crate) async fn live_revision(
     }
 }
 
-/// Returns a token that changes whenever the case does. It includes the number of release conditions, because a freeze
-/// changes them without an event on the inspection.
+/// Returns a token that changes whenever the case does. It includes the number of open release conditions
+/// (`release_gate`), because the cluster-wide release freeze after a restore changes them without an event on the
+/// inspection.
 fn revision(case: &pb::Inspection) -> String {
     match case.stage() {
         pb::Stage::Departed | pb::Stage::Withdrawn | pb::Stage::Closed => String::new(),
@@ -84,19 +85,19 @@ pub(crate) fn notice(path: &str, case: &pb::Inspection, timeline: &[pb::Event], 
         &format!("/live/case/{}", case.number),
         &[("container", &case.equipment_id)],
     );
-    let source = format!(
+    let refresh_url = format!(
         "{path}?since={}",
         since.parse().unwrap_or(last_timeline_entry(timeline))
     );
     let readings = case.image_reviews.iter().flat_map(|item| &item.readings);
-    let marks: usize = readings.map(|item| item.marks.len()).sum();
+    let mark_count: usize = readings.map(|item| item.marks.len()).sum();
     let images = Vec::from_iter(
         viewer::displayed_scans(case)
             .iter()
             .map(|scan| scan.evidence.entry.to_string()),
     );
     html! {
-        div.noprint #changes role="alert" data-poll=(poll_url) data-source=(source) data-revision=(revision(case)) data-images=(format!("{} {marks}", images.join(" "))) {
+        div.noprint #changes role="alert" data-poll=(poll_url) data-source=(refresh_url) data-revision=(revision(case)) data-images=(format!("{} {mark_count}", images.join(" "))) {
             div data-live="changes" {
                 @if !events.is_empty() {
                     div.problem {
@@ -126,6 +127,8 @@ fn previous_declaration(timeline: &[pb::Event], entry: u64) -> Option<&pb::Manif
     for event in timeline.iter().take_while(|item| item.entry <= entry) {
         match &event.details {
             Some(Details::Announced(item)) => current = item.announcement.as_ref()?.manifest.as_ref(),
+            // `replaces` is the index of the declaration that an amendment replaces. Without it, a declaration is added
+            // to the existing ones.
             Some(Details::Amended(item)) if item.declaration.is_none() && item.replaces.is_none() => {}
             Some(Details::Amended(item)) if item.replaces != Some(0) => return None,
             Some(Details::Amended(item)) if event.entry < entry => current = item.declaration.as_ref(),
@@ -177,8 +180,8 @@ fn describe_changed_goods(manifest: &pb::Manifest, other: Option<&pb::Manifest>)
         parts.retain(|part| !part.is_empty());
         parts.join(", ")
     }));
-    let more = items.count();
-    descriptions.extend((more > 0).then(|| say!("and-more", count = more)));
+    let omitted_count = items.count();
+    descriptions.extend((omitted_count > 0).then(|| say!("and-more", count = omitted_count)));
     (!descriptions.is_empty()).then(|| descriptions.join("; "))
 }
 

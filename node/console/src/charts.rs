@@ -1,4 +1,7 @@
 //! SVG charts of raw readings: spectra, ion drift times, axle loads and magnetic fields.
+//!
+//! The CSS classes of the lines are `k0` for the grid, `k1` for the measurement, `k2` for the background that it is
+//! compared with, and `k3` for dashed markers.
 
 use std::fmt::Write as _;
 
@@ -26,7 +29,7 @@ fn line_path(points: impl IntoIterator<Item = (f64, f64)>) -> String {
     path
 }
 
-/// Renders the spectrum, if the detectors provide one, and the count rate during the pass.
+/// Renders the spectrum, if the detectors provide one, and the count rate during the container's pass through the lane.
 pub(crate) fn radiation(contents: &[Content]) -> Option<Markup> {
     let (mut pass, mut background) = (Vec::new(), Vec::new());
     for content in contents {
@@ -115,7 +118,7 @@ fn spectrum(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]) 
                 .filter_map(|detector| detector.spectrum.as_ref())
             {
                 let coefficients = spectrum.calibration_kev.iter().rev();
-                let edge = |channel: usize| {
+                let channel_start_in_bins = |channel: usize| {
                     coefficients
                         .clone()
                         .fold(0.0, |sum, coefficient| sum * channel as f64 + coefficient)
@@ -124,7 +127,7 @@ fn spectrum(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]) 
                 for (channel, counts) in spectrum.counts.iter().enumerate().filter(|(_, counts)| **counts > 0) {
                     // Spread each channel over the bins that it overlaps. Otherwise wide channels would leave gaps
                     // between bins.
-                    let (low, high) = (edge(channel), edge(channel + 1));
+                    let (low, high) = (channel_start_in_bins(channel), channel_start_in_bins(channel + 1));
                     let overlapped = bins.iter_mut().enumerate().skip(low.max(0.0) as usize);
                     for (index, bin) in overlapped.take_while(|(index, _)| high > low && (*index as f64) < high) {
                         *bin +=
@@ -141,7 +144,7 @@ fn spectrum(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]) 
     // The logarithmic y axis spans five decades, ending at the power of ten above the highest bin.
     let max_exponent = container.iter().copied().fold(1.0, f64::max).log10().ceil() as i32;
     let y = |rate: f64| TOP + (f64::from(max_exponent) - rate.log10()).clamp(0.0, 5.0) / 5.0 * (BOTTOM - TOP);
-    let steps = |bins: &[f64]| {
+    let step_path = |bins: &[f64]| {
         let corners = bins.iter().enumerate();
         line_path(corners.flat_map(|(index, rate)| {
             [
@@ -161,8 +164,8 @@ fn spectrum(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]) 
                 path class="k3" d=(format!("M{:.1} {TOP}V{BOTTOM}", x(energy))) {}
                 text x=(format!("{:.1}", x(energy))) y="13" text-anchor=(if name == "Bi-214" { "end" } else if name == "Cs-137" { "start" } else { "middle" }) { (name) }
             }
-            @if let Some(empty_lane) = &empty_lane { path class="k2" d=(steps(empty_lane)) {} }
-            path class="k1" d=(steps(&container)) {}
+            @if let Some(empty_lane) = &empty_lane { path class="k2" d=(step_path(empty_lane)) {} }
+            path class="k1" d=(step_path(&container)) {}
             @for energy in [0.0, 1_000.0, 2_000.0, 3_000.0] { text x=(format!("{:.1}", x(energy))) y="183" text-anchor=(if energy > 2_500.0 { "end" } else { "middle" }) { (energy) @if energy > 2_500.0 { " keV" } } }
         }
     })
@@ -181,10 +184,10 @@ pub(crate) fn trace(contents: &[Content]) -> Option<Markup> {
             _ => None,
         })
         .collect();
-    let end = |spectrum: &pb::DriftSpectrum| {
+    let end_time_ns = |spectrum: &pb::DriftSpectrum| {
         spectrum.start_ns as f64 + spectrum.intensities.len() as f64 * f64::from(spectrum.step_ns)
     };
-    let max_time_ns = spectra.iter().map(|(_, spectrum)| end(spectrum)).fold(0.0, f64::max);
+    let max_time_ns = spectra.iter().map(|(_, spectrum)| end_time_ns(spectrum)).fold(0.0, f64::max);
     let max_intensity = spectra
         .iter()
         .flat_map(|(_, spectrum)| &spectrum.intensities)
@@ -260,7 +263,7 @@ pub(crate) fn magnetometers(contents: &[Content]) -> Option<Markup> {
         Content::MagneticProfile(profile) => Some(profile),
         _ => None,
     })?;
-    let earth = [profile.earth_x_pt, profile.earth_y_pt, profile.earth_z_pt]
+    let earth_field_pt = [profile.earth_x_pt, profile.earth_y_pt, profile.earth_z_pt]
         .map(|part| f64::from(part).powi(2))
         .iter()
         .sum::<f64>()
@@ -269,7 +272,7 @@ pub(crate) fn magnetometers(contents: &[Content]) -> Option<Markup> {
         sensor
             .field_pt
             .iter()
-            .map(|field| *field as f64 - earth)
+            .map(|field| *field as f64 - earth_field_pt)
             .collect::<Vec<_>>()
     });
     let fields: Vec<_> = fields.collect();

@@ -24,7 +24,7 @@ pub(crate) async fn live(frame: Frame) -> Response {
 enum NodeAction {
     Drain,
     Undrain,
-    Lead,
+    MakeLeader,
 }
 
 impl NodeAction {
@@ -32,7 +32,7 @@ impl NodeAction {
         match text {
             "drain" => Some(Self::Drain),
             "undrain" => Some(Self::Undrain),
-            "lead" => Some(Self::Lead),
+            "lead" => Some(Self::MakeLeader),
             _ => None,
         }
     }
@@ -56,7 +56,7 @@ pub(crate) async fn apply_node_action(
             .undrain_node(pb::UndrainNodeRequest { context, node })
             .await
             .map(drop),
-        Some(NodeAction::Lead) => {
+        Some(NodeAction::MakeLeader) => {
             let node = Some(node);
             // Do not retry: if another node won the election, a retry would force it to step down.
             api.without_retries()
@@ -181,8 +181,8 @@ fn render_nodes(frame: &Frame) -> Markup {
                         }
                     }
                     tbody {
-                        @for (name, show) in &rows {
-                            tr { th scope="row" { (name) } @for node in &status.nodes { td { (show(node)) } } }
+                        @for (name, render_cell) in &rows {
+                            tr { th scope="row" { (name) } @for node in &status.nodes { td { (render_cell(node)) } } }
                         }
                         @if frame.may_call("ClusterService/DrainNode") {
                             tr {
@@ -198,7 +198,7 @@ fn render_nodes(frame: &Frame) -> Markup {
 }
 
 fn actions(status: &pb::GetStatusResponse, node: &pb::Node) -> Markup {
-    let (drain, caption) = if node.drained {
+    let (drain_operation, caption) = if node.drained {
         ("undrain", say!("put-into-service"))
     } else {
         ("drain", say!("take-out-of-service"))
@@ -213,7 +213,7 @@ fn actions(status: &pb::GetStatusResponse, node: &pb::Node) -> Markup {
         }
     };
     html! {
-        (form(drain, &caption)) " "
+        (form(drain_operation, &caption)) " "
         @if node.up && node.voter && !node.drained && status.leader != Some(node.id) { (form("lead", &say!("make-leader"))) }
     }
 }
@@ -224,7 +224,7 @@ mod tests {
 
     #[test]
     fn unknown_action_does_not_transfer_leadership() {
-        assert_eq!(NodeAction::parse("lead"), Some(NodeAction::Lead));
+        assert_eq!(NodeAction::parse("lead"), Some(NodeAction::MakeLeader));
         assert_eq!(NodeAction::parse("unknown"), None);
     }
 }

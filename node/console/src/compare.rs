@@ -17,7 +17,8 @@ use crate::viewer::tools::Viewer;
 use crate::viewer::{self, images};
 use crate::{decision, inspection, station, verdict};
 
-/// Maximum number of similar scans offered from each of two lists: same HS heading, and any heading.
+/// Similar scans come in two lists: those whose goods have the same HS (tariff) heading, and those with any goods. At
+/// most this many are offered from each list.
 const MAX_SIMILAR_SCANS: usize = 3;
 
 /// Renders a placeholder for the similar cases. A script fills it in, because the search is slower than the rest of the
@@ -59,16 +60,16 @@ pub(crate) async fn similar_cases_page(api: ApiClient, frame: Frame, Path(inspec
 
 fn similar_case_row(frame: &Frame, inspection: u64, item: &pb::SimilarCase) -> Markup {
     let case = item.inspection.clone().unwrap_or_default();
-    let shared = [
+    let common_traits = [
         (item.family() != pb::ThreatFamily::Unspecified).then(|| threat_family_label(item.family())),
         (item.source() != pb::Modality::Unspecified).then(|| modality_label(item.source())),
         (!item.chapter.is_empty()).then(|| say!("chapter", number = &item.chapter)),
     ];
-    let shared: Vec<_> = shared.into_iter().flatten().collect();
+    let common_traits: Vec<_> = common_traits.into_iter().flatten().collect();
     html! {
         tr {
             td.nw { a href=(format!("/case/{}", case.number)) { (container_number(&case.equipment_id)) } br; span.s.m { (time(case.announced_at_ms, frame.now())) } }
-            td { (item.goods) br; span.s.m { (say!("in-common", what = shared.join(", "))) } }
+            td { (item.goods) br; span.s.m { (say!("in-common", what = common_traits.join(", "))) } }
             td { @for item in &case.adjudications { (decision::ruling_sentence(item)) " " } }
             td.r { a href=(format!("/case/{inspection}/compare?with={}", case.number)) { (say!("compare-with")) } }
         }
@@ -106,10 +107,10 @@ fn side_view_candidate(case: pb::Inspection, reason: String) -> Option<Candidate
 /// Collects the scans to compare with, in this order: the chosen case, the same container, the same bill, the same
 /// goods, then visually similar scans.
 async fn load_candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Result<Vec<Candidate>, Status> {
-    let mut all = Vec::new();
+    let mut candidates = Vec::new();
     if let Some(number) = chosen_inspection(frame)? {
         let found = side_view_candidate(load_case(api, number).await?, say!("compare-chosen"));
-        all.push(found.ok_or_else(|| Status::not_found(say!("no-scan")))?);
+        candidates.push(found.ok_or_else(|| Status::not_found(say!("no-scan")))?);
     }
     if frame.may_call("ReadingRoomService/ListReferenceImages") {
         let request = pb::ListReferenceImagesRequest {
@@ -134,11 +135,11 @@ async fn load_candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Res
                 _ if is_empty => say!("compare-empty"),
                 _ => say!("compare-same-heading"),
             };
-            all.extend(side_view_candidate(item.inspection.unwrap_or_default(), reason));
+            candidates.extend(side_view_candidate(item.inspection.unwrap_or_default(), reason));
         }
     }
     if frame.may_call("InspectionService/ListSimilarCases") {
-        // A case without a conclusion has no similar ones.
+        // Ignore errors: a case that has not been concluded has no similar cases.
         let similar_cases = list_similar(api, inspection).await.unwrap_or_default();
         for (scans, reason) in [
             (similar_cases.scans_of_heading, say!("compare-same-heading")),
@@ -151,28 +152,28 @@ async fn load_candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Res
                     .map(|case| case.number)
                     .take(MAX_SIMILAR_SCANS),
             ) {
-                all.extend(side_view_candidate(load_case(api, number).await?, reason.clone()));
+                candidates.extend(side_view_candidate(load_case(api, number).await?, reason.clone()));
             }
         }
     }
     let mut seen = std::collections::BTreeSet::new();
-    all.retain(|item| seen.insert(item.image.digest.to_vec()));
-    Ok(all)
+    candidates.retain(|item| seen.insert(item.image.digest.to_vec()));
+    Ok(candidates)
 }
 
 /// Renders the thumbnails below the viewer. Without JavaScript, each links to its image.
 pub(crate) async fn candidate_thumbnails(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Response {
-    let all = match Box::pin(load_candidates(&api, &frame, inspection)).await {
-        Ok(all) => all,
+    let candidates = match Box::pin(load_candidates(&api, &frame, inspection)).await {
+        Ok(candidates) => candidates,
         Err(status) => return refusal_page(&status, &format!("/case/{inspection}")),
     };
     let content = html! {
         ul.thumbnails {
-            @if all.is_empty() { li.m { (say!("compare-none")) } }
-            @for Candidate { case, image, reason } in &all {
-                @let pane = url_with_query("/image/pane", &[("digest", &hex(&image.digest)), ("located", finding_detail(image, "CONTAINER_LOCATED"))]);
+            @if candidates.is_empty() { li.m { (say!("compare-none")) } }
+            @for Candidate { case, image, reason } in &candidates {
+                @let pane_url = url_with_query("/image/pane", &[("digest", &hex(&image.digest)), ("located", finding_detail(image, "CONTAINER_LOCATED"))]);
                 li {
-                    a href=(images::digest_url(image)) data-film=(pane) {
+                    a href=(images::digest_url(image)) data-film=(pane_url) {
                         img src=(format!("{}&thumbnail=1", images::digest_url(image))) loading="lazy" alt="";
                         b { (reason) }
                         span { (case.equipment_id) ", " (time(image.captured_at_ms, frame.now())) }
@@ -186,27 +187,28 @@ pub(crate) async fn candidate_thumbnails(api: ApiClient, frame: Frame, Path(insp
     bare_page(&say!("compare-choose"), &content).into_response()
 }
 
-/// Renders this case's scan above the scan of inspection `with`, which defaults to the first candidate.
+/// Renders this case's scan above another scan. The query parameter `with` selects the other inspection, and defaults
+/// to the first candidate.
 pub(crate) async fn page(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Response {
-    let back = format!("/case/{inspection}");
+    let case_url = format!("/case/{inspection}");
     let case = match chosen_inspection(&frame).and(load_case(&api, inspection).await) {
         Ok(case) => Box::new(case),
-        Err(status) => return refusal_page(&status, &back),
+        Err(status) => return refusal_page(&status, &case_url),
     };
     let mut scans = viewer::displayed_scans(&case);
     scans.sort_by_key(|scan| scan.evidence.modality() != pb::Modality::Radiography);
-    let comparable = url_with_query(&format!("{back}/comparable"), &[("with", frame.query_param("with"))]);
-    let fallback = html! { noscript { a href=(comparable) { (say!("compare-choose")) } } };
+    let thumbnails_url = url_with_query(&format!("{case_url}/comparable"), &[("with", frame.query_param("with"))]);
+    let fallback = html! { noscript { a href=(thumbnails_url) { (say!("compare-choose")) } } };
     let viewer = Viewer {
         draft_key: format!("comparison {inspection} {}", case.equipment_id),
         images: station::load_viewer_images(&api, &case, &scans).await,
-        comparable_url: Some(comparable),
+        comparable_url: Some(thumbnails_url),
         ..Viewer::default()
     };
     let case_summary = html! { (station::heading(&case, &scans)) p { b { (verdict::status(&case)) } } (station::goods_and_findings(&case, &scans)) };
     let content = html! {
         div.station {
-            div.station-bar { b { (say!("compare-title")) } a href=(back) { (say!("exams-open-case")) } }
+            div.station-bar { b { (say!("compare-title")) } a href=(case_url) { (say!("exams-open-case")) } }
             div.sheets { (station::layout("", &viewer.figure(&fallback), &case_summary, &Markup::default())) }
         }
         (crate::assets::script("/xray.js"))

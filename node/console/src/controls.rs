@@ -18,7 +18,7 @@ use crate::language::say;
 /// Read consistency for a page shown after a write, which must reflect that write on any node.
 pub(crate) const READ_AFTER_WRITE: i32 = pb::Consistency::Lease as i32;
 
-/// The path of the vessel call page.
+/// The path of the page for a vessel call (one stay of a ship in the port).
 pub(crate) const VESSEL_CALL_PATH: &str = "/vessels/call";
 
 /// Maximum length of a reason recorded in the log, in bytes.
@@ -107,12 +107,12 @@ impl FormDraft {
 
     /// Parses two date fields as a period, from the start of the first day to the end of the last.
     pub(crate) fn parse_period(&self, first: &str, last: &str) -> Result<(Option<u64>, Option<u64>), FormError> {
-        let day = |name: &str| {
+        let parse_day = |name: &str| {
             self.parse_optional(name, input_format::parse_date, || {
                 say!("input-no-date", text = self.get(name))
             })
         };
-        period_bounds(day(first)?, day(last)?)
+        period_bounds(parse_day(first)?, parse_day(last)?)
     }
 
     /// Renders the error, if any, and the hidden request ID. After a write with an unknown outcome the ID is reused, so
@@ -214,8 +214,8 @@ pub(crate) fn redirect_with_outcome(page: &str, outcome: &str) -> Response {
     Redirect::to(&format!("{page}?done={outcome}#top")).into_response()
 }
 
-/// Appends a `warning` query parameter to `outcome` if the write succeeded but its text was not stored. Every page
-/// displays that warning.
+/// Appends a `warning` query parameter to `outcome` if the write succeeded but the free text submitted with it was not
+/// stored. Every page displays that warning.
 pub(crate) fn outcome_with_warning(outcome: &str, applied: Option<portcullis_proto::v1::Applied>) -> String {
     match applied.filter(|applied| applied.warning.is_some()) {
         Some(applied) => format!("{outcome}&warning={}", applied.warning().as_str_name()),

@@ -4,7 +4,8 @@ use any_ascii::any_ascii;
 
 use crate::language::{language, say};
 
-fn all() -> impl Iterator<Item = (&'static str, &'static str)> {
+/// Iterates over each country's code and its names, which are separated by semicolons.
+fn countries() -> impl Iterator<Item = (&'static str, &'static str)> {
     include_str!("../texts/countries.txt")
         .lines()
         .filter_map(|line| line.split_once(';'))
@@ -12,7 +13,7 @@ fn all() -> impl Iterator<Item = (&'static str, &'static str)> {
 
 /// Returns the country's name in the user's language.
 pub(crate) fn name(code: &str) -> Option<&'static str> {
-    all()
+    countries()
         .find(|(known, _)| *known == code)?
         .1
         .split(';')
@@ -26,11 +27,11 @@ pub(crate) fn parse_list(list: &str) -> Result<Vec<String>, String> {
         match parse_country(item) {
             Some(code) => codes.push(code),
             None => {
-                let words = item
+                let two_letter_codes = item
                     .split_whitespace()
                     .map(|word| parse_country(word).filter(|_| word.len() == 2));
                 codes.extend(
-                    words
+                    two_letter_codes
                         .collect::<Option<Vec<_>>>()
                         .ok_or_else(|| say!("country-unknown", text = item))?,
                 );
@@ -54,9 +55,9 @@ fn parse_country(text: &str) -> Option<String> {
         return None;
     }
     let wanted = normalize(text);
-    let named = all().find(|(_, names)| names.split(';').any(|name| normalize(name) == wanted));
+    let matched_by_name = countries().find(|(_, names)| names.split(';').any(|name| normalize(name) == wanted));
     let is_code = text.len() == 2 && text.bytes().all(|byte| byte.is_ascii_alphabetic());
-    named
+    matched_by_name
         .map(|(code, _)| code)
         .or(is_code.then_some(text))
         .map(str::to_ascii_uppercase)

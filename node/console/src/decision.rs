@@ -21,7 +21,8 @@ use crate::language::{phrase, say};
 use crate::selection::falls_under_tier;
 use crate::{gate, targeting, verdict};
 
-/// Leaves room for a standard reason within the API's length limit for reasons.
+/// The logged reason is a standard reason followed by the officer's remark. This limit keeps the two together within
+/// the API's length limit.
 const MAX_REMARK_LEN: usize = 440;
 
 /// Translates the standard prefix of a logged reason into the user's language.
@@ -42,14 +43,14 @@ pub(crate) fn ruling_sentence(adjudication: &pb::Adjudication) -> Markup {
 }
 
 /// Renders the decision form, or explains why there is nothing to decide. `submitted` holds the values of a rejected
-/// form, and `entry` is the latest log entry that the page shows.
+/// form, and `latest_entry` is the latest log entry that the page shows.
 pub(crate) async fn panel(
     api: &ApiClient,
     frame: &Frame,
     case: &pb::Inspection,
     policy: &pb::Policy,
     submitted: &Fields,
-    entry: u64,
+    latest_entry: u64,
 ) -> Markup {
     let mut selection = pb::GetSelectionResponse::default();
     if frame.may_call("TargetingService/GetSelection") && frame.status.cluster_version >= 3 {
@@ -57,28 +58,31 @@ pub(crate) async fn panel(
             inspection: case.number,
             ..pb::GetSelectionRequest::default()
         };
-        // If this call fails, the form offers actions that do not apply, which the ledger refuses.
+        // If this call fails, the form may offer actions that do not apply. That is safe, because the ledger refuses
+        // them.
         if let Ok(found) = api.targeting().get_selection(request).await {
             selection = found.into_inner();
         }
     }
     let now = frame.now();
     let pending_ruling = pending_four_eyes(case, now);
-    let reserved = active_reservation(case, now);
+    let reservation = active_reservation(case, now);
     let can_decide = frame.may_call("InspectionService/Adjudicate") && frame.is_officer_at(&case.terminal);
     let needs_ruling = awaits_ruling(case);
     let actions = available_actions(frame, case, &selection);
-    let ruled = has_ruled(frame, case);
-    let sealed = pending_ruling.is_some_and(|pending_ruling| pending_ruling.adjudications.is_empty());
-    let other_reservation = reserved.filter(|reserved| !frame.is_current_user(&reserved.by));
-    // Matches the rulings that need four-eyes approval, unless the user is the second or third officer.
+    let user_has_ruled = has_ruled(frame, case);
+    // Pending rulings are hidden from other officers, and are only revealed if two of them differ.
+    let is_ruling_hidden = pending_ruling.is_some_and(|pending_ruling| pending_ruling.adjudications.is_empty());
+    let other_reservation = reservation.filter(|reservation| !frame.is_current_user(&reservation.by));
+    // Whether another officer must confirm the action after this user (four-eyes approval). Always false if this user
+    // is the one who confirms another officer's ruling or settles a disagreement.
     let needs_second_officer = |action: &Action| {
         let mut rules = policy.two_officers.iter();
         let by_policy = rules.any(|candidate| {
             falls_under_tier(case, candidate.concluded()) && action.ruling() == Some(candidate.ruling())
         });
-        let by_gate = *action == Action::Release && gate::needs_two_officers(case);
-        (pending_ruling.is_none() || ruled) && *action != Action::EmergencyRelease && (by_policy || by_gate)
+        let by_release_condition = *action == Action::Release && gate::needs_two_officers(case);
+        (pending_ruling.is_none() || user_has_ruled) && *action != Action::EmergencyRelease && (by_policy || by_release_condition)
     };
     let four_eyes: Vec<_> = actions.iter().copied().filter(needs_second_officer).collect();
     let other_ruling = pending_ruling.and_then(|pending_ruling| {
@@ -87,14 +91,15 @@ pub(crate) async fn panel(
             .iter()
             .find(|candidate| !frame.is_current_user(&candidate.by))
     });
+    // After a disagreement, this form lets the user adopt the other officer's ruling.
     let concede_form = other_ruling
-        .filter(|_| ruled && can_decide && other_reservation.is_none() && frame.status.cluster_version >= 6)
+        .filter(|_| user_has_ruled && can_decide && other_reservation.is_none() && frame.status.cluster_version >= 6)
         .and_then(|other_ruling| {
             actions
                 .iter()
                 .find(|candidate| candidate.ruling() == Some(other_ruling.ruling()))
         })
-        .map(|action| form(frame, case, &[*action], &[], &[], submitted, entry));
+        .map(|action| form(frame, case, &[*action], &[], &[], submitted, latest_entry));
     let form = || {
         form(
             frame,
@@ -103,7 +108,7 @@ pub(crate) async fn panel(
             &four_eyes,
             &selection.approvals,
             submitted,
-            entry,
+            latest_entry,
         )
     };
     let signed = signed_notice(frame, case);
@@ -121,8 +126,8 @@ pub(crate) async fn panel(
     let left_unreleased =
         case.headline.as_ref().map(pb::Headline::control) == Some(pb::headline::Control::LeftUnreleased);
     let title = match pending_ruling {
-        Some(_) if ruled || !can_decide => say!("waits-for-another-officer"),
-        Some(_) if sealed => say!("your-decision-as-second"),
+        Some(_) if user_has_ruled || !can_decide => say!("waits-for-another-officer"),
+        Some(_) if is_ruling_hidden => say!("your-decision-as-second"),
         Some(_) => say!("your-decision-settles-it"),
         None if !needs_ruling && left_unreleased => say!("control-left-unreleased"),
         None if !needs_ruling => say!("nothing-to-decide"),
@@ -135,20 +140,22 @@ pub(crate) async fn panel(
         div.panel #decide {
             header {
                 h2 { (title) }
-                @if let Some(reserved) = reserved.filter(|reserved| frame.is_current_user(&reserved.by)) {
-                    span.s.m { (say!("yours-for", time = format_duration(reserved.ends_at_ms - now))) }
+                @if let Some(reservation) = reservation.filter(|reservation| frame.is_current_user(&reservation.by)) {
+                    span.s.m { (say!("yours-for", time = format_duration(reservation.ends_at_ms - now))) }
                 }
             }
             @if let Some(signed) = &signed { (signed) }
             (history(frame, case, &selection))
             @if can_decide && needs_ruling { (release_blocker(frame, case, &selection)) }
-            @if ruled {
+            @if user_has_ruled {
                 p.m { (say!("not-second-on-own-case")) (change_officer_link(frame, case)) }
-                @if other_reservation.is_none() && sealed { details { summary { (say!("decide-otherwise")) } (form()) } }
+                @if other_reservation.is_none() && is_ruling_hidden {
+                    details { summary { (say!("decide-otherwise")) } (form()) }
+                }
                 @if let Some(concede_form) = &concede_form { details #concede { summary { (say!("concede")) } (concede_form) } }
-            } @else if let Some(reserved) = other_reservation {
+            } @else if let Some(reservation) = other_reservation {
                 p {
-                    (phrase!("works-on-it", who = html! { b { (person_name(&reserved.by)) } }, time = format_duration(reserved.ends_at_ms - now)))
+                    (phrase!("works-on-it", who = html! { b { (person_name(&reservation.by)) } }, time = format_duration(reservation.ends_at_ms - now)))
                     (change_officer_link(frame, case))
                 }
             } @else if needs_ruling && !can_decide {
@@ -162,7 +169,7 @@ pub(crate) async fn panel(
                     details #further open[has_approval_request] { summary { (say!("further-actions")) } (form()) }
                 }
             }
-            @if (ruled || other_reservation.is_some() || !needs_ruling) && !submitted.get("reason").is_empty() { p { (say!("changes-unsent")) " " span.typed { (submitted.get("reason")) } } }
+            @if (user_has_ruled || other_reservation.is_some() || !needs_ruling) && !submitted.get("reason").is_empty() { p { (say!("changes-unsent")) " " span.typed { (submitted.get("reason")) } } }
             (handover)
             (crate::assets::script("/decide.js"))
         }
@@ -253,29 +260,31 @@ fn form(
     four_eyes: &[Action],
     approvals: &[pb::PendingApproval],
     submitted: &Fields,
-    entry: u64,
+    latest_entry: u64,
 ) -> Markup {
-    let values = |actions: &[Action]| {
+    let join_form_values = |actions: &[Action]| {
         actions
             .iter()
             .map(|item| item.form_value())
             .collect::<Vec<_>>()
             .join(" ")
     };
-    let overridden = gate::emergency_override_summary(case);
-    let sealed = pending_four_eyes(case, frame.now()).is_some_and(|item| item.adjudications.is_empty())
+    let override_summary = gate::emergency_override_summary(case);
+    let is_second_officer = pending_four_eyes(case, frame.now()).is_some_and(|item| item.adjudications.is_empty())
         && !has_ruled(frame, case);
-    let as_second_officer = actions.iter().copied().filter(|item| sealed && item.ruling().is_some());
+    let as_second_officer = actions.iter().copied().filter(|item| is_second_officer && item.ruling().is_some());
     let as_second_officer: Vec<_> = as_second_officer.collect();
-    let releases = values(&[Action::Release, Action::EmergencyRelease]);
+    let releases = join_form_values(&[Action::Release, Action::EmergencyRelease]);
     html! {
         form method="post" action=(format!("/case/{}/decision", case.number)) data-decide="" {
             (request_id_field())
+            // `facts` is the version of the case that the officer saw. The decision is refused if it has changed.
             input type="hidden" name="facts" value=(case.facts);
-            input type="hidden" name="since" value=(entry);
-            // The confirmation page uses these fields to describe the effect of signing.
-            input type="hidden" name="first" value=(values(four_eyes));
-            input type="hidden" name="second" value=(values(&as_second_officer));
+            input type="hidden" name="since" value=(latest_entry);
+            // `first` and `second` list the actions for which the user would sign as the first or second of two
+            // officers. The confirmation page uses them to describe the effect of signing.
+            input type="hidden" name="first" value=(join_form_values(four_eyes));
+            input type="hidden" name="second" value=(join_form_values(&as_second_officer));
             fieldset.choose {
                 legend.vh { (say!("what-happens-to-it")) }
                 @for item in actions {
@@ -294,7 +303,7 @@ fn form(
                 select name="code" required {
                     option value="" { (say!("choose-one")) }
                     @for item in reasons_for(case, actions) {
-                        option value=(item.code) data-for=(values(item.applies_to)) data-remark[item.code == OTHER_REASON] selected[item.code == submitted.get("code")] { (item.label) }
+                        option value=(item.code) data-for=(join_form_values(item.applies_to)) data-remark[item.code == OTHER_REASON] selected[item.code == submitted.get("code")] { (item.label) }
                     }
                 }
             }
@@ -305,7 +314,7 @@ fn form(
             }
             (frame.name_field())
             @if !four_eyes.is_empty() {
-                div.s.m data-for=(values(four_eyes)) {
+                div.s.m data-for=(join_form_values(four_eyes)) {
                     @if four_eyes.contains(&Action::Release) && gate::needs_two_officers(case) {
                         p data-for=(Action::Release.form_value()) { (say!("release-takes-two")) }
                     }
@@ -313,19 +322,19 @@ fn form(
                     label { input type="checkbox" name="alone" value="1"; " " (say!("emergency-means")) }
                 }
             }
-            @if let Some(overridden) = &overridden {
+            @if let Some(override_summary) = &override_summary {
                 @if four_eyes.contains(&Action::Release) || actions.contains(&Action::EmergencyRelease) {
-                    p.s.m #overrides data-for=(releases) { (overridden) }
+                    p.s.m #overrides data-for=(releases) { (override_summary) }
                 }
             }
             button.go { (say!("check-and-sign")) }
         }
-        (confirmation_dialog(&case.equipment_id, overridden.as_deref()))
+        (confirmation_dialog(&case.equipment_id, override_summary.as_deref()))
     }
 }
 
 /// Renders the dialog shown before the form is submitted. Without JavaScript, a confirmation page replaces it.
-fn confirmation_dialog(container: &str, overridden: Option<&str>) -> Markup {
+fn confirmation_dialog(container: &str, override_summary: Option<&str>) -> Markup {
     html! {
         dialog #sign aria-labelledby="sign-title" {
             h2 #sign-title { (say!("sign-this")) }
@@ -337,7 +346,7 @@ fn confirmation_dialog(container: &str, overridden: Option<&str>) -> Markup {
                 dt data-if="alone" { (say!("emergency")) } dd data-if="alone" { (say!("without-second")) }
             }
             p data-of="effect" {}
-            @if let Some(overridden) = overridden { p.caution data-if="overrides" { (overridden) } }
+            @if let Some(override_summary) = override_summary { p.caution data-if="overrides" { (override_summary) } }
             p.s.m { (say!("signing-means")) }
             form.row method="dialog" { button value="no" { (say!("back")) } button.go value="yes" { (say!("sign")) } }
         }

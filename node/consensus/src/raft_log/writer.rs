@@ -30,7 +30,7 @@ pub(super) struct Writer {
     last_checksum: u32,
     /// Bytes to be written at `write_offset`.
     buffer: Vec<u8>,
-    /// Held until the current segment's first sync, when the previous segment's sync mark is updated.
+    /// Held until the current segment is first synced. The previous segment is then marked as having a successor.
     previous_segment: Option<Arc<Segment>>,
     new_segments: Vec<Arc<Segment>>,
 }
@@ -145,7 +145,8 @@ impl Writer {
         if batch.sync || batch.is_final {
             self.sync()?;
         }
-        // The log is idle or closing, so no later record will carry the durable offset.
+        // Each record stores how much of the segment was durable when it was written. If the log is idle or closing, no
+        // further record follows, so store that offset in the sync mark at the start of the segment.
         if !batch.sync || batch.is_final {
             write_sync_mark(&self.segment, self.durable_offset)?;
         }
@@ -194,6 +195,7 @@ impl Writer {
     fn sync(&mut self) -> io::Result<()> {
         if self.durable_offset < self.write_offset {
             let Segment { path, file, .. } = &*self.segment;
+            // `mutant!` injects a deliberate bug for mutation testing. Production evaluates only the last argument.
             portcullis_domain::mutant!(
                 SpokenTooSoon,
                 (),
@@ -219,7 +221,8 @@ fn write_sync_mark(segment: &Segment, durable: u32) -> io::Result<()> {
 
 impl Drop for Writer {
     fn drop(&mut self) {
-        // Only takes effect after a panic: any other exit has already recorded a failure.
+        // Fails the log if the writer panicked. After any other exit, the log is already marked as failed or closed,
+        // and that reason is kept.
         self.queue.fail(&Failure::writer_stopped());
     }
 }

@@ -31,7 +31,8 @@ const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// Caps the pause after a batch, which may have been slowed by a disk stall rather than by load.
 const MAX_PAUSE: Duration = Duration::from_secs(1);
 const SCAN_BATCH_ENTRIES: usize = 1024;
-/// A batch ends at this many readings or at `BATCH_BYTES`. The last round of fetches may exceed either limit.
+/// A batch ends at this many readings or at `BATCH_BYTES`. It is fetched in rounds of concurrent requests, and the last
+/// round may exceed either limit.
 const BATCH_READINGS: usize = 64;
 const BATCH_BYTES: usize = 8 << 20;
 /// A batch ends early after this many readings were unavailable.
@@ -41,13 +42,15 @@ const MAX_QUEUED_READINGS: usize = 100_000;
 const DELETE_RETRY_DELAY: Duration = Duration::from_secs(10);
 /// Minimum time between writes of the progress file.
 const SAVE_INTERVAL: Duration = Duration::from_secs(30);
-/// A standby polls this often, and fetches up to this many readings at once to hide the latency of its link.
+/// How often an idle standby checks the log for new readings.
 const STANDBY_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// A standby fetches up to this many readings at once, to hide the latency of its link.
 const STANDBY_MAX_CONCURRENCY: usize = 8;
 /// If a round of fetches takes longer, the batch ends and concurrency drops back to 1. This leaves bandwidth for log
 /// replication.
 const SLOW_ROUND_THRESHOLD: Duration = Duration::from_secs(1);
-/// Imported readings are not sent to standbys, so a standby retries a batch of lost readings at this interval.
+/// An operator can import lost readings into the cluster, but imports are not sent to standbys. A standby therefore
+/// tries to fetch a batch of its lost readings again at this interval.
 const STANDBY_LOST_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 impl ReadingStore {
@@ -75,13 +78,13 @@ impl ReadingStore {
         sleep(RETRY_DELAY).await;
         let mut inventory = None;
         let mut load = LogLoad::new(replica.ledger.checkpoint().log_size);
-        let mut last_save = (Instant::now(), progress.status());
+        let (mut saved_at, mut saved_status) = (Instant::now(), progress.status());
         let mut delete_failed_at = None;
         let mut lost_recheck_cursor = None;
         let mut rescan_until = 0;
-        let mut last_lost_retry = (Instant::now(), None);
+        let (mut lost_retried_at, mut lost_retry_cursor) = (Instant::now(), None);
         loop {
-            let since = Instant::now();
+            let iteration_started = Instant::now();
             let (layout, standby) = (self.own_layout(), self.is_standby());
             // After a restart, only the number of lost readings is known, so scan the log again to recover their
             // digests.
@@ -106,29 +109,29 @@ impl ReadingStore {
             }
             self.queue_repairs(&mut progress).await;
             let scanned = self.scan_next_entries(&mut progress, &mut inventory).await;
-            if standby && progress.missing.is_empty() && last_lost_retry.0.elapsed() >= STANDBY_LOST_RETRY_INTERVAL {
+            if standby && progress.missing.is_empty() && lost_retried_at.elapsed() >= STANDBY_LOST_RETRY_INTERVAL {
                 let page = self
-                    .lost_readings_page(last_lost_retry.1)
+                    .lost_readings_page(lost_retry_cursor)
                     .into_iter()
                     .take(BATCH_READINGS);
                 progress
                     .missing
                     .extend(page.map(|(digest, inspection)| (inspection, digest)));
-                last_lost_retry = (Instant::now(), progress.missing.back().map(|(_, digest)| *digest));
+                (lost_retried_at, lost_retry_cursor) = (Instant::now(), progress.missing.back().map(|(_, digest)| *digest));
             }
             let copied = self.copy_batch(&mut progress, standby).await;
             lost_recheck_cursor = self.recheck_lost(&mut progress, lost_recheck_cursor).await;
             if progress.scanned_entries >= rescan_until && progress.missing.is_empty() {
-                progress.lost_before_restart = 0;
+                progress.lost_before_rescan = 0;
             }
             let mut status = progress.status();
             if standby {
-                // Only voters report single-copy and lost readings.
+                // Only voters report the readings that have a single copy (`alone`) or none (`lost`).
                 (status.alone, status.lost) = (0, 0);
             }
-            if last_save.0.elapsed() >= SAVE_INTERVAL && last_save.1 != status {
+            if saved_at.elapsed() >= SAVE_INTERVAL && saved_status != status {
                 self.save_progress(&progress).await;
-                last_save = (Instant::now(), status.clone());
+                (saved_at, saved_status) = (Instant::now(), status.clone());
             }
             self.0.status_tx.send_replace(status);
             let behind =
@@ -138,7 +141,7 @@ impl ReadingStore {
                 false if standby && progress.missing.is_empty() => STANDBY_POLL_INTERVAL,
                 _ if busy => RETRY_DELAY,
                 // Limit copying to a 50% duty cycle.
-                true => since.elapsed().min(MAX_PAUSE),
+                true => iteration_started.elapsed().min(MAX_PAUSE),
                 false if progress.missing.is_empty() => IDLE_POLL_INTERVAL,
                 false => RETRY_DELAY,
             };
@@ -183,7 +186,8 @@ impl ReadingStore {
         }
         let entries = match read_entries(&self.0.fetcher, progress.scanned_entries, SCAN_BATCH_ENTRIES).await {
             Ok(entries) if entries.is_empty() => {
-                // The scan has caught up. Later readings are in the newest packs, where direct lookups are cheap.
+                // The scan has caught up, so the inventory is no longer needed. Later readings are in the newest blob
+                // files, where individual lookups are cheap.
                 *inventory = None;
                 return false;
             }
@@ -199,8 +203,8 @@ impl ReadingStore {
             next = entry + 1;
             match readings_of(&leaf) {
                 Ok(Some((inspection, digests))) => {
-                    let order = progress.layout.preference_list(inspection);
-                    if order
+                    let preferred_nodes = progress.layout.preference_list(inspection);
+                    if preferred_nodes
                         .iter()
                         .take(progress.layout.copies())
                         .any(|node| *node == self.0.node_id)
@@ -334,7 +338,7 @@ impl ReadingStore {
         progress.missing.append(&mut unavailable);
         if let Some((first, _)) = lost.first() {
             tracing::error!(inspection = %first, readings = lost.len(), "readings are on no node any more");
-            // Only the top-ranked node counts a lost reading, to avoid double counting.
+            // Only the first node in a reading's preference list counts it as lost, to avoid double counting.
             for (inspection, digest) in &lost {
                 if progress.layout.preference_list(*inspection).first() == Some(&self.0.node_id) {
                     self.mark_lost(progress, *inspection, *digest);

@@ -20,7 +20,8 @@ impl ReadingStore {
     pub(super) async fn apply_next_deletion(&self, progress: &mut CopyProgress) -> Result<(), ReadError> {
         let size = self.0.fetcher.replica.ledger.checkpoint().log_size;
         if !self.has_deletions() {
-            // `size` was read first, so a concurrent deletion is logged after it and is not skipped.
+            // `size` was read before the check. A deletion that is logged after the check is therefore at entry `size`
+            // or later, and is not skipped.
             progress.deletion_cursor = size;
             return Ok(());
         }
@@ -53,7 +54,7 @@ impl ReadingStore {
             return Ok(false);
         }
         let entries = self.inspection_entries(inspection).await?;
-        deleted_since_last_recording(entries, |entry| self.reading_ref_at(entry)).await
+        deleted_since_last_recording(entries, |entry| self.reading_event_at(entry)).await
     }
 
     /// Filters out the readings that were deleted.
@@ -62,13 +63,13 @@ impl ReadingStore {
         readings: Vec<(InspectionNo, Digest)>,
     ) -> Result<Vec<(InspectionNo, Digest)>, ReadError> {
         let mut kept = Vec::with_capacity(readings.len());
-        let mut last = None;
+        let mut previous_lookup = None;
         for (inspection, digest) in readings {
-            let deleted = match last {
+            let deleted = match previous_lookup {
                 Some((previous, deleted)) if previous == inspection => deleted,
                 _ => self.is_deleted(inspection).await?,
             };
-            last = Some((inspection, deleted));
+            previous_lookup = Some((inspection, deleted));
             if !deleted {
                 kept.push((inspection, digest));
             }
@@ -85,7 +86,7 @@ impl ReadingStore {
         let mut expired: HashSet<Digest> = HashSet::new();
         for inspection in inspections {
             for entry in self.inspection_entries(*inspection).await? {
-                if let Some(ReadingEvent::Recorded(_, digests)) = self.reading_ref_at(entry).await? {
+                if let Some(ReadingEvent::Recorded(_, digests)) = self.reading_event_at(entry).await? {
                     expired.extend(digests);
                 }
             }
@@ -108,7 +109,7 @@ impl ReadingStore {
             .await
     }
 
-    async fn reading_ref_at(&self, entry: u64) -> Result<Option<ReadingEvent>, ReadError> {
+    async fn reading_event_at(&self, entry: u64) -> Result<Option<ReadingEvent>, ReadError> {
         let leaves = read_entries(&self.0.fetcher, entry, 1).await?;
         let Some((_, leaf)) = leaves.first() else {
             return Ok(None);
@@ -117,16 +118,17 @@ impl ReadingStore {
     }
 }
 
-/// Searches an inspection's `entries` backwards, because corrections and late reports can follow a deletion.
+/// Returns whether an inspection's readings were deleted after they were last recorded. Searches its log `entries`
+/// backwards. Checking only the last entry is not enough, because corrections and late reports can follow a deletion.
 async fn deleted_since_last_recording<F>(
     entries: Vec<u64>,
-    reading_ref_at: impl Fn(u64) -> F,
+    reading_event_at: impl Fn(u64) -> F,
 ) -> Result<bool, ReadError>
 where
     F: Future<Output = Result<Option<ReadingEvent>, ReadError>>,
 {
     for entry in entries.into_iter().rev() {
-        match reading_ref_at(entry).await? {
+        match reading_event_at(entry).await? {
             Some(ReadingEvent::Deleted { .. }) => return Ok(true),
             Some(ReadingEvent::Recorded(..)) => return Ok(false),
             Some(ReadingEvent::Closed(..)) | None => {}
@@ -147,7 +149,7 @@ mod tests {
         const CLOSED: u64 = 1;
         const DELETED: u64 = 2;
         const CORRECTED: u64 = 3;
-        let reading_ref_at = |entry: u64| {
+        let reading_event_at = |entry: u64| {
             std::future::ready(Ok(match entry {
                 RECORDED => Some(ReadingEvent::Recorded(InspectionNo(1), Vec::new())),
                 CLOSED => Some(ReadingEvent::Closed(InspectionNo(1), Timestamp::ZERO)),
@@ -164,7 +166,7 @@ mod tests {
             (vec![RECORDED, CLOSED, CORRECTED], false),
             (vec![], false),
         ] {
-            let deleted = deleted_since_last_recording(entries.clone(), reading_ref_at)
+            let deleted = deleted_since_last_recording(entries.clone(), reading_event_at)
                 .await
                 .unwrap();
             assert_eq!(deleted, expected, "{entries:?}");

@@ -11,8 +11,8 @@ use super::progress::CopyProgress;
 
 /// Number of lost readings listed or rechecked at a time.
 pub(crate) const PAGE_SIZE: usize = 2_000;
-/// Bounds the map of lost readings, at 40 bytes each. Further losses are only counted, and are rediscovered once the
-/// tracked readings are restored.
+/// The maximum number of lost readings to track, at 40 bytes each. Further lost readings are only counted. A new scan
+/// of the log finds them again once the tracked readings are restored.
 const MAX_TRACKED: usize = 1_000_000;
 
 impl ReadingStore {

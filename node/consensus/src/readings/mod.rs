@@ -49,7 +49,7 @@ pub struct ReadingReplicationStatus {
     pub keepers: Vec<NodeId>,
     /// Number of decision log entries scanned for readings assigned to this node.
     pub checked: u64,
-    /// Number of log entries up to which deletions have been applied locally.
+    /// This node has applied the deletions in all log entries before this entry number.
     pub deleted: u64,
     /// Number of assigned readings that still have to be copied.
     pub missing: u64,
@@ -137,7 +137,7 @@ impl ReadingStore {
     pub(crate) fn layout(&self) -> Layout {
         let now = (self.0.clock)();
         let replica = &self.0.fetcher.replica;
-        // If the clock is not trusted to timestamp the log, compute ages from log time instead.
+        // The layout depends on the current time. While the clock is not trusted, use the latest timestamp in the log.
         let layout = |ledger: &Ledger| Layout::of(ledger, now.unwrap_or_else(|| ledger.now()));
         replica.ledger.read(layout)
     }

@@ -15,18 +15,19 @@ use crate::storage::disk::Disk;
 /// Progress of copying and deleting readings on this node.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct CopyProgress {
-    /// The placement that the scan used. A change assigns different readings to this node and restarts the scan.
+    /// The assignment of readings to nodes that the scan used. If it changes, other readings belong on this node, so
+    /// the scan restarts.
     pub(super) layout: Layout,
     /// Number of decision log entries scanned.
     pub(super) scanned_entries: u64,
-    /// Number of log entries up to which deletions have been applied.
+    /// The deletions in all log entries before this entry number have been applied.
     pub(super) deletion_cursor: u64,
     /// Readings whose only copy is on this node, because no other node stores readings.
     pub(super) unreplicated: u64,
     /// Readings that are on no node any more.
     pub(super) lost: u64,
     /// The lost count from before the scan restarted. It is reported until the rescan completes.
-    pub(super) lost_before_restart: u64,
+    pub(super) lost_before_rescan: u64,
     /// Readings assigned to this node that have not been copied yet.
     pub(super) missing: VecDeque<(InspectionNo, Digest)>,
 }
@@ -40,7 +41,7 @@ impl CopyProgress {
         Self {
             layout,
             deletion_cursor: self.deletion_cursor,
-            lost_before_restart: self.lost.max(self.lost_before_restart),
+            lost_before_rescan: self.lost.max(self.lost_before_rescan),
             ..Self::default()
         }
     }
@@ -53,7 +54,7 @@ impl CopyProgress {
             deleted: self.deletion_cursor,
             missing: self.missing.len() as u64,
             alone: self.unreplicated,
-            lost: self.lost.max(self.lost_before_restart),
+            lost: self.lost.max(self.lost_before_rescan),
         }
     }
 
@@ -76,7 +77,8 @@ impl CopyProgress {
             ((self.unreplicated, self.status().lost), missing),
         );
         let mut content = to_bytes(&stored);
-        // Append the layout only if it uses features of cluster version 3, so that 0.2.0 can read the file until then.
+        // Append the layout only if it uses features of cluster version 3, such as zones. Release 0.2.0 can then still
+        // read the file until the cluster is upgraded.
         if self.layout != Layout::without_zones(self.layout.nodes()) {
             self.layout.put(&mut content);
         }
@@ -103,7 +105,7 @@ impl CopyProgress {
             deletion_cursor,
             unreplicated,
             lost,
-            lost_before_restart: 0,
+            lost_before_rescan: 0,
             missing: missing.into(),
         })
     }
@@ -134,7 +136,7 @@ mod tests {
             deletion_cursor: 800,
             unreplicated: 3,
             lost: 1,
-            lost_before_restart: 0,
+            lost_before_rescan: 0,
             missing: [(InspectionNo(7), Digest([8; 32]))].into(),
         };
         let disk = SimulatedDisk::default();

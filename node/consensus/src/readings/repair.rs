@@ -40,8 +40,8 @@ impl ReadingStore {
         !self.repairs().queued.is_empty()
     }
 
-    /// Rescans the entries that the copy task has processed. After each step, sleeps for `pause_factor` times the
-    /// step's duration.
+    /// Finds readings that should be on this node but are absent, by rescanning the log entries that the copy task has
+    /// already processed. After each step, sleeps for `pause_factor` times the step's duration.
     pub(crate) async fn find_absent(&self, pause_factor: u32) {
         let (mut rescan, mut inventory) = (
             CopyProgress::default().restart_with(self.own_layout()),
@@ -61,9 +61,9 @@ impl ReadingStore {
                 .await
                 .is_ok()
         };
-        let in_time = tokio::time::timeout(CATCH_UP_TIMEOUT, caught_up).await == Ok(true);
+        let copy_task_caught_up = tokio::time::timeout(CATCH_UP_TIMEOUT, caught_up).await == Ok(true);
         let absent = self.still_absent(rescan.missing.into()).await;
-        if in_time && rescan.layout == self.own_layout() {
+        if copy_task_caught_up && rescan.layout == self.own_layout() {
             let absent = BTreeMap::from_iter(absent.into_iter().map(|(inspection, digest)| (digest, inspection)));
             let mut repairs = self.repairs();
             repairs.previously_queued.retain(|digest| absent.contains_key(digest));
@@ -78,7 +78,7 @@ impl ReadingStore {
         if found.is_empty() {
             return;
         }
-        // A reading that was being copied during the scan has arrived by now.
+        // Check again, because a reading that was still being copied during the scan has arrived by now.
         let absent = self.still_absent(found).await;
         let mut repairs = self.repairs();
         for (inspection, digest) in absent {
@@ -91,15 +91,15 @@ impl ReadingStore {
 }
 
 impl Repairs {
-    /// Drops finished repairs, and takes the absent readings that the copy task has scanned past and has not already
-    /// queued.
+    /// Drops finished repairs, and takes the detected readings that are not already in `progress.missing`. Takes
+    /// nothing until the copy task has scanned as far as the scan that detected them.
     fn take_detected(&mut self, progress: &CopyProgress) -> Vec<(InspectionNo, Digest)> {
         if self.detected.is_empty() && self.queued.is_empty() {
             return Vec::new();
         }
         let missing = BTreeSet::from_iter(progress.missing.iter().map(|(_, digest)| *digest));
         self.queued.retain(|digest| missing.contains(digest));
-        // The copy task restarts from the first entry when the membership changes.
+        // The copy task can be behind, because it restarts from the first entry when the membership changes.
         if progress.scanned_entries < self.scanned_entries {
             return Vec::new();
         }

@@ -60,7 +60,8 @@ impl ReadingStore {
                         return Ok(());
                     }
                     if in_flight.is_empty() {
-                        // A fallback node was in a zone that already has a copy.
+                        // Every request has finished, but a fallback node was in a zone that already has a copy. Try
+                        // the next candidate.
                         in_flight.extend(candidates.next().map(|node| self.store_on(node, &blobs)));
                     }
                 }
@@ -89,6 +90,7 @@ impl ReadingStore {
     /// Stores readings on this node's disk.
     pub(crate) async fn store_locally(&self, blobs: Vec<(Digest, Bytes)>) -> Result<(), String> {
         let replica = &self.0.fetcher.replica;
+        // Older binaries cannot read compressed images, so compression depends on the cluster version.
         if replica
             .ledger
             .read(|ledger| ledger.is_rule_active(Rule::ImagesTakeLessRoom))

@@ -1,8 +1,9 @@
 //! An in-memory disk with fault injection and worst-case crash behaviour.
 //!
-//! A crash loses unsynced writes in 512-byte sectors, each independently and in no order. Creations, renames and removals
-//! whose directory was not synced are lost from some point on, because file systems journal them in order. Synced bytes
-//! survive once the sync has completed. Injectable faults: I/O errors, latency, a full disk, and permanent disk failure.
+//! A crash loses unsynced writes in 512-byte sectors, each independently and in no order. File systems journal
+//! creations, renames and removals in order, so of those that were not synced, a crash keeps the oldest few and loses
+//! the rest. Synced bytes survive once the sync has completed. Injectable faults: I/O errors, latency, a full disk, and
+//! permanent disk failure.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -47,7 +48,7 @@ type SharedFile = Arc<Mutex<File>>;
 #[derive(Debug)]
 struct JournalEntry {
     at: Duration,
-    /// When a requested directory sync makes it durable.
+    /// When the changes become durable, or `None` if no directory sync has been requested since.
     durable_at: Option<Duration>,
     previous_entries: Vec<(PathBuf, Option<SharedFile>)>,
 }
@@ -110,7 +111,8 @@ impl DiskState {
         self.clock.map_or(Duration::ZERO, |clock| clock())
     }
 
-    /// The simulated time of the current operation: inline blocking work runs ahead of the clock and waits afterwards.
+    /// Returns the simulated time of the current operation. This can be ahead of the clock, because a blocking task
+    /// accumulates the latency of its disk calls and only sleeps for the total when it ends.
     fn now(&self) -> Duration {
         self.clock() + Blocking::accumulated_latency()
     }
@@ -180,7 +182,7 @@ fn lock(file: &SharedFile) -> MutexGuard<'_, File> {
 /// The simulated disk. Clones share its state.
 #[derive(Debug, Clone, Default)]
 pub struct SimulatedDisk {
-    contents: Arc<Mutex<DiskState>>,
+    state: Arc<Mutex<DiskState>>,
     /// The generation of this handle; `None` for the test's own handle, which survives crashes.
     generation: Option<u64>,
 }
@@ -189,17 +191,17 @@ impl SimulatedDisk {
     /// A handle for a process that starts now. A crash invalidates it.
     pub fn process_handle(&self) -> Self {
         SimulatedDisk {
-            contents: Arc::clone(&self.contents),
+            state: Arc::clone(&self.state),
             generation: Some(self.lock().generation),
         }
     }
 
     /// Adds latency to syncs, measured by `clock`.
     pub fn enable_latency(&self, latency: Latency, clock: fn() -> Duration, seed: u64) {
-        let mut contents = self.lock();
-        contents.latency = latency;
-        contents.clock = Some(clock);
-        contents.random = Random(seed);
+        let mut state = self.lock();
+        state.latency = latency;
+        state.clock = Some(clock);
+        state.random = Random(seed);
     }
 
     /// Changes the sync latency and keeps the clock.
@@ -209,9 +211,9 @@ impl SimulatedDisk {
 
     /// Kills the process, as `kill -9` does: its writes survive.
     pub fn kill_process(&self) {
-        let mut contents = self.lock();
-        contents.generation += 1;
-        contents.locked = Weak::new();
+        let mut state = self.lock();
+        state.generation += 1;
+        state.locked = Weak::new();
     }
 
     /// Simulates power loss. Processes and their open files are dead; the seed decides which unsynced data survives.
@@ -219,37 +221,37 @@ impl SimulatedDisk {
         self.crash_at(seed, Duration::MAX);
     }
 
-    /// Like `crash`, at a time of the disk's clock: syncs still in progress may have had no effect, and later operations of
-    /// the same blocking task have not happened.
+    /// Like `crash`, but the power fails at time `now` on the disk's clock. Syncs that are in progress at that time may
+    /// have had no effect. Operations with a later simulated time are undone.
     pub fn crash_at(&self, seed: u64, now: Duration) {
         let mut random = Random(seed);
-        let mut contents = self.lock();
-        contents.generation += 1;
-        contents.locked = Weak::new();
-        contents.fault = None;
-        contents.mutations_left = None;
+        let mut state = self.lock();
+        state.generation += 1;
+        state.locked = Weak::new();
+        state.fault = None;
+        state.mutations_left = None;
         let happened = |entry: &JournalEntry| entry.at <= now;
         let unsynced = |entry: &JournalEntry| happened(entry) && entry.durable_at.is_none_or(|at| at > now);
-        let mut kept = random.below(contents.journal.iter().filter(|change| unsynced(change)).count() as u64 + 1);
+        let mut changes_to_keep = random.below(state.journal.iter().filter(|change| unsynced(change)).count() as u64 + 1);
         let mut lost = Vec::new();
-        for entry in std::mem::take(&mut contents.journal) {
-            if unsynced(&entry) && kept > 0 {
-                kept -= 1;
+        for entry in std::mem::take(&mut state.journal) {
+            if unsynced(&entry) && changes_to_keep > 0 {
+                changes_to_keep -= 1;
             } else if unsynced(&entry) || !happened(&entry) {
                 lost.extend(entry.previous_entries);
             }
         }
         for (path, before) in lost.into_iter().rev() {
-            contents.set_entry(&path, before);
+            state.set_entry(&path, before);
         }
-        for file in contents.files.values() {
+        for file in state.files.values() {
             lock(file).crash(&mut random, now);
         }
     }
 
-    /// After `after` more calls of this kind, all further ones fail with the OS error `code`.
-    pub fn fail(&self, call: DiskCall, after: u64, code: i32) {
-        self.fail_in(None, call, after, u64::MAX, code);
+    /// Lets `successes_left` more calls of this kind succeed. All further ones fail with the OS error `code`.
+    pub fn fail(&self, call: DiskCall, successes_left: u64, code: i32) {
+        self.fail_in(None, call, successes_left, u64::MAX, code);
     }
 
     /// Like `fail`, but only for files in a directory of this name, and only `times` times.
@@ -280,10 +282,10 @@ impl SimulatedDisk {
 
     /// Clears the injected failures and the capacity limit.
     pub fn heal(&self) {
-        let mut contents = self.lock();
-        contents.fault = None;
-        contents.capacity = None;
-        contents.mutations_left = None;
+        let mut state = self.lock();
+        state.fault = None;
+        state.capacity = None;
+        state.mutations_left = None;
     }
 
     /// Number of injected failures so far.
@@ -298,8 +300,8 @@ impl SimulatedDisk {
 
     /// Bytes in all files.
     pub fn used_bytes(&self) -> u64 {
-        let contents = self.lock();
-        contents.files.values().map(|file| lock(file).len() as u64).sum()
+        let state = self.lock();
+        state.files.values().map(|file| lock(file).len() as u64).sum()
     }
 
     /// All files.
@@ -324,21 +326,21 @@ impl SimulatedDisk {
 
     /// Removes all files, durably.
     pub fn wipe(&self) {
-        let mut contents = self.lock();
-        contents.files.clear();
-        contents.journal.clear();
+        let mut state = self.lock();
+        state.files.clear();
+        state.journal.clear();
     }
 
     fn lock(&self) -> MutexGuard<'_, DiskState> {
-        self.contents.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Locks the contents; fails if this handle's process is dead.
+    /// Locks the disk's state; fails if this handle's process is dead.
     fn lock_if_alive(&self) -> io::Result<MutexGuard<'_, DiskState>> {
-        let contents = self.lock();
+        let state = self.lock();
         match self.generation {
-            Some(generation) if generation != contents.generation => Err(io::Error::other("the power was cut")),
-            _ => Ok(contents),
+            Some(generation) if generation != state.generation => Err(io::Error::other("the power was cut")),
+            _ => Ok(state),
         }
     }
 
@@ -364,8 +366,8 @@ impl Disk for SimulatedDisk {
         Ok(())
     }
     fn list(&self, path: &Path) -> io::Result<Vec<String>> {
-        let contents = self.lock_if_alive()?;
-        let names = contents.files.keys().filter(|name| name.parent() == Some(path));
+        let state = self.lock_if_alive()?;
+        let names = state.files.keys().filter(|name| name.parent() == Some(path));
         let names = names.filter_map(|name| name.file_name()?.to_str());
         Ok(names.map(str::to_owned).collect())
     }
@@ -381,18 +383,18 @@ impl Disk for SimulatedDisk {
     }
     fn exists(&self, path: &Path) -> bool {
         // A directory exists as long as it contains a file.
-        self.lock_if_alive().is_ok_and(|contents| {
-            let mut from = contents.files.range(path.to_owned()..);
+        self.lock_if_alive().is_ok_and(|state| {
+            let mut from = state.files.range(path.to_owned()..);
             from.next().is_some_and(|(name, _)| name.starts_with(path))
         })
     }
     fn create(&self, path: &Path) -> io::Result<Box<dyn DiskFile>> {
         let file = SharedFile::default();
-        let mut contents = self.lock_if_alive()?;
-        contents.record_mutation()?;
-        contents.check_capacity(1)?;
-        contents.update_entries([(path, Some(Arc::clone(&file)))]);
-        drop(contents);
+        let mut state = self.lock_if_alive()?;
+        state.record_mutation()?;
+        state.check_capacity(1)?;
+        state.update_entries([(path, Some(Arc::clone(&file)))]);
+        drop(state);
         Ok(Box::new(self.handle(path, file)))
     }
     fn open(&self, path: &Path) -> io::Result<Arc<dyn RandomAccess>> {
@@ -406,37 +408,37 @@ impl Disk for SimulatedDisk {
         Ok(Arc::new(self.handle(path, found)))
     }
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        let mut contents = self.lock_if_alive()?;
-        let file = contents.files.get(from).cloned().ok_or(io::ErrorKind::NotFound)?;
-        contents.record_mutation()?;
-        contents.update_entries([(from, None), (to, Some(file))]);
+        let mut state = self.lock_if_alive()?;
+        let file = state.files.get(from).cloned().ok_or(io::ErrorKind::NotFound)?;
+        state.record_mutation()?;
+        state.update_entries([(from, None), (to, Some(file))]);
         Ok(())
     }
     fn remove(&self, path: &Path) -> io::Result<()> {
-        let mut contents = self.lock_if_alive()?;
-        if !contents.files.contains_key(path) {
+        let mut state = self.lock_if_alive()?;
+        if !state.files.contains_key(path) {
             return Err(io::ErrorKind::NotFound.into());
         }
-        contents.record_mutation()?;
-        contents.update_entries([(path, None)]);
+        state.record_mutation()?;
+        state.update_entries([(path, None)]);
         Ok(())
     }
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        let mut contents = self.lock_if_alive()?;
-        contents.record_call(DiskCall::SyncDir, path)?;
-        let now = contents.now();
-        for entry in &mut contents.journal {
+        let mut state = self.lock_if_alive()?;
+        state.record_call(DiskCall::SyncDir, path)?;
+        let now = state.now();
+        for entry in &mut state.journal {
             entry.durable_at = Some(entry.durable_at.map_or(now, |at| at.min(now)));
         }
         Ok(())
     }
     fn lock(&self, _: &Path) -> io::Result<Lock> {
-        let mut contents = self.lock_if_alive()?;
-        if contents.locked.strong_count() > 0 {
+        let mut state = self.lock_if_alive()?;
+        if state.locked.strong_count() > 0 {
             return Err(io::ErrorKind::WouldBlock.into());
         }
         let held = Arc::new(());
-        contents.locked = Arc::downgrade(&held);
+        state.locked = Arc::downgrade(&held);
         Ok(Lock::new(held))
     }
 }
@@ -449,12 +451,12 @@ struct Handle {
 
 impl Handle {
     fn write_to(&self, offset: Option<u64>, bytes: &[u8]) -> io::Result<()> {
-        let mut contents = self.disk.lock_if_alive()?;
-        contents.record_call(DiskCall::Write, &self.path)?;
+        let mut state = self.disk.lock_if_alive()?;
+        state.record_call(DiskCall::Write, &self.path)?;
         let length = lock(&self.file).len();
         let offset = offset.map_or(length, |offset| offset as usize);
-        contents.check_capacity((offset + bytes.len()).saturating_sub(length))?;
-        lock(&self.file).write_at(contents.now(), offset, bytes);
+        state.check_capacity((offset + bytes.len()).saturating_sub(length))?;
+        lock(&self.file).write_at(state.now(), offset, bytes);
         Ok(())
     }
 }
@@ -471,15 +473,15 @@ impl RandomAccess for Handle {
         self.write_to(Some(offset), bytes)
     }
     fn sync_data(&self) -> io::Result<()> {
-        let mut contents = self.disk.lock_if_alive()?;
-        contents.record_call(DiskCall::Sync, &self.path)?;
-        let Latency { least, most } = contents.latency;
-        let range = most.saturating_sub(least).as_micros() as u64;
-        let duration = match most.is_zero() {
+        let mut state = self.disk.lock_if_alive()?;
+        state.record_call(DiskCall::Sync, &self.path)?;
+        let Latency { least: min_latency, most: max_latency } = state.latency;
+        let range = max_latency.saturating_sub(min_latency).as_micros() as u64;
+        let duration = match max_latency.is_zero() {
             true => Duration::ZERO,
-            false => least + Duration::from_micros(contents.random.below(range + 1)),
+            false => min_latency + Duration::from_micros(state.random.below(range + 1)),
         };
-        let (clock, now) = (contents.clock(), contents.now());
+        let (clock, now) = (state.clock(), state.now());
         lock(&self.file).sync(clock, now, now + duration);
         Blocking::add_latency(duration);
         Ok(())

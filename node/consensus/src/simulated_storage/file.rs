@@ -15,7 +15,7 @@ struct SectorUndo {
     completes_at: Duration,
     sector: usize,
     bytes: Vec<u8>,
-    length: usize,
+    file_length: usize,
 }
 
 /// A file.
@@ -73,8 +73,9 @@ impl File {
         self.durable[start..end].copy_from_slice(&self.content[start..end]);
     }
 
-    /// Persists the dirty sectors. A crash before `completes_at` may undo that.
-    /// `now` and `completes_at` are ahead of `clock` if the same blocking task has already spent simulated time.
+    /// Persists the dirty sectors in a sync that runs from `now` to `completes_at`. A crash before `completes_at` may
+    /// undo it. `clock` is the simulation's clock. `now` is ahead of it if earlier disk calls of the same blocking task
+    /// have accumulated latency.
     pub(super) fn sync(&mut self, clock: Duration, now: Duration, completes_at: Duration) {
         self.undo.retain(|undo| undo.completes_at > clock);
         for sector in std::mem::take(&mut self.dirty).into_keys() {
@@ -86,7 +87,7 @@ impl File {
                     completes_at,
                     sector,
                     bytes: self.durable[start..end].to_vec(),
-                    length: self.durable.len(),
+                    file_length: self.durable.len(),
                 });
             }
             self.persist(sector);
@@ -95,7 +96,8 @@ impl File {
 
     /// Simulates power loss: some unsynced writes survive, but none from after `now`.
     pub(super) fn crash(&mut self, random: &mut Random, now: Duration) {
-        // Newest first, so that an older incomplete sync restores the content from before all of them.
+        // Undo the newest sync first. If several syncs of a sector are undone, the oldest content is then restored
+        // last.
         for undo in std::mem::take(&mut self.undo).into_iter().rev() {
             if undo.completes_at > now && (undo.started_at > now || random.coin_flip()) {
                 let start = undo.sector * SECTOR_BYTES;
@@ -104,12 +106,12 @@ impl File {
                 let kept = undo.bytes.len();
                 self.durable[start..start + kept].copy_from_slice(&undo.bytes);
                 if self.durable.len() <= start + SECTOR_BYTES {
-                    self.durable.truncate(undo.length.max(start + kept));
+                    self.durable.truncate(undo.file_length.max(start + kept));
                 }
             }
         }
-        for (sector, written) in std::mem::take(&mut self.dirty) {
-            if written <= now && random.coin_flip() {
+        for (sector, written_at) in std::mem::take(&mut self.dirty) {
+            if written_at <= now && random.coin_flip() {
                 self.persist(sector);
             }
         }

@@ -25,13 +25,13 @@ impl Contents {
     /// Sets or removes a key, and returns its previous value.
     fn put(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) -> Option<Vec<u8>> {
         let size = |value: &Option<Vec<u8>>| value.as_ref().map_or(0, |value| (key.len() + value.len()) as u64);
-        let after = size(&value);
-        let before = match value {
+        let new_size = size(&value);
+        let previous_value = match value {
             Some(value) => self.keys.insert(key.clone(), value),
             None => self.keys.remove(&key),
         };
-        self.bytes = self.bytes + after - size(&before);
-        before
+        self.bytes = self.bytes + new_size - size(&previous_value);
+        previous_value
     }
 }
 
@@ -45,8 +45,8 @@ impl SimulatedStore {
     /// Simulates power loss: some of the newest unflushed batches are lost.
     pub fn crash(&self, seed: u64) {
         let mut contents = self.lock();
-        let kept = Random(seed).below(contents.undo_log.len() as u64 + 1) as usize;
-        for batch in contents.undo_log.split_off(kept).into_iter().rev() {
+        let surviving_batches = Random(seed).below(contents.undo_log.len() as u64 + 1) as usize;
+        for batch in contents.undo_log.split_off(surviving_batches).into_iter().rev() {
             for (key, before) in batch.into_iter().rev() {
                 contents.put(key, before);
             }
@@ -163,7 +163,7 @@ mod tests {
 
     #[test]
     fn crash_loses_only_a_suffix_of_unflushed_batches() {
-        let mut kept = std::collections::BTreeSet::new();
+        let mut surviving_batches = std::collections::BTreeSet::new();
         for seed in 0..40 {
             let store = SimulatedStore::default();
             for number in 1..=5_u64 {
@@ -182,8 +182,8 @@ mod tests {
                 .map(|(key, value)| key.len() + value.len())
                 .sum();
             assert_eq!(store.disk_bytes(), stored_bytes as u64);
-            kept.insert(last);
+            surviving_batches.insert(last);
         }
-        assert_eq!(kept, (2..=5).collect());
+        assert_eq!(surviving_batches, (2..=5).collect());
     }
 }

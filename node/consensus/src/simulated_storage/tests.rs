@@ -31,6 +31,7 @@ fn crash_preserves_completed_syncs_but_may_lose_one_in_progress() {
         least: Duration::from_millis(10),
         most: Duration::from_millis(10),
     };
+    // 1: byte 600 has its old value. 2: it has its new value. 3: the whole second write survived.
     let mut outcomes = BTreeSet::new();
     for seed in 0..40 {
         NOW.set(Duration::ZERO);
@@ -88,7 +89,7 @@ async fn crash_during_a_sync_discards_later_operations_of_the_same_task() {
 
 #[test]
 fn crash_loses_a_suffix_of_unsynced_directory_changes() {
-    let mut found = BTreeSet::new();
+    let mut listings = BTreeSet::new();
     for seed in 0..60 {
         let disk = SimulatedDisk::default();
         let process = disk.process_handle();
@@ -100,9 +101,9 @@ fn crash_loses_a_suffix_of_unsynced_directory_changes() {
         process.rename(Path::new("d/b"), Path::new("d/z")).unwrap();
         disk.crash(seed);
         assert!(process.create(Path::new("d/q")).is_err(), "the process is dead");
-        found.insert(disk.list(Path::new("d")).unwrap().concat());
+        listings.insert(disk.list(Path::new("d")).unwrap().concat());
     }
-    assert_eq!(found, ["abc", "bc", "cz"].map(str::to_owned).into());
+    assert_eq!(listings, ["abc", "bc", "cz"].map(str::to_owned).into());
 }
 
 #[test]

@@ -75,6 +75,7 @@ impl ChunkWriter {
         self.hasher.update(end);
         self.file.write(&end)?;
         self.file.write(&self.hasher.finalize())?;
+        // `mutant!` injects a deliberate bug for mutation testing. Production evaluates only the last argument.
         portcullis_domain::mutant!(SnapshotUnsynced, Ok(()), self.file.sync())
     }
 }
@@ -180,10 +181,10 @@ mod tests {
         }
         assert_rejected(&[&intact[..], b"x"].concat());
         // Swap two chunks, each with a valid CRC.
-        let second = 8 + 4;
-        let mut moved = intact[second..second + 8 + MAX_CHUNK_BYTES].to_vec();
-        moved.extend(&intact[..second]);
-        moved.extend(&intact[second + 8 + MAX_CHUNK_BYTES..]);
-        assert_rejected(&moved);
+        let second_chunk_at = 8 + 4;
+        let mut swapped = intact[second_chunk_at..second_chunk_at + 8 + MAX_CHUNK_BYTES].to_vec();
+        swapped.extend(&intact[..second_chunk_at]);
+        swapped.extend(&intact[second_chunk_at + 8 + MAX_CHUNK_BYTES..]);
+        assert_rejected(&swapped);
     }
 }

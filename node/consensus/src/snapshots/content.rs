@@ -1,5 +1,6 @@
-//! Snapshot content and encoding: the ledger, the roots of all full bundles, the remaining leaves, and the
-//! corresponding Raft log position.
+//! Snapshot content and encoding: the ledger, its Raft log position, and a summary of the decision log. That log is
+//! stored in bundle files of 4096 entries (leaves). A snapshot holds the Merkle root of each full bundle, and the
+//! leaves after the last full bundle.
 //!
 //! ```text
 //! first chunk:
@@ -152,7 +153,7 @@ impl SnapshotContent {
 
     fn decode(mut header: Bytes, mut body: Bytes) -> io::Result<Self> {
         let last_log_id = get_log_id(&mut header)?;
-        let membership_at = get_log_id(&mut header)?;
+        let membership_log_id = get_log_id(&mut header)?;
         let membership = get_membership(&mut header)?;
         let size = header.try_get_u64().map_err(truncated_field)?;
         let root = Digest(get_array(&mut header)?);
@@ -173,7 +174,7 @@ impl SnapshotContent {
         }
         let content = SnapshotContent {
             last_log_id,
-            membership: StoredMembership::new(membership_at, membership),
+            membership: StoredMembership::new(membership_log_id, membership),
             ledger,
             bundle_roots,
             unbundled_leaves,

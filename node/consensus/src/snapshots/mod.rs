@@ -285,12 +285,13 @@ mod tests {
         Snapshots::new(Arc::new(disk), folder.to_owned(), cluster)
     }
 
-    /// Builds snapshot content with the given number of leaves.
+    /// Builds snapshot content whose decision log has `leaves` entries.
     fn content(leaves: u64) -> SnapshotContent {
         let mut ledger = Ledger::new();
         let mut bytes: Vec<Bytes> = Vec::new();
         for number in 0..leaves {
             let body = match number {
+                // `Found` creates (founds) the cluster.
                 0 => ClusterCommand::Found {
                     cluster: CLUSTER,
                     policy: Policy::initial().into(),
@@ -310,10 +311,10 @@ mod tests {
             };
             bytes.push(ledger.apply(command).entry.unwrap().bytes.into());
         }
-        let full = bytes.chunks_exact(BUNDLE_LEAVES as usize);
-        let unbundled_leaves = full.remainder().to_vec();
+        let full_bundles = bytes.chunks_exact(BUNDLE_LEAVES as usize);
+        let unbundled_leaves = full_bundles.remainder().to_vec();
         let bundle_roots: Vec<Digest> = (0..)
-            .zip(full)
+            .zip(full_bundles)
             .map(|(number, leaves)| Bundle::from_leaves(number, leaves).root)
             .collect();
         SnapshotContent {
@@ -365,7 +366,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let snapshots = snapshots(folder.path(), StdDisk, CLUSTER);
         assert!(snapshots.newest().unwrap().snapshot.is_none());
-        let before = snapshots.write(&content(5)).unwrap();
+        let older_snapshot = snapshots.write(&content(5)).unwrap();
         let newest = snapshots.write(&content(9)).unwrap();
         assert_eq!(snapshots.previous_index(9).unwrap(), Some(5));
         assert_eq!(snapshots.previous_index(5).unwrap(), None);
@@ -375,7 +376,7 @@ mod tests {
         for damage in [&flipped[..], &intact[..intact.len() / 2], b""] {
             std::fs::write(&newest.path, damage).unwrap();
             let found = snapshots.newest().unwrap();
-            assert_eq!(found.snapshot.unwrap().1.path, before.path);
+            assert_eq!(found.snapshot.unwrap().1.path, older_snapshot.path);
             let message = found.damaged[0].to_string();
             assert!(
                 message.contains("is damaged") && message.contains(newest.path.to_str().unwrap()),
@@ -385,7 +386,7 @@ mod tests {
         let damaged = snapshots.newest().unwrap().damaged;
         snapshots.quarantine(&damaged).unwrap();
         let found = snapshots.newest().unwrap();
-        assert!(found.damaged.is_empty() && found.snapshot.unwrap().1.path == before.path);
+        assert!(found.damaged.is_empty() && found.snapshot.unwrap().1.path == older_snapshot.path);
     }
 
     #[test]

@@ -7,14 +7,15 @@ use portcullis_domain::id::Digest;
 
 use crate::storage::encoding::{ensure_consumed, truncated_field};
 
-/// The state machine's position, either current or as of the last index write.
+/// A position of the state machine. Used for its current position, and for the position that the index store has
+/// reached.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Checkpoint {
     /// Index of the last Raft entry applied.
     pub raft_index: u64,
-    /// Number of leaves in the decision log after that entry.
+    /// Number of entries in the decision log after that Raft entry.
     pub log_size: u64,
-    /// Root of the decision log at that size.
+    /// Merkle root of the decision log at that size.
     pub root: Digest,
 }
 

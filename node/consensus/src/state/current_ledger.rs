@@ -19,9 +19,9 @@ pub struct View {
     pub ledger: Arc<Ledger>,
     /// Index of the last applied Raft entry, or 0 if there is none.
     pub raft_index: u64,
-    /// Number of leaves in the decision log.
+    /// Number of entries in the decision log.
     pub log_size: u64,
-    /// Root of the decision log.
+    /// Merkle root of the decision log.
     pub root: Digest,
 }
 
@@ -39,10 +39,10 @@ struct LedgerState {
 }
 
 impl CurrentLedger {
-    pub(crate) fn new(ledger: Ledger, last: Option<LogId>) -> Self {
+    pub(crate) fn new(ledger: Ledger, last_applied: Option<LogId>) -> Self {
         let state = LedgerState {
             ledger,
-            raft_index: raft_index(last),
+            raft_index: raft_index(last_applied),
             view: None,
         };
         Self {
@@ -87,18 +87,19 @@ impl CurrentLedger {
     }
 
     /// Applies one Raft entry atomically, blocking readers meanwhile.
-    pub(crate) fn update<T>(&self, last: Option<LogId>, change: impl FnOnce(&mut Ledger) -> T) -> T {
+    pub(crate) fn update<T>(&self, last_applied: Option<LogId>, change: impl FnOnce(&mut Ledger) -> T) -> T {
         let mut state = self.lock();
         // Drop the cached view first, so that it does not force copy-on-write.
         state.view = None;
         let result = change(&mut state.ledger);
-        state.raft_index = raft_index(last);
+        state.raft_index = raft_index(last_applied);
         result
     }
 
-    /// Replaces the ledger. Returns the old one, because dropping a large ledger is slow.
-    pub(crate) fn replace(&self, ledger: Ledger, last: Option<LogId>) -> Ledger {
-        self.update(last, |current| std::mem::replace(current, ledger))
+    /// Replaces the ledger. Returns the old one, so that the caller can drop it elsewhere: dropping a large ledger is
+    /// slow.
+    pub(crate) fn replace(&self, ledger: Ledger, last_applied: Option<LogId>) -> Ledger {
+        self.update(last_applied, |current| std::mem::replace(current, ledger))
     }
 
     fn lock(&self) -> MutexGuard<'_, LedgerState> {
@@ -119,6 +120,6 @@ impl LedgerState {
     }
 }
 
-fn raft_index(last: Option<LogId>) -> u64 {
-    last.map_or(0, |id| id.index)
+fn raft_index(last_applied: Option<LogId>) -> u64 {
+    last_applied.map_or(0, |id| id.index)
 }

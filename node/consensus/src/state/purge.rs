@@ -29,6 +29,7 @@ pub(crate) async fn run(
         let snapshots = replica.snapshots.clone();
         let previous = replica.blocking.run(move || snapshots.previous_index(newest)).await?;
         let upto = previous.map_or(0, |previous| previous.min(newest.saturating_sub(min_retained)));
+        // `mutant!` injects a deliberate bug for mutation testing. Production uses `upto` as is.
         #[allow(clippy::redundant_locals, reason = "redundant only in builds without mutants")]
         let upto = portcullis_domain::mutant!(PurgesTooMuch, newest, upto);
         // If Raft has stopped, the task that monitors it reports the cause.

@@ -64,7 +64,8 @@ enum RootAtSize {
     TooNew(u64),
 }
 
-/// Computes the root at `size` entries from the replica's starting frontier and the leaves appended since.
+/// Computes the Merkle root at `size` entries. Starts from the frontier (the subtree roots needed to extend the tree)
+/// of the snapshot that the replica last loaded, and adds the entries appended since.
 fn root_at(replica: &Replica, size: u64) -> io::Result<RootAtSize> {
     let mut frontier = replica.base_frontier();
     while frontier.size() < size {
@@ -110,11 +111,11 @@ mod tests {
         Arc::new(replica)
     }
 
-    fn checkpoint(size: u64, leaves: u64) -> Checkpoint {
+    fn checkpoint(recorded_size: u64, hashed_leaves: u64) -> Checkpoint {
         Checkpoint {
             raft_index: 9,
-            log_size: size,
-            root: root_of((0..leaves).map(|leaf| leaf_hash(&leaf.to_be_bytes()))),
+            log_size: recorded_size,
+            root: root_of((0..hashed_leaves).map(|leaf| leaf_hash(&leaf.to_be_bytes()))),
         }
     }
 

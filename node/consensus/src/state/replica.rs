@@ -22,7 +22,7 @@ pub(crate) struct Replica {
     pub(crate) ledger: CurrentLedger,
     /// Raft entries applied: the index of the last one plus one.
     pub(crate) applied: watch::Sender<u64>,
-    /// Number of leaves in the decision log.
+    /// Number of entries in the decision log.
     pub(crate) log_size: watch::Sender<u64>,
     /// The applied Raft membership.
     pub(crate) members: watch::Sender<Members>,
@@ -31,7 +31,8 @@ pub(crate) struct Replica {
     pub(crate) blocking: Blocking,
     /// Set to the reason when the node must stop.
     pub(crate) fatal: watch::Sender<Option<String>>,
-    /// The decision log's frontier at the snapshot that this process started from or last installed.
+    /// The frontier of the decision log's Merkle tree, which is the set of subtree roots needed to extend it. Taken
+    /// from the snapshot that this process started from or last installed.
     base_frontier: Mutex<Frontier>,
     /// Raft index of the newest snapshot built by this process; 0 before the first.
     pub(crate) last_built_snapshot: watch::Sender<u64>,
@@ -42,7 +43,7 @@ pub(crate) struct Replica {
 impl Replica {
     pub(crate) fn new(
         ledger: Ledger,
-        last: Option<LogId>,
+        last_applied: Option<LogId>,
         decision_log: DecisionLog,
         snapshots: Snapshots,
         blocking: Blocking,
@@ -52,7 +53,7 @@ impl Replica {
             applied: watch::channel(0).0,
             members: watch::channel(Members::default()).0,
             log_size: watch::channel(size).0,
-            ledger: CurrentLedger::new(ledger, last),
+            ledger: CurrentLedger::new(ledger, last_applied),
             decision_log: Arc::new(decision_log),
             snapshots,
             blocking,
@@ -66,10 +67,10 @@ impl Replica {
         replica
     }
 
-    /// Notifies watchers that the entries up to `last` have been applied.
-    pub(crate) fn notify_applied(&self, last: Option<LogId>) {
+    /// Notifies watchers that the entries up to `last_applied` have been applied.
+    pub(crate) fn notify_applied(&self, last_applied: Option<LogId>) {
         let size = self.decision_log.size();
-        self.applied.send_replace(last.map_or(0, |id| id.index + 1));
+        self.applied.send_replace(last_applied.map_or(0, |id| id.index + 1));
         self.log_size.send_if_modified(|current| {
             let grown = *current != size;
             *current = size;
@@ -78,12 +79,12 @@ impl Replica {
     }
 
     /// Installs a snapshot's ledger and returns the previous ledger.
-    pub(crate) fn install(&self, ledger: Ledger, last: Option<LogId>) -> Ledger {
+    pub(crate) fn install(&self, ledger: Ledger, last_applied: Option<LogId>) -> Ledger {
         let (size, root) = log_size_and_root(&ledger);
         self.set_base_frontier(ledger.log().clone());
         self.record_root(size, root);
-        let previous = self.ledger.replace(ledger, last);
-        self.notify_applied(last);
+        let previous = self.ledger.replace(ledger, last_applied);
+        self.notify_applied(last_applied);
         previous
     }
 

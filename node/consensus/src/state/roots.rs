@@ -1,10 +1,12 @@
-//! Detects log divergence. Each replica stores its recent (size, root) pairs and checks its peers' pairs against them.
+//! Detects diverging decision logs. Each replica stores its recent pairs of log size and Merkle root, and checks its
+//! peers' pairs against them.
 
 use std::collections::VecDeque;
 
 use portcullis_domain::id::Digest;
 
-/// Replicas that are further apart than this are compared once the slower one has caught up.
+/// The number of pairs to keep. Replicas that are more Raft entries apart than this can only be compared once the
+/// slower one has caught up.
 const MAX_PAIRS: usize = 8192;
 
 /// The result of comparing a log root with this replica's root at the same size.

@@ -3,8 +3,8 @@
 //! openraft's own policy would not defer. But a snapshot costs CPU and disk I/O in proportion to the ledger's open
 //! records, and all nodes take it at the same moment, which hurts most under heavy write load.
 //!
-//! A large snapshot also waits until the log has grown by about its size. At a fixed interval, the bytes written for each entry
-//! would grow with the ledger.
+//! If the last snapshot was large, the next one also waits until the log has grown by about as many bytes. With a fixed
+//! interval, the snapshot bytes written per log entry would grow with the ledger.
 
 use std::io;
 use std::sync::Arc;
@@ -41,8 +41,8 @@ pub(crate) async fn take(raft: &Raft, replica: &Replica) -> Result<(), ChangeErr
         if let Some(reason) = &*replica.fatal.borrow() {
             return Err(ChangeError::Stopped(reason.clone()));
         }
-        let newest = raft.metrics().borrow_watched().snapshot.map_or(0, |id| id.index);
-        if newest >= applied {
+        let newest_snapshot_index = raft.metrics().borrow_watched().snapshot.map_or(0, |id| id.index);
+        if newest_snapshot_index >= applied {
             return Ok(());
         }
         // Trigger on every iteration: openraft ignores triggers while it builds another snapshot, which may cover fewer
@@ -61,12 +61,13 @@ pub(crate) async fn run(
     stop: CancellationToken,
 ) -> io::Result<()> {
     let mut load = LogLoad::new(replica.ledger.checkpoint().log_size);
-    let newest = || {
+    let newest_snapshot_index = || {
         let (meta, _) = replica.current_snapshot()?;
         meta.last_log_id.map(|id| id.index)
     };
-    // The newest snapshot's Raft index and decision log size. Later updates slightly overestimate the size.
-    let (mut snapshot, mut size_at_snapshot) = (newest(), replica.base_frontier().size());
+    // The newest snapshot's Raft index, and the decision log's size at that snapshot. For later snapshots, the loop
+    // records the size when it notices them, which is slightly too high.
+    let (mut snapshot_index, mut size_at_snapshot) = (newest_snapshot_index(), replica.base_frontier().size());
     let mut triggered_at: Option<Instant> = None;
     let mut snapshot_bytes = newest_snapshot_bytes(&replica).await;
     loop {
@@ -76,12 +77,12 @@ pub(crate) async fn run(
         }
         let head = replica.ledger.checkpoint();
         let busy = load.check_busy(head.log_size);
-        let newest = newest();
-        if newest != snapshot {
-            (snapshot, size_at_snapshot, triggered_at) = (newest, head.log_size, None);
+        let newest_snapshot_index = newest_snapshot_index();
+        if newest_snapshot_index != snapshot_index {
+            (snapshot_index, size_at_snapshot, triggered_at) = (newest_snapshot_index, head.log_size, None);
             snapshot_bytes = newest_snapshot_bytes(&replica).await;
         }
-        let raft_entries = head.raft_index.saturating_sub(snapshot.unwrap_or(0));
+        let raft_entries = head.raft_index.saturating_sub(snapshot_index.unwrap_or(0));
         let pending = triggered_at.is_some_and(|triggered_at| triggered_at.elapsed() < TRIGGER_RETRY_DELAY);
         if pending
             || !is_due(

@@ -1,8 +1,8 @@
 //! Implements openraft's state machine: applies committed entries to the ledger and returns their outcomes.
 //!
-//! The ledger is held in memory; the Raft log, snapshots and bundles are on disk. After a restart, the newest snapshot
-//! is loaded and the log is replayed on top of it. `replay_check` verifies that this reproduces the state from before
-//! the restart.
+//! The ledger is held in memory. The Raft log, snapshots and bundles (the files of the decision log) are on disk. After
+//! a restart, the newest snapshot is loaded and the Raft log is replayed on top of it. `replay_check` verifies that
+//! this reproduces the state from before the restart.
 
 use std::io;
 use std::sync::Arc;
@@ -23,8 +23,9 @@ use crate::state::members::Members;
 use crate::state::replica::Replica;
 use crate::storage::encoding::invalid;
 
-/// After this many commands, `apply` publishes the results, responds to the callers and yields. Yielding matters
-/// because other threads cannot steal a task that this thread has just woken, such as Raft itself.
+/// After this many commands, `apply` publishes the results, responds to the callers and yields. Responding wakes other
+/// tasks, such as Raft's own. Tokio does not let other threads steal a task that this thread has just woken, so that
+/// task cannot run until `apply` yields.
 const COMMANDS_PER_YIELD: usize = 128;
 
 /// The openraft handle for this crate's log and state machine.
@@ -104,6 +105,7 @@ impl StateMachine {
                         self.last_applied.map_or(0, |id| id.index)
                     ))
                 })?;
+                // `mutant!` injects a deliberate bug for mutation testing. Production uses `commands` as is.
                 #[allow(clippy::redundant_locals, reason = "redundant only in builds without mutants")]
                 let commands = portcullis_domain::mutant!(
                     OrderOfItsOwn,
@@ -172,24 +174,24 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         self.replica.decision_log.wait_for_writer().await?;
         let mut started_at = Instant::now();
         let mut waiting = Vec::new();
-        let mut count = 0;
+        let mut commands_since_yield = 0;
         while let Some(item) = entries.next().await {
             let (entry, responder) = item?;
             self.check_consecutive(entry.index())?;
             self.last_applied = Some(entry.log_id());
             let response = self.apply_payload(entry.payload)?;
-            count += response.outcomes.len().max(1);
+            commands_since_yield += response.outcomes.len().max(1);
             if let Some(responder) = responder {
                 waiting.push((responder, response));
             }
-            if count >= COMMANDS_PER_YIELD {
-                count = 0;
+            if commands_since_yield >= COMMANDS_PER_YIELD {
+                commands_since_yield = 0;
                 self.publish_and_respond(started_at, &mut waiting);
                 tokio::task::yield_now().await;
                 started_at = Instant::now();
             }
         }
-        if count > 0 {
+        if commands_since_yield > 0 {
             self.publish_and_respond(started_at, &mut waiting);
         }
         Ok(())
@@ -206,7 +208,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 last_log_id: self.last_applied,
                 membership: self.membership.clone(),
                 ledger: self.replica.ledger.clone_ledger(),
-                // Known once the last full bundle is durable.
+                // `build_snapshot` fills these in, once the last full bundle is durable.
                 bundle_roots: Vec::new(),
                 unbundled_leaves: self.replica.decision_log.unbundled_leaves(),
             },
@@ -274,7 +276,8 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     type SnapshotData = SnapshotFile;
 
     async fn build_snapshot(&mut self) -> io::Result<RaftSnapshot> {
-        // Taking a snapshot lets the Raft log be purged, so the leaves that it omits must first be durable in bundles.
+        // A snapshot holds only the roots of full bundles, not their entries. Once it exists, the Raft log may be
+        // purged, so those bundles must be durable first.
         let (size, _) = log_size_and_root(&self.content.ledger);
         self.replica
             .decision_log

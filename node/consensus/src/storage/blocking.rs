@@ -25,7 +25,8 @@ impl Blocking {
         SIMULATED_LATENCY.set(SIMULATED_LATENCY.get().map(|total| total + time));
     }
 
-    /// Returns the latency accumulated by the running inline closure, which is how far it is ahead of the clock.
+    /// Returns the simulated latency that the running inline closure has accumulated so far. The clock does not include
+    /// this time until the closure returns.
     pub(crate) fn accumulated_latency() -> Duration {
         SIMULATED_LATENCY.get().unwrap_or_default()
     }

@@ -149,8 +149,8 @@ impl DataFolder {
         let existed = disk.exists(folder);
         disk.create_dir_all(folder)
             .map_err(io_error("create the data directory", folder))?;
-        // Sync the parent to make the directory entry durable. An unreadable parent is tolerated if the directory
-        // already existed, because another user then created it.
+        // Sync the parent, so that the data directory's entry in it is durable. If the data directory already existed,
+        // another user may have created it in a parent that this user cannot read, so a permission error is tolerated.
         let parent = match folder.parent() {
             Some(parent) if parent.as_os_str().is_empty() => Path::new("."),
             Some(parent) => parent,
@@ -178,8 +178,8 @@ impl DataFolder {
             disk.publish(&file, format_node_meta(cluster, node).as_bytes())
                 .map_err(io_error("write", &file))?;
         }
-        let incarnation = incarnation::path(&meta);
-        let incarnation = incarnation::read_or_create(disk, &meta).map_err(io_error("read", &incarnation))?;
+        let incarnation_path = incarnation::path(&meta);
+        let incarnation = incarnation::read_or_create(disk, &meta).map_err(io_error("read", &incarnation_path))?;
         for name in ["meta", "raft", "snap", "tlog", "blobs"] {
             let path = folder.join(name);
             disk.create_dir_all(&path).map_err(io_error("create", &path))?;

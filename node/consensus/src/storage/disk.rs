@@ -6,7 +6,7 @@
 use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom, Write};
-use std::os::unix::fs::FileExt as Positioned;
+use std::os::unix::fs::FileExt as UnixFileExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -86,7 +86,8 @@ pub trait Disk: fmt::Debug + Send + Sync + 'static {
 const ZERO_CHUNK_BYTES: usize = 512 << 10;
 /// Required alignment of buffers and file offsets for direct I/O.
 const BLOCK_BYTES: usize = 4096;
-/// Caps the pause between preallocation writes, because a write that hit a disk stall does not reflect their real cost.
+/// Caps the pause between preallocation writes. The pause is proportional to the duration of the last write, so a disk
+/// stall would otherwise make it far too long.
 const MAX_PAUSE: Duration = Duration::from_millis(10);
 
 fn write_zeros(file: &dyn RandomAccess, length: u64, zeros: &[u8], mut after_write: impl FnMut()) -> io::Result<()> {
@@ -234,8 +235,8 @@ impl Disk for StdDisk {
     fn zeros(&self, path: &Path, length: u64) -> io::Result<Arc<dyn RandomAccess>> {
         let file = self.open(path)?;
         let zeros = vec![0; ZERO_CHUNK_BYTES.min(length as usize) + BLOCK_BYTES];
-        let aligned = zeros.as_ptr().align_offset(BLOCK_BYTES).min(BLOCK_BYTES);
-        let zeros = &zeros[aligned..aligned + ZERO_CHUNK_BYTES.min(length as usize)];
+        let aligned_start = zeros.as_ptr().align_offset(BLOCK_BYTES).min(BLOCK_BYTES);
+        let zeros = &zeros[aligned_start..aligned_start + ZERO_CHUNK_BYTES.min(length as usize)];
         let mut chunk_started = Instant::now();
         let pause = || {
             std::thread::sleep((chunk_started.elapsed() * 2).min(MAX_PAUSE));
@@ -287,7 +288,7 @@ impl RandomAccess for File {
         let mut bytes = vec![0; length];
         let mut filled = 0;
         while filled < length {
-            match Positioned::read_at(self, &mut bytes[filled..], offset + filled as u64) {
+            match UnixFileExt::read_at(self, &mut bytes[filled..], offset + filled as u64) {
                 Ok(0) => break,
                 Ok(n) => filled += n,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}

@@ -13,19 +13,19 @@ async fn unsupported_command_is_refused_without_affecting_its_batch() {
     let node = cluster.node(0);
     // Register a node that supports only cluster version 1.
     propose(node, node_up(1)).await.unwrap();
-    let before = node.view().ledger.last_command_no();
-    let finish = ExternalCommand {
+    let command_no_before = node.view().ledger.last_command_no();
+    let finish_upgrade = ExternalCommand {
         source: SourceId::new("cli").unwrap(),
         request: RequestId::new("r-1").unwrap(),
         principal: Principal::new("ana").unwrap(),
         body: ExternalBody::FinishUpgrade { version: Version::V2 },
     };
-    let finish = Command {
-        body: CommandBody::External(finish),
+    let finish_upgrade = Command {
+        body: CommandBody::External(finish_upgrade),
         ..command(node_up(2))
     };
     let results = node
-        .propose(vec![command(node_up(2)), finish, command(node_up(3))])
+        .propose(vec![command(node_up(2)), finish_upgrade, command(node_up(3))])
         .await;
     let refusals: Vec<_> = results
         .iter()
@@ -34,7 +34,7 @@ async fn unsupported_command_is_refused_without_affecting_its_batch() {
     assert_eq!(refusals, [None, Some(RefusalReason::VersionNotActive), None]);
     assert_eq!(
         node.view().ledger.last_command_no().0,
-        before.0 + 2,
+        command_no_before.0 + 2,
         "only two commands reach the ledger"
     );
 }

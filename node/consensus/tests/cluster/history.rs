@@ -7,6 +7,7 @@ use portcullis_proto::internal::v1::raft_client::RaftClient;
 
 use super::*;
 
+/// The number of entries in one bundle, a file of the decision log.
 const BUNDLE_LEAVES: u64 = 4096;
 
 /// Returns a command that restarts one of fifty nodes. Repeated restarts give a long log and a small ledger.
@@ -14,16 +15,18 @@ fn restart_command(number: u64) -> Command {
     command(ClusterCommand::NodeUp {
         node: NodeId(number % 50),
         boot: BootId(number + 1),
+        // The node's previous boot id.
         expect: (number >= 50).then(|| BootId(number - 49)),
         capacity: 1,
         version: 1,
     })
 }
 
-/// Builds a ledger with `size` leaves, and returns it with those leaves.
+/// Builds a ledger whose decision log has `size` entries (leaves), and returns it with those leaves.
 fn history(size: u64) -> (Ledger, Vec<Bytes>) {
     let mut ledger = Ledger::new();
     let mut leaves = Vec::new();
+    // `Found` creates (founds) the cluster in the ledger.
     let bootstrap = ClusterCommand::Found {
         cluster: CLUSTER,
         policy: Policy::initial().into(),
@@ -185,27 +188,27 @@ async fn new_node_fetches_the_full_history_despite_crashes() {
     assert!(written[0].is_ok(), "{written:?}");
     check_entries(&node.consensus, &history.1).await;
 
-    let mut joined = start_node(settings(second.path(), 2), second_addr).await;
+    let mut new_node = start_node(settings(second.path(), 2), second_addr).await;
     let member = Member::new(second_addr.to_string());
     node.consensus.add_learner(2, member, DEADLINE).await.unwrap();
     let (start_time, mut kills) = (Instant::now(), 0);
     loop {
-        let coverage = joined.consensus.log_coverage();
+        let coverage = new_node.consensus.log_coverage();
         if coverage.bundles == 40 && coverage.is_complete() {
             break;
         }
         // Kill the node in mid-transfer, and leave a partial bundle on its disk.
         if kills < 3 && (1..40).contains(&(coverage.bundles - coverage.missing)) {
             kills += 1;
-            joined.kill().await;
+            new_node.kill().await;
             std::fs::write(second.path().join("tlog/00000000000000000039.bundle.9.tmp"), b"half").unwrap();
-            joined = start_node(settings(second.path(), 2), second_addr).await;
+            new_node = start_node(settings(second.path(), 2), second_addr).await;
         }
         assert!(start_time.elapsed() < 3 * DEADLINE, "{coverage:?}");
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
     assert!(node.consensus.log_coverage_of(2, DEADLINE).await.unwrap().is_complete());
-    check_entries(&joined.consensus, &history.1).await;
+    check_entries(&new_node.consensus, &history.1).await;
     let files = std::fs::read_dir(second.path().join("tlog")).unwrap();
     assert_eq!(files.count(), 40, "no temporary files remain");
 }
@@ -213,18 +216,18 @@ async fn new_node_fetches_the_full_history_despite_crashes() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn first_entry_since_searches_across_bundles() {
     let folder = tempfile::tempdir().unwrap();
-    let at = free_address();
+    let address = free_address();
     let size = 2 * BUNDLE_LEAVES + 500;
     let history = timed_history(size);
-    let members = BTreeMap::from([(1, Member::new(at.to_string()))]);
+    let members = BTreeMap::from([(1, Member::new(address.to_string()))]);
     write_history(&settings(folder.path(), 1), &history, members);
-    let node = start_node(settings(folder.path(), 1), at).await;
+    let node = start_node(settings(folder.path(), 1), address).await;
     eventually("the index is complete", || {
         (node.consensus.status().indexed == size).then_some(())
     })
     .await;
-    // A pair's timestamp finds its first entry, and a time between pairs finds the next pair, both within bundles and
-    // at their boundaries.
+    // Entries come in pairs with the same timestamp. Searching for that timestamp, or for a time just after the
+    // previous pair, must find the pair's first entry. Check this within bundles and at their boundaries.
     for entry in [
         0,
         2,
@@ -486,13 +489,13 @@ async fn measure_start_and_catch_up() {
     let first = &nodes[0].consensus;
     let leader = eventually("there is a leader", || first.leadership().borrow().leader).await;
     let leader = &nodes[leader as usize - 1].consensus;
-    let joined = start_node(settings(folders[2].path(), 3), addresses[2]).await;
+    let new_node = start_node(settings(folders[2].path(), 3), addresses[2]).await;
     let start_time = Instant::now();
     let member = Member::new(addresses[2].to_string());
     leader.add_learner(3, member, 4 * DEADLINE).await.unwrap();
     eprintln!("snapshot installed after {} ms", start_time.elapsed().as_millis());
     eventually("the node has all bundles", || {
-        let coverage = joined.consensus.log_coverage();
+        let coverage = new_node.consensus.log_coverage();
         (coverage.bundles > 0 && coverage.is_complete()).then_some(())
     })
     .await;

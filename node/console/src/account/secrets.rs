@@ -8,7 +8,7 @@ use crate::language::say;
 
 const BASE32: &[u8; 32] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 const KEY_CHARACTERS: usize = 32;
-/// The margin that ISO/IEC 18004 requires, in modules.
+/// The margin that ISO/IEC 18004 requires around a QR code, in modules (the code's squares).
 const QUIET_ZONE: i32 = 4;
 
 fn random_base32(length: usize) -> String {
@@ -17,12 +17,12 @@ fn random_base32(length: usize) -> String {
         .collect()
 }
 
-fn grouped(text: &str, separator: &str) -> String {
+fn in_groups_of_four(text: &str, separator: &str) -> String {
     Vec::from_iter(text.as_bytes().chunks(4).map(String::from_utf8_lossy)).join(separator)
 }
 
 pub(super) fn generate_recovery_codes() -> Vec<String> {
-    (0..10).map(|_| grouped(&random_base32(16), "-")).collect()
+    (0..10).map(|_| in_groups_of_four(&random_base32(16), "-")).collect()
 }
 
 /// Renders a TOTP key as a QR code, text and a hidden field. A rejected form reuses the submitted key, because the
@@ -35,7 +35,7 @@ pub(super) fn key_field(user: &str, submitted_key: &str) -> Markup {
     html! {
         p { (say!("account-scan")) }
         (qr_code(&key_uri(user, &key)))
-        p.s { (say!("account-type-key")) br; code #totp-key { (grouped(&key, " ")) } }
+        p.s { (say!("account-type-key")) br; code #totp-key { (in_groups_of_four(&key, " ")) } }
         input type="hidden" name="key" value=(key);
     }
 }

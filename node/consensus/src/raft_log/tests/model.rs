@@ -29,6 +29,7 @@ enum Step {
     Reopen,
     Crash {
         seed: u64,
+        /// The kind of disk call that fails before the crash, and how many such calls succeed first.
         fail: Option<(DiskCall, u64)>,
         count: u64,
         bytes: usize,
@@ -59,7 +60,8 @@ struct Harness {
     states: Vec<LogContents>,
     /// Number of states dropped from `states` because a later state was acknowledged.
     dropped_states: usize,
-    /// Unawaited appends, each with the number of the state that it produces.
+    /// Appends that have not been awaited yet. Each is paired with the sequence number of the state that it produces,
+    /// counting the dropped states.
     pending: Vec<(usize, PendingAppend)>,
     term: u64,
     committed: Option<u64>,
@@ -219,8 +221,8 @@ impl Harness {
                 self.disk.crash(seed);
                 self.log = open(&self.disk).unwrap();
                 let found = read_contents(&mut self.log).await;
-                let known = self.states.iter().position(|state| *state == found);
-                assert!(known.is_some(), "found {found:#?}\nwhich is none of {:#?}", self.states);
+                let matching_state = self.states.iter().position(|state| *state == found);
+                assert!(matching_state.is_some(), "found {found:#?}\nwhich is none of {:#?}", self.states);
                 self.states = vec![found];
                 self.dropped_states = 0;
                 self.term += 1;
