@@ -28,6 +28,7 @@ pub(crate) async fn load_for_device(
 pub(crate) async fn load(api: &ApiClient, target: pb::get_reading_request::Target) -> Result<Vec<Content>, Status> {
     let request = pb::GetReadingRequest {
         target: Some(target),
+        // Do not restrict the read to this node's own disk.
         here: false,
     };
     let mut stream = api.readings().get_reading(request).await?.into_inner();
@@ -45,9 +46,11 @@ pub(crate) async fn load(api: &ApiClient, target: pb::get_reading_request::Targe
 pub(crate) struct XrayPicture {
     pub(crate) width: usize,
     pub(crate) height: usize,
-    /// The physical width of a column and height of a row.
+    /// The physical width of a column.
     pub(crate) column_mm: f64,
+    /// The physical height of a row.
     pub(crate) row_mm: f64,
+    /// The row in which the container's roof appears, or 0 if it is unknown.
     pub(crate) roof_row: f64,
     strips: Vec<pb::ImageStrip>,
 }
@@ -139,7 +142,7 @@ impl XrayPicture {
     /// Returns the row-major attenuation in nepers at the energy that `pick` selects. Missing columns count as
     /// unattenuated.
     fn attenuation(&self, pick: fn(&[pb::EnergyImage]) -> Option<&pb::EnergyImage>) -> Vec<f32> {
-        let value =
+        let u16_at =
             |bytes: &[u8], index: usize| f32::from(u16::from_be_bytes([bytes[2 * index], bytes[2 * index + 1]]));
         let mut nepers = vec![0.0; self.width * self.height];
         for strip in &self.strips {
@@ -147,13 +150,14 @@ impl XrayPicture {
                 continue;
             };
             for row in 0..self.height {
+                // The detector's levels with the beam off (`dark`) and with nothing in the beam (`air`).
                 let (dark, air) = match &energy.references {
-                    Some(references) => (value(&references.dark, row), value(&references.air, row)),
+                    Some(references) => (u16_at(&references.dark, row), u16_at(&references.air, row)),
                     None => (0.0, OPEN_BEAM_LEVEL),
                 };
                 let begin = row * self.width + strip.first_column as usize;
                 for (column, pixel) in nepers[begin..begin + strip.width as usize].iter_mut().enumerate() {
-                    let raw = value(&energy.pixels, column * self.height + row);
+                    let raw = u16_at(&energy.pixels, column * self.height + row);
                     let transmission = ((raw - dark) / (air - dark).max(1.0)).max(1e-9);
                     *pixel = (-transmission.ln()).clamp(0.0, MAX_ATTENUATION_NEPERS);
                 }
@@ -162,8 +166,9 @@ impl XrayPicture {
         nepers
     }
 
-    /// Encodes the image as a greyscale PNG. With `full_depth`, encodes it as RGB for the viewer's script: the high 8
-    /// of 12 bits in red, the low 4 in green, and the material in blue.
+    /// Encodes the image as a greyscale PNG. With `full_depth`, encodes it as RGB for the viewer's script instead. The
+    /// attenuation is then a 12-bit value, with its high 8 bits in red and its low 4 bits in green. Blue holds the
+    /// material class.
     pub(crate) fn png(&self, full_depth: bool) -> Result<Vec<u8>, png::EncodingError> {
         self.encode(self.rendered_size(), full_depth)
     }
@@ -186,12 +191,12 @@ impl XrayPicture {
         } else {
             (png::ColorType::Grayscale, 1)
         };
-        let columns = Vec::from_iter((0..width).map(|column| column * self.width / width));
+        let source_columns = Vec::from_iter((0..width).map(|column| column * self.width / width));
         let mut pixels = vec![0; width * height * channels];
         for (row, line) in pixels.chunks_mut(width * channels).enumerate() {
-            let first = row * self.height / height * self.width;
-            let (nepers, materials, mut offset) = (&nepers[first..], &materials[first..], 0);
-            for &column in &columns {
+            let row_start = row * self.height / height * self.width;
+            let (nepers, materials, mut offset) = (&nepers[row_start..], &materials[row_start..], 0);
+            for &column in &source_columns {
                 let level = (nepers[column] / MAX_ATTENUATION_NEPERS * 4095.0) as u16;
                 line[offset] = (level >> 4) as u8;
                 if full_depth {
@@ -221,9 +226,9 @@ fn grey_lookup_table(steps: &[u8]) -> [u8; 256] {
         counts[usize::from(step / 4)] += 1;
     }
     let weights = counts.map(|count| f64::from(count).cbrt());
-    let (floor, mut sum) = (weights.iter().sum::<f64>() / 640.0, 0.0);
+    let (base_weight, mut sum) = (weights.iter().sum::<f64>() / 640.0, 0.0);
     let curve: [f64; 256] = std::array::from_fn(|step| {
-        sum += floor + weights[step / 4];
+        sum += base_weight + weights[step / 4];
         sum
     });
     curve.map(|value| (255.0 * (sum - value) / (sum - curve[0])).round() as u8)

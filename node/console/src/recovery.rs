@@ -1,5 +1,6 @@
-//! The page for the release freeze after a restore. Officers review what may have been lost, place missing holds again,
-//! and end the freeze with two confirmations.
+//! The recovery page. After a restore from a backup, all releases are frozen, and each item that may have been lost
+//! becomes an entry on this page. Officers review the entries and place missing holds again. The freeze ends once two
+//! officers confirm.
 
 use axum::Router;
 use axum::extract::{Form, Query};
@@ -172,6 +173,7 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &FormDraft)
                             @for item in settled {
                                 li {
                                     (entry_description(item))
+                                    // `Check::Verdict` means that an analyst's verdict on the image may be lost.
                                     @if recovery.frozen && item.check() == Check::Verdict { (actions(frame, item, None)) }
                                 }
                             }
@@ -188,8 +190,9 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &FormDraft)
     }
 }
 
-/// Renders one checkbox per group of routine entries. Its value lists their numbers, so it cannot accept entries added
-/// later.
+/// Renders two checkboxes that each accept a group of routine entries: containers that left after the backup, and image
+/// verdicts that may be lost. A checkbox's value lists the entry numbers, so it cannot accept entries that are added
+/// after the page was rendered.
 fn bulk_accept_checkboxes(open: &[&pb::RecoveryEntry], accepted: &[u32]) -> Markup {
     let [exits, verdicts] = [Check::Exit, Check::Verdict]
         .map(|check| Vec::from_iter(open.iter().filter(|item| item.check() == check).map(|item| item.number)));

@@ -20,14 +20,14 @@ pub struct ScreeningReport<'a> {
     pub readings: &'a [Content],
     /// The modalities that the policy uses but that had no input.
     pub not_checked: &'a [pb::Modality],
-    /// Files, policy and assumptions, each with a label.
+    /// The input files, the policy and the assumptions, as pairs of label and value.
     pub inputs: &'a [(&'a str, String)],
 }
 
 /// The parts of the case page, for a [`standalone_page`].
 #[derive(Clone, Copy)]
 pub struct CaseRecord<'a> {
-    /// The case in the full view.
+    /// The case, loaded with `InspectionView::Full`.
     pub case: &'a pb::Inspection,
     /// The case's events.
     pub timeline: &'a [pb::Event],
@@ -55,8 +55,10 @@ impl ScreeningReport<'_> {
                 dl.facts { @for (label, value) in self.inputs { div { dt { (label) } dd { (value) } } } }
             }
             @for scan in viewer::displayed_scans(case) { (scan_section(case, &scan, self.readings)) }
-            @if let Some(portal) = evidence_for(pb::Modality::Radiation) {
-                section.rule { (evidence::section(case, portal, &charts::radiation(self.readings).unwrap_or_default())) }
+            @if let Some(radiation) = evidence_for(pb::Modality::Radiation) {
+                section.rule {
+                    (evidence::section(case, radiation, &charts::radiation(self.readings).unwrap_or_default()))
+                }
             }
             @if evidence_for(pb::Modality::Manifest).is_some() { (declaration::goods(case)) (declaration::details(case)) }
             (score_breakdown::breakdown(case, true))

@@ -116,7 +116,7 @@ fn build_request(kind: pb::ReportKind, draft: &FormDraft, now: u64) -> Result<pb
         None => draft.parse_period("since", "until")?,
     };
     let (compare_since_ms, compare_until_ms) = draft.parse_period("compare_since", "compare_until")?;
-    let list = |name: &str| -> Vec<String> {
+    let parse_list = |name: &str| -> Vec<String> {
         let words = draft.get(name).split([',', ';', ' ']).filter(|word| !word.is_empty());
         words.map(str::to_owned).collect()
     };
@@ -131,9 +131,9 @@ fn build_request(kind: pb::ReportKind, draft: &FormDraft, now: u64) -> Result<pb
         until_ms,
         compare_since_ms,
         compare_until_ms,
-        lanes: list("lanes"),
-        compare_lanes: list("compare_lanes"),
-        compare_sensors: list("compare_sensors"),
+        lanes: parse_list("lanes"),
+        compare_lanes: parse_list("compare_lanes"),
+        compare_sensors: parse_list("compare_sensors"),
         shifts: shifts.unwrap_or(0),
         ..Default::default()
     })
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_format_or_a_bad_horizon_is_refused() {
+    fn rejects_unknown_format_and_forecast_of_zero_shifts() {
         assert!(download(&sample_report("A"), "kpi", "pdf").is_err());
         assert!(build_request(pb::ReportKind::Forecast, &draft(&[("shifts", "0")]), 0).is_err());
     }

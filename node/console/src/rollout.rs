@@ -1,4 +1,6 @@
-//! The policy rollout page: the shadow or canary run, and the candidate policies with their activation requirements.
+//! The policy rollout page. It shows the candidate policies with their activation requirements, and the current trial
+//! run. In a shadow run, the candidate is only compared with the active policy. In a canary run, it decides a share of
+//! the containers.
 
 mod candidates;
 mod run;

@@ -1,5 +1,5 @@
-//! A case's scans from installed scanners and repeat passes: the list, the original files, and the form that assigns a
-//! scan to the correct container.
+//! A case's scans, which come from installed scanners or from repeated passes through a lane. Provides the list, the
+//! original files, and the form that assigns a scan to the correct container.
 
 use axum::Router;
 use axum::extract::{Form, Path};
@@ -136,7 +136,7 @@ pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspectio
     );
     let may_identify = is_open && frame.may_call(IDENTIFY_METHOD) && frame.is_officer_at(&case.terminal);
     let displayed_passes = Vec::from_iter(viewer::headline_evidence(case).map(|item| item.pass));
-    let others = viewer::other_images(case, &displayed_passes);
+    let other_images = viewer::other_images(case, &displayed_passes);
     html! {
         section.rule #scans {
             header { h2 { (say!("scans-title", count = case.scans.len())) } }
@@ -145,17 +145,19 @@ pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspectio
             @for (index, scan) in case.scans.iter().enumerate() {
                 h3.gap { (full_timestamp(scan.captured_at_ms)) ", " (source_label(scan)) }
                 (scan_details(case, scan, response.records.get(index)))
-                @for image in others.iter().filter(|image| image.evidence.pass == scan.pass) {
+                @for image in other_images.iter().filter(|image| image.evidence.pass == scan.pass) {
                     (viewer::figure(api, case, image, &[], viewer::Tools::None).await)
                 }
                 @if !displayed_passes.contains(&scan.pass) { @for item in viewer::scan_evidence(case, scan) { (evidence::findings(&item.findings)) } }
+                // `flaw` is the reason why a scan does not count as the container's required scan, if there is one.
                 @if may_identify && scan.lane.is_none() && !matches!(scan.flaw.as_str(), "detached" | "nearby" | "candidate") {
                     details.more.noprint open[crate::gate::has_condition(case, "identity")] {
                         summary { (say!("scan-identify")) } (form(frame, case.number, &hex(&scan.id), &FormDraft::new(Vec::new())))
                     }
                 }
             }
-            @for image in others.iter().filter(|image| case.scans.iter().all(|scan| scan.pass != image.evidence.pass)) {
+            @for image in other_images.iter().filter(|image|
+                case.scans.iter().all(|scan| scan.pass != image.evidence.pass)) {
                 h3.gap { (full_timestamp(image.evidence.captured_at_ms)) ", " (say!("scan-lane-pass")) }
                 (viewer::figure(api, case, image, &[], viewer::Tools::None).await)
             }
@@ -176,6 +178,8 @@ fn source_label(scan: &pb::Scan) -> String {
     }
 }
 
+/// Lists the containers that a scan may belong to. `differences` counts the characters in which a container's number
+/// differs from the scanned one. `nearby` means that it passed the lane at the time of a radiation alarm.
 fn candidates(items: &[pb::get_scan_records_response::Candidate]) -> Markup {
     html! {
         @if !items.is_empty() {
@@ -203,11 +207,11 @@ fn scan_details(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::Scan
             .filter(|(_, file)| file.stored),
     );
     let photos = Vec::from_iter(files.iter().filter(|(_, file)| file.kind() == Kind::Photo));
-    let (failed, others): (Vec<_>, Vec<_>) = scan
+    let (failed_checks, other_findings): (Vec<_>, Vec<_>) = scan
         .findings
         .iter()
         .partition(|item| item.code == "RECOGNITION_INCOMPLETE");
-    let noted = others.into_iter().map(|finding| pb::NotedFinding {
+    let noted = other_findings.into_iter().map(|finding| pb::NotedFinding {
         sample: 0,
         finding: Some(finding.clone()),
     });
@@ -221,8 +225,9 @@ fn scan_details(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::Scan
                     @else if verdict == pb::Tier::Release { (say!("scan-clean")) } @else { (tier_badge(verdict)) }
                 }
             }
-            @if !failed.is_empty() {
-                dt { (say!("scan-vendor-failed")) } dd.typed { (Vec::from_iter(failed.iter().map(|item| item.detail.as_str())).join(", ")) }
+            @if !failed_checks.is_empty() {
+                dt { (say!("scan-vendor-failed")) }
+                dd.typed { (Vec::from_iter(failed_checks.iter().map(|item| item.detail.as_str())).join(", ")) }
             }
             @if !scan.flaw.is_empty() {
                 dt { @if matches!(scan.flaw.as_str(), "nearby" | "candidate") { (say!("scan-attribution")) } @else { (say!("scan-does-not-count")) } }
@@ -231,6 +236,8 @@ fn scan_details(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::Scan
                     @if let Some(original) = scan.copy_of { " " a href=(format!("/case/{original}")) { (say!("inspection")) " " (original) } }
                 }
             }
+            // `named` is the container number as the scanner read it. `joined` means that the scan had no number, and
+            // was matched to this container by time and order.
             @if scan.named != case.equipment_id { dt { (say!("scan-read-as")) } dd { @if scan.joined { (say!("scan-joined")) } @else { (scan.named) } } }
             @if scan.containers > 1 { dt { (say!("scan-containers")) } dd { (scan.containers) } }
             @if let Some(record) = record {

@@ -11,8 +11,9 @@ use crate::formatting::{
 use crate::language::{say, translate_code};
 use crate::verdict::{finding, reason_sentence};
 
-/// The range of the common scale, in decibans.
+/// The lower end of the scale that all charts share, in decibans (10 × log10 of the odds of a threat).
 const SCALE_MIN: f64 = -44.0;
+/// The upper end of the scale, in decibans.
 const SCALE_MAX: f64 = 20.0;
 /// Smaller contributions are not mentioned next to their source.
 const MIN_NOTABLE_MILLI_DECIBANS: i32 = 1_000;
@@ -30,8 +31,8 @@ fn family_label(scores: &pb::FamilyExplanation) -> String {
     family_display_name(scores.family(), &scores.custom_family)
 }
 
-/// Returns the verdict that the headline and explanation refer to: the leading scan's if there is such a scan,
-/// otherwise the case's conclusion.
+/// Returns the verdict that the case's headline and explanation describe. This is normally the case's conclusion. If
+/// they describe one of its scans instead, the node marks that scan as `leading`.
 pub(crate) fn explained_verdict(case: &pb::Inspection) -> Option<&pb::Conclusion> {
     let scan = case.scans.iter().find(|scan| scan.leading);
     scan.map_or(&case.conclusion, |scan| &scan.verdict).as_ref()
@@ -57,8 +58,8 @@ fn is_from(term: &pb::Contribution, evidence: &pb::Evidence) -> bool {
         && device.is_none_or(|device| *device == term.source)
 }
 
-/// Returns whether `evidence` raised a score that reached a threshold (or any score, if none did), or has a finding
-/// that stops the container. Defaults to true if this cannot be determined.
+/// Returns whether `evidence` raised a score that reached a threshold, or has a finding that stops the container. If no
+/// score reached a threshold, raising any score counts. Returns true if the answer cannot be determined.
 pub(crate) fn contributed_to_verdict(case: &pb::Inspection, evidence: &pb::Evidence) -> bool {
     let (Some(explanation), Some(verdict)) = (&case.explanation, explained_verdict(case)) else {
         return true;
@@ -96,12 +97,13 @@ pub(crate) fn anomaly_count_label(case: &pb::Inspection, image: &pb::Evidence, c
     let mut unreadable = unreadable
         .flat_map(|item| &item.evidence)
         .filter_map(|index| case.evidence.get(*index as usize));
-    let ability = match unreadable.any(|item| item.digest == image.digest) {
+    // `Shielded` means that the load could not be seen at all, and `Degraded` that it was seen only in part.
+    let visibility = match unreadable.any(|item| item.digest == image.digest) {
         true => pb::Ability::Shielded,
         false => image.total.as_ref().map(pb::EvidenceStep::ability).unwrap_or_default(),
     };
     html! {
-        @match (ability, count) {
+        @match (visibility, count) {
             (pb::Ability::Shielded, 0) => b.tag.warn { (say!("load-unseen")) },
             (pb::Ability::Degraded, 0) => b.tag { (say!("load-partly-seen")) },
             _ => span.s.m { (say!("anomalies", count = count)) },
@@ -112,8 +114,8 @@ pub(crate) fn anomaly_count_label(case: &pb::Inspection, image: &pb::Evidence, c
 /// Renders whether `evidence` raises or lowers the headline family's score, and whether it was inconclusive or not
 /// scored.
 pub(crate) fn contribution_label(case: &pb::Inspection, evidence: &pb::Evidence) -> Markup {
-    let leading = headline_family(case);
-    let Some(scores) = leading.or_else(|| case.explanation.as_ref()?.families.first()) else {
+    let headline_scores = headline_family(case);
+    let Some(scores) = headline_scores.or_else(|| case.explanation.as_ref()?.families.first()) else {
         return Markup::default();
     };
     let Some(term) = scores.contributions.iter().find(|term| is_from(term, evidence)) else {
@@ -127,7 +129,7 @@ pub(crate) fn contribution_label(case: &pb::Inspection, evidence: &pb::Evidence)
                 pb::Ability::Degraded => { b { (say!("source-incomplete")) } " " (cause.unwrap_or_default()) " " },
                 _ => {}
             }
-            @if leading.is_some() {
+            @if headline_scores.is_some() {
                 @match term.adds_milli_decibans {
                     MIN_NOTABLE_MILLI_DECIBANS.. => (say!("source-raises", family = family_label(scores))),
                     delta if delta <= -MIN_NOTABLE_MILLI_DECIBANS => (say!("source-lowers", family = family_label(scores))),
@@ -154,6 +156,7 @@ pub(crate) fn breakdown(case: &pb::Inspection, open: bool) -> Markup {
                 div {
                     h3 { (say!("all-reasons")) }
                     ul.notes.s { @for item in &verdict.reasons { li { (tier_badge(item.tier())) br; (reason(case, item)) } } }
+                    // `with` is the kind of sensor used for the rescan.
                     @if let Some(rescan) = &case.second_look { p.s { (say!("rescan", source = modality_label(rescan.with()))) } }
                     @if !limitations.is_empty() {
                         h3.gap { (say!("what-was-unseen")) }
@@ -247,7 +250,7 @@ fn tier_reached(scores: &pb::FamilyExplanation) -> pb::Tier {
 
 fn waterfall(scores: &pb::FamilyExplanation, open: bool) -> Markup {
     let tier_reached = tier_reached(scores);
-    let dot = if tier_reached == pb::Tier::Release { "f1" } else { "fx" };
+    let dot_class = if tier_reached == pb::Tier::Release { "f1" } else { "fx" };
     let neutral_sources: Vec<_> = scores
         .contributions
         .iter()
@@ -275,6 +278,7 @@ fn waterfall(scores: &pb::FamilyExplanation, open: bool) -> Markup {
             )
         })
         .collect();
+    // Positive if the score is above the examination threshold.
     let gap = scores.score_milli_decibans - scores.exam_milli_decibans;
     html! {
         details.fam open[open] {
@@ -286,7 +290,7 @@ fn waterfall(scores: &pb::FamilyExplanation, open: bool) -> Markup {
                     line class="k0" x1="0" x2="100%" y1="14" y2="14" {}
                     line class="k3" x1=(svg_x(scores.review_milli_decibans)) x2=(svg_x(scores.review_milli_decibans)) y1="7" y2="21" {}
                     line class="k1" x1=(svg_x(scores.exam_milli_decibans)) x2=(svg_x(scores.exam_milli_decibans)) y1="7" y2="21" {}
-                    circle class=(dot) cx=(svg_x(scores.score_milli_decibans)) cy="14" r="5" {}
+                    circle class=(dot_class) cx=(svg_x(scores.score_milli_decibans)) cy="14" r="5" {}
                 }
             }
             table.sum {
@@ -352,14 +356,15 @@ fn waterfall(scores: &pb::FamilyExplanation, open: bool) -> Markup {
 
 /// Draws the review and examination thresholds as vertical lines through a row.
 fn threshold_lines(scores: &pb::FamilyExplanation, top: u32) -> Markup {
-    let exam = if tier_reached(scores) == pb::Tier::Exam {
+    let exam_class = if tier_reached(scores) == pb::Tier::Exam {
         "kx"
     } else {
         "k1"
     };
     html! {
         line class="k3" x1=(svg_x(scores.review_milli_decibans)) x2=(svg_x(scores.review_milli_decibans)) y1=(top) y2="100%" {}
-        line class=(exam) x1=(svg_x(scores.exam_milli_decibans)) x2=(svg_x(scores.exam_milli_decibans)) y1=(top) y2="100%" {}
+        line class=(exam_class) x1=(svg_x(scores.exam_milli_decibans)) x2=(svg_x(scores.exam_milli_decibans)) y1=(top)
+            y2="100%" {}
     }
 }
 

@@ -59,6 +59,7 @@ async fn run_search(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
             groups.extend(find_by_case_number(api, number).await?);
         }
         for (scope, request) in &plan.searches {
+            // Only customs roles may search by find, threat or officer. `request.found` filters for cases with a find.
             if !frame.has_customs_role()
                 && (request.found || matches!(scope, Scope::Find | Scope::Threat | Scope::Officer))
             {
@@ -70,7 +71,7 @@ async fn run_search(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
             let mut client = SearchServiceClient::new(api.clone());
             match client.search_inspections(request.clone()).await {
                 Ok(page) => groups.extend(result_group(draft, *scope, &plan.text, page.get_ref())),
-                // Text that cannot be a description of goods may still be a trader's name.
+                // The node refused the text as goods, a find or an officer, but it may still be a trader's name.
                 Err(status)
                     if status.code() == Code::InvalidArgument
                         && ["(goods)", "(find)", "(officer)"]
@@ -85,13 +86,13 @@ async fn run_search(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
         }
     }
     if plan.may_be_bill_or_vessel(draft) && frame.status.cluster_version >= 4 {
-        let found = bill_and_vessel_links(api, frame, &plan.text).await;
-        groups.extend(found.unwrap_or_else(|status| Some(FormError::Node(status).render())));
+        let group = bill_and_vessel_links(api, frame, &plan.text).await;
+        groups.extend(group.unwrap_or_else(|status| Some(FormError::Node(status).render())));
     }
     if plan.include_traders && frame.may_call(traders::SEARCH_METHOD) {
         // Still show the other results if the personal data store is unavailable.
-        let found = traders::result_group(api, &plan.text, plan.filtered).await;
-        groups.extend(found.unwrap_or_else(|status| Some(FormError::Node(status).render())));
+        let group = traders::result_group(api, &plan.text, plan.filtered).await;
+        groups.extend(group.unwrap_or_else(|status| Some(FormError::Node(status).render())));
     }
     if let Some(status) = invalid_text_error.filter(|_| groups.is_empty()) {
         return Err(status.into());

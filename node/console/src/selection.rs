@@ -1,4 +1,5 @@
-//! A case's channel, hold, examination result and parties.
+//! A case's channel, hold, examination result and parties. The channel is the strictest control that the container was
+//! selected for: release on documents, a document check, a scan or an examination.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -42,9 +43,9 @@ pub(crate) fn recommendation_label(case: &pb::Inspection) -> Markup {
     }
 }
 
-/// Returns whether the ledger applies the four-eyes rules of `tier` to this case. Besides the conclusion's tier, this
-/// matches a selection for examination, the highest suspicion among the scans, and the channel if there is no
-/// conclusion.
+/// Returns whether the ledger applies the four-eyes rules of `tier` to this case. A case can fall under several tiers:
+/// that of its conclusion, that of its most suspicious scan, and `Exam` if it was selected for examination. If the case
+/// has no conclusion, its channel determines the tier instead.
 pub(crate) fn falls_under_tier(case: &pb::Inspection, tier: pb::Tier) -> bool {
     match (case.channel(), &case.conclusion) {
         (pb::Channel::Examination, _) if tier == pb::Tier::Exam => true,
@@ -84,8 +85,9 @@ pub(crate) async fn parties(
     history_url: fn(&str) -> String,
 ) -> Markup {
     let has_declared_parties = case.manifest.as_ref().is_some_and(|item| !item.parties.is_empty());
-    let mut collectors = case.visit.iter().flat_map(|visit| &visit.collectors);
-    if !(has_declared_parties || collectors.any(|item| !item.parties.is_empty()))
+    // The hauliers and drivers who took the container through a gate are also parties.
+    let mut pickups = case.visit.iter().flat_map(|visit| &visit.collectors);
+    if !(has_declared_parties || pickups.any(|item| !item.parties.is_empty()))
         || !frame.may_call("PrivacyService/GetParties")
     {
         return Markup::default();

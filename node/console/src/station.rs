@@ -23,8 +23,8 @@ fn unavailable_image(status: &Status) -> ViewerImage {
     }
 }
 
-/// Returns one viewer image per scan, followed by all original images of multi-image records, because the evidence
-/// contains only one of them.
+/// Returns one viewer image per scan. If a scanner's record has several images, the evidence contains only one of them,
+/// so all the originals of that record are appended.
 pub(crate) async fn load_viewer_images(
     api: &ApiClient,
     case: &pb::Inspection,
@@ -75,8 +75,9 @@ fn shared_image_hint(evidence: &pb::Evidence) -> Option<String> {
     }
 }
 
-/// Renders a checkbox that applies the verdict to both containers of an image that is read as a whole. A script enables
-/// it once the other container's goods are shown.
+/// Renders a checkbox that applies the verdict to both containers in an image. It is offered if it is unknown which
+/// container is which, so that the analyst has to read the whole image. A script enables it once the other container's
+/// goods are shown.
 pub(crate) fn both_containers_checkbox(case: &pb::Inspection) -> Markup {
     let is_read_as_whole = |item: &&pb::Evidence| shared_image_hint(item) == Some(say!("station-either"));
     let pass = case.evidence.iter().find(is_read_as_whole).map(|item| item.pass);
@@ -165,7 +166,7 @@ pub(crate) fn verdict_name(verdict: pb::ImageVerdict) -> String {
 }
 
 /// Renders the form for marks and the verdict. It starts disabled, because only a script can confirm that the image was
-/// displayed. Unless `is_recorded` is set, the text fields and the "unreadable" option are omitted.
+/// displayed. `is_recorded` is false in practice exercises, which have no text fields and no "unreadable" option.
 pub(crate) fn verdict_panel(action: &str, is_recorded: bool, fields: &Markup) -> Markup {
     use pb::ImageVerdict::{Clear, Suspicious, Unreadable};
     let verdicts = [(Clear, "c"), (Suspicious, "s"), (Unreadable, "r")];

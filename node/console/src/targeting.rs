@@ -73,7 +73,7 @@ fn tab_page(frame: &Frame, current: &str, done: &str, content: &Markup) -> Respo
         (notice(confirmation))
         h1 { (say!("targeting-title")) }
         nav.subviews aria-label=(say!("targeting-title")) {
-            // Other agencies see only the holds tab.
+            // Users from agencies other than customs see only the holds tab.
             @for (path, name) in tabs.iter().filter(|(path, _)| *path == current || frame.may_call("TargetingService/ListRules")) { a href=(path) aria-current=[(*path == current).then_some("page")] { (name) } }
         }
         (content)

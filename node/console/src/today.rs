@@ -108,7 +108,7 @@ async fn load_current_state(api: &ApiClient, frame: &Frame) -> Result<CurrentSta
 }
 
 async fn load_week_stats(api: &ApiClient, frame: &Frame) -> WeekStats {
-    let read = async {
+    let load_stats = async {
         // Roles restricted to one terminal may not read reports.
         let mut days = None;
         if frame.may_call(REPORT_METHOD) {
@@ -133,7 +133,7 @@ async fn load_week_stats(api: &ApiClient, frame: &Frame) -> WeekStats {
             error: None,
         })
     };
-    read.await.unwrap_or_else(|status: Status| WeekStats {
+    load_stats.await.unwrap_or_else(|status: Status| WeekStats {
         error: Some(status),
         ..WeekStats::default()
     })
@@ -271,7 +271,8 @@ fn approvals_tile(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Ti
     }
 }
 
-/// Returns the vessel calls that still have expected containers and are due or undated, earliest first.
+/// Returns the vessel calls that still have containers to deliver, earliest first. Calls dated more than
+/// `DUE_WITHIN_MS` ahead are left out, and calls without a date come last.
 fn due_calls(calls: &[pb::VesselCallSummary], now: u64) -> Vec<(Option<u64>, &pb::VesselCallSummary)> {
     let expected = calls.iter().filter(|summary| summary.expected > 0);
     let dated = expected.map(|summary| {
@@ -378,33 +379,40 @@ fn release_time_tile(week: &WeekStats) -> Tile {
     }
 }
 
-fn or_dash(value: Option<u64>, show: fn(u64) -> String) -> String {
-    value.map_or_else(|| "–".to_owned(), show)
+fn or_dash(value: Option<u64>, format_value: fn(u64) -> String) -> String {
+    value.map_or_else(|| "–".to_owned(), format_value)
 }
 
 /// Renders a sparkline with one bar per day with data, and compares the last day with the mean of the others.
-fn trend(caption: &str, days: &[Option<u64>], show: fn(u64) -> String) -> Markup {
+fn trend(caption: &str, days: &[Option<u64>], format_value: fn(u64) -> String) -> Markup {
     const HEIGHT: u64 = 36;
-    const STEP: usize = 14;
-    let Some((last, before)) = days.split_last() else {
+    const BAR_PITCH: usize = 14;
+    let Some((last, earlier_days)) = days.split_last() else {
         return Markup::default();
     };
     let max_value = days.iter().flatten().copied().max().unwrap_or(0).max(1);
-    let days_with_data = before.iter().flatten().count() as u64;
-    let mean = (before.iter().flatten().sum::<u64>() + days_with_data / 2).checked_div(days_with_data);
-    let values = Vec::from_iter(days.iter().map(|day| or_dash(*day, show))).join(", ");
+    let days_with_data = earlier_days.iter().flatten().count() as u64;
+    let mean = (earlier_days.iter().flatten().sum::<u64>() + days_with_data / 2).checked_div(days_with_data);
+    let values = Vec::from_iter(days.iter().map(|day| or_dash(*day, format_value))).join(", ");
     html! {
         figure.trend {
-            svg width=(days.len() * STEP) height=(HEIGHT) viewBox=(format!("0 0 {} {HEIGHT}", days.len() * STEP)) role="img" aria-label=(format!("{caption}: {values}")) {
+            svg width=(days.len() * BAR_PITCH) height=(HEIGHT)
+                viewBox=(format!("0 0 {} {HEIGHT}", days.len() * BAR_PITCH)) role="img"
+                    aria-label=(format!("{caption}: {values}")) {
                 title { (values) }
                 @for (index, day) in days.iter().enumerate() {
                     @if let Some(value) = day {
                         @let height = (value.saturating_mul(HEIGHT) / max_value).max(1);
-                        rect class=(if index == before.len() { "f3" } else { "f2" }) x=(index * STEP) y=(HEIGHT - height) width=(STEP - 3) height=(height) {}
+                        rect class=(if index == earlier_days.len() { "f3" } else { "f2" }) x=(index * BAR_PITCH)
+                            y=(HEIGHT - height) width=(BAR_PITCH - 3) height=(height) {}
                     }
                 }
             }
-            figcaption.s { (caption) br; span.m { (say!("today-trend", last = or_dash(*last, show), mean = or_dash(mean, show))) } }
+            figcaption.s {
+                (caption) br; span.m {
+                    (say!("today-trend", last = or_dash(*last, format_value), mean = or_dash(mean, format_value)))
+                }
+            }
         }
     }
 }

@@ -53,7 +53,8 @@ pub(crate) fn awaits_manifest(case: &pb::Inspection) -> bool {
     matches!(case.stage(), pb::Stage::Announced | pb::Stage::Profiled) && entries.any(|entry| entry.kind == "manifest")
 }
 
-/// Returns whether the container is blocked until its house bills arrive or become overdue.
+/// Returns whether the container is blocked until its house bills (the forwarder's bills of lading for the individual
+/// consignments) arrive or become overdue.
 pub(crate) fn awaits_house_bills(case: &pb::Inspection) -> bool {
     let is_open = |kind: &str| case.release_gate.iter().any(|entry| entry.kind == kind);
     case.stage() == pb::Stage::Profiled && is_open("house_bills") && !is_open("scan")
@@ -70,41 +71,46 @@ pub(crate) fn reason(case: &pb::Inspection) -> String {
         return String::new();
     };
     let finds = (!headline.finds.is_empty()).then(|| finds_text(&headline.finds));
-    let control = control_text(headline).filter(|_| headline.control() != Control::Found || finds.is_none());
+    // `Headline.control` is a circumstance that applies besides the evidence, such as a hold or a referral.
+    let circumstance = circumstance_text(headline).filter(|_| headline.control() != Control::Found || finds.is_none());
     let Some(cause) = &headline.cause else {
-        return Vec::from_iter(finds.into_iter().chain(control)).join(" ");
+        return Vec::from_iter(finds.into_iter().chain(circumstance)).join(" ");
     };
+    // `NothingAgainst` means that screening found no reason to stop the container.
     let flagged = !matches!(cause.reason, Some(Reason::NothingAgainst(_)));
     let cleared = matches!(
         headline.status(),
         Status::Released | Status::ReleasedByOfficer | Status::Departed
     );
-    let is_found = |family: i32, custom: &str| {
+    let was_found_in_examination = |family: i32, custom: &str| {
         let mut finds = headline.finds.iter();
         finds.any(|find| find.family == family && find.custom_family == custom)
     };
     let decisive = headline.decisive.as_ref();
     let radiation_is_decisive = decisive.is_some_and(|item| item.modality() == pb::Modality::Radiation);
-    let confirmed =
-        matches!(&cause.reason, Some(Reason::ScoreReached(score)) if is_found(score.family, &cause.custom_family));
-    let superseded = finds.is_some() && !radiation_is_decisive && (!flagged || confirmed);
+    let is_confirmed_by_find =
+        matches!(&cause.reason, Some(Reason::ScoreReached(score))
+            if was_found_in_examination(score.family, &cause.custom_family));
+    let is_evidence_superseded = finds.is_some() && !radiation_is_decisive && (!flagged || is_confirmed_by_find);
     let evidence_first = flagged && finds.is_none() && headline.control() != Control::LeftUnreleased;
-    let labelled = flagged == cleared || headline.status() == Status::Observed || finds.is_some();
-    let evidence = (!superseded).then(|| match labelled {
+    // Label the evidence as the screening result where it does not explain the current status, for example if the
+    // container was flagged but released.
+    let needs_screening_label = flagged == cleared || headline.status() == Status::Observed || finds.is_some();
+    let evidence = (!is_evidence_superseded).then(|| match needs_screening_label {
         true => say!("screening-result", result = self::evidence_text(headline, cause)),
         false => self::evidence_text(headline, cause),
     });
     let rest = if evidence_first {
-        [evidence, control]
+        [evidence, circumstance]
     } else {
-        [control, evidence]
+        [circumstance, evidence]
     };
     let mut parts = Vec::from_iter(finds.into_iter().chain(rest.into_iter().flatten()));
     if !headline.nuclides.is_empty() {
         parts.push(say!("seen-nuclides", names = headline.nuclides.join(", ")) + ".");
     }
     let also_flagged = headline.also_flagged.iter();
-    let also_flagged = also_flagged.filter(|item| !is_found(item.family, &item.custom_family));
+    let also_flagged = also_flagged.filter(|item| !was_found_in_examination(item.family, &item.custom_family));
     let also_flagged = Vec::from_iter(also_flagged.map(|item| family_in_sentence(item.family(), &item.custom_family)));
     if !also_flagged.is_empty() {
         parts.push(say!("also-flagged", families = also_flagged.join(", ")));
@@ -158,6 +164,7 @@ fn evidence_text(headline: &pb::Headline, cause: &pb::Reason) -> String {
 fn unmet_requirement(reason: &pb::Reason) -> Option<(&'static str, String)> {
     let (kind, modality) = match reason.reason.as_ref()? {
         Reason::Missing(modality) => ("missing", *modality),
+        // `Shielded` means that the source could not see the load at all.
         Reason::NotSeen(detail) if detail.ability() == pb::Ability::Shielded => ("inconclusive", detail.modality),
         Reason::NotSeen(detail) => ("incomplete", detail.modality),
         Reason::Stale(detail) => ("stale", detail.modality),
@@ -192,7 +199,7 @@ fn translate_substance(name: &str) -> String {
     translate_code("substance", &name.replace(' ', "-"), "").unwrap_or_else(|| name.to_owned())
 }
 
-fn control_text(headline: &pb::Headline) -> Option<String> {
+fn circumstance_text(headline: &pb::Headline) -> Option<String> {
     let text = match headline.control() {
         Control::Hold => say!("control-hold"),
         Control::Examination => say!("control-examination"),
@@ -202,6 +209,7 @@ fn control_text(headline: &pb::Headline) -> Option<String> {
         Control::NothingFound => say!("control-nothing-found"),
         Control::Referred => say!("control-referred"),
         Control::GoodsChanged => say!("control-goods-changed"),
+        // The reason for stopping the container no longer applies, but the case still needs a decision.
         Control::Ended => say!("control-ended"),
         Control::NotScanned => say!("control-not-scanned"),
         Control::LeftUnreleased => say!("control-left-unreleased"),
@@ -329,13 +337,16 @@ pub(crate) fn next_step(case: &pb::Inspection) -> Option<String> {
 /// Renders a finding's meaning and detail. Detectors and document parsers write the detail in English.
 pub(crate) fn finding(finding: &pb::Finding) -> Markup {
     let meaning = translate_code("finding", &finding.code, "");
-    let english = (language() != Language::English).then_some("en");
+    let english_lang_tag = (language() != Language::English).then_some("en");
     let translated = crate::catalogue::translate_detail(&finding.detail);
     let show_field = matches!(finding.code.as_str(), "NQR_LINE_FOUND" | "ALGORITHM_SCORED");
     html! {
-        @match meaning { Some(meaning) => (meaning), None => span lang=[english] { (finding.meaning) } }
+        @match meaning { Some(meaning) => (meaning), None => span lang=[english_lang_tag] { (finding.meaning) } }
         @let detail = html! {
-            span.m lang=[english.filter(|_| translated.is_none())] { @if show_field { (finding.field) ": " } (translated.as_ref().unwrap_or(&finding.detail).replace(" dB", " points")) }
+            span.m lang=[english_lang_tag.filter(|_| translated.is_none())] {
+                @if show_field { (finding.field) ": " }
+                    (translated.as_ref().unwrap_or(&finding.detail).replace(" dB", " points"))
+            }
         };
         @if TECHNICAL_TERMS.iter().any(|unit| finding.detail.contains(unit)) && !show_field { " " details { summary { (say!("show-figures")) } " " (detail) } }
         @else if !finding.detail.is_empty() { " " (detail) }

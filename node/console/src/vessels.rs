@@ -72,6 +72,8 @@ fn counts(call: &pb::VesselCallSummary) -> [(String, String); 9] {
         (progress_label(pb::CallProgress::Selected), call.selected),
         (progress_label(pb::CallProgress::Held), call.held),
         (progress_label(pb::CallProgress::Released), call.released),
+        // Shortlanded containers are missing from the discharge report. Overlanded ones were discharged without having
+        // been announced or declared.
         (say!("vessels-shortlanded"), call.shortlanded),
         (say!("vessels-overlanded"), call.overlanded),
     ]
@@ -200,8 +202,12 @@ fn call_details(frame: &Frame, summary: &pb::VesselCallSummary, response: &pb::G
         query.extend(["text", "progress"].map(|name| (name, frame.query_param(name))));
         url_with_query(VESSEL_CALL_PATH, &query)
     };
-    let sortable = |by: &str, title: String| {
-        html! { th aria-sort=[(by == sort_order(frame)).then_some("ascending")] { a href=(link(by, "")) { (title) } } }
+    let sortable_header = |column: &str, title: String| {
+        html! {
+            th aria-sort=[(column == sort_order(frame)).then_some("ascending")] {
+                a href=(link(column, "")) { (title) }
+            }
+        }
     };
     html! {
         header.page-head {
@@ -219,8 +225,9 @@ fn call_details(frame: &Frame, summary: &pb::VesselCallSummary, response: &pb::G
         table.stack.compact.hitlist.gap #containers {
             thead {
                 tr {
-                    (sortable("container", say!("holds-container"))) (sortable("status", say!("vessels-status")))
-                    (sortable("goods", say!("goods"))) th { (say!("visit-arrival")) }
+                    (sortable_header("container", say!("holds-container")))
+                        (sortable_header("status", say!("vessels-status")))
+                    (sortable_header("goods", say!("goods"))) th { (say!("visit-arrival")) }
                     th { (say!("vessels-move")) } th { (say!("visit-direction")) } th { (say!("visit-bills")) }
                 }
             }

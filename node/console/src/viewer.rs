@@ -31,8 +31,8 @@ pub(crate) struct MarkedScan<'a> {
     pub(crate) marks: Vec<Mark>,
     /// Marks drawn during image reviews.
     pub(crate) review_marks: Vec<ManualMark<'a>>,
-    /// A mark in a note identifies only a view, not an image. It belongs to this image if it was drawn in this time
-    /// range.
+    /// The period in which officers' marks were drawn on this image. A mark in a note records only the view (side or
+    /// top), not the image, so the note's time decides which image of that view it belongs to.
     note_period_ms: std::ops::Range<u64>,
 }
 
@@ -49,8 +49,9 @@ pub(crate) struct Mark {
     weak: bool,
 }
 
-/// Returns the measurements behind the headline: those of the last pass and the pass before a rescan or, if the case
-/// has scans, those of the explained verdict.
+/// Returns the measurements that the case's headline is based on. If the case has entries in `scans`, these are the
+/// measurements of the verdict that the headline explains. Otherwise they are those of the last pass through a lane,
+/// plus those of the pass that led to a rescan.
 pub(crate) fn headline_evidence(case: &pb::Inspection) -> impl Iterator<Item = &pb::Evidence> {
     let last_pass = case.evidence.iter().map(|evidence| evidence.pass).max().unwrap_or(0);
     let pass_before_rescan = case.second_look.as_ref().map(|rescan| rescan.after_pass);
@@ -131,10 +132,11 @@ pub(crate) fn displayed_scans(case: &pb::Inspection) -> Vec<MarkedScan<'_>> {
     scans_from_evidence(case, shown)
 }
 
-/// Like `displayed_scans`, but also returns earlier images that officers marked. Each mark is assigned to the first
-/// listed image of its view that existed when it was drawn.
+/// Like `displayed_scans`, but also returns earlier images that officers marked. The displayed images come first, then
+/// the earlier ones, newest first. Each mark goes to the first image in this order that has the mark's view and already
+/// existed when the mark was drawn.
 pub(crate) fn scans_with_notes<'a>(case: &'a pb::Inspection, notes: &[pb::CaseNote]) -> Vec<MarkedScan<'a>> {
-    let mut all = Vec::<MarkedScan<'a>>::new();
+    let mut scans = Vec::<MarkedScan<'a>>::new();
     let earlier = case.evidence.iter().rev().filter(|item| is_image(item.modality()));
     let earlier = earlier.map(|evidence| {
         (
@@ -147,7 +149,7 @@ pub(crate) fn scans_with_notes<'a>(case: &'a pb::Inspection, notes: &[pb::CaseNo
             },
         )
     });
-    for (current, mut scan) in displayed_scans(case)
+    for (is_displayed, mut scan) in displayed_scans(case)
         .into_iter()
         .map(|scan| (true, scan))
         .chain(earlier)
@@ -157,18 +159,18 @@ pub(crate) fn scans_with_notes<'a>(case: &'a pb::Inspection, notes: &[pb::CaseNo
             .evidence
             .iter()
             .filter(|item| (item.pass, item.modality) == (image.pass, image.modality));
-        let same_view = all.iter().filter(|other| other.evidence.modality == image.modality);
-        let since = revisions.map(|item| item.recorded_at_ms).min().unwrap_or(0);
-        scan.note_period_ms = since
+        let same_view = scans.iter().filter(|other| other.evidence.modality == image.modality);
+        let first_recorded_ms = revisions.map(|item| item.recorded_at_ms).min().unwrap_or(0);
+        scan.note_period_ms = first_recorded_ms
             ..same_view
                 .map(|other| other.note_period_ms.start)
                 .min()
                 .unwrap_or(u64::MAX);
-        if current || !manual_marks::in_notes(notes, &scan).is_empty() {
-            all.push(scan);
+        if is_displayed || !manual_marks::in_notes(notes, &scan).is_empty() {
+            scans.push(scan);
         }
     }
-    all
+    scans
 }
 
 /// Returns the images in `evidence`. The image with the decisive finding comes first, and that finding is mark 1.
@@ -191,9 +193,9 @@ pub(crate) fn scans_from_evidence<'a>(
         })
         .collect();
     scans.sort_by_key(|scan| {
-        let marked = scan.marks.first().is_some_and(|mark| mark.decisive);
+        let has_decisive_mark = scan.marks.first().is_some_and(|mark| mark.decisive);
         (
-            !marked,
+            !has_decisive_mark,
             scan.review_marks.is_empty(),
             decisive.is_none_or(|item| item.modality != scan.evidence.modality),
         )
@@ -268,6 +270,7 @@ pub(crate) async fn fetch_reviews(api: &ApiClient, inspection: u64) -> Result<Ve
 
 /// Describes a position within the container.
 pub(crate) fn describe_position(place: &pb::ImagePlace) -> String {
+    // In a view from above, `below_roof_mm` holds the distance from the side wall.
     let (front, across) = (metres(place.from_front_mm), metres(place.below_roof_mm));
     match place.from_above {
         true => say!("place-above", front = front, wall = across),
@@ -348,13 +351,13 @@ pub(crate) async fn figure(
         Ok(picture) => viewer_image_with_marks(&picture, scan, notes, url),
         Err(status) => return html! { (unavailable_notice(&status)) (manual_marks::list(&all_manual_marks, None)) },
     };
-    let below = html! {
+    let footer = html! {
         @if let Tools::Marking(form) = &tools { div.drafts.noprint { template { (form) } } }
         @if reviews.is_err() { p.wrong role="alert" { (say!("mark-comments-missing")) } }
         (manual_marks::list(&all_manual_marks, Some(&viewer_image.geometry)))
     };
     if matches!(tools, Tools::None) {
-        return html! { figure.xray { div.film { (viewer_image.static_image(false)) } (below) } };
+        return html! { figure.xray { div.film { (viewer_image.static_image(false)) } (footer) } };
     }
     let can_mark = matches!(tools, Tools::Marking(_)) && scan.note_period_ms.end == u64::MAX;
     let viewer = Viewer {
@@ -364,7 +367,7 @@ pub(crate) async fn figure(
         comparable_url: None,
         title: Some(html! { (container_number(&case.equipment_id)) " " (goods_line(case)) }),
     };
-    html! { (viewer.figure(&below)) (crate::assets::script("/xray.js")) }
+    html! { (viewer.figure(&footer)) (crate::assets::script("/xray.js")) }
 }
 
 /// Summarises the first three declared goods items for a caption.
@@ -514,7 +517,7 @@ mod tests {
             sensor_kind: "cnn".to_owned(),
             ..evidence(pb::Modality::Custom, "side", vec![finding_at(5_000, "region 1")])
         };
-        let above = vec![
+        let top_view_findings = vec![
             finding_at(900, "image.1"),
             finding_at(3_650, "narcotics"),
             finding_at(3_650, "nuclear"),
@@ -523,7 +526,7 @@ mod tests {
             evidence: vec![
                 evidence(pb::Modality::Radiography, "side", vec![finding_at(7_000, "image.1")]),
                 external,
-                evidence(pb::Modality::RadiographyAbove, "top", above),
+                evidence(pb::Modality::RadiographyAbove, "top", top_view_findings),
             ],
             headline: Some(pb::Headline {
                 decisive: Some(pb::DecisiveEvidence {

@@ -18,7 +18,7 @@ use crate::language::say;
 use crate::viewer::tools::{Viewer, error_placeholder};
 use crate::{station, viewer};
 
-/// The page shows a warning this long before an image's allocation expires.
+/// An image is allocated to an analyst for a limited time. The page warns this long before that time is up.
 const EXPIRY_WARNING_MS: u64 = 120_000;
 
 async fn load(api: &ApiClient, frame: &Frame) -> Result<pb::ImageWork, Status> {
@@ -85,20 +85,21 @@ pub(super) async fn page(api: ApiClient, frame: Frame) -> Response {
     room_page(&frame, WORK_PATH, "", &bar, &content)
 }
 
-/// Serves the analyst's state, and the first task whose key is not in the `have` parameter.
+/// Serves the analyst's status line, and the first task that the browser has not loaded yet. The `have` parameter lists
+/// the keys of the tasks that it has loaded.
 pub(super) async fn live(api: ApiClient, frame: Frame) -> Response {
     let work = match load(&api, &frame).await {
         Ok(work) => work,
         Err(status) => return fragment_response(Err(status)),
     };
-    let missing = work.tasks.iter().find(|task| {
+    let next_task = work.tasks.iter().find(|task| {
         frame
             .query_param("have")
             .split(' ')
             .all(|loaded_key| loaded_key != task_key(task))
     });
     fragment_response(Ok(
-        html! { (status_line(&work)) @if let Some(task) = missing { (render_task(&api, task).await) } },
+        html! { (status_line(&work)) @if let Some(task) = next_task { (render_task(&api, task).await) } },
     ))
 }
 

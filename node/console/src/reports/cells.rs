@@ -62,8 +62,8 @@ pub(super) fn format_quantity(value: f64, unit: pb::ReportUnit) -> String {
         pb::ReportUnit::Share => format!("{} %", rounded(100.0 * value, 1)),
         pb::ReportUnit::Money => localize_number(&format!("{value:.2}")),
         pb::ReportUnit::Seconds => {
-            let (seconds, name) = time_unit(value);
-            format!("{} {name}", rounded(value / seconds, 1))
+            let (unit_seconds, name) = time_unit(value);
+            format!("{} {name}", rounded(value / unit_seconds, 1))
         }
     }
 }
@@ -78,12 +78,13 @@ pub(super) fn time_unit(seconds: f64) -> (f64, &'static str) {
     }
 }
 
-/// Rounds to `places` decimals, or more if two significant digits need them, so that a small rate is not shown as zero.
+/// Rounds to `places` decimals. A value below 1 gets more decimals if it would otherwise have fewer than two
+/// significant digits, so that a small rate is not shown as zero.
 fn rounded(value: f64, places: usize) -> String {
     let places = match value.abs() {
         0.0 => return "0".to_owned(),
         1000.0.. => 0,
-        size if size < 1.0 => places.max((1.0 - size.log10().floor()).min(8.0) as usize),
+        magnitude if magnitude < 1.0 => places.max((1.0 - magnitude.log10().floor()).min(8.0) as usize),
         _ => places,
     };
     let text = format!("{value:.places$}");

@@ -8,15 +8,15 @@ use super::cells::{format_quantity, time_unit, value_and_detail};
 use super::translate::{localize, row_title};
 use crate::language::say;
 
-/// Each series needs its own style.
+/// Limited by the style sheet, which needs a distinct style for each series.
 const MAX_SERIES: usize = 4;
-/// Further rows appear only in the table.
+/// A bar chart shows at most this many rows. The rest appear only in the table.
 const MAX_BAR_GROUPS: usize = 24;
 /// Includes the gap between bars.
 const BAR_HEIGHT_PX: usize = 14;
 const LINE_CHART_HEIGHT_PX: usize = 180;
 
-/// A value, and its interval if it has one.
+/// A value, and the lower and upper bound of its interval if it has one.
 type Point = (f64, Option<(f64, f64)>);
 
 struct Series<'a> {
@@ -44,14 +44,14 @@ impl Axis {
         let (low, high) = finite.fold((0.0_f64, 0.0_f64), |(low, high), value| {
             (low.min(value), high.max(value))
         });
-        let base = match unit {
+        let display_unit_size = match unit {
             pb::ReportUnit::Seconds => time_unit(high.max(-low)).0,
             _ => 1.0,
         };
-        let min_step = (high - low) / base / 4.0;
-        let decade = 10_f64.powf(min_step.log10().floor());
-        let mut steps = [1.0, 2.0, 2.5, 5.0, 10.0].into_iter().map(|factor| factor * decade);
-        let step = steps.find(|step| step.is_normal() && *step >= min_step)? * base;
+        let min_step = (high - low) / display_unit_size / 4.0;
+        let power_of_ten = 10_f64.powf(min_step.log10().floor());
+        let mut steps = [1.0, 2.0, 2.5, 5.0, 10.0].into_iter().map(|factor| factor * power_of_ten);
+        let step = steps.find(|step| step.is_normal() && *step >= min_step)? * display_unit_size;
         Some(Self {
             low: (low / step).floor() * step,
             high: (high / step).ceil() * step,
@@ -183,8 +183,8 @@ fn line_chart(rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Mar
     // A gap in the data is a gap in the line.
     let line = |dataset: &Series<'_>| {
         let steps = dataset.points.iter().enumerate().filter_map(|(index, point)| {
-            let joined = index > 0 && dataset.points[index - 1].is_some();
-            Some(format!("{}{}", if joined { 'L' } else { 'M' }, xy(index, (*point)?.0)))
+            let continues_line = index > 0 && dataset.points[index - 1].is_some();
+            Some(format!("{}{}", if continues_line { 'L' } else { 'M' }, xy(index, (*point)?.0)))
         });
         steps.collect::<String>()
     };
@@ -201,8 +201,8 @@ fn line_chart(rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Mar
         });
         pairs.collect::<String>()
     };
-    let mut labelled = vec![0, last / 2, last];
-    labelled.dedup();
+    let mut labelled_rows = vec![0, last / 2, last];
+    labelled_rows.dedup();
     html! {
         div.curves {
             svg width="100%" height=(LINE_CHART_HEIGHT_PX) {
@@ -221,7 +221,7 @@ fn line_chart(rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Mar
                         @if let Some((value, _)) = point { circle class=(series_class(number)) cx=(percent(x(index))) cy=(percent(y(*value))) r="2" {} }
                     }
                 }
-                @for index in labelled {
+                @for index in labelled_rows {
                     text.roomy[index != 0 && index != last] x=(percent(x(index))) y="100%" dy="18" text-anchor=(text_anchor(x(index))) { (rows[index].title) }
                 }
             }

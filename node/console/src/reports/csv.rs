@@ -50,8 +50,9 @@ pub fn report_csv(report: &pb::Report) -> String {
     csv
 }
 
-/// Escapes a CSV text field. Inserts an apostrophe before any character that could start a formula, both at the start
-/// and after a semicolon, where spreadsheets in many locales split a line regardless of quotes.
+/// Escapes a CSV text field. Inserts an apostrophe before a character that could start a spreadsheet formula. This
+/// applies at the start of the field and also after each semicolon, because spreadsheets in many locales split a line
+/// at semicolons, even inside quotes.
 pub fn text(value: &str) -> String {
     let (mut field, mut at_start) = (String::new(), true);
     for character in value.chars().map(|c| if c.is_control() { ' ' } else { c }) {

@@ -60,7 +60,8 @@ pub(super) fn body(report: &pb::Report, target: OutputTarget) -> Markup {
                 @let id = format!("report-{}", item.id);
                 @let title = heading(level + 1, &localize(&item.title));
                 @if target == OutputTarget::Console && index > 0 {
-                    // A browser opens `details` for a link to its content, but not for one to the element itself.
+                    // The id goes on the content. A browser expands a `details` element when a link points inside it,
+                    // but not when the link points to the element itself.
                     section.rule.folded { details { summary { (title) } div id=(id) { (content(item, target)) } } }
                 } @else {
                     section.rule id=(id) { (title) (content(item, target)) }
@@ -79,7 +80,7 @@ fn content(section: &pb::ReportSection, target: OutputTarget) -> Markup {
     // A supervisor needs each analyst's counts, however small.
     let show_all_rows = target == OutputTarget::File || section.id.starts_with("analyst_");
     visible.rows.retain(|row| show_all_rows || !is_sparse(row));
-    let sparse = section.rows.len() - visible.rows.len();
+    let hidden_row_count = section.rows.len() - visible.rows.len();
     // A time series is drawn from all rows, so that its gaps remain visible.
     let is_time_series = section.chart.as_ref().is_some_and(|spec| spec.time_series);
     let drawing = chart(if is_time_series { section } else { &visible });
@@ -87,7 +88,7 @@ fn content(section: &pb::ReportSection, target: OutputTarget) -> Markup {
         @for note in &section.notes { p { (localize(note)) } }
         @if let Some(drawing) = drawing { (drawing) }
         @if !visible.rows.is_empty() { (table(&visible, target)) }
-        @if sparse > 0 { p.m { (say!("report-sparse-rows", count = sparse)) } }
+        @if hidden_row_count > 0 { p.m { (say!("report-sparse-rows", count = hidden_row_count)) } }
         @if section.rows.is_empty() && section.notes.is_empty() { p.m { (say!("report-nothing")) } }
     }
 }

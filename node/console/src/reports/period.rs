@@ -9,7 +9,8 @@ use super::COMPARISON_FIELDS;
 use crate::controls::{FormDraft, FormError, url_with_query};
 use crate::language::{port_time_zone, say};
 
-/// Transparency reports need complete past months, and forecasts need weeks of history.
+/// Returns false for reports that cannot cover just the current day, week or month: transparency reports need complete
+/// past months, and forecasts need weeks of history.
 fn supports_named_periods(kind: pb::ReportKind) -> bool {
     !matches!(kind, pb::ReportKind::Transparency | pb::ReportKind::Forecast)
 }

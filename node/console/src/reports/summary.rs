@@ -33,7 +33,7 @@ fn kpi(report: &pb::Report) -> Markup {
         (say!("report-hit-rate"), "rates", "hit_rate"),
         (say!("report-release-median"), "times", "controlled_release_median"),
     ];
-    // In a comparison, the columns name the two sides.
+    // If the report compares two periods or two groups of lanes, the first two column titles name these sides.
     let sides = find_section(report, "counts").map(|counts| &counts.columns[..]);
     let sides = sides.and_then(|columns| columns.first().zip(columns.get(1)));
     html! {
@@ -56,10 +56,10 @@ fn kpi(report: &pb::Report) -> Markup {
 /// Renders a sparkline with one bar per interval, and the last two values as text.
 fn trend(report: &pb::Report, id: &'static str) -> Option<Markup> {
     const HEIGHT: f64 = 24.0;
-    const STEP: usize = 14;
+    const BAR_PITCH: usize = 14;
     let table = find_section(report, "trend")?;
     let start = |index: usize| table.rows.get(index)?.id.parse::<u64>().ok();
-    let length = format_duration(start(1)?.checked_sub(start(0)?)?);
+    let interval_length = format_duration(start(1)?.checked_sub(start(0)?)?);
     let value = |cell: &pb::ReportCell| match cell.content.as_ref()? {
         Content::Count(count) => Some(*count as f64),
         Content::Measure(measure) => Some(measure.value),
@@ -72,21 +72,22 @@ fn trend(report: &pb::Report, id: &'static str) -> Option<Markup> {
     let [.., before, last] = &texts[..] else { return None };
     Some(html! {
         div.kpi-trend {
-            svg width=(texts.len() * STEP) height=(HEIGHT) role="img" aria-label=(texts.join("; ")) {
+            svg width=(texts.len() * BAR_PITCH) height=(HEIGHT) role="img" aria-label=(texts.join("; ")) {
                 @for (index, cell) in column_cells(table, id).enumerate() {
                     @if let Some(bar_value) = value(cell) {
                         @let height = (bar_value / max_value * HEIGHT).round().max(1.0);
-                        rect class=(if index + 1 == texts.len() { "f3" } else { "f2" }) x=(index * STEP) y=(HEIGHT - height) width=(STEP - 3) height=(height) {}
+                        rect class=(if index + 1 == texts.len() { "f3" } else { "f2" }) x=(index * BAR_PITCH)
+                            y=(HEIGHT - height) width=(BAR_PITCH - 3) height=(height) {}
                     }
                 }
             }
-            small { (say!("report-trend", time = length, last = last, before = before)) }
+            small { (say!("report-trend", time = interval_length, last = last, before = before)) }
         }
     })
 }
 
 fn fairness(report: &pb::Report, disparities: &pb::ReportSection) -> Markup {
-    // Each container has exactly one origin.
+    // Each container has exactly one origin, so the sum over all origins is the total number of containers.
     let origins = find_section(report, "origin")
         .into_iter()
         .flat_map(|item| column_cells(item, "containers"));
@@ -96,7 +97,8 @@ fn fairness(report: &pb::Report, disparities: &pb::ReportSection) -> Markup {
         .count();
     html! {
         p.verdict-line {
-            // Only this note distinguishes "none found" from "too few to compare".
+            // The table is empty both if no disparity was found and if there was too little data to compare. Only its
+            // first note says which applies.
             @if let Some(result) = disparities.notes.first() { (localize(result)) " " }
             @if disparities.rows.is_empty() { (say!("report-fairness-basis", containers = containers)) }
             @else { (say!("report-fairness-lasting", lasting = lasting, containers = containers)) }
@@ -106,7 +108,7 @@ fn fairness(report: &pb::Report, disparities: &pb::ReportSection) -> Markup {
 
 fn forecast(report: &pb::Report, arrivals: &pb::ReportSection) -> Markup {
     // The first row is the shift in progress.
-    let Some(next) = arrivals.rows.get(1) else {
+    let Some(next_shift) = arrivals.rows.get(1) else {
         return Markup::default();
     };
     let figures = [
@@ -115,14 +117,16 @@ fn forecast(report: &pb::Report, arrivals: &pb::ReportSection) -> Markup {
         (say!("report-lanes-needed"), "resources", "lanes"),
         (say!("report-officers-needed"), "resources", "officers"),
     ];
-    let rising = find_section(report, "rising").map_or(0, |rising_table| rising_table.rows.len());
+    let rising_count = find_section(report, "rising").map_or(0, |rising_table| rising_table.rows.len());
     html! {
-        p.m { (say!("report-next-shift", start = &next.title)) }
+        p.m { (say!("report-next-shift", start = &next_shift.title)) }
         dl.key-figures {
             @for (label, table, id) in figures {
-                @if let Some(value) = find_cell(report, table, &next.id, id) { (key_figure(&label, Some(table), &render_cell(value))) }
+                @if let Some(value) = find_cell(report, table, &next_shift.id, id) {
+                    (key_figure(&label, Some(table), &render_cell(value)))
+                }
             }
-            @if rising > 0 { (key_figure(&say!("report-rising"), Some("rising"), &render_count(rising))) }
+            @if rising_count > 0 { (key_figure(&say!("report-rising"), Some("rising"), &render_count(rising_count))) }
         }
     }
 }

@@ -27,7 +27,8 @@ const SECTIONS_WITH_NAMED_ROWS: [&str; 11] = [
     "data_collect",
     "data_access",
 ];
-/// Prefixes of the change kinds whose subject is a proper name.
+/// The table of changes has a kind and a subject in each row. If the kind starts with one of these prefixes, the
+/// subject is a proper name, such as that of a policy, and is not translated.
 const NAMED_CHANGE_PREFIXES: [&str; 5] = ["policy ", "rollout started", "rule ", "list ", "role "];
 /// Ids of the rows and columns whose cells are semicolon-separated lists.
 const LIST_CELL_IDS: [&str; 15] = [
@@ -95,7 +96,8 @@ pub(super) fn row_title(section: &pb::ReportSection, row: &pb::ReportRow) -> Loc
 
 /// Translates a cell's text. Names, reasons and commands are left unchanged.
 pub(super) fn cell_text(row: &pb::ReportRow, column: &pb::ReportColumn, text: &str) -> LocalizedText {
-    // These cells hold user data, so only their placeholder is translated.
+    // The cells matched here hold user data, which is not translated. If there is no data, the node writes a fixed
+    // placeholder such as "nobody" instead, and only that is translated.
     let placeholder = match (column.id.as_str(), row.id.as_str()) {
         ("terminal" | "owner" | "reason" | "condition" | "command" | "log_event", _)
         | ("record", "cluster" | "training_data" | "zones") => NOT_RECORDED,
@@ -120,8 +122,8 @@ fn is_named_change(cell: &pb::ReportCell) -> bool {
 }
 
 fn localize_list(text: &str) -> LocalizedText {
-    // In a list of log entries, an item without an entry number continues a user-entered reason that contains a
-    // semicolon.
+    // In a list of log entries, every real item has an entry number. A piece without one is the rest of a user-entered
+    // reason that contained a semicolon, so it is not translated.
     let is_entry = |text: &str| text.contains(" (entry ");
     let is_entry_list = is_entry(text);
     let items = text.split("; ").map(|item| match is_entry_list && !is_entry(item) {
@@ -178,7 +180,8 @@ mod tests {
 
     #[test]
     fn catalogue_has_no_missing_or_stale_entries() {
-        // Prefixes of error messages, of a command, and of fragments covered by entries composed at run time.
+        // Literals with these prefixes need no catalogue entry. They are error messages, a command, or fragments of
+        // longer texts that the catalogue lists under "Composed at run time".
         const EXEMPT: &[&str] = &[
             " These are the latest",
             "With {}: ",
@@ -197,8 +200,8 @@ mod tests {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let paths = ["actors/reports/src", "node/server/src/services/compliance.rs"];
         let source_literals: BTreeSet<_> = paths.iter().flat_map(|path| literals(&root.join(path))).collect();
-        let (literal, _) = GERMAN.split_once("# Composed at run time").unwrap();
-        let stale: Vec<_> = entries(literal)
+        let (literal_entries, _) = GERMAN.split_once("# Composed at run time").unwrap();
+        let stale: Vec<_> = entries(literal_entries)
             .filter(|(source, _)| !source_literals.contains(source))
             .collect();
         assert!(stale.is_empty(), "no longer in the sources: {stale:#?}");

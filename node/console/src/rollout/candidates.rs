@@ -13,7 +13,7 @@ use crate::frame::{Frame, request_id_field};
 use crate::input_format::{format_decimal_field, parse_decimal, ppm_as_percent};
 use crate::language::say;
 
-/// Returns a policy's share of second readings. An empty digest selects the active policy.
+/// Returns the share of images that a policy sends to a second analyst. An empty digest selects the active policy.
 async fn second_read_ppm(api: &ApiClient, digest: &[u8]) -> Result<u32, Status> {
     let request = pb::GetPolicyRequest {
         sha256: digest.to_vec().into(),
@@ -26,7 +26,8 @@ async fn second_read_ppm(api: &ApiClient, digest: &[u8]) -> Result<u32, Status> 
 }
 
 /// Returns, for each candidate, a warning if its share of second readings differs from the active policy's. A candidate
-/// keeps the share from its training, so activating it can undo a later change.
+/// keeps the share that was set when it was trained. If the share was changed since, activating the candidate would
+/// undo that change.
 pub(super) async fn second_read_share_warnings(
     api: &ApiClient,
     frame: &Frame,
@@ -83,7 +84,7 @@ fn evaluate_requirements(required: &pb::RolloutRequirements, candidate: &pb::Pol
     let approvers: Vec<_> = candidate
         .approvals
         .iter()
-        .map(|result| person_name(&result.principal))
+        .map(|approval| person_name(&approval.principal))
         .collect();
     [
         Requirement {
@@ -91,6 +92,7 @@ fn evaluate_requirements(required: &pb::RolloutRequirements, candidate: &pb::Pol
                 Some(result) => say!(
                     "rollout-evaluated",
                     held = result.held,
+                    // The number of compliant containers that the candidate was tested on.
                     honest = result.honest,
                     detected = result.detected,
                     threats = result.threats
@@ -195,7 +197,8 @@ fn panel(
     }
 }
 
-/// Prefills the canary's hold rate band with the interval from the candidate's evaluation.
+/// Prefills the range of hold rates outside which the canary is rolled back, using the interval from the candidate's
+/// evaluation.
 fn default_canary_draft(candidate: &pb::PolicyCandidate) -> FormDraft {
     let band = candidate.evaluation.as_ref().and_then(|evaluation| evaluation.interval);
     let fields = band

@@ -49,7 +49,8 @@ fn rate(part: u64, total: u64) -> String {
     }
 }
 
-/// Renders a run. `active` names the currently active policy, which may differ from the baseline of a finished run.
+/// Renders a run. `active` names the policy that is active now. A finished run may have been compared with a different
+/// policy, so the name is used only while the run is in progress.
 pub(super) fn show(frame: &Frame, active: &str, run: &pb::Rollout) -> Markup {
     let running = run.state() == pb::RolloutState::Running;
     let baseline = if running {
@@ -57,7 +58,7 @@ pub(super) fn show(frame: &Frame, active: &str, run: &pb::Rollout) -> Markup {
     } else {
         say!("rollout-active-then")
     };
-    let change = |change: &pb::PolicyActivation| {
+    let render_change = |change: &pb::PolicyActivation| {
         html! { (short_date(change.at_ms)) ", " (person_name(&change.principal)) @if !change.reason.is_empty() { ": " (change.reason) } }
     };
     let totals = [
@@ -76,10 +77,14 @@ pub(super) fn show(frame: &Frame, active: &str, run: &pb::Rollout) -> Markup {
         section.rule #run {
             header { h2 { @if run.canary.is_some() { (say!("rollout-canary-run")) } @else { (say!("rollout-shadow-run")) } } }
             dl.totals { @for (label, value) in &totals { div { dt { (label) } dd { (value) } } } }
+            // Counts the containers that the active policy holds as nuclear threats, but the candidate treats more
+            // leniently.
             @if run.nuclear > 0 { p.problem { (say!("rollout-nuclear", count = run.nuclear)) } }
             dl.kv.gap {
-                @if let Some(started) = &run.started { dt { (say!("rollout-started")) } dd { (change(started)) } }
-                @if let Some(ended) = &run.ended { dt { (say!("rollout-end")) } dd { (change(ended)) } }
+                @if let Some(started) = &run.started {
+                    dt { (say!("rollout-started")) } dd { (render_change(started)) }
+                }
+                @if let Some(ended) = &run.ended { dt { (say!("rollout-end")) } dd { (render_change(ended)) } }
                 @if let Some(band) = run.canary.as_ref().and_then(|canary| canary.band) {
                     dt { (say!("rollout-rollback")) }
                     dd { (say!("rollout-band", low = ppm_as_percent(band.low_ppm), high = ppm_as_percent(band.high_ppm))) }

@@ -51,8 +51,9 @@ pub(super) const TIERS: [(&str, pb::Tier); 3] = [
 /// The API's length limit for a bill number or vessel name.
 pub(super) const MAX_NAME_BYTES: usize = 128;
 
-/// Results per page for a single scope, and per scope when several are searched.
+/// Results per page when a single scope is searched.
 const PAGE_SIZE: u32 = 50;
+/// Results per scope when several scopes are searched.
 const GROUP_SIZE: u32 = 15;
 
 /// The field in which to search for the text.
@@ -100,23 +101,23 @@ pub(super) struct SearchPlan {
 impl SearchPlan {
     pub(super) fn from_form(draft: &FormDraft) -> Result<Self, FormError> {
         let (text, dates) = split_dates(draft.get("q"))?;
-        let base = filters(draft, &dates)?;
-        let filtered = base != pb::SearchInspectionsRequest::default();
+        let base_request = filters(draft, &dates)?;
+        let filtered = base_request != pb::SearchInspectionsRequest::default();
         let requested_scope = draft.get("in");
-        let is_number =
+        let may_be_identifier =
             (3..=MAX_NAME_BYTES).contains(&text.len()) && text.contains(|character: char| character.is_ascii_digit());
-        let is_name = text.len() <= MAX_NAME_BYTES && text.chars().any(char::is_alphabetic);
+        let may_be_name = text.len() <= MAX_NAME_BYTES && text.chars().any(char::is_alphabetic);
         let scope_candidates = [
             (Scope::Container, (3..=17).contains(&container_number_len(&text))),
             (
                 Scope::CommodityCode,
-                base.hs_codes.is_empty() && is_commodity_code(&text),
+                base_request.hs_codes.is_empty() && is_commodity_code(&text),
             ),
-            (Scope::Seal, is_number),
-            (Scope::Reference, is_number),
+            (Scope::Seal, may_be_identifier),
+            (Scope::Reference, may_be_identifier),
             (Scope::Find, text.chars().any(char::is_alphabetic)),
-            (Scope::Threat, is_name),
-            (Scope::Officer, is_name),
+            (Scope::Threat, may_be_name),
+            (Scope::Officer, may_be_name),
             (Scope::Goods, text.chars().any(char::is_alphabetic)),
         ];
         let scopes: Vec<Scope> = match requested_scope {
@@ -132,7 +133,7 @@ impl SearchPlan {
                 .iter()
                 .find(|(scope, _)| scope.keyword() == requested_scope)
             {
-                Some((Scope::CommodityCode, _)) if !base.hs_codes.is_empty() => {
+                Some((Scope::CommodityCode, _)) if !base_request.hs_codes.is_empty() => {
                     return Err(FormError::Input(say!("lookup-code-twice")));
                 }
                 Some((scope, _)) => vec![*scope],
@@ -150,7 +151,7 @@ impl SearchPlan {
             let mut request = pb::SearchInspectionsRequest {
                 page_size: if is_multi_scope { GROUP_SIZE } else { PAGE_SIZE },
                 page_token: draft.get("page").to_owned(),
-                ..base.clone()
+                ..base_request.clone()
             };
             match scope {
                 Scope::Container => request.container.clone_from(&text),

@@ -28,8 +28,8 @@ const REVERSE: &str = "reverse_seizure";
 
 const GET_BILL_METHOD: &str = "VisitService/GetBill";
 
-/// Renders the form that requests `action`. `subject` is the inspection number, and `extra_fields` holds a dismissal's
-/// additional fields.
+/// Renders the form that requests `action`. `subject` is the inspection number. `extra_fields` holds the additional
+/// hidden fields that are needed to dismiss a watch-list hit.
 pub(super) fn request_form(
     frame: &Frame,
     action: &str,
@@ -74,9 +74,12 @@ pub(super) fn response_form(
         ),
         ("bill", request.bill.clone()),
         ("agency", request.agency().as_str_name().to_owned()),
+        // Identifies a watch-list hit when its dismissal is rejected. Approving the dismissal needs the hit's number
+        // instead, which `extra_fields` supplies as "hit".
         ("record", STANDARD.encode(&request.hit)),
     ];
-    // Compare only authenticated names: without TLS, the second officer may use the same browser.
+    // Compare only authenticated names. Without TLS there is no login, and the second officer may use the same browser
+    // as the first.
     let is_own = frame.authenticated_name == request.requested_by;
     let buttons = html! {
         @if let Some(label) = approve_label.filter(|_| !is_own && !frame.is_same_person(&request.requested_by)) { button { (label) } }
@@ -84,8 +87,8 @@ pub(super) fn response_form(
             button name="reject" value="1" { @if is_own { (say!("approvals-retract")) } @else { (say!("approvals-reject")) } }
         }
     };
-    // Enter triggers the first button. A disabled first button prevents an accidental approval after typing a reason to
-    // reject.
+    // Pressing Enter in a field triggers the form's first button. That button is hidden and disabled, so an officer who
+    // types a reason for rejecting and presses Enter does not approve by accident.
     let guarded = html! { button hidden disabled {} (buttons) };
     html! {
         @if is_own { p.m { (say!("approvals-own")) } }
@@ -94,7 +97,8 @@ pub(super) fn response_form(
     }
 }
 
-/// Renders reject or retract forms for the requests that a case's decision form can approve.
+/// Renders a form for each pending request on a case. The requester can retract the request, and other officers can
+/// reject it. There is no approve button here, because approval goes through the case's decision form.
 pub(crate) fn rejection_forms(frame: &Frame, inspection: u64, pending: &[pb::PendingApproval]) -> Markup {
     let pending = Vec::from_iter(
         pending
@@ -128,7 +132,8 @@ pub(super) fn parse_agency(draft: &FormDraft) -> Result<i32, Status> {
     }
 }
 
-/// Renders the container or bill of a hold or request. Other agencies get no link, because they may not open either.
+/// Renders the container or bill that a hold or request applies to. Users from agencies other than customs may not open
+/// case pages or bill pages, so they get no link.
 pub(super) fn target_link(frame: &Frame, container: &str, inspection: Option<u64>, bill: &str) -> Markup {
     html! {
         @if bill.is_empty() {
@@ -181,7 +186,8 @@ fn entry(frame: &Frame, request: &pb::PendingApproval) -> Markup {
             }
             p { b { (person_name(&request.requested_by)) ": " } (request.reason) }
             @if request.action == DISMISS {
-                // The second officer has to see both names.
+                // Link to the case, because the second officer must compare the declared name with the name on the
+                // watch list before approving.
                 p { a.btn href=(format!("/case/{}#hits", request.inspection.unwrap_or(0))) { (say!("approvals-review-hit")) } }
             } @else if frame.may_call(method) && frame.has_agency_role(request.agency()) {
                 (response_form(frame, request, &[], Some(say!("approvals-approve"))))

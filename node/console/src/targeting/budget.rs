@@ -18,11 +18,12 @@ pub(super) fn panel(status: &pb::GetSelectionStatusResponse) -> Markup {
 
 fn usage(status: &pb::GetSelectionStatusResponse) -> Markup {
     let days = [status.today.unwrap_or_default(), status.yesterday.unwrap_or_default()];
+    // Containers selected at random or by risk use up the budget. Mandatory scans come on top of it.
     let (today, used) = (&days[0], days[0].random + days[0].risk);
     let row = |label: String, value: fn(&pb::BudgetDay) -> String| {
         html! { tr { th scope="row" { (label) } @for day in &days { td.r { (value(day)) } } } }
     };
-    let random = status.random_scan_ppm + status.random_examination_ppm;
+    let random_ppm = status.random_scan_ppm + status.random_examination_ppm;
     html! {
         label {
             span { (say!("budget-used", used = used, budget = format_one_decimal(today.budget))) }
@@ -39,6 +40,9 @@ fn usage(status: &pb::GetSelectionStatusResponse) -> Markup {
                 (row(say!("budget-mandatory"), |day| format_number(day.mandatory)))
             }
         }
-        p.s.m { (say!("budget-means", policy = &status.policy_name, share = ppm_as_percent(status.budget_ppm), random = ppm_as_percent(random))) }
+        p.s.m {
+            (say!("budget-means", policy = &status.policy_name, share = ppm_as_percent(status.budget_ppm),
+                random = ppm_as_percent(random_ppm)))
+        }
     }
 }

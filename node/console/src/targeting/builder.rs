@@ -34,23 +34,23 @@ pub(super) fn fields(draft: &FormDraft) -> Markup {
 
 /// Regenerates the draft's expression if the builder's fields have changed. Returns whether it was regenerated.
 pub(super) fn apply(draft: &mut FormDraft) -> Result<bool, FormError> {
-    let (new, old, current) = (
+    let (generated, last_generated, in_editor) = (
         build_condition(draft)?,
         draft.get_multiline("built"),
         draft.get_multiline("expression"),
     );
-    if new == old && !current.is_empty() {
+    if generated == last_generated && !in_editor.is_empty() {
         return Ok(false);
     }
-    if !current.is_empty() && current != old {
+    if !in_editor.is_empty() && in_editor != last_generated {
         return Err(FormError::Input(say!("builder-edited")));
     }
-    if new.is_empty() {
+    if generated.is_empty() {
         return Err(FormError::Input(say!("builder-empty")));
     }
     let fields = &mut draft.fields.0;
     fields.retain(|(name, _)| name != "built" && name != "expression");
-    fields.extend(["built", "expression"].map(|name| (name.to_owned(), new.clone())));
+    fields.extend(["built", "expression"].map(|name| (name.to_owned(), generated.clone())));
     Ok(true)
 }
 
@@ -90,17 +90,17 @@ fn build_condition(draft: &FormDraft) -> Result<String, FormError> {
         return Err(FormError::Input(say!("builder-masses-reversed")));
     }
     let words = Vec::from_iter(values("goods-words").into_iter().flat_map(spellings));
-    let item = [
+    let item_condition = [
         or_of_calls("g.description.lowerAscii().contains", &words),
         or_of_calls("g.hs_code.startsWith", &hs_codes),
         one_of("g.origin", &countries("origins")?),
     ];
-    let item = Vec::from_iter(item.into_iter().flatten()).join(" && ");
-    // `container.vessel` has only its ASCII letters in upper case.
+    let item_condition = Vec::from_iter(item_condition.into_iter().flatten()).join(" && ");
+    // In `container.vessel`, ASCII letters are converted to upper case and all other letters are left unchanged.
     let vessels = values("vessels").into_iter().flat_map(spellings);
     let vessels = Vec::from_iter(vessels.map(|name| name.to_ascii_uppercase()));
     let clauses = [
-        (!item.is_empty()).then(|| format!("goods.exists(g, {item})")),
+        (!item_condition.is_empty()).then(|| format!("goods.exists(g, {item_condition})")),
         one_of("container.dispatch_country", &countries("dispatch")?),
         or_of_calls(
             "container.loading_port.startsWith",
@@ -124,8 +124,8 @@ fn invalid(field: &str, text: &str) -> FormError {
     FormError::Input(say!("builder-invalid", field = field, text = text))
 }
 
-/// Returns the spellings to match. `lowerAscii` leaves non-ASCII letters unchanged, so such a word needs its
-/// lower-case, title-case, upper-case and original forms.
+/// Returns the spellings needed to match `word` in any case. CEL's `lowerAscii` leaves non-ASCII letters unchanged, so
+/// a word with such letters needs its lower-case, title-case, upper-case and original forms.
 fn spellings(word: &str) -> Vec<String> {
     let lower = word.to_lowercase();
     let upper: String = word

@@ -13,7 +13,8 @@ pub(super) fn describe_condition(expression: &str) -> Option<String> {
     const BACKSLASH: &str = "\u{E001}";
     const QUOTE: &str = "\u{E002}";
     let text = expression.replace("\\\\", BACKSLASH).replace("\\\"", QUOTE);
-    // Without other escapes, comments and triple quotes, a quotation mark always opens or closes a string.
+    // Give up on any other escape sequence, on comments and on triple quotes. The code below can then assume that a
+    // quotation mark always opens or closes a string.
     if ["\\", "//", "\"\"\"", "'''"].iter().any(|token| text.contains(token)) {
         return None;
     }
@@ -26,18 +27,18 @@ fn describe(text: &str, item: &str, depth: usize) -> Option<String> {
     if depth > MAX_DEPTH {
         return None;
     }
-    let inner = |text: &str| describe(text, item, depth + 1);
+    let describe_nested = |text: &str| describe(text, item, depth + 1);
     for (operator, word) in [("||", say!("condition-or")), ("&&", say!("condition-and"))] {
         let parts = split_top_level(text, operator)?;
         if parts.len() > 1 {
-            let part = |part: &&str| match split_top_level(part, "&&")?.len() {
-                1 => inner(part),
-                _ => Some(format!("({})", inner(part)?)),
+            let describe_part = |part: &&str| match split_top_level(part, "&&")?.len() {
+                1 => describe_nested(part),
+                _ => Some(format!("({})", describe_nested(part)?)),
             };
             return Some(
                 parts
                     .iter()
-                    .map(part)
+                    .map(describe_part)
                     .collect::<Option<Vec<_>>>()?
                     .join(&format!(" {word} ")),
             );
@@ -58,13 +59,13 @@ fn describe(text: &str, item: &str, depth: usize) -> Option<String> {
         }
     }
     if let Some(negated) = text.strip_prefix('!') {
-        return Some(say!("condition-not", condition = inner(negated)?));
+        return Some(say!("condition-not", condition = describe_nested(negated)?));
     }
     let Some(call) = text.strip_suffix(')') else {
         return field_label(text, item);
     };
     match call.split_once('(')? {
-        ("", enclosed) => Some(format!("({})", inner(enclosed)?)),
+        ("", enclosed) => Some(format!("({})", describe_nested(enclosed)?)),
         (function @ ("goods.exists" | "goods.all"), arguments) if item.is_empty() => {
             let (variable, body) = arguments.split_once(',')?;
             let condition = describe(body, variable.trim(), depth + 1)?;
@@ -163,14 +164,14 @@ mod tests {
         );
         let german = crate::language::in_german(|| describe_condition("container.dispatch_country != 'CO'"));
         assert_eq!(german.unwrap(), "Versandland ist nicht Kolumbien");
-        for other in [
+        for unsupported in [
             "container.empty && container.gross_kg > 2 * 5",
             "container.empty ? true : false",
             "size(seals) == 0 // x",
             "(",
             "é'",
         ] {
-            assert_eq!(describe_condition(other), None, "{other}");
+            assert_eq!(describe_condition(unsupported), None, "{unsupported}");
         }
     }
 }

@@ -28,7 +28,8 @@ pub(crate) async fn grounds(api: &ApiClient, frame: &Frame, inspection: u64) -> 
 
 fn list(response: &pb::GetSelectionResponse) -> Markup {
     let grounds = response.selection.iter().flat_map(|selection| &selection.grounds);
-    // Skip the ground of an active hold, which is shown separately with its note.
+    // Skip the ground "everything", which only says that the policy scans every container. Also skip the ground of an
+    // active hold, which is shown separately with its note.
     let grounds =
         grounds.filter(|ground| ground.kind != "everything" && (ground.kind != "hold" || response.hold.is_none()));
     let grounds: Vec<_> = grounds.collect();

@@ -1,4 +1,5 @@
-//! Holds and tip-offs. Their page also has the pending approvals and the scan budget.
+//! The holds page, which also shows the pending approvals and the scan budget. A hold on a container that has not been
+//! announced yet is called a tip-off.
 
 use axum::extract::{Form, Query};
 use axum::response::Response;
@@ -74,12 +75,12 @@ fn typo_warning(container: &str) -> Option<String> {
     let characters = Vec::from_iter(characters.map(|byte| byte.to_ascii_uppercase()));
     match characters.split_last() {
         None => None,
-        Some((check, number))
+        Some((last_digit, number))
             if number.len() == 10
                 && characters[..4].iter().all(u8::is_ascii_uppercase)
                 && characters[4..].iter().all(u8::is_ascii_digit) =>
         {
-            (check_digit(number) != u32::from(check - b'0')).then(|| say!("holds-check-digit", text = container))
+            (check_digit(number) != u32::from(last_digit - b'0')).then(|| say!("holds-check-digit", text = container))
         }
         Some(_) => Some(say!("holds-no-number", text = container)),
     }
@@ -152,13 +153,13 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Response {
 }
 
 fn form(frame: &Frame, draft: &FormDraft) -> Markup {
-    let has_bills = frame.status.cluster_version >= 4;
+    let supports_bill_holds = frame.status.cluster_version >= 4;
     let target = html! {
-        (draft.text_input("container", &say!("holds-container"), 32, !has_bills))
+        (draft.text_input("container", &say!("holds-container"), 32, !supports_bill_holds))
         @if draft.error.is_some() && typo_warning(draft.get("container")).is_some() {
             div.ticks { label { input type="checkbox" name="confirmed" value=(draft.get("container")); (say!("holds-confirm")) } }
         }
-        @if has_bills { (draft.text_input("bill", &say!("holds-or-bill"), 128, false)) }
+        @if supports_bill_holds { (draft.text_input("bill", &say!("holds-or-bill"), 128, false)) }
     };
     form_for_target(frame, draft, &say!("holds-new"), &target)
 }
@@ -197,12 +198,13 @@ pub(crate) fn list(frame: &Frame, holds: &[pb::ContainerHold], pending: &[pb::Pe
 }
 
 fn entry(frame: &Frame, hold: &pb::ContainerHold, pending: &[pb::PendingApproval]) -> Markup {
-    let or_customs = |agency: pb::Agency| agency.max(pb::Agency::Customs);
+    let default_to_customs = |agency: pb::Agency| agency.max(pb::Agency::Customs);
     let is_lift_request = |approval: &&pb::PendingApproval| {
         let same_target = approval.equipment_id == hold.equipment_id && approval.bill == hold.bill;
-        approval.action == approvals::LIFT && same_target && or_customs(approval.agency()) == or_customs(hold.agency())
+        approval.action == approvals::LIFT && same_target && default_to_customs(approval.agency()) ==
+            default_to_customs(hold.agency())
     };
-    let listed = pending.iter().find(is_lift_request);
+    let pending_lift = pending.iter().find(is_lift_request);
     let may_lift = frame.may_call("TargetingService/LiftHold") && frame.has_agency_role(hold.agency());
     let lift = |button: String| approvals::lift_form(frame, &hold.equipment_id, &hold.bill, hold.agency(), &button);
     html! {
@@ -214,9 +216,9 @@ fn entry(frame: &Frame, hold: &pb::ContainerHold, pending: &[pb::PendingApproval
                 span.m { (person_name(&hold.placed_by)) ", " (time(hold.placed_at_ms, frame.now())) }
             }
             p.typed { (hold.reason) }
-            @if let Some(request) = listed.or(hold.lift_request.as_ref()) {
+            @if let Some(request) = pending_lift.or(hold.lift_request.as_ref()) {
                 p.m { (say!("holds-lifting-requested", who = person_name(&request.requested_by))) }
-                @if listed.is_none() {
+                @if pending_lift.is_none() {
                     p { b { (person_name(&request.requested_by)) ": " } (request.reason) }
                     @if may_lift { (approvals::response_form(frame, request, &[], Some(say!("approvals-approve")))) }
                 }

@@ -239,7 +239,7 @@ fn form(frame: &Frame, draft: &FormDraft) -> Markup {
                 p.s.m { (say!("rules-fields")) " " code { "portcullis rule fields" } }
             }
             div.halves { (draft.date_input("since", &say!("backtest-since"))) (draft.date_input("until", &say!("backtest-until"))) }
-            // Enter triggers the first submit button.
+            // The back-test button comes first, so that pressing Enter in a field tests the rule instead of adding it.
             div { button name="do" value="test" formnovalidate formaction=(format!("{RULES_PATH}#backtest")) { (say!("backtest-run")) } }
             @if frame.may_call(ADD_METHOD) { (detail_fields(frame, draft)) } @else { p.s.m { (say!("rules-who-adds")) } }
         }

@@ -1,4 +1,5 @@
-//! Targets traders through a custom watch list. Rules cannot name traders, because rules stay in the log permanently.
+//! Targets traders through a custom watch list. Rules cannot name traders, because rules stay in the log permanently,
+//! and the names could then never be erased.
 
 use axum::extract::Form;
 use axum::response::Response;
@@ -16,7 +17,7 @@ use crate::language::say;
 
 const IMPORT_METHOD: &str = "WatchlistService/ImportWatchlist";
 const MAX_NAMES_FIELD_LEN: usize = 20_000;
-/// An older list raises an alarm to prompt a review.
+/// A list older than this raises an alarm to prompt a review.
 const REVIEW_AFTER_DAYS: u32 = 365;
 
 pub(super) fn form(frame: &Frame, draft: &FormDraft) -> Markup {

@@ -62,7 +62,7 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft, checked: Option
             pending_approvals(api).await?,
         ))
     };
-    let (open, lists, requests) = match loaded.await {
+    let (open_hits, lists, requests) = match loaded.await {
         Ok(loaded) => loaded,
         Err(status) => return load_error_page(&status),
     };
@@ -72,16 +72,16 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft, checked: Option
                 section.rule #hits {
                     header { h2 { (say!("hits-title")) } }
                     p.m {
-                        @if !open.inspections.is_empty() { (say!("hits-means")) }
+                        @if !open_hits.inspections.is_empty() { (say!("hits-means")) }
                         @else if lists.is_empty() { (say!("hits-no-lists")) }
                         @else { (say!("hits-none")) }
                     }
                     ul.entries {
-                        @for case in &open.inspections {
+                        @for case in &open_hits.inspections {
                             @for hit in case.hits.iter().filter(|hit| !hit.dismissed) { (entry(frame, case, hit, &requests, false)) }
                         }
                     }
-                    @if let Some(last) = open.inspections.last().filter(|_| open.more) {
+                    @if let Some(last) = open_hits.inspections.last().filter(|_| open_hits.more) {
                         p.gap { a.btn href=(format!("{WATCHLISTS_PATH}?after={}", last.inspection)) { (say!("input-next-page")) } }
                     }
                 }
@@ -147,11 +147,11 @@ fn entry(
     case: &pb::ListHitsResponse,
     hit: &pb::WatchlistHit,
     requests: &[pb::PendingApproval],
-    on_case: bool,
+    is_on_case_page: bool,
 ) -> Markup {
     let listed = hit.listed.clone().unwrap_or_default();
     let mut fields = vec![("hit", hit.number.to_string())];
-    fields.extend(on_case.then(|| ("on-case", "1".to_owned())));
+    fields.extend(is_on_case_page.then(|| ("on-case", "1".to_owned())));
     let subject = case.inspection.to_string();
     let form = |button: String| approvals::request_form(frame, approvals::DISMISS, &subject, &fields, &button);
     let request = requests
@@ -160,7 +160,10 @@ fn entry(
     let can_dismiss = frame.may_call("WatchlistService/DismissHit");
     html! {
         li {
-            header { @if !on_case { h3 { (case_link(&case.equipment_id, Some(case.inspection))) } } (match_score_tag(&listed)) }
+            header {
+                @if !is_on_case_page { h3 { (case_link(&case.equipment_id, Some(case.inspection))) } }
+                    (match_score_tag(&listed))
+            }
             dl.kv {
                 dt { (field_label(&hit.field)) }
                 dd {
@@ -176,11 +179,11 @@ fn entry(
                 details.more { summary { (say!("hits-dismiss")) } (form(say!("hits-request-dismissal"))) }
             }
             @if can_dismiss {
-                @let decide = format!("/case/{}#decide", case.inspection);
+                @let decision_url = format!("/case/{}#decide", case.inspection);
                 p.tags.noprint {
                     span { (say!("hits-true-match")) }
-                    a.btn href=(decide) data-choose="place_hold" { (say!("action-place-hold")) }
-                    a.btn href=(decide) data-choose="3" { (capitalize(&ruling_label(pb::Ruling::Seize))) }
+                    a.btn href=(decision_url) data-choose="place_hold" { (say!("action-place-hold")) }
+                    a.btn href=(decision_url) data-choose="3" { (capitalize(&ruling_label(pb::Ruling::Seize))) }
                 }
             }
         }

@@ -16,8 +16,9 @@ use crate::formatting::container_number;
 use crate::frame::{Frame, View, format_sentence};
 use crate::language::{format_number, say};
 
-/// The API's file size limit, before and after Base64 encoding.
+/// The API's file size limit.
 const MAX_FILE_MIB: usize = 32;
+/// The size of the largest file once it is Base64-encoded in the confirmation form.
 const MAX_ENCODED_MIB: usize = 43;
 
 pub(super) fn form(draft: &FormDraft) -> Markup {

@@ -1,4 +1,5 @@
-//! Reporting gate-outs in bulk. A row that may repeat an earlier report is recorded only if the user ticks it.
+//! Reporting gate-outs (containers leaving the terminal) in bulk. If an exit is already on record for a container
+//! (`left_before`), the row may repeat that report, so it is recorded only if the user ticks it.
 
 use axum::extract::{Form, Request};
 use axum::response::Response;

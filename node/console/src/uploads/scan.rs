@@ -16,8 +16,8 @@ use crate::language::{port_time_zone, say};
 /// Leaves headroom below the API's 64 MiB limit.
 const MAX_UPLOAD_MIB: usize = 63;
 
-/// Returns the wall-clock time, which capture times use even in a simulated port. Includes seconds, because a truncated
-/// time could be earlier than the rescan order.
+/// Returns the current wall-clock time. Capture times use the wall clock even if the port's clock is simulated. The
+/// seconds are included because a time truncated to the minute could make a rescan seem older than the order for it.
 pub(super) fn default_capture_time() -> String {
     port_time_zone()
         .to_datetime(jiff::Timestamp::now())

@@ -116,8 +116,8 @@ impl ViewerImage {
         }
     }
 
-    /// Renders the static image with its marks. If `fallback` is set, only browsers without JavaScript load the image.
-    pub(super) fn static_image(&self, fallback: bool) -> Markup {
+    /// Renders the static image with its marks. If `noscript_only` is set, only browsers without JavaScript load the image.
+    pub(super) fn static_image(&self, noscript_only: bool) -> Markup {
         let [width, height] = self.geometry.size;
         let alt_text = match self.view {
             Some(pb::Modality::RadiographyAbove) => say!("film-shows-above"),
@@ -126,20 +126,21 @@ impl ViewerImage {
         let image = html! { img src=(self.url) width=(width) height=(height) alt=(alt_text); };
         html! {
             div.still {
-                @if fallback { noscript { (image) } } @else { (image) }
+                @if noscript_only { noscript { (image) } } @else { (image) }
                 svg viewBox=(format!("0 0 {width} {height}")) font-size=(format!("{:.0}", width.max(3.0 * height) / 60.0)) { (self.marks) }
             }
         }
     }
 
-    pub(crate) fn pane(&self, fallback: bool, hidden: bool) -> Markup {
+    pub(crate) fn pane(&self, noscript_only: bool, hidden: bool) -> Markup {
         let Geometry {
             size,
             pitch,
             container,
             mirrored,
         } = self.geometry;
-        let probe = match container {
+        // The script replaces "#m" and "#p" with the position and the transmission under the pointer.
+        let pointer_readout = match container {
             Some(_) => say!("probe-from-front", metres = "#m", through = "#p"),
             None => say!("under-the-pointer", metres = "#m", through = "#p"),
         };
@@ -149,8 +150,9 @@ impl ViewerImage {
         let full_depth_url = (!self.url.is_empty()).then(|| format!("{}&deep=1", self.url));
         html! {
             div.film hidden[hidden] tabindex="0" role="group" aria-label=(say!("film-keys")) data-deep=[full_depth_url] data-column=(pitch[0]) data-row-pitch=(pitch[1])
-                data-outline=(container.join(" ")) data-mirrored[mirrored] data-view=[self.view.map(i32::from)] data-probe=(probe) {
-                (self.static_image(fallback))
+                data-outline=(container.join(" ")) data-mirrored[mirrored] data-view=[self.view.map(i32::from)]
+                    data-probe=(pointer_readout) {
+                (self.static_image(noscript_only))
                 div.caption { (self.caption) }
                 p.loading { (say!("film-loading")) }
                 p.failed role="alert" { (say!("film-failed")) " " span.canvas-blocked { (say!("film-blocked")) " " } button type="button" data-do="retry" { (say!("try-again")) } }

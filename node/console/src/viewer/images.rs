@@ -124,7 +124,8 @@ pub(crate) async fn image(api: ApiClient, Path(inspection): Path<u64>, Query(que
     .await
 }
 
-/// Responds with a PNG, which is plain greyscale unless the query sets `deep` or `thumbnail`.
+/// Responds with a full-size greyscale PNG by default. The query parameter `deep` selects the 12-bit encoding for the
+/// viewer's script, and `thumbnail` selects a small image.
 pub(crate) async fn png_response(picture: Result<XrayPicture, Status>, params: &Fields) -> Response {
     let picture = match picture {
         Ok(picture) => picture,

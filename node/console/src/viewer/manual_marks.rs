@@ -10,7 +10,8 @@ use crate::language::say;
 
 /// A mark that a user drew on one image.
 pub(crate) struct ManualMark<'a> {
-    /// ID of the mark's SVG group.
+    /// ID of the mark's SVG group. It is "m" for mark, then "own" for an officer's own mark or "read" for a mark from
+    /// an analyst's reading, then a number.
     id: String,
     label: String,
     author: &'a str,
@@ -54,7 +55,7 @@ pub(super) fn in_reviews<'a>(
     reviews: &'a [pb::ImageReview],
     image: &pb::Evidence,
 ) -> Vec<ManualMark<'a>> {
-    let (mut found, mut number) = (Vec::<ManualMark<'a>>::new(), 0);
+    let (mut marks, mut number) = (Vec::<ManualMark<'a>>::new(), 0);
     for review in reviews {
         let mut images = review
             .evidence
@@ -65,10 +66,11 @@ pub(super) fn in_reviews<'a>(
             for item in &reading.marks {
                 number += 1;
                 let on_image = item.mark.filter(|mark| has_image && mark.view == image.modality);
-                // A senior officer may have adopted an analyst's mark.
+                // A senior officer who settles a dispute may adopt an analyst's mark. Skip such a duplicate unless it
+                // has a comment.
                 let on_image =
-                    on_image.filter(|mark| !item.comment.is_empty() || found.iter().all(|known| known.mark != *mark));
-                found.extend(on_image.map(|mark| ManualMark {
+                    on_image.filter(|mark| !item.comment.is_empty() || marks.iter().all(|known| known.mark != *mark));
+                marks.extend(on_image.map(|mark| ManualMark {
                     id: format!("mread{number}"),
                     label: format!("R{number}"),
                     author: &reading.by,
@@ -78,7 +80,7 @@ pub(super) fn in_reviews<'a>(
             }
         }
     }
-    found
+    marks
 }
 
 pub(super) fn shapes(marks: &[ManualMark<'_>], geometry: &Geometry) -> Markup {

@@ -36,8 +36,8 @@ impl Viewer {
         self.images.iter().any(|image| image.dual_energy)
     }
 
-    /// Renders the viewer, with `below` placed after the image and its status line.
-    pub(crate) fn figure(&self, below: &Markup) -> Markup {
+    /// Renders the viewer, with `footer` placed after the image and its status line.
+    pub(crate) fn figure(&self, footer: &Markup) -> Markup {
         html! {
             figure.xray data-draft=(self.draft_key) {
                 @if let Some(title) = &self.title { figcaption { (title) } }
@@ -55,7 +55,7 @@ impl Viewer {
                         }
                     }
                 }
-                (below)
+                (footer)
             }
         }
     }
