@@ -113,7 +113,7 @@ impl SourceArgs {
         Ok(())
     }
 
-    /// Downloads the backup into `scratch` if it is in a store.
+    /// Returns the backup as a local directory. A backup in a store is first downloaded into `scratch`.
     pub(super) async fn fetch(
         &self,
         scratch: &Path,
@@ -139,17 +139,18 @@ impl SourceArgs {
         };
         let lookup = async {
             let store = Store::open(url)?;
-            let stored = store.find(self.backup.as_deref()).await?;
-            Ok((store, stored, create_work_dir(scratch)?))
+            let record = store.find(self.backup.as_deref()).await?;
+            Ok((store, record, create_work_dir(scratch)?))
         };
-        let (store, stored, work) = lookup.await.map_err(|error| to_failure(&error))?;
-        let fetched = Box::pin(store.download(&stored, work.path(), true)).await;
+        let (store, record, work_dir) = lookup.await.map_err(|error| to_failure(&error))?;
+        let fetched = Box::pin(store.download(&record, work_dir.path(), true)).await;
         let damage = fetched.map_err(|error| map_download_error(&error))?;
         Ok(LocalBackup {
-            directory: work.path().to_owned(),
-            with_readings: stored.readings_through == stored.log_size,
+            directory: work_dir.path().to_owned(),
+            // `readings_through` is the number of log entries whose readings the backup covers.
+            with_readings: record.readings_through == record.log_size,
             damage,
-            _download_dir: Some(work),
+            _download_dir: Some(work_dir),
         })
     }
 }
@@ -180,13 +181,14 @@ fn now_ms() -> u64 {
 
 /// Transfers ownership of files that root wrote in the data directory to the node's user.
 fn restore_ownership(data_dir: &Path) -> Result<(), Failure> {
+    // Only a node's data directory contains `meta/node`.
     let owner = Owner::for_path(data_dir).filter(|_| data_dir.join("meta/node").exists());
     owner
         .map_or(Ok(()), |owner| owner.chown_root_files(data_dir))
         .map_err(|error| to_failure(&error))
 }
 
-/// Prints the first findings; JSON output has them all.
+/// Prints the first few descriptions of damage. The JSON output lists all of them.
 pub(super) fn report_damage(damage: &[String]) {
     const MAX_SHOWN: usize = 10;
     for finding in damage.iter().take(MAX_SHOWN) {
@@ -327,7 +329,7 @@ async fn back_up_to_store(
     let (with_readings, keep_days) = (!args.without_readings, args.keep_days.unwrap_or(DEFAULT_KEEP_DAYS));
     let result = Box::pin(store.create_backup(data_dir, with_readings, keep_days, now_ms, &RemoteNodes(cluster))).await;
     let UploadReport {
-        stored,
+        stored: record,
         uploaded,
         pruned,
         lost_objects,
@@ -336,7 +338,7 @@ async fn back_up_to_store(
     } = result.map_err(|error| to_failure(&error))?;
     output.print_document(
         || {
-            let mut document = stored_backup_json(&stored);
+            let mut document = stored_backup_json(&record);
             (document["uploaded_bytes"], document["pruned"]) = (uploaded.into(), pruned.into());
             (document["lost_objects"], document["damage"]) = (json!(lost_objects), json!(damage));
             (document["off_site"], document["readings_unverified"]) = (off_site.into(), readings_unverified.into());
@@ -348,12 +350,12 @@ async fn back_up_to_store(
         },
         |layout| {
             layout.key_values(&[
-                ("backup", format!("{} in {}", stored.id, args.to.display())),
+                ("backup", format!("{} in {}", record.id, args.to.display())),
                 ("off site", if off_site { "yes" } else { "no" }.to_owned()),
-                ("cluster", stored.cluster.clone()),
-                ("log", format!("{} entries", stored.log_size)),
-                ("raw readings", describe_stored_readings(&stored)),
-                ("personal data", describe_personal_data(stored.personal_gap)),
+                ("cluster", record.cluster.clone()),
+                ("log", format!("{} entries", record.log_size)),
+                ("raw readings", describe_stored_readings(&record)),
+                ("personal data", describe_personal_data(record.personal_gap)),
                 ("uploaded", format!("{uploaded} bytes")),
                 ("pruned", format!("{pruned} older backups")),
             ])
@@ -371,11 +373,11 @@ async fn back_up_to_store(
             lost_objects.len()
         ));
     }
-    let exit = report_gaps_and_damage(stored.personal_gap, &damage);
-    if with_readings && !stored.missing.is_empty() && !loss_is_acknowledged(cluster, stored.missing.len()).await {
+    let exit = report_gaps_and_damage(record.personal_gap, &damage);
+    if with_readings && !record.missing.is_empty() && !loss_is_acknowledged(cluster, record.missing.len()).await {
         print_stderr(format!(
             "The backup lacks {} raw readings that no node supplied; the next backup retries them. See `portcullis cluster status`.",
-            stored.missing.len()
+            record.missing.len()
         ));
         return Ok(Exit::Error);
     }
@@ -416,17 +418,19 @@ async fn loss_is_acknowledged(cluster: &Cluster, missing: usize) -> bool {
         .is_some_and(|lost| lost >= missing as u64)
 }
 
-fn stored_backup_json(stored: &BackupRecord) -> Value {
+fn stored_backup_json(record: &BackupRecord) -> Value {
     json!({
-        "id": stored.id, "cluster_id": stored.cluster, "node": stored.node, "made_at_ms": stored.made_ms, "log_size": stored.log_size,
-        "log_root": stored.log_root, "with_readings": stored.readings_through == stored.log_size, "readings_missing": stored.missing.len(),
-        "personal_records_missing": stored.personal_gap.map(|gap| gap.missing),
+        "id": record.id, "cluster_id": record.cluster, "node": record.node, "made_at_ms": record.made_ms,
+        "log_size": record.log_size,
+        "log_root": record.log_root, "with_readings": record.readings_through == record.log_size,
+        "readings_missing": record.missing.len(),
+        "personal_records_missing": record.personal_gap.map(|gap| gap.missing),
     })
 }
 
-fn describe_stored_readings(stored: &BackupRecord) -> String {
-    match stored.missing.len() {
-        _ if stored.readings_through < stored.log_size => "omitted".to_owned(),
+fn describe_stored_readings(record: &BackupRecord) -> String {
+    match record.missing.len() {
+        _ if record.readings_through < record.log_size => "omitted".to_owned(),
         0 => "all".to_owned(),
         missing => format!("{missing} MISSING"),
     }
@@ -447,14 +451,14 @@ pub(super) async fn list(output: &mut Output, url: &str) -> Result<Exit, Failure
     output.print_document(
         || json!({ "backups": backups.iter().map(stored_backup_json).collect::<Vec<_>>(), "damaged": damaged }),
         |layout| {
-            let row = |stored: &BackupRecord| {
+            let row = |record: &BackupRecord| {
                 vec![
-                    stored.id.clone(),
-                    layout.format_time(stored.made_ms),
-                    stored.log_size.to_string(),
-                    describe_stored_readings(stored),
-                    describe_personal_data(stored.personal_gap),
-                    stored.cluster.clone(),
+                    record.id.clone(),
+                    layout.format_time(record.made_ms),
+                    record.log_size.to_string(),
+                    describe_stored_readings(record),
+                    describe_personal_data(record.personal_gap),
+                    record.cluster.clone(),
                 ]
             };
             match backups.is_empty() && !layout.is_csv() {
@@ -492,9 +496,8 @@ async fn back_up_to_directory(
     )?;
     let exit = report_gaps_and_damage(created.personal, &created.damage);
     if with_readings && !readings.missing.is_empty() {
-        let reason = created
-            .unasked
-            .as_ref()
+        let fetch_error = created.unasked.as_ref();
+        let reason = fetch_error
             .map_or("none of the queried nodes has them".to_owned(), |reason| {
                 format!("they could not be fetched: {reason}")
             });

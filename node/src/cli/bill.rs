@@ -1,5 +1,5 @@
-//! `portcullis bill`, and the lookup of containers that share a bill of lading with a container in which an examination
-//! found something.
+//! `portcullis bill`. Also looks up related containers: when an examination finds something in one container, these are
+//! the other containers on its bills of lading.
 
 use std::collections::BTreeSet;
 
@@ -65,6 +65,7 @@ pub(super) async fn fetch_bill(cluster: &Cluster, bill: &str) -> Result<v1::GetB
         request.page_token = std::mem::take(&mut response.next_page_token);
         let page = cluster.call(&request).await?;
         response.in_port.extend(page.in_port);
+        // `left` lists the containers whose visit has ended.
         response.left.extend(page.left);
         response.next_page_token = page.next_page_token;
     }

@@ -18,10 +18,10 @@ pub(super) async fn print(
     cluster: &Cluster,
     output: &mut Output,
     trust: &TrustArgs,
-    since: &[PathBuf],
+    saved_files: &[PathBuf],
 ) -> Result<Exit, Failure> {
     let trust = trust.load()?;
-    let saved = since.iter().map(|file| trust::read_checkpoint(file));
+    let saved = saved_files.iter().map(|file| trust::read_checkpoint(file));
     let saved: Vec<_> = saved.collect::<Result<_, _>>()?;
     let (signed, chain) = trust::fetch_checkpoint(cluster, true).await?;
     let (new, mut messages) = (signed.checkpoint(), Vec::new());
@@ -37,7 +37,7 @@ pub(super) async fn print(
         let witnesses = verified.cosignatures.iter();
         messages.extend(witnesses.map(|(witness, _)| format!("It is cosigned by {}.", witness.name())));
     }
-    for (file, old) in since.iter().zip(&saved) {
+    for (file, old) in saved_files.iter().zip(&saved) {
         let old = old.checkpoint();
         trust::prove_extension(cluster, file, old, new).await?;
         let restored = match old.origin == new.origin {
@@ -62,16 +62,16 @@ pub(super) async fn print(
 pub(super) async fn print_consistency_proof(
     cluster: &Cluster,
     output: &mut Output,
-    since: &Path,
-    to: Option<&Path>,
+    old_file: &Path,
+    new_file: Option<&Path>,
 ) -> Result<Exit, Failure> {
-    let old = trust::read_checkpoint(since)?;
-    let checkpoint = match to {
+    let old = trust::read_checkpoint(old_file)?;
+    let checkpoint = match new_file {
         Some(file) => trust::read_checkpoint(file)?,
         None => trust::fetch_checkpoint(cluster, true).await?.0,
     };
     let (old, new) = (old.checkpoint(), checkpoint.checkpoint());
-    if to.is_some() && old.size > new.size {
+    if new_file.is_some() && old.size > new.size {
         return Err(Failure::usage(
             "--to",
             "this checkpoint is earlier than that of --since",
@@ -80,7 +80,7 @@ pub(super) async fn print_consistency_proof(
     let (old_size, size) = (old.size, new.size);
     let proof = ConsistencyProof {
         old: old.size,
-        proof: trust::prove_extension(cluster, since, old, new).await?,
+        proof: trust::prove_extension(cluster, old_file, old, new).await?,
         checkpoint,
     };
     let text = proof.to_string();
@@ -91,10 +91,10 @@ pub(super) async fn print_consistency_proof(
 pub(super) async fn print_key(
     cluster: &Cluster,
     output: &mut Output,
-    follow: &[String],
+    trusted_keys: &[String],
     chain: bool,
 ) -> Result<Exit, Failure> {
-    let keys = trust::read_keys("--follow", follow, KeyKind::Log)?;
+    let keys = trust::read_keys("--follow", trusted_keys, KeyKind::Log)?;
     let text = if keys.is_empty() {
         let response = cluster.call(&v1::GetCheckpointRequest { cosigned: false }).await?;
         if chain { response.key_chain } else { response.key }
@@ -122,14 +122,14 @@ pub(super) async fn rotate_key(
     cluster: &Cluster,
     output: &mut Output,
     reason: String,
-    lost: bool,
+    old_key_lost: bool,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = build_context(options, None)?;
     let request = v1::RotateLogKeyRequest {
         context: to_proto_context(&context),
         reason,
-        lost,
+        lost: old_key_lost,
     };
     let response = cluster.call(&request).await?;
     let message = match response.endorsed {

@@ -328,11 +328,12 @@ async fn remove(
         force,
     };
     let removed = cluster.call(&request).await?;
-    let mut extra_fields = json!({ "node": node.0, "left": removed.left });
+    let removal_finished = removed.left;
+    let mut extra_fields = json!({ "node": node.0, "left": removal_finished });
     if let Some(new) = replaced_by {
         extra_fields["replaced_by"] = json!(new);
     }
-    let mut message = match removed.left {
+    let mut message = match removal_finished {
         true => format!("{node} has left the cluster permanently"),
         false if force => format!("{node} is leaving the cluster; the leader completes the removal automatically"),
         false => format!(
@@ -366,7 +367,7 @@ async fn replace(
 ) -> Result<Exit, Failure> {
     let context = build_context(options, None)?;
     let new_id: Option<NodeId> = replacement.parse().ok();
-    let is_new = |node: &v1::Node| match new_id {
+    let is_replacement = |node: &v1::Node| match new_id {
         Some(new_id) => node.id == new_id.0,
         None => node.address == replacement,
     };
@@ -380,7 +381,7 @@ async fn replace(
     let mut printed_waiting = false;
     let new = loop {
         let status = cluster.status().await?;
-        let found = status.nodes.iter().find(|node| is_new(node));
+        let found = status.nodes.iter().find(|node| is_replacement(node));
         if let Some(new) = found.filter(|node| node.voter && node.up) {
             if new.id == old.0 {
                 return Err(Failure::usage(

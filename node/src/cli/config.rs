@@ -65,7 +65,8 @@ pub(super) fn to_failure(error: &ConfigError, file: &Path) -> Failure {
                 format!("the configuration has {} problems", problems.len()),
             );
             failure.field = Some(file.display().to_string());
-            failure.next = problems.iter().map(|problem| format!("correct {problem}")).collect();
+            let next_steps = problems.iter().map(|problem| format!("correct {problem}"));
+            failure.next = next_steps.collect();
             failure
         }
     }

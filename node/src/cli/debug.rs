@@ -76,9 +76,9 @@ fn stream_tar(path: &Path) -> Result<Exit, Failure> {
     })
 }
 
-async fn collect_bundle(cluster: &Cluster, output: &mut Output, to: Option<PathBuf>) -> Result<Exit, Failure> {
+async fn collect_bundle(cluster: &Cluster, output: &mut Output, bundle_path: Option<PathBuf>) -> Result<Exit, Failure> {
     let now = time::now();
-    let to = to.unwrap_or_else(|| {
+    let bundle_path = bundle_path.unwrap_or_else(|| {
         let name = time::format_date_time(now).replace([':', ' '], "-");
         PathBuf::from(format!("portcullis-debug-{name}.tar.gz"))
     });
@@ -126,13 +126,13 @@ async fn collect_bundle(cluster: &Cluster, output: &mut Output, to: Option<PathB
     };
     let metadata = json!({ "made": time::format_date_time(now), "program": env!("CARGO_PKG_VERSION"), "nodes": nodes, "silent": unreachable });
     bundle.add("about.json", &pretty_json(&metadata))?;
-    write_new_file(&to, &bundle.finish()?)?;
+    write_new_file(&bundle_path, &bundle.finish()?)?;
     output.print_document(
-        || json!({ "file": to.display().to_string(), "nodes": nodes, "silent": unreachable }),
+        || json!({ "file": bundle_path.display().to_string(), "nodes": nodes, "silent": unreachable }),
         |_| {
             format!(
                 "Wrote {} with diagnostics from {}.",
-                to.display(),
+                bundle_path.display(),
                 describe_node_count(nodes.len())
             )
         },
@@ -194,7 +194,8 @@ impl Bundle {
         let status = pretty_json(&to_json("GetNodeStatusResponse", &status));
         self.add(&format!("node-{node}/status.json"), &status)?;
         self.add(&format!("node-{node}/configuration.toml"), &response.configuration)?;
-        self.add(&format!("node-{node}/figures.txt"), &response.figures)?;
+        let metrics = &response.figures;
+        self.add(&format!("node-{node}/figures.txt"), metrics)?;
         self.add(&format!("node-{node}/log.txt"), &(response.log.join("\n") + "\n"))
     }
 

@@ -72,7 +72,8 @@ pub struct TailArgs {
     pub max: Option<u64>,
 }
 
-/// A stream that delivers nothing for this long, not even a bookmark, is considered dead.
+/// A stream that delivers nothing for this long is considered dead. Even without events, a healthy stream delivers
+/// bookmarks, which report its position in the log.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(45);
 /// How long to keep trying to resume the stream on any node.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -236,7 +237,7 @@ async fn follow_log(
         if !(is_lagging || is_stream_retryable(&stream_error)) || last_activity.elapsed() > RECONNECT_TIMEOUT {
             return Err(Failure::from_status(&stream_error, CallKind::Read));
         }
-        // Warn only once per round of all nodes, so that a rolling restart does not flood the output.
+        // Warn only each time that all nodes have been tried, so that a rolling restart does not flood the output.
         if node_index % cluster.endpoint_count() == cluster.endpoint_count() - 1 {
             let cause =
                 std::error::Error::source(&stream_error).map_or_else(|| stream_error.message().to_owned(), error_chain);
@@ -322,7 +323,7 @@ mod tests {
         }
     }
 
-    fn entries(cursor: &mut Cursor, responses: impl IntoIterator<Item = v1::WatchResponse>) -> Vec<u64> {
+    fn delivered_entries(cursor: &mut Cursor, responses: impl IntoIterator<Item = v1::WatchResponse>) -> Vec<u64> {
         let events = responses.into_iter().filter_map(|response| cursor.advance(response));
         events.map(|event| event.entry).collect()
     }
@@ -332,13 +333,13 @@ mod tests {
         let cursor = |from| Cursor::new(from, 77, v1::WatchRequest::default());
         assert_eq!(cursor(None).request.from_entry, Some(77));
         assert_eq!(cursor(Some("12")).request.from_entry, Some(12));
-        let mut time = cursor(Some("2026-03-01T12:00Z"));
+        let mut time_cursor = cursor(Some("2026-03-01T12:00Z"));
         assert_eq!(
-            (time.request.from_entry, time.request.from_time_ms),
+            (time_cursor.request.from_entry, time_cursor.request.from_time_ms),
             (None, Some(1_772_366_400_000))
         );
-        assert_eq!(entries(&mut time, [event(7, "a")]), [7]);
-        assert_eq!((time.request.from_time_ms, &time.request.resume_token[..]), (None, "a"));
+        assert_eq!(delivered_entries(&mut time_cursor, [event(7, "a")]), [7]);
+        assert_eq!((time_cursor.request.from_time_ms, &time_cursor.request.resume_token[..]), (None, "a"));
         let token = cursor(Some("AQEx"));
         assert_eq!(
             (token.request.from_entry, token.request.resume_token.as_str()),
@@ -349,13 +350,13 @@ mod tests {
     #[test]
     fn cursor_skips_duplicates_and_keeps_latest_token() {
         let mut cursor = Cursor::new(None, 10, v1::WatchRequest::default());
-        assert_eq!(entries(&mut cursor, [event(10, "a"), event(12, "b")]), [10, 12]);
+        assert_eq!(delivered_entries(&mut cursor, [event(10, "a"), event(12, "b")]), [10, 12]);
         assert_eq!(
             (cursor.request.from_entry, cursor.request.resume_token.as_str()),
             (None, "b")
         );
         assert_eq!(
-            entries(&mut cursor, [event(10, "a2"), event(12, "b2"), event(13, "c2")]),
+            delivered_entries(&mut cursor, [event(10, "a2"), event(12, "b2"), event(13, "c2")]),
             [13]
         );
         assert_eq!(cursor.request.resume_token, "c2");
@@ -364,7 +365,7 @@ mod tests {
     #[test]
     fn a_stream_that_breaks_before_its_first_token_starts_at_the_same_entry() {
         let mut cursor = Cursor::new(None, 10, v1::WatchRequest::default());
-        assert!(entries(&mut cursor, []).is_empty());
+        assert!(delivered_entries(&mut cursor, []).is_empty());
         assert_eq!(cursor.request.from_entry, Some(10));
     }
 
@@ -379,7 +380,7 @@ mod tests {
             resume_token: "m".to_owned(),
             item: Some(Item::Bookmark(bookmark)),
         };
-        assert!(entries(&mut cursor, [response]).is_empty());
+        assert!(delivered_entries(&mut cursor, [response]).is_empty());
         assert_eq!(
             (cursor.scanned_entries, cursor.request.resume_token.as_str()),
             (50, "m")

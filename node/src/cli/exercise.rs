@@ -1,4 +1,5 @@
-//! `portcullis exercise`: runs an exercise and prints the outcome of each container.
+//! `portcullis exercise`: sends simulated containers for officers to practise on, and prints the outcome of each
+//! container.
 
 use std::process::ExitCode;
 use std::time::Duration;

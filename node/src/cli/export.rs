@@ -86,8 +86,9 @@ async fn export(cluster: &Cluster, lake: &Lake, output: &mut Output, args: &Expo
     let mut is_first = true;
     loop {
         let progress = |summary: &Summary| {
-            if summary.entries < summary.head {
-                print_stderr(format!("Exported {} of {} entries ...", summary.entries, summary.head));
+            let (exported, log_size) = (summary.entries, summary.head);
+            if exported < log_size {
+                print_stderr(format!("Exported {exported} of {log_size} entries ..."));
             }
         };
         match portcullis_lake::export(&RemoteLog(cluster), lake, &options, progress).await {

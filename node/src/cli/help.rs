@@ -112,7 +112,7 @@ Options:
 `portcullis COMMAND --help` explains a command.
 `portcullis --help` adds all options, examples and exit codes.";
 
-/// Replaces clap's list of commands, which cannot be grouped.
+/// Replaces clap's flat list of commands with a list grouped by role. clap itself cannot group commands.
 pub(super) fn with_grouped_commands(root: clap::Command) -> clap::Command {
     let long = long_help(&root);
     root.help_template("{about-with-newline}\n{usage-heading} {usage}\n\n{before-help}")

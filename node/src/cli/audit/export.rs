@@ -1,5 +1,5 @@
-//! Downloads an audit pack from a cluster. Entries and proofs are requested relative to one fixed checkpoint, so any
-//! node can serve any request.
+//! Downloads an audit pack from a cluster. A pack is a directory of log entries, proofs and files that can be verified
+//! offline. Entries and proofs are requested relative to one fixed checkpoint, so any node can serve any request.
 
 use std::collections::BTreeSet;
 
@@ -78,14 +78,14 @@ pub(super) async fn write_pack(cluster: &Cluster, args: &AuditExportArgs) -> Res
         Some(number) => Box::pin(exporter.write_case(&writer, InspectionNo(number), export_start.entries)).await?,
         None => Box::pin(exporter.write_period(&mut writer, since, until)).await?,
     };
-    let mut sizes: BTreeSet<u64> = saved_checkpoints.iter().map(|item| item.size).collect();
+    let mut earlier_sizes: BTreeSet<u64> = saved_checkpoints.iter().map(|item| item.size).collect();
     if let Scope::Period { entries, .. } = scope {
-        sizes.insert(entries);
+        earlier_sizes.insert(entries);
     }
-    for old in sizes.into_iter().filter(|old| *old < size) {
+    for old_size in earlier_sizes.into_iter().filter(|old_size| *old_size < size) {
         let proof = ConsistencyProof {
-            old,
-            proof: trust::fetch_consistency(cluster, old, size).await?,
+            old: old_size,
+            proof: trust::fetch_consistency(cluster, old_size, size).await?,
             checkpoint: signed.clone(),
         };
         writer.add_consistency_proof(&proof).map_err(file_failure)?;
@@ -111,6 +111,8 @@ async fn verify_pack(pack: Pack, saved_checkpoints: Vec<Checkpoint>) -> Result<(
 }
 
 impl Exporter<'_> {
+    /// Writes the log from entry 0 to the end of the period, because a decision depends on all earlier entries. Files
+    /// are included only for entries within the period and for entries that contain a policy.
     async fn write_period(
         &self,
         writer: &mut Writer,
@@ -119,26 +121,26 @@ impl Exporter<'_> {
     ) -> Result<Scope, Failure> {
         let size = self.signed_checkpoint.checkpoint().size;
         let mut files = AttachmentFetcher::new(self.cluster, self.manifest, None);
-        let (mut next, mut first_entry, mut end) = (0, None, None);
-        while next < end.unwrap_or(size) {
-            let page = self.fetch_entries(next, end.unwrap_or(size) - next).await?;
+        let (mut next_entry, mut first_entry, mut end) = (0, None, None);
+        while next_entry < end.unwrap_or(size) {
+            let page = self.fetch_entries(next_entry, end.unwrap_or(size) - next_entry).await?;
             let mut batch = Vec::with_capacity(page.len());
             for bytes in &page {
-                let leaf = decode_leaf(next, bytes)?;
+                let leaf = decode_leaf(next_entry, bytes)?;
                 if let Some(until) = until.filter(|until| end.is_none() && leaf.at.0 >= *until) {
-                    end = Some(self.end_of_period(next, until).await?);
+                    end = Some(self.end_of_period(next_entry, until).await?);
                 }
-                if end == Some(next) {
+                if end == Some(next_entry) {
                     break;
                 }
                 if since.is_none_or(|since| leaf.at.0 >= since) {
-                    first_entry.get_or_insert(next);
+                    first_entry.get_or_insert(next_entry);
                 }
                 if first_entry.is_some() || leaf.event.policy().is_some() {
-                    files.enqueue(next, &leaf.event);
+                    files.enqueue(next_entry, &leaf.event);
                 }
                 batch.push(&bytes[..]);
-                next += 1;
+                next_entry += 1;
             }
             writer.append(&batch).map_err(file_failure)?;
             files.fetch_pending(writer).await?;
@@ -149,20 +151,20 @@ impl Exporter<'_> {
         })?;
         Ok(Scope::Period {
             first_entry,
-            entries: next,
+            entries: next_entry,
         })
     }
 
-    /// Returns the index just past the last entry dated before `until`, searching from `next`. Scans the rest of the
-    /// log, because log time can go backwards after a clock correction.
-    async fn end_of_period(&self, mut next: u64, until: u64) -> Result<u64, Failure> {
-        let (size, mut end) = (self.signed_checkpoint.checkpoint().size, next);
-        while next < size {
-            for bytes in self.fetch_entries(next, size - next).await? {
-                if decode_leaf(next, &bytes)?.at.0 < until {
-                    end = next + 1;
+    /// Returns the index just past the last entry dated before `until`, searching from `next_entry`. Scans the rest of
+    /// the log, because log time can go backwards after a clock correction.
+    async fn end_of_period(&self, mut next_entry: u64, until: u64) -> Result<u64, Failure> {
+        let (size, mut end) = (self.signed_checkpoint.checkpoint().size, next_entry);
+        while next_entry < size {
+            for bytes in self.fetch_entries(next_entry, size - next_entry).await? {
+                if decode_leaf(next_entry, &bytes)?.at.0 < until {
+                    end = next_entry + 1;
                 }
-                next += 1;
+                next_entry += 1;
             }
         }
         Ok(end)
@@ -184,11 +186,11 @@ impl Exporter<'_> {
         }
     }
 
-    async fn write_case(&self, writer: &Writer, no: InspectionNo, entries: Vec<u64>) -> Result<Scope, Failure> {
+    async fn write_case(&self, writer: &Writer, inspection: InspectionNo, entries: Vec<u64>) -> Result<Scope, Failure> {
         let mut case_history = Vec::new();
         for entry in entries {
             let (leaf, bytes, receipt) = self.fetch_with_proof(entry).await?;
-            if belongs_to_case(&leaf.event, no) {
+            if belongs_to_case(&leaf.event, inspection) {
                 writer.add_case_entry(&bytes, &receipt).map_err(file_failure)?;
                 case_history.push((entry, leaf));
             }
@@ -196,11 +198,11 @@ impl Exporter<'_> {
         let announced = case_history
             .first()
             .and_then(|(entry, leaf)| Some((*entry, leaf.event.subjects().equipment?)));
-        let (first, equipment) =
-            announced.ok_or_else(|| Failure::new(Exit::NotFound, format!("the log has no announcement of {no}")))?;
-        let until_entry = ConfigurationSelector::last_relevant_entry(&case_history).unwrap_or(first);
+        let (announcement_entry, equipment) =
+            announced.ok_or_else(|| Failure::new(Exit::NotFound, format!("the log has no announcement of {inspection}")))?;
+        let until_entry = ConfigurationSelector::last_relevant_entry(&case_history).unwrap_or(announcement_entry);
         let mut configuration =
-            ConfigurationSelector::new(equipment.clone(), first, case_history.iter().map(|(_, leaf)| leaf));
+            ConfigurationSelector::new(equipment.clone(), announcement_entry, case_history.iter().map(|(_, leaf)| leaf));
         let mut from_entry = 0;
         while from_entry < until_entry {
             let request = v1::ListConfigurationEntriesRequest {
@@ -227,7 +229,7 @@ impl Exporter<'_> {
         }
         files.fetch_pending(writer).await?;
         Ok(Scope::Case {
-            inspection: no.0,
+            inspection: inspection.0,
             entries: entries.into_iter().collect(),
         })
     }

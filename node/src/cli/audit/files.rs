@@ -83,6 +83,8 @@ impl<'a> AttachmentFetcher<'a> {
                 Ok((Bytes::new(), model.model))
             }
             AttachmentKind::Personal => {
+                // The log holds only a salted hash of personal data (a cryptographic commitment). Opening the
+                // commitment returns the salt and the content.
                 let commitment = sha256;
                 let record = self
                     .cluster
@@ -102,10 +104,11 @@ impl<'a> AttachmentFetcher<'a> {
     }
 
     fn is_shared_with_other_container(&self, kind: AttachmentKind, content: &[u8]) -> bool {
-        self.only_container.as_ref().is_some_and(|own| match kind {
-            // Workbooks are compressed and cannot be searched for container numbers, so treat them as shared.
-            AttachmentKind::Documents => content.starts_with(b"PK") || mentions_other_container(content, own),
-            AttachmentKind::Personal => std::str::from_utf8(content).is_ok() && mentions_other_container(content, own),
+        self.only_container.as_ref().is_some_and(|own_container| match kind {
+            // "PK" starts a ZIP file, such as an Excel workbook. Compressed content cannot be searched for container
+            // numbers, so treat it as shared.
+            AttachmentKind::Documents => content.starts_with(b"PK") || mentions_other_container(content, own_container),
+            AttachmentKind::Personal => std::str::from_utf8(content).is_ok() && mentions_other_container(content, own_container),
             AttachmentKind::Readings | AttachmentKind::Models => false,
         })
     }

@@ -103,14 +103,15 @@ fn verification_sections(pack: &Pack, report: &Report) -> Markup {
 
 fn case_sections(pack: &Pack, case: &Case) -> Markup {
     let inspection = &case.inspection;
-    let now = case.course.last().map_or(inspection.announced_at, |(_, leaf)| leaf.at);
+    let case_entries = &case.course;
+    let now = case_entries.last().map_or(inspection.announced_at, |(_, leaf)| leaf.at);
     let (audience, policy) = (Audience::Customs, case.policy.as_deref());
     let encoded = encode_inspection_for(audience, inspection, policy, InspectionView::Full, now);
-    let events = |leaves: &[_]| -> Vec<v1::Event> {
+    let encode_events = |leaves: &[_]| -> Vec<v1::Event> {
         let encode = |(entry, leaf): &(_, _)| encode_event_for(audience, *entry, leaf);
         leaves.iter().map(encode).collect()
     };
-    let timeline = events(&case.course);
+    let timeline = encode_events(case_entries);
     let record = CaseRecord {
         case: &encoded,
         timeline: &timeline,
@@ -159,6 +160,7 @@ fn case_sections(pack: &Pack, case: &Case) -> Markup {
         ),
     ];
     let parties = inspection.documents().flat_map(|item| &item.parties);
+    // Collectors are the parties that picked up the container.
     let parties = parties.chain(inspection.visit.collectors.iter().flat_map(|item| &item.parties));
     let parties = parties.filter_map(|party| match party.identity.sealed() {
         Personal::Sealed(id) => {
@@ -182,7 +184,7 @@ fn case_sections(pack: &Pack, case: &Case) -> Markup {
         (notes_section(pack, case))
         (record.evidence())
         (section("Log entries of the case", &entries_table(&timeline)))
-        (section("Log entries of its configuration", &entries_table(&events(&case.configuration))))
+        (section("Log entries of its configuration", &entries_table(&encode_events(&case.configuration))))
         (section("Files", &files_table(pack, case)))
         @if let Some(policy) = policy {
             details.rule.fold {
@@ -300,7 +302,7 @@ fn examination_section(pack: &Pack, case: &Case) -> Markup {
     if targeting.examinations.is_empty() && targeting.photos.is_empty() {
         return Markup::default();
     }
-    let record = |record: &ExaminationRecord| {
+    let render_record = |record: &ExaminationRecord| {
         let result = &record.examination;
         key_value_table(&[
             (
@@ -334,7 +336,7 @@ fn examination_section(pack: &Pack, case: &Case) -> Markup {
         ])
     };
     let mut embedded_bytes = 0;
-    let mut photo = |id: Digest| match read_attachment(pack, AttachmentKind::Personal, id) {
+    let mut render_photo = |id: Digest| match read_attachment(pack, AttachmentKind::Personal, id) {
         Ok((name, bytes)) => {
             embedded_bytes += bytes.len();
             let format = photo_format(&bytes)
@@ -346,8 +348,8 @@ fn examination_section(pack: &Pack, case: &Case) -> Markup {
         Err(reason) => html! { figcaption.s.m { "Photo: " (reason) } },
     };
     let body = html! {
-        @for exam in &targeting.examinations { div.gap { (record(exam)) } }
-        div.photos { @for id in &targeting.photos { figure { (photo(*id)) } } }
+        @for exam in &targeting.examinations { div.gap { (render_record(exam)) } }
+        div.photos { @for id in &targeting.photos { figure { (render_photo(*id)) } } }
     };
     section("Examination", &body)
 }
@@ -403,11 +405,11 @@ fn files_table(pack: &Pack, case: &Case) -> Markup {
                     .evidence()
                     .iter()
                     .find(|evidence| evidence.digest == attachment.digest);
-                let device = evidence.and_then(|evidence| evidence.readings.as_ref());
+                let reading_range = evidence.and_then(|evidence| evidence.readings.as_ref());
                 let label = match attachment.kind {
                     AttachmentKind::Documents => "Original document".to_owned(),
                     AttachmentKind::Readings => {
-                        format!("Readings of {}", device.map_or("", |range| range.device.as_str()))
+                        format!("Readings of {}", reading_range.map_or("", |range| range.device.as_str()))
                     }
                     AttachmentKind::Models => "Model".to_owned(),
                     AttachmentKind::Personal => "Name, note, photo or hit".to_owned(),

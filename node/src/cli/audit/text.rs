@@ -10,6 +10,7 @@ use crate::time;
 
 pub(super) fn describe_problem(problem: &Problem) -> String {
     match problem.entry {
+        // The message starts with the kind of event in parentheses. The result is "entry 7 (kind): message".
         Some(entry) if problem.what.starts_with('(') => {
             format!("entry {entry} {}", problem.what.replacen(')', "):", 1))
         }

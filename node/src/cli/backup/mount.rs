@@ -13,13 +13,14 @@ use super::store_url;
 use crate::failure::{Exit, Failure};
 use crate::output::print_stderr;
 
-/// An operator creates this file to accept a new, empty destination. Unlike a flag, it also applies to backups run by
-/// the timer or the worker. The next backup deletes it.
+/// An operator creates this file to accept a new, empty destination. Unlike a command-line flag, the file also applies
+/// to backups run by the systemd timer or the worker. The next backup deletes it.
 const NEW_STORE_MARKER: &str = "portcullis-new-store";
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The directory that receives backups: a store, or the parent of a full backup.
+/// The directory that receives backups. It is either an incremental backup store (a `file://` URL), or the parent
+/// directory of a full backup.
 pub(super) struct Mount {
     directory: PathBuf,
     is_store: bool,
@@ -84,7 +85,8 @@ impl Mount {
             PROBE_TIMEOUT.as_secs()
         );
         let probe = move || {
-            // Clients of network file systems cache listings, but not the free space.
+            // Network file system clients cache directory listings but not the free space, so `statvfs` has to reach
+            // the server.
             let _ = rustix::fs::statvfs(directory.as_path());
             let _ = fs::read_dir(&directory).map(|mut entries| entries.next());
         };
@@ -102,8 +104,8 @@ impl Mount {
         data_dir.join(format!("meta/backup-{kind}-{}", &name[..16]))
     }
 
-    /// Returns the directory's highest ancestor on the same device. This path identifies the file system, because
-    /// device numbers change with each mount.
+    /// Returns the directory's highest ancestor on the same device. This path is used to identify the file system. The
+    /// device number cannot be used, because it changes with each mount.
     fn mount_point(&self) -> Option<PathBuf> {
         let canonical = self.directory.ancestors().find_map(|path| path.canonicalize().ok())?;
         let device = |path: &Path| path.metadata().ok().map(|metadata| metadata.dev());
@@ -115,8 +117,8 @@ impl Mount {
             .map(Path::to_owned)
     }
 
-    /// Fails if the directory previously held a backup but is now empty or unmounted. `was_used` covers backups by
-    /// earlier releases, which recorded no mount point.
+    /// Fails if the directory previously held a backup but is now empty or unmounted. Earlier releases recorded no
+    /// mount point, so the caller passes `was_used` if it knows of a previous backup to this directory.
     pub(super) fn ensure_mounted(&self, data_dir: &Path, was_used: bool) -> Result<(), Failure> {
         let previous_mount = fs::read_to_string(self.mount_record_path(data_dir))
             .ok()

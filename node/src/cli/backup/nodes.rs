@@ -57,13 +57,13 @@ impl RunningNodes for RemoteNodes<'_> {
             );
             loop {
                 let copies = client.call(&v1::GetPersonalDataCopiesRequest {}).await.ok()?;
-                let is_current = |count: &&v1::NodeCopies| {
-                    count.node == node.0 && count.answered && count.checked >= copies.log_size
+                let has_checked_whole_log = |node_copies: &&v1::NodeCopies| {
+                    node_copies.node == node.0 && node_copies.answered && node_copies.checked >= copies.log_size
                 };
                 let missing = copies
                     .nodes
                     .iter()
-                    .find(is_current)
+                    .find(has_checked_whole_log)
                     .map(|node_copies| node_copies.missing);
                 if missing == Some(0) || Instant::now() >= deadline {
                     return missing.map(|missing| missing + copies.lost);
@@ -76,6 +76,7 @@ impl RunningNodes for RemoteNodes<'_> {
 
     fn responding(&self) -> BoxFuture<'_, Vec<NodeId>> {
         async move {
+            // `ListLooks` queries the access log of every node. Only its list of unreachable nodes is needed here.
             let probe = v1::ListLooksRequest {
                 since_ms: super::now_ms(),
                 ..Default::default()
@@ -124,6 +125,7 @@ async fn fetch_access_log(cluster: &Cluster, node: NodeId, since_ms: u64) -> any
     let (client, mut entries) = (node_client(cluster, node, cluster.timeout()).await?, Vec::new());
     let mut request = v1::ListLooksRequest {
         since_ms,
+        // Return only this node's own entries.
         here: true,
         ..Default::default()
     };

@@ -55,14 +55,14 @@ pub(in crate::cli) async fn test_restore(output: &mut Output, args: &TestRestore
         }
     };
     let _watchdog = super::Mount::for_destination(Path::new(&args.from)).map(|mount| mount.start_watchdog(record_hang));
-    let mut lost = Vec::new();
-    let result = run(output, args, data_dir.as_deref(), &mut lost).await;
+    let mut lost_readings = Vec::new();
+    let result = run(output, args, data_dir.as_deref(), &mut lost_readings).await;
     if let Some(data_dir) = data_dir.filter(|data_dir| data_dir.join("meta/node").exists()) {
         let exit = result.as_ref().map_or_else(|failure| failure.exit, |exit| *exit);
         let mut recorded = backup::note_restore_test(&data_dir, now_ms(), exit == Exit::Ok);
         if exit == Exit::VerificationFailed {
             recorded =
-                recorded.and(Store::open(&args.from).and_then(|store| store.mark_for_reverification(&data_dir, &lost)));
+                recorded.and(Store::open(&args.from).and_then(|store| store.mark_for_reverification(&data_dir, &lost_readings)));
         }
         if let Err(error) = recorded {
             print_stderr(format!(
@@ -74,25 +74,26 @@ pub(in crate::cli) async fn test_restore(output: &mut Output, args: &TestRestore
     result
 }
 
-/// Runs the test restore. Appends the digests of readings missing from the store to `lost`.
+/// Runs the test restore. Appends the digests of readings missing from the store to `lost_readings`.
 async fn run(
     output: &mut Output,
     args: &TestRestoreArgs,
     data_dir: Option<&Path>,
-    lost: &mut Vec<Digest>,
+    lost_readings: &mut Vec<Digest>,
 ) -> Result<Exit, Failure> {
     let started = Instant::now();
     let store = Store::open(&args.from).map_err(|error| to_failure(&error))?;
-    let stored = match data_dir {
+    let record = match data_dir {
         Some(data_dir) => store.newest_backup_of(data_dir).await,
         None => store.find(None).await,
     };
-    let stored = stored.map_err(|error| to_failure(&error))?;
-    let with_readings = !args.without_readings && stored.readings_through == stored.log_size;
-    let restored = Box::pin(store.test_restore(&stored, with_readings, &std::env::temp_dir())).await;
+    let record = record.map_err(|error| to_failure(&error))?;
+    // `readings_through` is the number of log entries whose readings the backup covers.
+    let with_readings = !args.without_readings && record.readings_through == record.log_size;
+    let restored = Box::pin(store.test_restore(&record, with_readings, &std::env::temp_dir())).await;
     let restored = restored.map_err(|error| read_error_to_failure(&error))?;
     if with_readings {
-        lost.extend(&restored.readings.missing);
+        lost_readings.extend(&restored.readings.missing);
     }
     let passed = restored.damage.is_empty() && restored.personal.is_some_and(|gap| gap.is_complete());
     let seconds = started.elapsed().as_secs_f64();
@@ -100,7 +101,7 @@ async fn run(
         || {
             let mut document = backup_json(&restored);
             (document["id"], document["passed"], document["seconds"]) =
-                (stored.id.clone().into(), passed.into(), seconds.into());
+                (record.id.clone().into(), passed.into(), seconds.into());
             document["readings_missing"] = with_readings.then_some(restored.readings.missing.len()).into();
             document
         },
@@ -115,8 +116,8 @@ async fn run(
                     "test restore",
                     format!("{} after {seconds:.1} s", if passed { "passed" } else { "FAILED" }),
                 ),
-                ("backup", format!("{} in {}", stored.id, args.from)),
-                ("made", layout.format_time(stored.made_ms)),
+                ("backup", format!("{} in {}", record.id, args.from)),
+                ("made", layout.format_time(record.made_ms)),
                 ("log", format!("{} entries, verified", restored.manifest.size)),
                 ("raw readings", readings),
                 ("personal data", describe_personal_data(restored.personal)),

@@ -12,11 +12,11 @@ use crate::layout::{Column, Layout};
 /// Renders the headline, the score breakdown of the leading threat family, the limits of the evidence, and what would
 /// change the result.
 pub(super) fn render(inspection: &v1::Inspection, layout: Layout) -> String {
-    let sentence = render_headline(inspection, layout);
+    let headline = render_headline(inspection, layout);
     let Some(explanation) = &inspection.explanation else {
-        return sentence;
+        return headline;
     };
-    let mut parts = vec![sentence + "\n"];
+    let mut parts = vec![headline + "\n"];
     if let Some(family) = leading_family(inspection) {
         let title = format!(
             "How {} comes to {} (10 points more means ten times as likely):",
@@ -96,16 +96,16 @@ fn breakdown_table(family: &v1::FamilyExplanation, sources: &[v1::SourceView], l
         Column::key("POINTS").numeric(),
         Column::key("WHAT IT SAW").wrapping(),
     ];
-    let line = |source: &str, amount: String, description: String| vec![source.to_owned(), amount, description];
-    let mut rows = vec![line(
+    let row = |source: &str, points: String, description: String| vec![source.to_owned(), points, description];
+    let mut rows = vec![row(
         "prior",
         format_decibans(i64::from(family.prior_milli_decibans)),
         "how common it is among containers".to_owned(),
     )];
     for (index, contribution) in family.contributions.iter().enumerate() {
         let view = sources.get(index).filter(|view| view.source == contribution.source);
-        let description = view.map(|view| view.says.clone()).unwrap_or_default();
-        rows.push(line(
+        let description = view.map(|v1::SourceView { says: observation, .. }| observation.clone()).unwrap_or_default();
+        rows.push(row(
             &source_label(contribution),
             signed_decibans(contribution.adds_milli_decibans),
             description,
@@ -121,7 +121,7 @@ fn breakdown_table(family: &v1::FamilyExplanation, sources: &[v1::SourceView], l
         ("exam threshold", family.exam_milli_decibans, String::new()),
     ];
     rows.extend(
-        footer.map(|(label, amount, description)| line(label, format_decibans(i64::from(amount)), description)),
+        footer.map(|(label, points, description)| row(label, format_decibans(i64::from(points)), description)),
     );
     table_or_empty(&COLUMNS, rows, layout)
 }

@@ -20,6 +20,7 @@ pub(in crate::cli) fn render(reviews: &[v1::ImageReview], layout: Layout) -> Str
             ""
         };
         fields.push(("review", format!("{}: {state}{overruled}", review.id)));
+        // A reading is one person's assessment of the image.
         for reading in &review.readings {
             let round = match reading.round() {
                 v1::ReadingRound::First | v1::ReadingRound::Unspecified => "first reading",

@@ -91,7 +91,8 @@ fn render_rescan(inspection: &v1::Inspection, layout: Layout) -> String {
     let Some(rescan) = &inspection.second_look else {
         return String::new();
     };
-    let rescanned = inspection.evidence.iter().any(|item| item.modality == rescan.with);
+    let rescan_modality = rescan.with;
+    let rescanned = inspection.evidence.iter().any(|item| item.modality == rescan_modality);
     let state = match (rescanned, inspection.conclusion.is_some()) {
         (true, _) => "done".to_owned(),
         (false, true) => "not performed, so the first scan's result applies".to_owned(),
@@ -309,12 +310,13 @@ fn evidence_table(evidence: &[v1::Evidence], layout: Layout) -> String {
         Column::extra("LAST CHANGE AT").numeric(),
     ];
     let rows = evidence.iter().enumerate().map(|(index, item)| {
-        let total = item.total.unwrap_or_default();
+        let cumulative_evidence = item.total.unwrap_or_default();
         let readings = item.readings.as_ref();
         vec![
             index.to_string(),
             readings.map_or_else(|| words::modality(item.modality), |range| range.device.clone()),
-            words::ability(total.ability),
+            // How well the source could see the load.
+            words::ability(cumulative_evidence.ability),
             words::modality_or_custom(item.modality, &item.sensor_kind),
             item.findings.len().to_string(),
             layout.format_time(item.captured_at_ms),
@@ -323,7 +325,7 @@ fn evidence_table(evidence: &[v1::Evidence], layout: Layout) -> String {
             item.entry.to_string(),
             item.pass.to_string(),
             or_dash(readings.map(|range| format!("{} to {}", range.first, range.last))),
-            format!("sample {}", total.sample),
+            format!("sample {}", cumulative_evidence.sample),
         ]
     });
     table_or_empty(&COLUMNS, rows.collect(), layout)
@@ -338,7 +340,7 @@ fn evidence_findings_table(evidence: &[v1::Evidence], layout: Layout) -> String 
         Column::extra("FIELD"),
         Column::extra("FROM SAMPLE").numeric(),
     ];
-    let noted = |(index, item): (usize, &v1::Evidence)| -> Vec<Vec<String>> {
+    let finding_rows = |(index, item): (usize, &v1::Evidence)| -> Vec<Vec<String>> {
         let is_displayed =
             |noted: &&v1::NotedFinding| noted.finding.as_ref().is_none_or(|item| item.code != "LOAD_SIGNATURE");
         let rows = item.findings.iter().filter(is_displayed).map(|noted| {
@@ -354,7 +356,7 @@ fn evidence_findings_table(evidence: &[v1::Evidence], layout: Layout) -> String 
         });
         rows.collect()
     };
-    table_or_empty(&COLUMNS, evidence.iter().enumerate().flat_map(noted).collect(), layout)
+    table_or_empty(&COLUMNS, evidence.iter().enumerate().flat_map(finding_rows).collect(), layout)
 }
 
 /// Renders the score breakdown: one column per threat family (most significant first) and one row per source. A source
@@ -418,8 +420,8 @@ fn score_table(inspection: &v1::Inspection, layout: Layout) -> String {
     table_or_empty(&columns, rows, layout)
 }
 
-/// Returns the device name, plus the sensor kind for custom sensors, because an external algorithm reports under the
-/// scanner's device name.
+/// Returns the device name, with the sensor kind added for custom sensors. An external algorithm reports under the
+/// scanner's device name, so the name alone would be ambiguous.
 fn source_label(contribution: &v1::Contribution) -> String {
     match contribution.sensor_kind.as_str() {
         "" => contribution.source.clone(),
@@ -458,6 +460,7 @@ pub(super) fn score_inconsistencies(inspection: &v1::Inspection) -> Vec<String> 
     let Some(explanation) = &inspection.explanation else {
         return Vec::new();
     };
+    // If a scan is marked as `leading`, the explanation describes that scan instead of the case's own conclusion.
     let scan = inspection.scans.iter().find(|scan| scan.leading);
     let explained_verdict = scan.map_or(&inspection.conclusion, |scan| &scan.verdict);
     let scores = explained_verdict.as_ref().and_then(|verdict| verdict.scores);
@@ -511,7 +514,7 @@ pub(super) fn render_conclusion(inspection: &v1::Inspection, layout: Layout) -> 
     let evidence: Vec<String> = conclusion.evidence.iter().map(ToString::to_string).collect();
     let reasons: Vec<String> = conclusion.reasons.iter().map(describe_reason).collect();
     let leading_scan = inspection.scans.iter().position(|scan| scan.leading);
-    let overruled = leading_scan
+    let leading_scan_note = leading_scan
         .map(|index| format!(", but see scan {}", index + 1))
         .unwrap_or_default();
     let is_blocked =
@@ -526,7 +529,7 @@ pub(super) fn render_conclusion(inspection: &v1::Inspection, layout: Layout) -> 
         false => (conclusion.tier, reasons.join("; ")),
     };
     layout.key_values(&[
-        ("result", words::tier(tier) + &overruled),
+        ("result", words::tier(tier) + &leading_scan_note),
         ("reasons", reasons),
         ("based on", basis),
         ("evidence", format!("# {}", evidence.join(", "))),
@@ -543,29 +546,29 @@ pub(super) fn render_conclusion(inspection: &v1::Inspection, layout: Layout) -> 
 }
 
 fn describe_reason(reason: &v1::Reason) -> String {
-    use v1::reason::Reason as Why;
+    use v1::reason::Reason as Kind;
     let tier = words::tier(reason.tier);
     let source = |modality| words::modality_or_custom(modality, &reason.sensor_kind);
     let description = match &reason.reason {
-        Some(Why::ScoreReached(score)) => format!(
+        Some(Kind::ScoreReached(score)) => format!(
             "{} reached {} points (threshold {} points)",
             words::family_or_custom(score.family, &reason.custom_family),
             format_decibans(i64::from(score.score_milli_decibans)),
             format_decibans(i64::from(score.threshold_milli_decibans))
         ),
-        Some(Why::Missing(modality)) => format!("required {} evidence is missing", source(*modality)),
-        Some(Why::NotSeen(seen)) => format!(
+        Some(Kind::Missing(modality)) => format!("required {} evidence is missing", source(*modality)),
+        Some(Kind::NotSeen(unseen)) => format!(
             "required {} evidence is {}",
-            source(seen.modality),
-            words::ability(seen.ability)
+            source(unseen.modality),
+            words::ability(unseen.ability)
         ),
-        Some(Why::Stale(stale)) => {
+        Some(Kind::Stale(stale)) => {
             format!("{} evidence is too old ({} s)", source(stale.modality), stale.age_s)
         }
-        Some(Why::Found(code)) => format!("finding {code}"),
-        Some(Why::PassesExhausted(passes)) => format!("{passes} passes were aborted"),
-        Some(Why::NothingAgainst(_)) => "no risk indicators".to_owned(),
-        Some(Why::Drifting(chart)) => format!("{chart} has drifted"),
+        Some(Kind::Found(code)) => format!("finding {code}"),
+        Some(Kind::PassesExhausted(passes)) => format!("{passes} passes were aborted"),
+        Some(Kind::NothingAgainst(_)) => "no risk indicators".to_owned(),
+        Some(Kind::Drifting(chart)) => format!("{chart} has drifted"),
         None => "a reason that this version does not recognise".to_owned(),
     };
     format!("{tier}: {description}")

@@ -7,7 +7,7 @@ use crate::layout::Layout;
 
 /// Renders each scan. `records` holds the scans' personal data, or is empty if it was not requested.
 pub(in crate::cli) fn render(case: &v1::Inspection, records: &[v1::ScanRecord], layout: Layout) -> String {
-    let item = |(index, scan): (usize, &v1::Scan)| {
+    let render_scan = |(index, scan): (usize, &v1::Scan)| {
         let (record, verdict) = (
             records.get(index).cloned().unwrap_or_default(),
             scan.verdict.clone().unwrap_or_default(),
@@ -44,6 +44,7 @@ pub(in crate::cli) fn render(case: &v1::Inspection, records: &[v1::ScanRecord], 
             "nearby" => "it was matched by time alone, so it may be of another container".to_owned(),
             other => other.to_owned(),
         };
+        let scanned_number = &scan.named;
         let findings = scan
             .findings
             .iter()
@@ -60,12 +61,12 @@ pub(in crate::cli) fn render(case: &v1::Inspection, records: &[v1::ScanRecord], 
             ),
             (
                 "read as",
-                if scan.named == case.equipment_id {
+                if *scanned_number == case.equipment_id {
                     String::new()
                 } else if scan.joined {
                     "no number; joined by time and order".to_owned()
                 } else {
-                    scan.named.clone()
+                    scanned_number.clone()
                 },
             ),
             (
@@ -91,5 +92,5 @@ pub(in crate::cli) fn render(case: &v1::Inspection, records: &[v1::ScanRecord], 
             ("files", Vec::from_iter(files).join(", ")),
         ])
     };
-    Vec::from_iter(case.scans.iter().enumerate().map(item)).join("\n")
+    Vec::from_iter(case.scans.iter().enumerate().map(render_scan)).join("\n")
 }

@@ -1,4 +1,5 @@
-//! Renders the channel, hold, examination result and parties of a case.
+//! Renders a case's channel (the control that it was selected for, such as a scan or an examination), hold, examination
+//! result and parties.
 
 use portcullis_proto::v1;
 use portcullis_proto::v1::inspection::ExaminationResult;

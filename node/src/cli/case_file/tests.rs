@@ -7,12 +7,13 @@ fn contribution(source: &str, modality: v1::Modality, milli_decibans: i32) -> v1
         sensor_kind: String::new(),
         source: source.to_owned(),
         modality: modality as i32,
+        // The source had a clear view of the load.
         ability: v1::Ability::Clear as i32,
         adds_milli_decibans: milli_decibans,
     }
 }
 
-fn view(source: &str, modality: v1::Modality, observation: &str) -> v1::SourceView {
+fn source_view(source: &str, modality: v1::Modality, observation: &str) -> v1::SourceView {
     v1::SourceView {
         sensor_kind: String::new(),
         source: source.to_owned(),
@@ -22,15 +23,16 @@ fn view(source: &str, modality: v1::Modality, observation: &str) -> v1::SourceVi
     }
 }
 
-fn family(family: v1::ThreatFamily, manifest: i32, radiation: i32) -> v1::FamilyExplanation {
+/// Builds the score breakdown of one threat family. The weights are in milli-decibans.
+fn family(family: v1::ThreatFamily, manifest_weight: i32, radiation_weight: i32) -> v1::FamilyExplanation {
     v1::FamilyExplanation {
         family: family as i32,
         prior_milli_decibans: -30_000,
         contributions: vec![
-            contribution("manifest", v1::Modality::Manifest, manifest),
-            contribution("lane-9-radiation", v1::Modality::Radiation, radiation),
+            contribution("manifest", v1::Modality::Manifest, manifest_weight),
+            contribution("lane-9-radiation", v1::Modality::Radiation, radiation_weight),
         ],
-        score_milli_decibans: -30_000 + manifest + radiation,
+        score_milli_decibans: -30_000 + manifest_weight + radiation_weight,
         probability_ppm: 1_234,
         review_milli_decibans: -10_000,
         exam_milli_decibans: 0,
@@ -133,8 +135,8 @@ fn sample_response() -> v1::GetInspectionResponse {
                 unseen: vec!["the radiation portal saw only in part".to_owned()],
                 would_change: vec!["a fresh look of the weighbridge would take this reason away".to_owned()],
                 sources: vec![
-                    view("manifest", v1::Modality::Manifest, "noticed nothing unusual"),
-                    view("lane-9-radiation", v1::Modality::Radiation, "saw only in part"),
+                    source_view("manifest", v1::Modality::Manifest, "noticed nothing unusual"),
+                    source_view("lane-9-radiation", v1::Modality::Radiation, "saw only in part"),
                 ],
             }),
             ..Default::default()

@@ -1,4 +1,5 @@
-//! Renders a container's visit: routing, permit to move, agency holds and collectors.
+//! Renders a container's visit: routing, permit to move, agency holds and collectors (the parties that pick up the
+//! container).
 
 use portcullis_proto::v1;
 
@@ -78,15 +79,15 @@ fn describe_call(call: &v1::VesselCall, layout: Layout) -> String {
 }
 
 fn describe_permit(permit: &v1::Permit, layout: Layout) -> String {
-    let back = if permit.returns { " and back" } else { "" };
-    let by = if permit.by.is_empty() { "" } else { ", by " };
+    let return_suffix = if permit.returns { " and back" } else { "" };
+    let issuer_prefix = if permit.by.is_empty() { "" } else { ", by " };
     let state = match permit.left_at_ms.zip(permit.due_at_ms) {
-        Some((left, due)) => format!("left {}, due {}", layout.format_time(left), layout.format_time(due)),
+        Some((gate_out_ms, due)) => format!("left {}, due {}", layout.format_time(gate_out_ms), layout.format_time(due)),
         None => format!("not used, valid until {}", layout.format_time(permit.expires_at_ms)),
     };
-    let within = format_duration(permit.within_ms);
+    let time_limit = format_duration(permit.within_ms);
     format!(
-        "to {}{back} within {within}{by}{}; {state}",
+        "to {}{return_suffix} within {time_limit}{issuer_prefix}{}; {state}",
         permit.destination, permit.by
     )
 }

@@ -37,7 +37,8 @@ pub(super) fn headline_rows(report: &Report) -> Vec<Row> {
     rows
 }
 
-/// Breaks the hold rate down by kind of scan. Each part is a fraction of all compliant scans.
+/// Breaks the hold rate down by kind of scan. Each row's rate is relative to all compliant scans, not just to the scans
+/// of its kind.
 pub(super) fn hold_rate_breakdown(report: &Report) -> Vec<Row> {
     let rows = report.hold_parts.iter().map(|part| {
         let mut base_parts = report.baseline.iter().flat_map(|base| &base.hold_parts);
@@ -63,6 +64,8 @@ pub(super) fn rows_by_load(report: &Report) -> Vec<Row> {
             let name = format!("{}: {label}", load.load);
             rows.extend(select(load).map(|rate| Row::new(name, rate, base_rates.and_then(select))));
         };
+        // `honest` has the rates for unmodified compliant scans, and `threats` those for scans with a synthetic threat
+        // added.
         add("compliant, held as suspect", |rates| Some(rates.honest.found));
         add("compliant, held for no clear view", |rates| Some(rates.honest.not_seen));
         add("threats found", |rates| Some(rates.threats?.found));

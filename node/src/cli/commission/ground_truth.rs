@@ -25,8 +25,9 @@ pub(super) struct GroundTruth {
 }
 
 impl GroundTruth {
-    /// Labels a case. A find overrides any verdict. A suspicious verdict is refuted only by an examination that
-    /// `unloaded` the cargo, not by a door check, a later image or an officer's release.
+    /// Labels a case. A find in an examination overrides any analyst's verdict. Without a find, a suspicious verdict
+    /// stands unless an examination `unloaded` the cargo. A door check, a later image or an officer's release does not
+    /// refute it.
     pub(super) fn from_case(case: &v1::Inspection, found_families: &[String], unloaded: bool) -> Self {
         let reviews_of = |index: usize| {
             case.image_reviews
@@ -70,7 +71,8 @@ impl GroundTruth {
     }
 }
 
-/// Returns whether `verdict` is the review's outcome or, if the review has no outcome, any analyst's verdict.
+/// Returns whether the review's outcome is `verdict`. If the review has no outcome, returns whether any analyst gave
+/// that verdict.
 fn has_verdict(review: &v1::ImageReview, verdict: ImageVerdict) -> bool {
     match review.outcome() {
         ImageVerdict::Unspecified => review.readings.iter().any(|reading| reading.verdict() == verdict),
@@ -78,7 +80,8 @@ fn has_verdict(review: &v1::ImageReview, verdict: ImageVerdict) -> bool {
     }
 }
 
-/// Returns the side-view marks from suspicious readings, provided that the review's outcome is also suspicious.
+/// Returns the side-view marks of the analysts who judged the image suspicious, provided that the review's outcome is
+/// also suspicious.
 fn upheld_marks(review: &v1::ImageReview) -> impl Iterator<Item = v1::ImageMark> {
     let upheld = |reading: &&v1::ImageReading| [reading.verdict(), review.outcome()] == [ImageVerdict::Suspicious; 2];
     let marks = review.readings.iter().filter(upheld).flat_map(|reading| &reading.marks);

@@ -144,6 +144,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Comm
         hold_rate: args.hold_rate,
         base,
         algorithm: args.algorithm.clone(),
+        // Allows the release of containers that have no usable X-ray image.
         release_unseen: args.release_unseen,
         quick: args.quick,
         seed: args.seed,
@@ -183,14 +184,14 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Comm
     Ok(Exit::Ok)
 }
 
-/// Returns the external algorithms that score side views: those of `base`, plus `new`, which replaces any with the same
-/// name.
-fn side_view_algorithms(base: &Policy, new: Option<&Model>) -> Vec<Model> {
+/// Returns the external algorithms that score side views: those in the `base` policy, plus `added`. If `base` has an
+/// algorithm with the same name, `added` replaces it.
+fn side_view_algorithms(base: &Policy, added: Option<&Model>) -> Vec<Model> {
     let base_algorithms = algorithm::configured_in(base).filter(|item| item.input == Modality::Radiography);
     let retained = base_algorithms
         .map(|item| item.model)
-        .filter(|item| new.is_none_or(|new| new.name != item.name));
-    retained.chain(new.cloned()).collect()
+        .filter(|item| added.is_none_or(|added| added.name != item.name));
+    retained.chain(added.cloned()).collect()
 }
 
 pub(super) fn open_source(directory: &Path) -> Result<FolderSource, Failure> {
@@ -206,6 +207,8 @@ async fn active_policy(cluster: &Cluster) -> Result<Policy, Failure> {
         ..Default::default()
     };
     let active = cluster.call(&request).await?.policy.unwrap_or_default();
+    // The `differences` section sets the responses to conflicting reports. Like the `selection` section, it is withheld
+    // from callers without a customs role.
     if active.differences_redacted() || active.selection.as_ref().is_some_and(|section| section.redacted) {
         let message = "the selection section of the active policy needs a customs role, such as analyst";
         return Err(Failure::new(Exit::Denied, message));
@@ -250,6 +253,8 @@ fn to_failure(error: CommissionError) -> Failure {
             )
         }
         CommissionError::RateTooFine { scans, .. } => {
+            // The requested rate is less than one scan of the data set. Suggest the rate of one scan, rounded up to 0.1
+            // %.
             let min_percent = (1_000.0 / scans as f64).ceil() / 10.0;
             failure
                 .with_field("--hold-rate")
@@ -260,11 +265,12 @@ fn to_failure(error: CommissionError) -> Failure {
             reached,
             causes,
         } => {
-            let unseen = causes.iter().any(|cause| cause.reason.contains("X-ray"));
+            let reached_rate = reached.share.value;
+            let has_xray_holds = causes.iter().any(|cause| cause.reason.contains("X-ray"));
             let listed = causes.iter().take(MAX_LISTED);
             let listed =
                 listed.map(|cause| format!("{} held for: {}, such as {}", cause.count, cause.reason, cause.example));
-            let advice = match reached.share.value > requested {
+            let advice = match reached_rate > requested {
                 true => {
                     "label containers that are not compliant, or correct their declarations; thresholds never release these holds"
                 }
@@ -272,15 +278,15 @@ fn to_failure(error: CommissionError) -> Failure {
             };
             let accept_hint = format!(
                 "to accept this rate: --hold-rate {}",
-                percent(reached.share.value).trim_end_matches(" %")
+                percent(reached_rate).trim_end_matches(" %")
             );
-            let accept_hint_if_valid = (0.0001..=0.5).contains(&reached.share.value).then_some(accept_hint);
-            let unseen = unseen.then(|| {
+            let accept_hint_if_valid = (0.0001..=0.5).contains(&reached_rate).then_some(accept_hint);
+            let release_hint = has_xray_holds.then(|| {
                 "to release containers without a usable image, even if the scanner fails: --release-unseen".to_owned()
             });
             let lines = listed
                 .chain([advice.to_owned()])
-                .chain(unseen)
+                .chain(release_hint)
                 .chain(accept_hint_if_valid);
             lines.fold(failure.with_field("--hold-rate"), Failure::with_hint)
         }

@@ -39,14 +39,14 @@ impl OutputDir {
             .ancestors()
             .find(|ancestor| ancestor.exists())
             .unwrap_or(Path::new("."));
-        let out = Self {
+        let output_dir = Self {
             directory: directory.to_owned(),
             existing_ancestor: existing.to_owned(),
             replace,
         };
-        out.scratch_file()?;
+        output_dir.scratch_file()?;
         if directory.exists() {
-            let entries = fs::read_dir(directory).map_err(|error| out.write_failure(&error))?;
+            let entries = fs::read_dir(directory).map_err(|error| output_dir.write_failure(&error))?;
             let mut names = entries
                 .flatten()
                 .map(|entry| entry.file_name().to_string_lossy().into_owned());
@@ -65,7 +65,7 @@ impl OutputDir {
                 }
             }
         }
-        Ok(out)
+        Ok(output_dir)
     }
 
     /// Creates an anonymous temporary file on the same disk. It is deleted when closed, even if the process is killed.
@@ -105,8 +105,8 @@ impl OutputDir {
             contents.push((file, bytes));
         }
         // Check again, because another run may have written to the directory in the meantime.
-        let out = Self::new_checked(&self.directory, self.replace)?;
-        out.publish(&contents).map_err(|error| self.write_failure(&error))
+        let output_dir = Self::new_checked(&self.directory, self.replace)?;
+        output_dir.publish(&contents).map_err(|error| self.write_failure(&error))
     }
 
     fn publish(&self, contents: &[(PathBuf, Vec<u8>)]) -> io::Result<()> {
@@ -124,15 +124,15 @@ impl OutputDir {
             self.directory.parent().map(fs::create_dir_all).transpose()?;
             return fs::rename(staged_dir, &self.directory);
         }
-        let old = PUBLISH_ORDER
+        let previous_outputs = PUBLISH_ORDER
             .iter()
             .rev()
             .filter(|part| self.directory.join(part).exists());
-        let mut moves = Vec::from_iter(old.map(|part| (self.directory.join(part), staging.path().join(part))));
-        moves.extend(PUBLISH_ORDER.map(|part| (staged_dir.join(part), self.directory.join(part))));
-        for (done, (from, to)) in moves.iter().enumerate() {
+        let mut renames = Vec::from_iter(previous_outputs.map(|part| (self.directory.join(part), staging.path().join(part))));
+        renames.extend(PUBLISH_ORDER.map(|part| (staged_dir.join(part), self.directory.join(part))));
+        for (completed_count, (from, to)) in renames.iter().enumerate() {
             if let Err(error) = fs::rename(from, to) {
-                let rollback = moves[..done]
+                let rollback = renames[..completed_count]
                     .iter()
                     .rev()
                     .try_for_each(|(from, to)| fs::rename(to, from));

@@ -17,7 +17,8 @@ use super::text::{self, format_interval};
 const MAX_LISTED_FILES: usize = 500;
 
 pub(super) fn render_html(report: &Report) -> String {
-    // If no image model was trained, the first entry of `limits` gives the reason. Show it as a warning.
+    // `limits` lists the caveats of the results. If no image model was trained, the first caveat gives the reason. Show
+    // that one as a warning.
     let (warning, limits) = report
         .limits
         .split_at(usize::from(report.image_model.is_none()).min(report.limits.len()));
@@ -60,8 +61,8 @@ pub(super) fn render_html(report: &Report) -> String {
 
 fn headline_tiles(report: &Report) -> Markup {
     let mut tiles = comparison::headline_rows(report);
-    let swaps = report.goods_match.as_ref().and_then(|goods| goods.swaps_noticed);
-    tiles.extend(swaps.map(|rate| Row::new("swapped HS headings noticed", rate, None)));
+    let wrong_hs_heading_detection = report.goods_match.as_ref().and_then(|goods| goods.swaps_noticed);
+    tiles.extend(wrong_hs_heading_detection.map(|rate| Row::new("swapped HS headings noticed", rate, None)));
     tiles.extend(
         report
             .portal
@@ -82,8 +83,8 @@ fn headline_tiles(report: &Report) -> Markup {
     }
 }
 
-fn interval_and_count(Rate { count, of, share }: Rate) -> Markup {
-    html! { small { (format_interval(share.low, share.high)) "; " (count) " of " (of) } }
+fn interval_and_count(Rate { count, of: total, share: estimate }: Rate) -> Markup {
+    html! { small { (format_interval(estimate.low, estimate.high)) "; " (count) " of " (total) } }
 }
 
 fn before_and_after(report: &Report) -> Markup {
@@ -253,8 +254,9 @@ fn radiation_section(portal: &PortalReport) -> Markup {
                     @for (index, strength) in strengths.iter().enumerate() {
                         tr {
                             td { (strength.strength) }
-                            @for Rate { count, of, share } in nuclides.iter().filter_map(|series| Some(series.get(index)?.held)) {
-                                td { (count) "/" (of) br; small { (format_interval(share.low, share.high)) } }
+                            @for Rate { count, of: total, share: estimate }
+                                in nuclides.iter().filter_map(|series| Some(series.get(index)?.held)) {
+                                td { (count) "/" (total) br; small { (format_interval(estimate.low, estimate.high)) } }
                             }
                         }
                     }
@@ -283,7 +285,7 @@ fn more_data_section(report: &Report) -> Markup {
 }
 
 fn policy_section(report: &Report) -> Markup {
-    let pair = |[review, exam]: [f64; 2]| format!("{review:.1} / {exam:.1}");
+    let format_pair = |[review, exam]: [f64; 2]| format!("{review:.1} / {exam:.1}");
     html! {
         h2 { "The policy" }
         .beside {
@@ -293,16 +295,22 @@ fn policy_section(report: &Report) -> Markup {
             }
             table {
                 tr { th { "Review / exam, points above the prior" } th { "Base" } th { "Now" } }
-                @for threshold in &report.thresholds { tr { td { (threshold.family) } td { (pair(threshold.before)) } td { (pair(threshold.after)) } } }
+                @for threshold in &report.thresholds {
+                    tr {
+                        td { (threshold.family) }
+                        td { (format_pair(threshold.before)) }
+                        td { (format_pair(threshold.after)) }
+                    }
+                }
             }
         }
     }
 }
 
 fn files_section(data: &DataSummary) -> Markup {
-    let failed =
+    let describe_errors =
         |files: &[UnreadableFile]| Vec::from_iter(files.iter().map(|entry| format!("{}: {}", entry.file, entry.error)));
-    let copied = |files: &[DuplicateFile]| {
+    let describe_duplicates = |files: &[DuplicateFile]| {
         Vec::from_iter(
             files
                 .iter()
@@ -310,10 +318,10 @@ fn files_section(data: &DataSummary) -> Markup {
         )
     };
     let groups = [
-        ("Unreadable, excluded from all rates", failed(&data.unreadable)),
-        ("Duplicates, counted once", copied(&data.duplicates)),
-        ("Near-duplicates, counted as one shipment", copied(&data.look_alike)),
-        ("Evaluated, but unsuitable for training", failed(&data.untrained)),
+        ("Unreadable, excluded from all rates", describe_errors(&data.unreadable)),
+        ("Duplicates, counted once", describe_duplicates(&data.duplicates)),
+        ("Near-duplicates, counted as one shipment", describe_duplicates(&data.look_alike)),
+        ("Evaluated, but unsuitable for training", describe_errors(&data.untrained)),
         (
             "Unused: not in the labels, or a declaration or background without a matching reading",
             data.unused.clone(),
@@ -368,8 +376,13 @@ fn rates_table<'a>(title: &str, rows: impl Iterator<Item = (&'a str, Rate)>) -> 
     html! {
         table {
             tr { th { (title) } th { "Rate" } th { "Interval" } th { "Count" } }
-            @for (name, Rate { count, of, share }) in rows {
-                tr { td { (name) } td { (percent(share.value)) } td { (format_interval(share.low, share.high)) } td { (count) "/" (of) } }
+            @for (name, Rate { count, of: total, share: estimate }) in rows {
+                tr {
+                    td { (name) }
+                    td { (percent(estimate.value)) }
+                    td { (format_interval(estimate.low, estimate.high)) }
+                    td { (count) "/" (total) }
+                }
             }
         }
     }

@@ -42,7 +42,7 @@ pub(in crate::cli) struct ClusterSource {
 
 /// Fetches the newest `limit` scanned containers of `period`, plus up to `limit` older containers with a find.
 ///
-/// A container without a find, seizure or adverse verdict is presumed compliant even if it was held. Excluding such
+/// A container without a find, seizure or adverse verdict is presumed compliant even if it was held. Excluding held
 /// containers would understate the hold rate.
 pub(in crate::cli) async fn fetch(
     cluster: &Cluster,
@@ -179,6 +179,7 @@ impl ClusterSource {
             match evidence.modality {
                 Modality::Radiography => container.scan = Some(file),
                 _ => {
+                    // The recording of the container's pass through the radiation portal.
                     container.pass = Some(file);
                     container.portal = evidence.readings.iter().map(|range| range.device.to_string()).collect();
                 }
@@ -204,6 +205,7 @@ fn build_container(name: &str, case: v1::Inspection, truth: &GroundTruth) -> Res
         .chain(case.evidence.into_iter().rev())
         .filter(|item| item.total.is_some());
     let mut recorded: Vec<Evidence> = scored.map(decode_stored_evidence).collect::<Result<_, _>>()?;
+    // Keep the first evidence of each modality. The view from above is a rescan, so mark it as seen to drop it.
     let mut seen = BTreeSet::from([Modality::RadiographyAbove]);
     recorded.retain(|item| seen.insert(item.modality));
     let mut keys = shipment_keys(&manifest);
@@ -251,13 +253,13 @@ impl Source for ClusterSource {
     }
 
     fn marks(&self, index: usize, strips: &[ImageStrip]) -> Result<Vec<[u32; 4]>, String> {
-        let ends = strips
+        let strip_extents = strips
             .iter()
             .map(|strip| (strip.first_column.saturating_add(strip.width), strip.height));
-        let size = ends.max().unwrap_or_default();
+        let image_size = strip_extents.max().unwrap_or_default();
         Ok(self.marks[index]
             .iter()
-            .map(|mark| ground_truth::to_pixels(mark, size))
+            .map(|mark| ground_truth::to_pixels(mark, image_size))
             .collect())
     }
 }

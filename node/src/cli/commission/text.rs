@@ -53,11 +53,12 @@ pub(super) fn render_summary(report: &Report, output_dir: &Path, layout: Layout)
         .flatten()
         .chain(others)
         .map(|Row { name, rate, base_rate }| {
-            let count = format!("{}/{}", rate.count, rate.of);
+            let Rate { count, of: total, share: estimate } = rate;
+            let count = format!("{count}/{total}");
             vec![
                 name,
-                percent(rate.share.value),
-                format_interval(rate.share.low, rate.share.high),
+                percent(estimate.value),
+                format_interval(estimate.low, estimate.high),
                 count,
                 base_rate.map(|rate| percent(rate.share.value)).unwrap_or_default(),
             ]

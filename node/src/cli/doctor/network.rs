@@ -25,7 +25,7 @@ use crate::time;
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Validates the certificates with the same code as node startup, and installs them as the client identity for later
 /// requests to peers.
-pub(super) fn check_certificate(config: &mut NodeConfig, file: &Path) -> Finding {
+pub(super) fn check_certificate(config: &mut NodeConfig, config_file: &Path) -> Finding {
     let subject = "certificate";
     let identity = match process::load_identity(config) {
         Ok(Some(identity)) => identity,
@@ -52,7 +52,7 @@ pub(super) fn check_certificate(config: &mut NodeConfig, file: &Path) -> Finding
         })
         .flatten();
     let service_user =
-        Owner::service_user().filter(|_| std::path::absolute(file).is_ok_and(|file| file.starts_with(CONFIG_DIR)));
+        Owner::service_user().filter(|_| std::path::absolute(config_file).is_ok_and(|file| file.starts_with(CONFIG_DIR)));
     if let Some(unreadable) =
         service_user.and_then(|service_user| files.into_iter().find(|file| !service_user.can_read(file)))
     {
@@ -98,16 +98,16 @@ pub(super) async fn check(config: &NodeConfig) -> Vec<Finding> {
             format!("node {} at {}", peer.id.0, peer.address),
         )
     }));
-    let join = config.cluster.join.iter().map(ToString::to_string);
-    targets.extend(join.map(|address| (address.clone(), address)));
-    let targets = targets
+    let join_addresses = config.cluster.join.iter().map(ToString::to_string);
+    targets.extend(join_addresses.map(|address| (address.clone(), address)));
+    let peer_checks = targets
         .iter()
         .map(|(address, name)| check_peer(address, name, config.clock));
     let mut findings = vec![check_listen_address(config).await];
     let mut clock_offsets = Vec::new();
-    for (finding, clock) in futures::future::join_all(targets).await {
+    for (finding, clock_offset) in futures::future::join_all(peer_checks).await {
         findings.push(finding);
-        clock_offsets.extend(clock);
+        clock_offsets.extend(clock_offset);
     }
     findings.push(check_clock_skew(&clock_offsets));
     let services = [

@@ -1,4 +1,5 @@
-//! Checks that the telemetry settings are valid and that the collector accepts each signal.
+//! Checks that the telemetry settings are valid and that the OpenTelemetry collector accepts each kind of data (each
+//! "signal", such as traces or logs).
 
 use std::time::Duration;
 
@@ -10,8 +11,8 @@ use super::Finding;
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn check(config: &NodeConfig) -> Vec<Finding> {
-    let export = Exporters::new(config.telemetry.clone());
-    let probes = export
+    let exporters = Exporters::new(config.telemetry.clone());
+    let probes = exporters
         .probe(TIMEOUT)
         .await
         .into_iter()
@@ -30,5 +31,5 @@ pub(super) async fn check(config: &NodeConfig) -> Vec<Finding> {
             "correct or remove the setting; the node starts either way",
         )
     };
-    export.warnings.into_iter().map(warning).chain(probes).collect()
+    exporters.warnings.into_iter().map(warning).chain(probes).collect()
 }

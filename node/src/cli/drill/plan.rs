@@ -5,14 +5,15 @@ use portcullis_wire::context::Context;
 use serde_json::json;
 
 use crate::client::Cluster;
-use crate::drill::{Members, blockers, interrupts_port, words};
+use crate::drill::{Members, blockers, interrupts_port, words as describe_action};
 use crate::failure::{Exit, Failure};
 use crate::layout::Column;
 use crate::output::Output;
 
 /// Describes the traffic and detector faults on a drill's simulated lanes.
 fn describe_lanes(lanes: &SimulatedLanes) -> String {
-    let fault = lanes.wrong.map(|(detector, fault)| {
+    let faulty_detector = lanes.wrong;
+    let fault = faulty_detector.map(|(detector, fault)| {
         let behaviour = match fault {
             DetectorFault::Silent => "sends no readings",
             DetectorFault::Forging => "sends readings with a forged signature",
@@ -47,7 +48,7 @@ pub(super) async fn print_plan(
     ];
     let (members, status) = Members::discover(cluster).await?;
     let blockers = blockers(&members, &status, drill, context).await;
-    let target = |target: FaultTarget| match target {
+    let describe_target = |target: FaultTarget| match target {
         FaultTarget::Leader => format!("the leader, now node-{}", status.leader.unwrap_or_default()),
         FaultTarget::Follower => "a follower".to_owned(),
         FaultTarget::EveryNode => "every node at once".to_owned(),
@@ -55,12 +56,12 @@ pub(super) async fn print_plan(
         FaultTarget::Node(node) => format!("node-{node}"),
         FaultTarget::EachNode => "each node in turn".to_owned(),
     };
-    let faults = || {
+    let fault_rows = || {
         drill.faults.iter().map(|fault| {
             vec![
                 format!("{} s", fault.after.as_secs()),
-                target(fault.on),
-                words(fault.does)
+                describe_target(fault.on),
+                describe_action(fault.does)
                     + match fault.during {
                         None => "",
                         Some(FaultTrigger::Scan) => " in the middle of a scan",
@@ -75,7 +76,7 @@ pub(super) async fn print_plan(
     };
     output.print_document(
         || {
-            let faults = faults().map(|row| json!({ "after": row[0], "on": row[1], "what": row[2], "for": row[3] }));
+            let faults = fault_rows().map(|row| json!({ "after": row[0], "on": row[1], "what": row[2], "for": row[3] }));
             json!({
                 "drill": drill.name, "about": drill.about, "faults": faults.collect::<Vec<_>>(),
                 "interrupts": interrupts_port(drill), "not_now": blockers, "lanes": drill.lanes.as_ref().map(describe_lanes),
@@ -89,7 +90,7 @@ pub(super) async fn print_plan(
                 }
                 (true, false) => "The drill can start now.".to_owned(),
             };
-            let faults = (!drill.faults.is_empty()).then(|| layout.table(&COLUMNS, faults().collect()));
+            let faults = (!drill.faults.is_empty()).then(|| layout.table(&COLUMNS, fault_rows().collect()));
             let lanes = drill.lanes.as_ref().map(|lanes| layout.paragraph(&describe_lanes(lanes)));
             let description = Some(layout.paragraph(&drill.about));
             let parts = [description, faults, lanes, Some(layout.paragraph(&readiness))];

@@ -7,7 +7,7 @@ use serde_json::json;
 use crate::cli::json::to_json;
 use crate::cli::request::{RequestOptions, build_context};
 use crate::client::Cluster;
-use crate::drill::{self, Members, StopOutcome, words};
+use crate::drill::{self, Members, StopOutcome, words as describe_action};
 use crate::failure::{Exit, Failure};
 use crate::layout::Column;
 use crate::output::Output;
@@ -20,15 +20,15 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
         Column::main("TRIGGERED").numeric(),
     ];
     let (members, _) = Members::discover(cluster).await?;
-    let state: Vec<_> = members
+    let node_states: Vec<_> = members
         .0
         .iter()
         .zip(members.drill_states(&v1::GetDrillRequest::default()).await)
         .collect();
-    let drill = state.iter().find_map(|(_, state)| state.as_ref().ok()?.drill.clone());
+    let drill = node_states.iter().find_map(|(_, state)| state.as_ref().ok()?.drill.clone());
     output.print_document(
         || {
-            let nodes = state.iter().map(|(member, state)| match state {
+            let nodes = node_states.iter().map(|(member, state)| match state {
                 Ok(state) => to_json("GetDrillResponse", state),
                 Err(_) => json!({ "node": member.id, "answers": false }),
             });
@@ -36,23 +36,24 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
         },
         |layout| {
             let mut rows = Vec::new();
-            for (member, state) in &state {
+            for (member, state) in &node_states {
                 let node = format!("node-{}", member.id);
                 let Ok(state) = state else {
                     rows.push(vec![node, "no response".to_owned(), String::new(), String::new()]);
                     continue;
                 };
                 for fault in state.faults.iter().filter(|fault| fault.left_ms > 0) {
+                    let affected_operations = fault.touched;
                     let kind = fault.fault.as_ref().and_then(|fault| fault.kind.as_ref());
                     rows.push(vec![
                         node.clone(),
                         kind.map(describe_fault).unwrap_or_default(),
                         format!("{:.1} s", f64::from(fault.left_ms) / 1000.0),
-                        format!("{} times", fault.touched),
+                        format!("{affected_operations} times"),
                     ]);
                 }
             }
-            let mut drill = match &drill {
+            let mut summary = match &drill {
                 Some(drill) => format!(
                     "{} has been running since {}, started by {}.",
                     drill.name,
@@ -61,12 +62,12 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
                 ),
                 None => "No drill is running.".to_owned(),
             };
-            if let Some(state) = state.iter().find_map(|(_, state)| state.as_ref().ok()) {
+            if let Some(state) = node_states.iter().find_map(|(_, state)| state.as_ref().ok()) {
                 if state.second_person {
-                    drill += "\nDrills require four-eyes approval.";
+                    summary += "\nDrills require four-eyes approval.";
                 }
                 for approval in &state.approvals {
-                    drill += &format!(
+                    summary += &format!(
                         "\n{} has approved {}, until {}.",
                         approval.by,
                         approval.name,
@@ -75,8 +76,8 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
                 }
             }
             match rows.is_empty() {
-                true => format!("{drill}\nNo node has a fault."),
-                false => format!("{drill}\n\n{}", layout.table(&COLUMNS, rows)),
+                true => format!("{summary}\nNo node has a fault."),
+                false => format!("{summary}\n\n{}", layout.table(&COLUMNS, rows)),
             }
         },
     )?;
@@ -94,18 +95,20 @@ fn describe_fault(kind: &v1::fault::Kind) -> String {
             .join(", ")
     };
     match kind {
-        Kind::CutOff(partition) if partition.from.is_empty() => words(FaultAction::Mute),
+        Kind::CutOff(partition) if partition.from.is_empty() => describe_action(FaultAction::Mute),
         Kind::CutOff(partition) => format!("cannot reach {}", nodes(partition)),
-        Kind::SlowLinkMs(millis) => words(FaultAction::SlowLink(*millis)),
-        Kind::SlowDiskMs(millis) => words(FaultAction::SlowDisk(*millis)),
-        Kind::FullDisk(_) => words(FaultAction::FullDisk),
-        Kind::ClockOffMs(millis) => words(FaultAction::ClockOff(i32::try_from(*millis).unwrap_or(i32::MAX))),
-        Kind::Stall(_) => words(FaultAction::Stall),
-        Kind::End(_) => words(FaultAction::End),
-        Kind::Stop(_) => words(FaultAction::Stop),
-        Kind::FailingDisk(_) => words(FaultAction::FailingDisk),
-        Kind::LoseStore(_) => words(FaultAction::LoseStore),
-        Kind::CertificateOver(peers) if peers.from.is_empty() => words(FaultAction::CertificateOver),
+        Kind::SlowLinkMs(millis) => describe_action(FaultAction::SlowLink(*millis)),
+        Kind::SlowDiskMs(millis) => describe_action(FaultAction::SlowDisk(*millis)),
+        Kind::FullDisk(_) => describe_action(FaultAction::FullDisk),
+        Kind::ClockOffMs(millis) => describe_action(FaultAction::ClockOff(i32::try_from(*millis).unwrap_or(i32::MAX))),
+        Kind::Stall(_) => describe_action(FaultAction::Stall),
+        // `End` exits the process immediately, whereas `Stop` shuts it down gracefully.
+        Kind::End(_) => describe_action(FaultAction::End),
+        Kind::Stop(_) => describe_action(FaultAction::Stop),
+        Kind::FailingDisk(_) => describe_action(FaultAction::FailingDisk),
+        Kind::LoseStore(_) => describe_action(FaultAction::LoseStore),
+        // This fault simulates expired certificates.
+        Kind::CertificateOver(peers) if peers.from.is_empty() => describe_action(FaultAction::CertificateOver),
         Kind::CertificateOver(peers) => format!("rejects the certificate of {}", nodes(peers)),
     }
 }

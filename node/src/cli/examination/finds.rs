@@ -53,7 +53,7 @@ impl FromArgMatches for FindArgs {
         }
         occurrences.sort();
         Ok(Self(
-            occurrences.into_iter().map(|(_, occurrences)| occurrences).collect(),
+            occurrences.into_iter().map(|(_, occurrence)| occurrence).collect(),
         ))
     }
 
@@ -68,6 +68,7 @@ impl FindArgs {
     pub(super) fn parse_finds(&self) -> Result<Vec<v1::ExaminationFind>, Failure> {
         let mut groups: Vec<[Option<&str>; 7]> = Vec::new();
         for (option, value) in &self.0 {
+            // Option 0 is `--found`. It starts a new find if the current find already has one.
             if groups.last().is_none_or(|last| *option == 0 && last[0].is_some()) {
                 groups.push([None; 7]);
             }

@@ -1,5 +1,6 @@
-//! `portcullis inspection order-nqr` and `record-nqr`: order and record an NQR check of unloaded goods. The status goes
-//! into the release gate, and the details into a case note.
+//! `portcullis inspection order-nqr` and `record-nqr`: order and record a nuclear quadrupole resonance (NQR) check of
+//! unloaded goods. The check's status becomes one of the container's release conditions, and the details are saved in a
+//! case note.
 
 mod result;
 
@@ -103,8 +104,8 @@ pub(super) async fn record(cluster: &Cluster, output: &mut Output, args: &Record
         |failure: Failure| failure.with_hint(format!("this result is not in the case: {headline}"));
     let status = check.verdict();
     let mut message = format!("Recorded in insp-{inspection}");
-    // If the command is interrupted, the container must remain held. So report an alarm before adding its note, and an
-    // all-clear only afterwards.
+    // If the command is interrupted, the container must remain held. So a status that stops the container is reported
+    // before the note is added, and any other status is reported after it.
     if status.stops_container() {
         report_status(cluster, &context, inspection, status)
             .await
@@ -173,7 +174,8 @@ async fn add_note(
     Ok(cluster.call(&request).await?.applied)
 }
 
-/// Reports the NQR status. The request ID is derived from the note's, so retrying the command is idempotent.
+/// Reports the NQR status. The request ID is derived from the ID in `context`, which the case note uses, so retrying
+/// the command is idempotent.
 async fn report_status(
     cluster: &Cluster,
     context: &Context,

@@ -16,11 +16,11 @@ use crate::failure::Failure;
 use crate::layout::{Column, Layout};
 use crate::time;
 
-/// Calls `visit` for each outcome in `period`, newest first.
+/// Calls `on_outcome` for each outcome in `period`, newest first.
 pub(in crate::cli) async fn for_each(
     cluster: &Cluster,
     period: Period,
-    mut visit: impl FnMut(v1::ExaminationOutcome) -> Result<(), Failure>,
+    mut on_outcome: impl FnMut(v1::ExaminationOutcome) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     let [since_ms, until_ms] = resolve(cluster, [period.since, period.until]).await?;
     let mut request = v1::ListOutcomesRequest {
@@ -32,7 +32,7 @@ pub(in crate::cli) async fn for_each(
     };
     loop {
         let page = cluster.call(&request).await?;
-        page.outcomes.into_iter().try_for_each(&mut visit)?;
+        page.outcomes.into_iter().try_for_each(&mut on_outcome)?;
         if page.next_page_token.is_empty() {
             return Ok(());
         }

@@ -176,7 +176,8 @@ fn read_photo(file: &Path) -> Result<Vec<u8>, Failure> {
     Ok(bytes)
 }
 
-/// Derives a photo's request ID from the record's, so that a retry does not attach the photo twice.
+/// Derives a photo's request ID from the request ID of the examination record, so that a retry does not attach the
+/// photo twice.
 fn photo_context(record_context: &Context, index: usize) -> Option<v1::RequestContext> {
     let digest = Digest::of(record_context.request.as_str().as_bytes());
     to_proto_context(record_context).map(|context| v1::RequestContext {

@@ -21,22 +21,22 @@ pub(super) async fn run(
     examination: &v1::GetExaminationResponse,
     photos_to: Option<&Path>,
 ) -> Result<Exit, Failure> {
-    let saved = match photos_to {
+    let saved_photos = match photos_to {
         Some(directory) => save_photos(cluster, examination, directory).await?,
         None => Vec::new(),
     };
-    let saved: Vec<String> = saved.iter().map(|file| file.display().to_string()).collect();
+    let saved_photos: Vec<String> = saved_photos.iter().map(|file| file.display().to_string()).collect();
     let case = fetch_inspection_or_default(cluster, examination.inspection).await;
     output.print_document(
         || {
             let mut json = to_json("GetExaminationResponse", examination);
-            json["photo_files"] = json!(saved);
+            json["photo_files"] = json!(saved_photos);
             json
         },
         |layout| {
             render_examination(examination, layout)
                 + &air::render_section(&case, layout)
-                + &layout.section("Saved photos", |layout| layout.bullets(&saved))
+                + &layout.section("Saved photos", |layout| layout.bullets(&saved_photos))
         },
     )?;
     Ok(Exit::Ok)
@@ -49,7 +49,7 @@ async fn save_photos(
 ) -> Result<Vec<PathBuf>, Failure> {
     std::fs::create_dir_all(directory)
         .map_err(|error| files::failure(directory, format!("cannot create the directory: {error}")))?;
-    let (inspection, mut saved) = (examination.inspection, Vec::new());
+    let (inspection, mut saved_photos) = (examination.inspection, Vec::new());
     for (photo, number) in examination.photos.iter().zip(1_u32..) {
         let request = v1::GetPhotoRequest {
             inspection,
@@ -64,9 +64,9 @@ async fn save_photos(
         let extension = photo_format(&photo.content).map_or("bin", |format| format.extension);
         let file = directory.join(format!("insp-{inspection}-photo-{number}.{extension}"));
         files::write(&file, &photo.content)?;
-        saved.push(file);
+        saved_photos.push(file);
     }
-    Ok(saved)
+    Ok(saved_photos)
 }
 
 fn render_examination(examination: &v1::GetExaminationResponse, layout: Layout) -> String {
@@ -84,6 +84,7 @@ fn render_examination(examination: &v1::GetExaminationResponse, layout: Layout) 
         ("photos", examination.photos.len().to_string()),
     ]) + "\n";
     for (record, number) in records.iter().zip(1..) {
+        // `number` counts from 1, so as an index it refers to the following record.
         let suffix = match records.get(number) {
             None => " (current)",
             Some(next) if next.correction.is_some() => " (corrected)",

@@ -27,8 +27,8 @@ pub(super) fn headline(check: &PackageCheck, package: &str) -> String {
     format!("NQR check of {package}: {result}.")
 }
 
-/// Returns one line per detected or threat substance (detected ones first), followed by the findings that limited the
-/// measurement.
+/// Returns one line for each detected substance, then one for each threat substance that was not detected, and then the
+/// findings that limited the measurement.
 pub(super) fn details(check: &PackageCheck) -> Vec<String> {
     let is_found = |item: &SubstanceResult| matches!(item.detection, Detection::Found { .. });
     let relevant = check
