@@ -174,6 +174,7 @@ async fn place(
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = build_context(options, None)?;
+    // An ID has findings if it is not a valid ISO 6346 container number. It may then be a bill number or a typo.
     let nonstandard_id = key.container.as_ref().filter(|item| !item.findings().is_empty());
     let can_read_bills =
         (nonstandard_id.is_some() || key.container.is_none()) && may_call(cluster, "VisitService/GetBill").await?;
@@ -231,8 +232,8 @@ async fn place(
 /// Fails if `id` is a known bill number and not a known container, because a container hold on it would have no effect.
 async fn reject_bill_number(cluster: &Cluster, id: &EquipmentId) -> Result<(), Failure> {
     let container = fetch_inspection(cluster, Target::EquipmentId(id.to_string()), v1::InspectionView::Basic).await;
-    let unknown = container.is_err_and(|failure| failure.exit == Exit::NotFound);
-    if unknown
+    let is_unknown_container = container.is_err_and(|failure| failure.exit == Exit::NotFound);
+    if is_unknown_container
         && bill::fetch_bill(cluster, id.as_str())
             .await
             .is_ok_and(|found| bill::has_containers(&found))

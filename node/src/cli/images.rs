@@ -74,10 +74,11 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ImagesArgs
     let consistency = v1::Consistency::Quorum.into();
     match args.command {
         Command::Status => {
-            let room = cluster.call(&v1::GetReadingRoomRequest { consistency }).await?;
+            // The reading room is the pool of image analysts and their queue of X-ray images.
+            let reading_room = cluster.call(&v1::GetReadingRoomRequest { consistency }).await?;
             output.print_document(
-                || to_json("GetReadingRoomResponse", &room),
-                |layout| text::render_reading_room(&room, layout),
+                || to_json("GetReadingRoomResponse", &reading_room),
+                |layout| text::render_reading_room(&reading_room, layout),
             )?;
             Ok(Exit::Ok)
         }
@@ -170,11 +171,11 @@ fn print_receipt_with_images(
     output: &mut Output,
     applied: Option<v1::Applied>,
     context: &Context,
-    work: Option<v1::ImageWork>,
+    assigned_images: Option<v1::ImageWork>,
     message: &str,
 ) -> Result<Exit, Failure> {
-    let extra_fields = json!({ "work": work.as_ref().map(|work| to_json("ImageWork", work)) });
+    let extra_fields = json!({ "work": assigned_images.as_ref().map(|images| to_json("ImageWork", images)) });
     print_receipt_with_details(output, applied, context, extra_fields, message, |layout| {
-        text::render_assigned_images(work.as_ref(), layout)
+        text::render_assigned_images(assigned_images.as_ref(), layout)
     })
 }

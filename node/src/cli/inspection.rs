@@ -122,7 +122,8 @@ fn render_list(inspections: &[v1::Inspection], layout: Layout) -> String {
         // CSV column names are a released interface.
         columns[RECOMMENDATION_COLUMN] = Column::main("TIER");
     }
-    // A port that scans every container has no channels.
+    // A channel is the control that a container was selected for. A port that scans every container assigns no
+    // channels, so omit the column.
     if !layout.is_csv()
         && inspections
             .iter()
@@ -170,7 +171,8 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, target: Target,
         .with_hint("compare with another node: --endpoint HOST:PORT"))
 }
 
-/// Updates `closed_by` in the release gate where the release requires a second officer, to match the web console.
+/// Marks the unmet release conditions that require a second officer, to match the web console. A condition's
+/// `closed_by` field names the party that can resolve it.
 async fn mark_second_officer_required(cluster: &Cluster, response: &mut v1::GetInspectionResponse) {
     let awaits_officer = |case: &&mut v1::Inspection| case.release_gate.iter().any(|item| item.closed_by == "officer");
     if let Some(case) = response.inspection.as_mut().filter(awaits_officer) {
@@ -196,6 +198,7 @@ async fn fetch_parties(
     response: &v1::GetInspectionResponse,
 ) -> Result<Vec<v1::NamedParty>, Failure> {
     let has_parties = |case: &&v1::Inspection| {
+        // Collectors are the parties that picked up the container.
         let mut collectors = case.visit.iter().flat_map(|visit| &visit.collectors);
         case.manifest.as_ref().is_some_and(|item| !item.parties.is_empty())
             || collectors.any(|item| !item.parties.is_empty())
@@ -236,7 +239,8 @@ pub(super) async fn resolve_latest(cluster: &Cluster, target: Target) -> Result<
     Ok(response.inspection.unwrap_or_default().number)
 }
 
-/// Uses a quorum read, because a lagging node could return the container's previous visit.
+/// Builds a request for the latest inspection of `target`. Uses a quorum read, because a lagging node could return the
+/// container's previous visit.
 pub(super) fn latest_inspection_request(target: Target) -> v1::GetInspectionRequest {
     v1::GetInspectionRequest {
         target: Some(target),
@@ -320,32 +324,33 @@ pub(super) async fn reject_inspection_number(cluster: &Cluster, text: &str) -> R
         .with_hint(override_hint.clone()))
 }
 
-/// Records a gate exit. `collector` is a partial request with the haulier, plate, driver and identity check.
+/// Records a gate exit. `pickup_details` is a partial request with the haulier, plate, driver and identity check.
 pub(super) async fn record_exit(
     cluster: &Cluster,
     output: &mut Output,
     container: &str,
     gate: String,
-    collector: v1::RecordExitRequest,
+    pickup_details: v1::RecordExitRequest,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = build_context(options, None)?;
     let equipment = parse_equipment_id(container)?;
-    if collector != v1::RecordExitRequest::default() {
+    if pickup_details != v1::RecordExitRequest::default() {
         require_visit_support(cluster, "--haulier, --plate, --driver and --identity-check").await?;
     }
     let request = v1::RecordExitRequest {
         context: to_proto_context(&context),
         equipment_id: equipment.to_string(),
         gate,
-        ..collector
+        ..pickup_details
     };
     let response = cluster.call(&request).await?;
     let extra_fields = json!({
         "equipment_id": equipment.as_str(), "was_free": response.was_free, "inspection": response.inspection,
         "moving": response.moving,
     });
-    let mut message = match response.was_free {
+    let was_cleared_to_leave = response.was_free;
+    let mut message = match was_cleared_to_leave {
         _ if response.moving => format!("{equipment} is moving under a permit; its visit remains open"),
         true => format!("{equipment} has left the port"),
         false => {

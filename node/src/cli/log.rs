@@ -119,14 +119,14 @@ async fn head(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     output.print_document(
         || to_json("GetHeadResponse", &head),
         |layout| {
-            let point = head.read_point.unwrap_or_default();
+            let read_point = head.read_point.unwrap_or_default();
             layout.key_values(&[
                 ("cluster", head.cluster_id.clone()),
                 ("entries", head.size.to_string()),
                 ("root", hex::encode(&head.root)),
                 (
                     "answered by",
-                    format!("node-{}, at command {}", point.node, point.command_number),
+                    format!("node-{}, at command {}", read_point.node, read_point.command_number),
                 ),
             ])
         },
@@ -195,7 +195,8 @@ impl CheckedEntry {
         Self { hash, leaf, problems }
     }
 
-    /// Returns the event decoded locally from the leaf. Falls back to the node's version if the leaf cannot be decoded.
+    /// Returns the event decoded locally from the Merkle leaf. If the leaf cannot be decoded, returns the event as the
+    /// node reported it.
     fn event(&self, response: &v1::GetEntryResponse) -> Value {
         let decoded = self
             .leaf

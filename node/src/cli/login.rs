@@ -52,7 +52,8 @@ pub(super) async fn log_in(global: &GlobalOptions, output: &mut Output, args: Lo
     let cluster = &global.cluster()?;
 
     let login_info = cluster.call(&v1::GetLoginRequest {}).await?;
-    if login_info.claimed {
+    let authentication_disabled = login_info.claimed;
+    if authentication_disabled {
         let message = "this cluster does not authenticate clients, so no login is needed";
         return Err(Failure::new(Exit::Precondition, message));
     }
@@ -116,6 +117,7 @@ async fn log_in_with_provider(cluster: &Cluster, secret: &str) -> Result<v1::Fin
     let request = v1::FinishLoginRequest {
         secret: secret.to_owned(),
         login: Some(Login::Provider(v1::ProviderLogin {
+            // Secret state of the login in progress.
             pending: device_flow.pending,
             ..Default::default()
         })),

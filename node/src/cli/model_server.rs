@@ -47,7 +47,7 @@ impl ModelServerArgs {
     }
 
     /// Creates a client and checks that all `models` are ready. Returns `None` if there are no models and no server.
-    /// Giving only one of the two is a usage error.
+    /// Models without a server, or a server without models, is a usage error.
     pub(crate) fn connect_for_models(&self, models: &[Model]) -> Result<Option<BlockingClient>, Failure> {
         let client = match (self.connect()?, models.first()) {
             (None, None) => return Ok(None),

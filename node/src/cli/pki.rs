@@ -302,6 +302,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
                 revoked: super::files::read_text(&dir.join(CRL_FILE))?,
                 zone,
                 administrator: None,
+                // Only the first node bootstraps a new cluster.
                 first: false,
                 standby,
                 shared_config,
@@ -323,12 +324,12 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             print_certificate(output, &name, &file, issued.ends, None)?;
         }
         PkiCommand::Revoke { dir, name } => {
-            let (count, list) = Authority::open(&dir)?.revoke(&name)?;
+            let (count, revocation_list) = Authority::open(&dir)?.revoke(&name)?;
             output.print_document(
-                || json!({ "name": name.to_string(), "certificates": count, "list": list }),
+                || json!({ "name": name.to_string(), "certificates": count, "list": revocation_list }),
                 |_| {
-                    let list = list.display();
-                    format!("Revoked {count} certificates of {name}. Copy {list} to every node (tls.revoked).")
+                    let revocation_list = revocation_list.display();
+                    format!("Revoked {count} certificates of {name}. Copy {revocation_list} to every node (tls.revoked).")
                 },
             )?;
         }

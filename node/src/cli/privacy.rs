@@ -191,6 +191,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
             if !outcome.faulty_nodes.is_empty() {
                 return Ok(Exit::Degraded);
             }
+            // `legacy` covers names announced before cluster version 3, which cannot be erased. The `spared_*` fields
+            // list the open and seized inspections whose records were skipped.
             let name_still_visible = outcome
                 .legacy
                 .as_ref()
@@ -234,7 +236,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
             reason,
             options,
         } => {
-            // An update writes back any period that was not specified, so it must read the latest value.
+            // `--reason` means that this is an update. An update writes back the current value of any period that was
+            // not specified, so it must read the latest settings.
             let consistency = if reason.is_some() {
                 v1::Consistency::Quorum
             } else {

@@ -48,7 +48,8 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Prom
     }
     let config = this_node::load_config_and_identity(&args.config)?;
     let (address, data_dir) = (this_node::address(&config), &config.node.data_dir);
-    // If the standby is running, get the members from its status, so that a failed check does not interrupt it.
+    // If the standby is running, check the other members using its status response. The standby then keeps running
+    // undisturbed if a check fails.
     let live_status = call(&channel(&address), &v1::GetStatusRequest {}, PROBE_TIMEOUT)
         .await
         .ok();
@@ -68,6 +69,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Prom
             .filter(|(other, member)| *other != node && !member.removed);
         ensure_members_down(others.map(|(_, member)| member.address.clone()).collect(), args.force).await?;
     }
+    // Record any missing data as a loss, for officers to review in the new cluster.
     losses::store(&promotion.staging_dir(), Vec::from_iter(missing_data.map(Lost::change)))
         .map_err(|error| to_failure(&error.into()))?;
     let chown_result = Owner::for_path(&data_dir.join("raft"))
@@ -156,8 +158,8 @@ async fn check_promotable(status: &v1::GetStatusResponse, force: bool) -> Result
     };
     let others = status.nodes.iter().filter(|node| node.id != own_id);
     ensure_members_down(others.map(|node| node.address.clone()).collect(), force).await?;
-    let behind = standby::data_behind_log(lag).join(" and ");
-    match (!behind.is_empty()).then(|| format!("The standby had not finished copying {behind}")) {
+    let lagging_data = standby::data_behind_log(lag).join(" and ");
+    match (!lagging_data.is_empty()).then(|| format!("The standby had not finished copying {lagging_data}")) {
         Some(missing_data) if !force => Err(Failure::new(Exit::Precondition, missing_data).with_hint(
             "promote it with --force, then recover the rest from a backup with `portcullis cluster import`",
         )),

@@ -104,6 +104,7 @@ pub(super) async fn print(cluster: &Cluster, output: &mut Output, args: &ProofAr
 /// A parsed plain (unsigned) inclusion proof.
 struct PlainProof {
     leaf: Vec<u8>,
+    /// The sibling hashes on the Merkle path, each with `true` if it is the left sibling.
     path: Vec<(bool, Digest)>,
     root: Digest,
 }
@@ -156,6 +157,7 @@ impl Claim {
             entry,
             old_size,
         };
+        // The first line identifies the kind of file. A consistency proof starts with `old SIZE`.
         match (text.starts_with("old "), &args.since) {
             (true, Some(since)) => {
                 let (proof, old): (ConsistencyProof, _) = (trust::parse(file, &text)?, trust::read_checkpoint(since)?);
@@ -265,9 +267,9 @@ pub(super) fn verify(output: &mut Output, args: &VerifyArgs) -> Result<Exit, Fai
     let trusted = verified.is_some() || args.root.is_some();
     let mut json = json!({ "verified": true, "trusted": trusted, "root": claim.root.to_string() });
     let mut lines = Vec::new();
-    let verdict = |proved: &'static str| {
+    let verdict = |trusted_label: &'static str| {
         if trusted {
-            proved
+            trusted_label
         } else {
             "Not trusted. The file claims"
         }

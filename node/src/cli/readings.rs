@@ -39,6 +39,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The form in which a node returns readings that are derived from an original scanner file.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ReadingForm {
+    /// The readings themselves, derived from the original file.
     Derived,
     /// Only the stored recipe for deriving the readings. Used by backups, which also contain the original file.
     AsStored,
@@ -78,10 +79,11 @@ pub(super) async fn save(cluster: &Cluster, output: &mut Output, target: Target,
         let Ok(digest) = <[u8; 32]>::try_from(&evidence.digest[..]).map(Digest) else {
             continue;
         };
-        // Prefer a request by source, which is logged under the inspection. A source identifies only a device's last
-        // evidence in a pass, so earlier evidence is requested by digest.
-        let mut later = evidence_with_readings[index + 1..].iter();
-        let target = match later.any(|(entry, other)| entry.pass == evidence.pass && other.device == range.device) {
+        // Prefer to request readings by source (inspection, device and pass), because that access is logged under the
+        // inspection. If a device has several evidence entries in one pass, the source identifies only the last entry,
+        // so earlier entries are requested by digest.
+        let mut later_evidence = evidence_with_readings[index + 1..].iter();
+        let target = match later_evidence.any(|(entry, other)| entry.pass == evidence.pass && other.device == range.device) {
             true => by_digest(digest),
             false => ReadingTarget::Source(v1::ReadingSource {
                 inspection: inspection.number,
@@ -209,6 +211,7 @@ async fn fetch_in_form(
             let (channel, _) = cluster.connect(node_index).await?;
             let request = v1::GetReadingRequest {
                 target: Some(target.clone()),
+                // Do not restrict the request to the responding node's own disk.
                 here: false,
             };
             let mut request = identity::authenticated_request(request);
@@ -255,8 +258,8 @@ pub(super) async fn fetch_blob(cluster: &Cluster, digest: Digest, form: ReadingF
     }
 }
 
-/// Returns whether only unreachable nodes could have the reading. A node is stopped while it is backed up, so a lost
-/// reading can also produce this error.
+/// Returns whether the error means that only unreachable nodes could have the reading. A lost reading can also produce
+/// this error, because a node that is stopped for its backup counts as unreachable.
 fn is_replica_unreachable(status: &Status) -> bool {
     let info = status.get_details_error_info();
     info.is_some_and(|info| info.reason == "READING_AWAY")
@@ -302,9 +305,10 @@ pub(super) fn describe_replication(status: &v1::GetReadingCopiesResponse) -> Str
     if !is_replica_check_current(status) {
         problems.push("nodes are still checking for missing copies, or do not respond".to_owned());
     }
+    let single_copy_count = status.alone;
     match (status.nodes.len(), problems.is_empty()) {
         (0, _) => String::new(),
-        (1, true) => format!("{} with one copy, as there is one node", status.alone),
+        (1, true) => format!("{single_copy_count} with one copy, as there is one node"),
         (_, true) if status.copies > 2 => format!("each on {} nodes", status.copies),
         (_, true) => "each on two nodes".to_owned(),
         _ => problems.join("; "),

@@ -218,9 +218,9 @@ fn code_meanings(code: Option<&str>) -> Result<Vec<CodeMeaning>, Failure> {
     });
     // Skip device reasons that are already listed as refusals or API errors.
     let device_only = DeviceReason::ALL.iter().filter(|reason| {
-        let shared = RefusalReason::ALL.iter().map(|other| other.as_str());
-        let mut shared = shared.chain(API_REASONS.iter().map(|(code, _)| *code));
-        shared.all(|code| code != reason.as_str())
+        let listed_codes = RefusalReason::ALL.iter().map(|other| other.as_str());
+        let mut listed_codes = listed_codes.chain(API_REASONS.iter().map(|(code, _)| *code));
+        listed_codes.all(|code| code != reason.as_str())
     });
     let devices = device_only.map(|reason| CodeMeaning {
         kind: "device",

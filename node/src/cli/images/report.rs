@@ -50,13 +50,13 @@ fn parse_mark(text: &str) -> Result<v1::ReadingMark, &'static str> {
         None => (v1::Modality::Radiography, text),
     };
     let (edges, comment) = text.split_once(':').unwrap_or((text, ""));
-    let edge = |text: &str| {
+    let parse_edge = |text: &str| {
         let percent: f64 = text.trim().trim_end_matches('%').parse().ok()?;
         (0.0..=100.0)
             .contains(&percent)
             .then(|| (percent * 100.0).round() as u32)
     };
-    match edges.split(',').map(edge).collect::<Option<Vec<_>>>().as_deref() {
+    match edges.split(',').map(parse_edge).collect::<Option<Vec<_>>>().as_deref() {
         Some(&[left, top, right, bottom]) if left < right && top < bottom => Ok(v1::ReadingMark {
             mark: Some(v1::ImageMark {
                 view: view.into(),

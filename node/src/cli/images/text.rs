@@ -1,4 +1,5 @@
-//! Renders the reading room's status and an analyst's assigned images for the terminal.
+//! Renders text output for the reading room (the pool of image analysts and their queue): its status, and an analyst's
+//! assigned images.
 
 use portcullis_command::duration::format_duration;
 use portcullis_proto::v1;
@@ -7,13 +8,13 @@ use crate::cli::case_file::image_reviews::verdict_label;
 use crate::layout::{Column, Layout};
 
 pub(super) fn render_reading_room(room: &v1::GetReadingRoomResponse, layout: Layout) -> String {
-    const ANALYSTS: [Column<'_>; 4] = [
+    const ANALYST_COLUMNS: [Column<'_>; 4] = [
         Column::key("ANALYST"),
         Column::main("ON DUTY SINCE"),
         Column::main("TERMINALS"),
         Column::main("IMAGES").numeric(),
     ];
-    const DISPUTES: [Column<'_>; 3] = [
+    const DISPUTE_COLUMNS: [Column<'_>; 3] = [
         Column::key("REVIEW").numeric(),
         Column::key("CONTAINER"),
         Column::main("VERDICTS").wrapping(),
@@ -44,7 +45,7 @@ pub(super) fn render_reading_room(room: &v1::GetReadingRoomResponse, layout: Lay
             item.allocated.to_string(),
         ]
     });
-    parts.extend((!room.analysts.is_empty()).then(|| layout.table(&ANALYSTS, analysts.collect())));
+    parts.extend((!room.analysts.is_empty()).then(|| layout.table(&ANALYST_COLUMNS, analysts.collect())));
     let disputes = room.disputes.iter().map(|item| {
         let verdicts = item
             .readings
@@ -56,7 +57,7 @@ pub(super) fn render_reading_room(room: &v1::GetReadingRoomResponse, layout: Lay
             Vec::from_iter(verdicts).join(", "),
         ]
     });
-    parts.extend((!room.disputes.is_empty()).then(|| layout.table(&DISPUTES, disputes.collect())));
+    parts.extend((!room.disputes.is_empty()).then(|| layout.table(&DISPUTE_COLUMNS, disputes.collect())));
     Vec::from_iter(parts.iter().map(|part| part.trim_end())).join("\n\n")
 }
 

@@ -23,7 +23,7 @@ const COLUMNS: [Column<'_>; 6] = [
 
 pub(in crate::cli) async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let replication = readings::wait_for_replication(cluster).await;
-    let complete = replication
+    let check_finished = replication
         .is_some_and(|replication| readings::is_replica_check_current(&replication) && replication.missing == 0);
     let mut scans = BTreeMap::<_, (v1::LostReading, Vec<String>)>::new();
     let mut after = Bytes::new();
@@ -50,7 +50,7 @@ pub(in crate::cli) async fn list(cluster: &Cluster, output: &mut Output) -> Resu
                     "captured_at_ms": reading.captured_at_ms, "scan": hex::encode(&reading.scan), "digests": digests,
                 })
             });
-            json!({ "lost": Vec::from_iter(lost), "complete": complete })
+            json!({ "lost": Vec::from_iter(lost), "complete": check_finished })
         },
         |layout| {
             if scans.is_empty() && !layout.is_csv() {
@@ -69,7 +69,7 @@ pub(in crate::cli) async fn list(cluster: &Cluster, output: &mut Output) -> Resu
             layout.table(&COLUMNS, rows.collect())
         },
     )?;
-    if !complete {
+    if !check_finished {
         print_stderr("The nodes are still checking for missing data; run this again when they have finished.");
     }
     if !scans.is_empty() {

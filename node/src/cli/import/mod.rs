@@ -27,8 +27,8 @@ struct ImportSummary {
 }
 
 pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) -> Result<Exit, Failure> {
-    let records = personal::Source::open(from).await.map_err(|error| to_failure(&error));
-    if matches!(records, Ok(None)) && store_url(from).is_none() && !from.join("blobs").is_dir() {
+    let personal_source = personal::Source::open(from).await.map_err(|error| to_failure(&error));
+    if matches!(personal_source, Ok(None)) && store_url(from).is_none() && !from.join("blobs").is_dir() {
         let message = format!(
             "--from: {} has neither a `blobs` directory nor a personal data store; specify a data directory or a backup",
             from.display()
@@ -36,8 +36,8 @@ pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) 
         return Err(Failure::new(Exit::Error, message));
     }
     let readings = readings::import(cluster, from).await?;
-    let records = records.inspect_err(|_| print_stderr(format!("Imported {} readings.", readings.imported)))?;
-    let personal = personal::import(cluster, records).await?;
+    let personal_source = personal_source.inspect_err(|_| print_stderr(format!("Imported {} readings.", readings.imported)))?;
+    let personal = personal::import(cluster, personal_source).await?;
     output.print_document(
         || {
             let mut json = json!(readings);
@@ -45,7 +45,7 @@ pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) 
             json
         },
         |_| {
-            let line = |kind: &str, summary: ImportSummary| {
+            let summary_line = |kind: &str, summary: ImportSummary| {
                 let suffix = match summary.complete {
                     true => "",
                     false => ". The nodes are still checking for missing data: run this again when they have finished",
@@ -53,7 +53,7 @@ pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) 
                 let (imported, lost, from) = (summary.imported, summary.still_lost, from.display());
                 format!("Imported {imported} {kind}; {lost} lost {kind} were not found in {from}{suffix}")
             };
-            format!("{}\n{}", line("readings", readings), line("personal records", personal))
+            format!("{}\n{}", summary_line("readings", readings), summary_line("personal records", personal))
         },
     )?;
     if readings.still_lost > 0 {

@@ -1,4 +1,4 @@
-//! Imports the personal records that a node lacks. The node replicates them to the others.
+//! Imports the personal records that one node lacks. That node then replicates them to the other nodes.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -19,8 +19,9 @@ use crate::failure::{CallKind, Failure};
 use crate::output::print_stderr;
 use crate::personal_data_replication;
 
-/// A batch is sent once it reaches this size or `BATCH_CHUNKS` chunks.
+/// A batch is sent once it has this many bytes.
 const BATCH_BYTES: usize = 4 << 20;
+/// A batch is also sent once it has this many chunks.
 const BATCH_CHUNKS: usize = 1024;
 
 pub(super) enum Source {
@@ -110,6 +111,7 @@ impl<'a> TargetNode<'a> {
         loop {
             let request = request_with_timeout(v1::ListMissingPersonalDataRequest { after }, cluster.timeout());
             let page = client.list_missing_personal_data(request).await?.into_inner();
+            // Each record is identified by its cryptographic commitment, a salted hash of its content.
             if page.commitments.is_empty() {
                 return Ok(Self {
                     cluster,
@@ -130,7 +132,8 @@ impl<'a> TargetNode<'a> {
     async fn import_from(&mut self, records: &mut PersonalRecords) -> Result<(), Failure> {
         let (mut chunks, mut size, mut unreadable) = (Vec::new(), 0, Vec::new());
         for id in self.missing.clone() {
-            // Continue after an error, so that a damaged page does not block the remaining records.
+            // Continue after an error, so that one damaged page of the source store does not block the remaining
+            // records.
             let Ok(Some((kind, bytes))) = records
                 .get(id)
                 .map_err(|error| unreadable.push(to_failure(&error).what))

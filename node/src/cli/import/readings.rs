@@ -66,11 +66,12 @@ pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<ImportSumma
     // After a node removal or a restore, the nodes need time to detect which readings are lost.
     let replication = readings::wait_for_replication(cluster).await;
     let (mut imported, mut still_lost, mut after) = (0_u64, 0_u64, Bytes::new());
-    let interrupted = |status: &Status, imported: u64| {
+    let interruption_failure = |status: &Status, imported: u64| {
         Failure::from_status(status, CallKind::Read)
             .with_hint(format!("{imported} were imported; run the command again for the rest"))
     };
-    // Import derived readings last, because a node verifies them against their original file.
+    // Some readings are derived from an original scanner file. Import these last, because a node verifies them against
+    // that file.
     let mut derived = Vec::new();
     loop {
         let page = cluster
@@ -88,7 +89,7 @@ pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<ImportSumma
                 Ok(Some(content)) => match send_or_skip(cluster, lost.inspection, &content).await {
                     Ok(true) => imported += 1,
                     Ok(false) => still_lost += 1,
-                    Err(status) => return Err(interrupted(&status, imported)),
+                    Err(status) => return Err(interruption_failure(&status, imported)),
                 },
                 Ok(None) => still_lost += 1,
                 Err(error) => {
@@ -106,7 +107,7 @@ pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<ImportSumma
         match send_or_skip(cluster, inspection, &derived_content).await {
             Ok(true) => imported += 1,
             Ok(false) => still_lost += 1,
-            Err(status) => return Err(interrupted(&status, imported)),
+            Err(status) => return Err(interruption_failure(&status, imported)),
         }
     }
     let deadline = Instant::now() + cluster.timeout();

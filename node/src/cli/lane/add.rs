@@ -15,7 +15,7 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
-/// Typical duration of a pass. Matches the default in the configuration file.
+/// Typical duration of a container's pass through the lane. Matches the default in the configuration file.
 const DEFAULT_PASS_SECS: u32 = 120;
 
 /// `portcullis lane add`.

@@ -176,13 +176,13 @@ fn lane_request_id(request: &RequestId, lane: LaneId) -> Result<RequestId, Failu
 pub(super) async fn set_device(
     cluster: &Cluster,
     output: &mut Output,
-    id: LaneId,
+    lane_id: LaneId,
     device: DeviceId,
     (key, kind): (&str, Option<DeviceKindArg>),
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let DeviceKey(public_key) = key.parse().map_err(|reason: String| Failure::usage("--key", reason))?;
-    let mut spec = fetch_lane(cluster, id).await?;
+    let mut spec = fetch_lane(cluster, lane_id).await?;
     match spec.devices.iter_mut().find(|existing| existing.id == device) {
         Some(existing) => {
             existing.public_key = public_key;
@@ -190,7 +190,7 @@ pub(super) async fn set_device(
         }
         None => {
             let kind = kind.ok_or_else(|| {
-                let error_message = format!("{id} has no {device} yet; specify its kind");
+                let error_message = format!("{lane_id} has no {device} yet; specify its kind");
                 Failure::usage("--kind", error_message)
                     .with_hint(format!("one of {}, or custom:NAME", DeviceKind::KEYWORDS.join(", ")))
             })?;
@@ -201,24 +201,24 @@ pub(super) async fn set_device(
             });
         }
     }
-    let message = format!("{device} of {id} now uses this key");
+    let message = format!("{device} of {lane_id} now uses this key");
     change_device(cluster, output, &spec, &device, options, &message).await
 }
 
 pub(super) async fn remove_device(
     cluster: &Cluster,
     output: &mut Output,
-    id: LaneId,
+    lane_id: LaneId,
     device: &DeviceId,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let mut spec = fetch_lane(cluster, id).await?;
+    let mut spec = fetch_lane(cluster, lane_id).await?;
     if spec.device(device).is_none() {
-        return Err(Failure::new(Exit::NotFound, format!("{id} has no {device}"))
-            .with_hint(format!("list its devices: portcullis lane show {}", id.0)));
+        return Err(Failure::new(Exit::NotFound, format!("{lane_id} has no {device}"))
+            .with_hint(format!("list its devices: portcullis lane show {}", lane_id.0)));
     }
     spec.devices.retain(|existing| existing.id != *device);
-    let message = format!("{device} is removed from {id}");
+    let message = format!("{device} is removed from {lane_id}");
     change_device(cluster, output, &spec, device, options, &message).await
 }
 

@@ -45,7 +45,7 @@ fn render(lanes: &[v1::Lane], layout: Layout) -> String {
     if lanes.is_empty() && !layout.is_csv() {
         return "No lanes found.".to_owned();
     }
-    let inspection = |number: Option<u64>| or_dash(number.map(|number| format!("insp-{number}")));
+    let inspection_label = |number: Option<u64>| or_dash(number.map(|number| format!("insp-{number}")));
     let rows = lanes.iter().map(|lane| {
         let definition = lane.definition.clone().unwrap_or_default();
         let state = match (lane.open, lane.observe_only) {
@@ -54,16 +54,17 @@ fn render(lanes: &[v1::Lane], layout: Layout) -> String {
             (false, false) => "closed",
             (false, true) => "closed, observe-only",
         };
+        let drifting_devices = &lane.adrift;
         let devices = definition.devices.iter().map(|item| device_label(item, lane, layout));
         let devices = devices.chain(lane.scanners.iter().map(|item| scanner_label(item, layout)));
         vec![
             format!("lane-{}", definition.lane),
-            match lane.adrift.is_empty() && lane.scanners.iter().all(|item| !item.drifting) {
+            match drifting_devices.is_empty() && lane.scanners.iter().all(|item| !item.drifting) {
                 true => state.to_owned(),
                 false => format!("{state}, {}", words::drift_label(layout)),
             },
-            inspection(lane.current_inspection),
-            inspection(lane.next_inspection),
+            inspection_label(lane.current_inspection),
+            inspection_label(lane.next_inspection),
             lane.queued.to_string(),
             or_dash(lane.node.map(|node| format!("node-{node}"))),
             definition.terminal.clone(),

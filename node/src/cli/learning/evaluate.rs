@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use super::display::{Progress, decimal, format_metric, percent};
 use super::models::ModelStore;
-use super::policy::{load_scenario, read, shipped, simulate_lane_containers, train_on_scenario};
+use super::policy::{load_scenario, read_policy, shipped_policy, simulate_lane_containers, train_on_scenario};
 use super::risk::load_declarations;
 use super::{Cargo, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs, EvaluateRiskArgs, Sensors};
 use crate::cli::files;
@@ -27,8 +27,9 @@ fn report_json(report: &impl serde::Serialize) -> Result<Value, Failure> {
 
 pub(super) fn fusion(output: &mut Output, args: &EvaluateFusionArgs) -> Result<Exit, Failure> {
     let scenario = load_scenario(&args.world)?;
+    // The claimed rates are the error rates that were estimated when the policy was trained.
     let (policy, claimed_rates) = match &args.policy {
-        Some(file) => (read(file)?, None),
+        Some(file) => (read_policy(file)?, None),
         None => {
             let options = LearnOptions {
                 name: format!("learned in {}", scenario.name),
@@ -54,8 +55,8 @@ pub(super) fn fusion(output: &mut Output, args: &EvaluateFusionArgs) -> Result<E
 
 pub(super) fn lanes(output: &mut Output, args: &EvaluateLanesArgs) -> Result<Exit, Failure> {
     let policy = match &args.policy {
-        Some(file) => read(file)?,
-        None => shipped(args.sensors)?,
+        Some(file) => read_policy(file)?,
+        None => shipped_policy(args.sensors)?,
     };
     let models = ModelStore::load(&args.models, args.policy.as_deref())?.resolve(&policy)?;
     let sampling = SampleSpec {
@@ -100,6 +101,8 @@ fn lanes_text(report: &Value, layout: Layout) -> String {
     .concat()
 }
 
+/// Renders the effect of rescans. In the report's keys, "missed" is the rate of released threats, "needless" is the
+/// rate of held compliant containers, and "share" is the fraction of containers that were rescanned.
 fn rescans_text(rescans: &Value, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 3] = [
         Column::key("RESCANNED").numeric(),
@@ -222,13 +225,14 @@ fn published_practice_table(report: &Value, layout: Layout) -> String {
         Column::key("MISSED").numeric(),
         Column::key("MISSED HERE").numeric(),
     ];
-    let rows = report["founding"].as_array().into_iter().flatten().map(|baseline| {
-        let share = |key: &str| format_metric(&baseline[key], percent);
+    let published_rates = &report["founding"];
+    let rows = published_rates.as_array().into_iter().flatten().map(|baseline| {
+        let rate = |key: &str| format_metric(&baseline[key], percent);
         vec![
             str_or_dash(&baseline["what"]),
-            share("needless"),
-            share("missed"),
-            share("missed_here"),
+            rate("needless"),
+            rate("missed"),
+            rate("missed_here"),
         ]
     });
     layout.table(&COLUMNS, rows.collect())
@@ -243,13 +247,13 @@ fn drift_text(drift: &Value) -> String {
 
 pub(super) fn risk(output: &mut Output, args: &EvaluateRiskArgs) -> Result<Exit, Failure> {
     let (train, test) = (load_declarations(&args.train)?, load_declarations(&args.test)?);
-    let valid = args.valid.as_deref().map(load_declarations).transpose()?;
+    let validation_set = args.valid.as_deref().map(load_declarations).transpose()?;
     let options = TrainOptions {
         seed: args.seed,
         ..TrainOptions::default()
     };
     let progress = Progress::new("Training");
-    let report = portcullis_learning::risk::evaluate(&train, &test, valid.as_deref(), &options, &|done, total| {
+    let report = portcullis_learning::risk::evaluate(&train, &test, validation_set.as_deref(), &options, &|done, total| {
         progress.update(done, total);
     });
     drop(progress);
@@ -287,10 +291,10 @@ fn risk_text(report: &Value, train_count: usize, test_count: usize, layout: Layo
             format_metric(&report["score_us_per_row"], |us| format!("{us:.1} us per declaration")),
         ),
     ]);
-    let rows = ["1", "2", "5", "10"].map(|share| {
-        let cell = |metric: &Value| format_metric(&metric[share], percent);
+    let rows = ["1", "2", "5", "10"].map(|reviewed_percent| {
+        let cell = |metric: &Value| format_metric(&metric[reviewed_percent], percent);
         vec![
-            format!("{share} %"),
+            format!("{reviewed_percent} %"),
             cell(&report["precision_at"]),
             cell(&report["recall_at"]),
             cell(&report["critical"]["recall_at"]),
@@ -329,18 +333,19 @@ fn radiation_text(report: &Value, layout: Layout) -> String {
         ("false alarms", format_metric(&report["false_alarms"], percent)),
     ]);
     let confusion = report["confusion"].as_object().into_iter().flatten();
+    // In each row of the confusion matrix, "called" has the fraction of passes that were assigned to each class.
     let identified: BTreeSet<&String> = confusion
         .clone()
         .filter_map(|(_, row)| row["called"].as_object())
-        .flat_map(|called| called.keys())
+        .flat_map(|rates_by_class| rates_by_class.keys())
         .collect();
     let rows = confusion.map(|(class, row)| {
-        let shares = identified
+        let identification_rates = identified
             .iter()
             .map(|name| format_metric(&row["called"][name.as_str()]["value"], percent));
         [class.clone(), format_metric(&row["detected"]["value"], percent)]
             .into_iter()
-            .chain(shares)
+            .chain(identification_rates)
             .collect()
     });
     let names: Vec<String> = identified.iter().map(|name| name.to_uppercase()).collect();

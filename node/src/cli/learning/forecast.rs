@@ -15,7 +15,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
 
-/// Smuggling rates to simulate on the injected route.
+/// The simulation adds smuggling to one trade route at each of these rates, to test whether the route is detected.
 const INJECTED_SMUGGLING_RATES: [f64; 4] = [0.0, 0.15, 0.3, 0.5];
 /// Limit on both the number of months and the number of series in a file.
 const MAX_DIMENSION: usize = 1200;
@@ -67,17 +67,21 @@ fn evaluate_recorded(output: &mut Output, file: &Path, months: usize) -> Result<
 fn evaluate_simulated(output: &mut Output, args: &EvaluateForecastArgs) -> Result<(), Failure> {
     let seeds = |count| u64::from(args.seed)..u64::from(args.seed) + count;
     let shifts = Vec::from_iter(SHIFTS_AHEAD.into_iter().zip(shift_accuracy(seeds(args.ports))));
-    let detections = INJECTED_SMUGGLING_RATES.map(|share| (share, trend_detection(seeds(args.runs), share)));
+    let detections = INJECTED_SMUGGLING_RATES.map(|injected_rate| (injected_rate, trend_detection(seeds(args.runs), injected_rate)));
     output.print_document(
         || {
             let shifts = shifts.iter().map(|(ahead, accuracy)| {
                 let mut entry = accuracy_json(accuracy);
                 entry["shifts_ahead"] = json!(ahead);
+                // WAPE is the weighted absolute percentage error. This baseline counts only announced containers.
                 entry["announced_only_wape"] = json!(accuracy.announced_wape());
                 entry
             });
-            let routes = detections.map(|(share, detection)| {
-                json!({ "injected": share, "months": args.runs, "found": detection.found, "false_alarms": detection.false_alarms })
+            let routes = detections.map(|(injected_rate, detection)| {
+                json!({
+                    "injected": injected_rate, "months": args.runs,
+                    "found": detection.found, "false_alarms": detection.false_alarms,
+                })
             });
             json!({ "by_shift": shifts.collect::<Vec<_>>(), "routes": routes })
         },
@@ -88,10 +92,11 @@ fn evaluate_simulated(output: &mut Output, args: &EvaluateForecastArgs) -> Resul
                 Column::key("ROUTE FOUND").numeric(),
                 Column::key("FALSE ALARMS").numeric(),
             ];
+            // Shifts last 8 hours, and each forecast is made 1 hour before the next shift starts.
             let labelled = |(ahead, accuracy): &(usize, Accuracy)| (format!("{} h", 8 * ahead - 7), *accuracy);
-            let rows = detections.map(|(share, detection)| {
+            let rows = detections.map(|(injected_rate, detection)| {
                 let counts = [args.runs, detection.found, detection.false_alarms].map(|count| count.to_string());
-                [format!("{:.0} %", 100.0 * share)].into_iter().chain(counts).collect()
+                [format!("{:.0} %", 100.0 * injected_rate)].into_iter().chain(counts).collect()
             });
             let shifts = accuracy_table(&Vec::from_iter(shifts.iter().map(labelled)), layout);
             format!("{shifts}\n\n{}", layout.table(&COLUMNS, rows.to_vec()))
@@ -116,15 +121,15 @@ fn accuracy_table(rows: &[(String, Accuracy)], layout: Layout) -> String {
         Column::main("WIDTH").numeric(),
     ];
     let rows = rows.iter().map(|(ahead, accuracy)| {
-        let shares = [
+        let metrics = [
             accuracy.wape(),
             accuracy.naive_wape(),
             accuracy.coverage(),
             accuracy.relative_interval_width(),
         ];
-        let shares = shares.map(|share| format!("{:.2} %", 100.0 * share));
-        let first = [ahead.clone(), accuracy.forecasts.to_string()];
-        first.into_iter().chain(shares).collect()
+        let metrics = metrics.map(|share| format!("{:.2} %", 100.0 * share));
+        let leading_cells = [ahead.clone(), accuracy.forecasts.to_string()];
+        leading_cells.into_iter().chain(metrics).collect()
     });
     layout.table(&COLUMNS, rows.collect())
 }

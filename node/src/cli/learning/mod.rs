@@ -27,10 +27,10 @@ pub use cargo::{Cargo, Condition};
 pub(super) use display::Progress;
 pub(super) use models::{MODELS_DIR, ModelStore, upload_models};
 pub use policy::PolicyArgs;
-pub(super) use policy::{read as read_policy, shipped as shipped_policy, train_policy};
+pub(super) use policy::{read_policy, shipped_policy, train_policy};
 pub use recorded::EvaluateRecordedArgs;
 pub use risk::{ExportsTrainArgs, ImagesTrainArgs, RiskTrainArgs};
-pub(super) use risk::{read as read_model, train as train_risk, train_exports, train_images};
+pub(super) use risk::{read_model, train as train_risk, train_exports, train_images};
 
 /// `portcullis evaluate`.
 #[derive(Debug, Clone, Subcommand)]

@@ -11,7 +11,7 @@ use portcullis_domain::model::MODEL_BYTES_MAX;
 use portcullis_domain::policy::Policy;
 use portcullis_proto::v1;
 
-use super::risk::read;
+use super::risk::read_model;
 use crate::cli::request::{RequestOptions, build_context, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
@@ -29,9 +29,10 @@ impl ModelStore {
     /// Loads the models in `files`, any `*.model` files in the policy file's directory or its `models` subdirectory,
     /// and the built-in models.
     pub(in crate::cli) fn load(files: &[PathBuf], policy_file: Option<&Path>) -> Result<Self, Failure> {
-        let explicit_models: Vec<LearnedModel> = files.iter().map(|file| read(file)).collect::<Result<_, _>>()?;
+        let explicit_models: Vec<LearnedModel> = files.iter().map(|file| read_model(file)).collect::<Result<_, _>>()?;
         let mut shipped = Vec::from_iter(shipped_models().into_iter().flat_map(LearnedModel::read));
-        // Policy files from 0.3.0 reference the image model by the digest it had before it supported 8-bit exports.
+        // The built-in image model was later extended to score 8-bit X-ray exports, which changed its digest. Policy
+        // files from 0.3.0 use the earlier digest, so also provide the model without that extension.
         let legacy = shipped.iter().find_map(|model| match model {
             LearnedModel::Image(model) => Some(ImageModel::clone(model).without_export_model()),
             LearnedModel::Manifest(_) => None,
@@ -102,7 +103,7 @@ fn adjacent_models(policy_file: &Path) -> impl Iterator<Item = LearnedModel> + u
                 .is_ok_and(|metadata| metadata.is_file() && metadata.len() <= 16 * MODEL_BYTES_MAX as u64)
     };
     let files = entries.flatten().flatten().map(|entry| entry.path());
-    files.filter(may_be_model).flat_map(|file| read(&file))
+    files.filter(may_be_model).flat_map(|file| read_model(&file))
 }
 
 /// Uploads the models that `policy` references and the cluster lacks, if they are next to the policy file or built in.

@@ -24,6 +24,7 @@ use crate::output::Output;
 
 /// Default number of training containers with `--world`.
 const DEFAULT_SCENARIO_CONTAINERS: u64 = 200_000;
+/// Default number of training containers with `--lanes`.
 const DEFAULT_LANE_CONTAINERS: u64 = 4_000;
 
 /// Options that select the policy for offline commands.
@@ -41,19 +42,19 @@ pub struct PolicyArgs {
 impl PolicyArgs {
     /// Reads the policy and its models.
     pub(in crate::cli) fn load(&self) -> Result<(Policy, LearnedModels), Failure> {
-        let policy = self.policy.as_deref().map_or_else(|| shipped(Sensors::All), read)?;
+        let policy = self.policy.as_deref().map_or_else(|| shipped_policy(Sensors::All), read_policy)?;
         let models = ModelStore::load(&self.models, self.policy.as_deref())?.resolve(&policy)?;
         Ok((policy, models))
     }
 }
 
 /// Reads a policy from its file.
-pub(in crate::cli) fn read(file: &Path) -> Result<Policy, Failure> {
+pub(in crate::cli) fn read_policy(file: &Path) -> Result<Policy, Failure> {
     policy_from_toml(&files::read_text(file)?).map_err(|error| files::failure(file, error.to_string()))
 }
 
 /// Returns the default policy for `sensors`: the shipped all-detectors policy, or the initial policy for basic sensors.
-pub(in crate::cli) fn shipped(sensors: Sensors) -> Result<Policy, Failure> {
+pub(in crate::cli) fn shipped_policy(sensors: Sensors) -> Result<Policy, Failure> {
     match sensors {
         Sensors::All => {
             all_detectors_policy().map_err(|error| Failure::new(Exit::Error, format!("the shipped policy: {error}")))
@@ -99,11 +100,13 @@ fn train(args: &PolicyLearnArgs) -> Result<TrainedPolicy, Failure> {
         return Err(Failure::usage("--image-model", message)
             .with_hint("to train on the port's own scans: portcullis commission --from-cluster --to DIR"));
     }
-    let base = args.base.as_deref().map(read).transpose()?;
+    let base = args.base.as_deref().map(read_policy).transpose()?;
     let options = LearnOptions {
+        // The maximum fractions of compliant containers to review and to examine.
         needless_review: args.review / 100.0,
         needless_exam: args.exam / 100.0,
         seed: args.seed,
+        // The maximum fraction of all containers to rescan.
         second_looks: args.second_looks / 100.0,
         ..LearnOptions::default()
     };
@@ -178,6 +181,7 @@ fn train_on_outcomes(
         .map_err(outcomes_failure)?;
     Ok(TrainedPolicy {
         learned: trained.learned,
+        // `kept` lists the threat families with too few outcomes to train on.
         outcomes: Some((outcomes.summary().clone(), trained.kept)),
     })
 }
@@ -216,17 +220,19 @@ fn summary_text(summary: &OutcomesSummary, layout: Layout) -> String {
 pub(in crate::cli) fn train_policy(output: &mut Output, args: &PolicyLearnArgs) -> Result<Exit, Failure> {
     let TrainedPolicy { learned, outcomes } = train(args)?;
     let text = policy_to_toml(&learned.policy).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
-    let Some(to) = &args.to else {
+    let Some(policy_file) = &args.to else {
         output.print_document(|| policy_json(&learned.policy), |_| text.clone())?;
         return Ok(Exit::Ok);
     };
-    files::write(to, &text)?;
+    files::write(policy_file, &text)?;
     let report = serde_json::to_value(&learned.report).unwrap_or_default();
     let claimed_rate = |key: &str| format_metric(&report["claims"][key], percent);
     output.print_document(
         || match &outcomes {
-            Some((summary, untrained_families)) => json!({ "policy": to, "report": report, "outcomes": summary, "kept": untrained_families }),
-            None => json!({ "policy": to, "report": report }),
+            Some((summary, untrained_families)) => {
+                json!({ "policy": policy_file, "report": report, "outcomes": summary, "kept": untrained_families })
+            }
+            None => json!({ "policy": policy_file, "report": report }),
         },
         |layout| {
             let digest = learned.policy.digest().to_string();
@@ -260,7 +266,7 @@ pub(in crate::cli) fn train_policy(output: &mut Output, args: &PolicyLearnArgs) 
                     "Findings that no longer trigger a review on their own, because they caused too many false positives",
                     |_| dropped_rules,
                 ),
-                format!("\nWrote the policy to {}\n", to.display()),
+                format!("\nWrote the policy to {}\n", policy_file.display()),
             ]
             .concat()
         },
@@ -306,7 +312,7 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         let text = policy_to_toml(&Policy::initial()).unwrap();
         std::fs::write(file.path(), text.replace("passes_max = 8", "passes_max = 0")).unwrap();
-        let failure = read(file.path()).unwrap_err().to_string();
+        let failure = read_policy(file.path()).unwrap_err().to_string();
         assert!(failure.contains("passes_max"), "{failure}");
     }
 }

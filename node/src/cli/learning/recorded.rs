@@ -117,13 +117,13 @@ fn rates_table(groups: &[GroupRates], layout: Layout) -> String {
         let mut name = Some(group_name(group));
         labelled_rates(group)
             .into_iter()
-            .map(move |(measure, Rate { count, of, share })| {
+            .map(move |(measure, Rate { count, of: total, share: estimate })| {
                 vec![
                     name.take().unwrap_or_default(),
                     measure,
-                    format!("{count}/{of}"),
-                    format!("{:.0} %", share.value * 100.0),
-                    format!("{:.0} to {:.0}", share.low * 100.0, share.high * 100.0),
+                    format!("{count}/{total}"),
+                    format!("{:.0} %", estimate.value * 100.0),
+                    format!("{:.0} to {:.0}", estimate.low * 100.0, estimate.high * 100.0),
                 ]
             })
     });

@@ -139,21 +139,21 @@ pub(super) fn load_declarations(file: &Path) -> Result<Vec<Record>, Failure> {
 }
 
 /// Reads a model from its file.
-pub(in crate::cli) fn read(file: &Path) -> Result<LearnedModel, Failure> {
+pub(in crate::cli) fn read_model(file: &Path) -> Result<LearnedModel, Failure> {
     LearnedModel::read(&files::read(file)?).map_err(|error| files::failure(file, error.to_string()))
 }
 
 /// Loads the given manifest and image models, and replaces the model references in `policy` with their digests.
 pub(super) fn load_models_into_policy(
     policy: &mut Policy,
-    manifests: &[(ThreatFamily, PathBuf)],
-    images: Option<&Path>,
+    manifest_model_files: &[(ThreatFamily, PathBuf)],
+    image_model_file: Option<&Path>,
 ) -> Result<LearnedModels, Failure> {
     let mut models = LearnedModels::none();
     models.manifests = models.manifests.with_rates(policy.exchange_rates.clone());
     policy.manifest_models = Vec::new();
-    for (family, file) in manifests {
-        let LearnedModel::Manifest(loaded) = read(file)? else {
+    for (family, file) in manifest_model_files {
+        let LearnedModel::Manifest(loaded) = read_model(file)? else {
             return Err(files::failure(
                 file,
                 "this is an image model, not a manifest model; pass it with --image-model",
@@ -167,8 +167,8 @@ pub(super) fn load_models_into_policy(
         models.manifests = models.manifests.with_model(*family, Some(loaded));
     }
     policy.image_model = None;
-    if let Some(file) = images {
-        let LearnedModel::Image(loaded) = read(file)? else {
+    if let Some(file) = image_model_file {
+        let LearnedModel::Image(loaded) = read_model(file)? else {
             return Err(files::failure(
                 file,
                 "this is a manifest model, not an image model; pass it with --model",
@@ -185,7 +185,8 @@ pub(in crate::cli) fn train_images(output: &mut Output, args: &ImagesTrainArgs) 
     let to_failure = |error: String| Failure::new(Exit::Error, error);
     let block_cargo_count =
         u32::try_from(u64::from(args.containers) * u64::from(args.blocks) / 100).unwrap_or(args.containers);
-    // Use a different seed for block cargo, so that no container appears twice.
+    // Block cargo is a simplified load of flat rectangles. Give it a different seed, so that no container appears
+    // twice.
     let scenarios = [
         SampleSpec::new(args.containers - block_cargo_count, args.seed).with_cargo(CargoModel::Realistic),
         SampleSpec::new(block_cargo_count, !args.seed).with_cargo(CargoModel::Blocks),
@@ -225,7 +226,7 @@ pub(in crate::cli) fn train_images(output: &mut Output, args: &ImagesTrainArgs) 
     Ok(Exit::Ok)
 }
 
-/// Extends an image model to score 8-bit exports, writes it to `--to`, and returns it.
+/// Extends an image model to score 8-bit X-ray images exported by scanners, writes the model to `--to`, and returns it.
 pub(in crate::cli) fn train_exports(args: &ExportsTrainArgs) -> Result<ImageModel, Failure> {
     let invalid_base = |reason: &str| {
         Failure::usage(
@@ -234,18 +235,18 @@ pub(in crate::cli) fn train_exports(args: &ExportsTrainArgs) -> Result<ImageMode
         )
         .with_hint("specify a model from portcullis risk train-images")
     };
-    let base = match read(&args.base)? {
+    let base = match read_model(&args.base)? {
         LearnedModel::Image(base) if base.site_parts().is_none() => base,
         LearnedModel::Image(_) => return Err(invalid_base("it is a site model")),
         LearnedModel::Manifest(_) => return Err(invalid_base("it rates manifests")),
     };
     let progress = Progress::new("Scanning");
-    let exports =
+    let export_model =
         portcullis_learning::exports::train(args.scans, args.seed, &|done, total| progress.update(done, total))
             .map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
     drop(progress);
     let model = ImageModel::clone(&base)
-        .with_export_model(&exports)
+        .with_export_model(&export_model)
         .map_err(|reason| invalid_base(&reason))?;
     files::write(&args.to, to_bytes(&model))?;
     Ok(model)

@@ -53,15 +53,19 @@ fn render(report: &ScheduleReport, layout: Layout) -> String {
         Column::main("IDLE A DAY").numeric(),
         Column::main("MOVES").numeric(),
     ];
-    let rows = report.by_sending.iter().map(|result| {
+    let results_by_strategy = &report.by_sending;
+    let rows = results_by_strategy.iter().map(|result| {
         let waits = result.wait_minutes;
         let late = result.late.map(|late| format!("{:.1} %", 100.0 * late));
-        let mut row = vec![result.sending.to_owned()];
+        let strategy_name = result.sending;
+        // A container is called to a lane again if the lane that it was first called to fails.
+        let repeat_calls_per_container = result.moves;
+        let mut row = vec![strategy_name.to_owned()];
         row.extend([waits.mean, waits.p95, waits.p99].map(|minutes| format!("{minutes:.1}")));
         row.extend([
             late.unwrap_or_else(|| "-".to_owned()),
             format!("{:.0}", result.idle_minutes_a_day),
-            format!("{:.2}", result.moves),
+            format!("{repeat_calls_per_container:.2}"),
         ]);
         row
     });

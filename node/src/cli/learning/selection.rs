@@ -121,7 +121,7 @@ fn read_and_merge(paths: &[PathBuf]) -> Result<Vec<Record>, Failure> {
 }
 
 fn render(report: &SelectionReport, layout: Layout) -> String {
-    let period = |period: &Period| {
+    let describe_period = |period: &Period| {
         let rate = percent(period.fraud_rate);
         format!(
             "{} to {}: {} declarations, {rate} fraud",
@@ -129,8 +129,8 @@ fn render(report: &SelectionReport, layout: Layout) -> String {
         )
     };
     let facts = layout.key_values(&[
-        ("initial period", period(&report.initial)),
-        ("replayed", period(&report.evaluated)),
+        ("initial period", describe_period(&report.initial)),
+        ("replayed", describe_period(&report.evaluated)),
         ("adaptive", "a random share, retraining and trader history".to_owned()),
         (
             "injected fraud",
@@ -248,6 +248,7 @@ fn budget_use_table(budgets: &[BudgetReport], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
+/// Renders the estimated fraud rates. `COVERED` counts the replays whose confidence interval contains the true rate.
 fn estimates_table(budgets: &[BudgetReport], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("BUDGET").numeric(),

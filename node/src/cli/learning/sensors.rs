@@ -10,7 +10,7 @@ use serde_json::json;
 use super::Sensors;
 use super::display::{Progress, format_metric};
 use super::models::ModelStore;
-use super::policy::{read, shipped};
+use super::policy::{read_policy, shipped_policy};
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
@@ -40,8 +40,8 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateSensorsArgs) -> Resul
         ));
     }
     let policy = match &args.policy {
-        Some(file) => read(file)?,
-        None => shipped(Sensors::All)?,
+        Some(file) => read_policy(file)?,
+        None => shipped_policy(Sensors::All)?,
     };
     let models = ModelStore::load(&args.models, args.policy.as_deref())?.resolve(&policy)?;
     let progress = Progress::new("Scanning");
@@ -68,7 +68,8 @@ fn render(report: &SensorsReport, layout: Layout) -> String {
         report.containers, report.with_narcotics
     );
     let facts = layout.key_values(&[("policy", report.policy.clone()), ("containers", containers)]);
-    let rows = report.without.iter().map(|ablation| {
+    let ablations = &report.without;
+    let rows = ablations.iter().map(|ablation| {
         let by_seed = ablation.by_seed.iter().map(|share| format!("{:.0}", 100.0 * share));
         vec![
             ablation.left_out.to_owned(),
@@ -78,14 +79,14 @@ fn render(report: &SensorsReport, layout: Layout) -> String {
             rate(ablation.found_at_5_percent),
         ]
     });
-    let lanes = layout.section("Simulated lanes, with 95 % intervals", |layout| {
+    let lanes_section = layout.section("Simulated lanes, with 95 % intervals", |layout| {
         layout.table(&COLUMNS, rows.collect())
     });
-    let check = layout.section("NQR alarms for one unloaded package of each held container", |layout| {
+    let nqr_section = layout.section("NQR alarms for one unloaded package of each held container", |layout| {
         layout.key_values(&[
             ("with narcotics", rate(report.nqr_check_confirms)),
             ("compliant", rate(report.nqr_check_false_alarms)),
         ])
     });
-    format!("{facts}\n{lanes}{check}")
+    format!("{facts}\n{lanes_section}{nqr_section}")
 }

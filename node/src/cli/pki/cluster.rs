@@ -25,12 +25,12 @@ pub(super) struct ClusterSpec {
     pub(super) addresses: Vec<String>,
 }
 
-/// Writes the certificate or token files to `to`, skipping files that already exist.
+/// Writes the certificate or token files to `output_dir`, skipping files that already exist.
 pub(super) fn create_credentials(
     output: &mut Output,
     ca_dir: &Path,
     spec: &ClusterSpec,
-    to: &Path,
+    output_dir: &Path,
 ) -> Result<(), Failure> {
     if !spec.zones.is_empty() && spec.zones.len() != spec.nodes.len() {
         let message = format!(
@@ -58,16 +58,16 @@ pub(super) fn create_credentials(
         true => Authority::open(ca_dir)?,
         false => Authority::init(ca_dir, "port")?,
     };
-    std::fs::create_dir_all(to)
-        .map_err(|error| Failure::new(Exit::Error, error.to_string()).with_field(to.display().to_string()))?;
-    let mut written: Vec<PathBuf> = Vec::new();
+    std::fs::create_dir_all(output_dir)
+        .map_err(|error| Failure::new(Exit::Error, error.to_string()).with_field(output_dir.display().to_string()))?;
+    let mut credential_files: Vec<PathBuf> = Vec::new();
     for (index, host) in spec.nodes.iter().enumerate() {
         let node = index as u64 + 1;
-        let file = to.join(format!(
+        let file = output_dir.join(format!(
             "node-{node}.{}",
             if spec.write_tokens { "token" } else { "pem" }
         ));
-        written.push(file.clone());
+        credential_files.push(file.clone());
         if file.exists() {
             continue;
         }
@@ -94,6 +94,7 @@ pub(super) fn create_credentials(
                 revoked: files::read_text(&ca_dir.join(CRL_FILE))?,
                 zone: spec.zones.get(index).cloned(),
                 administrator: spec.administrator.as_ref().map(ToString::to_string),
+                // The first node bootstraps the cluster, and the other nodes join it.
                 first: index == 0,
                 standby: false,
                 shared_config: None,
@@ -103,11 +104,11 @@ pub(super) fn create_credentials(
         write_secret(&file, &content)?;
     }
     if let Some(name) = &spec.administrator {
-        let file = to.join(format!("person-{}.pem", name.id));
+        let file = output_dir.join(format!("person-{}.pem", name.id));
         if !file.exists() {
             write_secret(&file, &authority.issue(name, &[], spec.validity)?.pem)?;
         }
-        written.push(file);
+        credential_files.push(file);
     }
     let next_step = match spec.write_tokens {
         true => {
@@ -116,9 +117,9 @@ pub(super) fn create_credentials(
         false => "copy only its own file to each node (tls.certificate)",
     };
     output.print_document(
-        || json!({ "dir": ca_dir, "files": written }),
+        || json!({ "dir": ca_dir, "files": credential_files }),
         |_| {
-            let files: Vec<_> = written.iter().map(|file| file.display().to_string()).collect();
+            let files: Vec<_> = credential_files.iter().map(|file| file.display().to_string()).collect();
             format!(
                 "{}\nNext: {next_step}\nBack up {}, and do not store it on the nodes.",
                 files.join("\n"),

@@ -1,4 +1,6 @@
-//! Lists and resets the drift charts of a running cluster.
+//! Lists and resets the drift charts of a running cluster. A drift chart is a statistical control chart. It sums the
+//! evidence (in micro-nats) that a score or rate has risen or fallen since training, and raises an alarm when a sum
+//! reaches the limit.
 
 use portcullis_domain::drift::ChartKey;
 use portcullis_proto::v1;

@@ -30,7 +30,8 @@ pub(super) enum PolicyRef {
 pub(super) struct LoadedPolicy {
     pub(super) policy: Policy,
     pub(super) record: Option<v1::PolicyRecord>,
-    /// Whether the `selection` or `differences` section was omitted from `policy` because the caller may not read it.
+    /// Whether a section was omitted from `policy` because the caller may not read it. This applies to the `selection`
+    /// section and to the `differences` section, which sets the responses to conflicting reports.
     pub(super) redacted: bool,
 }
 

@@ -161,7 +161,7 @@ fn parse_exam_line(line: &str) -> Result<(u64, Map<String, Value>), String> {
     Ok((inspection, fields))
 }
 
-/// Returns the threat families found, excluding custom families, which training does not fit.
+/// Returns the built-in threat families that were found. Custom families are excluded, because they are not trained.
 fn built_in_finds(outcome: &v1::ExaminationOutcome) -> Vec<String> {
     let mut families = found_families(outcome);
     families.retain(|family| !outcome.custom_found.contains(family));
@@ -176,8 +176,8 @@ fn join_evidence(mut line: Map<String, Value>, inspection: &v1::Inspection) -> R
             inspection.number
         ));
     };
-    let exercise = FindingCode::Simulated.as_str();
-    if inspection.findings.iter().any(|finding| finding.code == exercise) {
+    let exercise_code = FindingCode::Simulated.as_str();
+    if inspection.findings.iter().any(|finding| finding.code == exercise_code) {
         return Err(format!(
             "insp-{} was an exercise: there was no container",
             inspection.number
@@ -189,6 +189,7 @@ fn join_evidence(mut line: Map<String, Value>, inspection: &v1::Inspection) -> R
     let evidence: Vec<Value> = inspection
         .evidence
         .iter()
+        // Pass 0 is the evidence from the manifest.
         .filter(|entry| entry.pass == 0 || entry.pass == last_pass)
         // Training fits only the built-in modalities and leaves custom modalities unchanged.
         .filter(|entry| entry.sensor_kind.is_empty())
@@ -203,8 +204,8 @@ fn join_evidence(mut line: Map<String, Value>, inspection: &v1::Inspection) -> R
 }
 
 fn evidence_json(evidence: &v1::Evidence) -> Option<Value> {
-    let total = evidence.total.as_ref()?;
-    let weights = total.weights.unwrap_or_default();
+    let cumulative_evidence = evidence.total.as_ref()?;
+    let weights = cumulative_evidence.weights.unwrap_or_default();
     let findings: Vec<&str> = evidence
         .findings
         .iter()
@@ -212,8 +213,9 @@ fn evidence_json(evidence: &v1::Evidence) -> Option<Value> {
         .collect();
     Some(json!({
         "modality": words::modality(evidence.modality),
-        "ability": words::ability(total.ability),
-        "sample": total.sample,
+        // How well the source could see the load.
+        "ability": words::ability(cumulative_evidence.ability),
+        "sample": cumulative_evidence.sample,
         "weights": {
             "narcotics": weights.narcotics, "explosives": weights.explosives, "nuclear": weights.nuclear,
             "weapons": weights.weapons, "people": weights.people, "undeclared": weights.undeclared,

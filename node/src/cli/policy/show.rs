@@ -120,17 +120,20 @@ pub(in crate::cli) fn render_policy(
         .iter()
         .map(|entry| format!("{} by {}", entry.family, entry.model));
     let models = models.collect::<Vec<_>>().join("\n");
-    let rescan = policy.look_again.map(|rescan| {
+    let rescan_policy = policy.look_again;
+    let rescan = rescan_policy.map(|rescan| {
+        let (rescan_modality, replaced_modality) = (rescan.with, rescan.makes_up_for);
+        let (min_odds, review_threshold_reduction) = (rescan.from, rescan.lowers);
         format!(
             "by {} where {} could not see, or from odds of {} points; after a rescan, the review threshold is {} points lower. After {} s the first scan decides",
-            rescan.with,
-            rescan.makes_up_for,
-            format_thousandths(rescan.from),
-            format_thousandths(rescan.lowers),
+            rescan_modality,
+            replaced_modality,
+            format_thousandths(min_odds),
+            format_thousandths(review_threshold_reduction),
             rescan.wait_s
         )
     });
-    let images = policy.image_model.map(|model| model.to_string()).unwrap_or_default();
+    let image_model = policy.image_model.map(|model| model.to_string()).unwrap_or_default();
     [
         format!("{}\n", layout.key_values(&facts)),
         layout.section("Selection", |layout| render_selection(policy, layout)),
@@ -150,7 +153,7 @@ pub(in crate::cli) fn render_policy(
         layout.section("Custom sensor kinds", |layout| render_sensor_kinds(policy, layout)),
         layout.section("Container air", |layout| render_gas_rules(policy, layout)),
         layout.section("Manifest models", |_| models),
-        layout.section("X-ray image model", |_| images),
+        layout.section("X-ray image model", |_| image_model),
         layout.section("Rescans before referral to an officer", |layout| {
             rescan.map(|rescan| layout.paragraph(&rescan)).unwrap_or_default()
         }),
@@ -183,7 +186,8 @@ fn render_gas_rules(policy: &Policy, layout: Layout) -> String {
 
 /// Renders the responses to conflicting reports that the policy sets explicitly, with their defaults.
 fn render_conflict_responses(policy: &Policy, layout: Layout) -> String {
-    let rows = policy.differences.iter().map(|(kind, response)| {
+    let conflict_responses = &policy.differences;
+    let rows = conflict_responses.iter().map(|(kind, response)| {
         let default = kind.default_response().as_str();
         (kind.as_str(), format!("{} (default: {default})", response.as_str()))
     });
@@ -194,6 +198,7 @@ fn render_image_review(policy: &Policy, layout: Layout) -> String {
     let Some(section) = &policy.image_review else {
         return String::new();
     };
+    let stays_released_during_review = section.drive_on;
     let score = section
         .score_from
         .map(|score| format!("from {} points", format_thousandths(score)));
@@ -207,7 +212,7 @@ fn render_image_review(policy: &Policy, layout: Layout) -> String {
         ("read twice", format_ppm_as_percent(section.second_read_ppm)),
         (
             "released containers",
-            if section.drive_on { "drive on" } else { "" }.to_owned(),
+            if stays_released_during_review { "drive on" } else { "" }.to_owned(),
         ),
         ("taken back after", format!("{} s", section.timeout_s)),
         ("overdue after", format!("{} s", section.overdue_s)),
@@ -227,7 +232,7 @@ fn render_selection(policy: &Policy, layout: Layout) -> String {
         let risk = risk.map(|risk| format!("from {} points above the base rate", format_thousandths(risk)));
         risk.unwrap_or_default()
     };
-    let passive: Vec<String> = section.passive.iter().map(ToString::to_string).collect();
+    let passive_sensors: Vec<String> = section.passive.iter().map(ToString::to_string).collect();
     let history = format!(
         "{} of its weight, against a find rate of {}",
         format_ppm_as_percent(section.history_permille.saturating_mul(1000)),
@@ -246,7 +251,7 @@ fn render_selection(policy: &Policy, layout: Layout) -> String {
             "random examinations",
             format_ppm_as_percent(section.random_examination_ppm),
         ),
-        ("every container passes", passive.join(", ")),
+        ("every container passes", passive_sensors.join(", ")),
         ("mandatory document check", format_threshold(section.check_from)),
         ("mandatory scan", format_threshold(section.scan_from)),
         ("mandatory examination", format_threshold(section.examine_from)),
@@ -323,9 +328,10 @@ fn render_drift_monitoring(policy: &Policy, layout: Layout) -> String {
         ]
     });
     let weights = layout.table(&COLUMNS, weights.collect());
-    let shares = drift_baseline.shares.iter().map(|baseline| {
+    let outcome_rates = drift_baseline.shares.iter().map(|baseline| {
+        let outcome_category = baseline.share;
         let percent = f64::from(baseline.ppm) / 10_000.0;
-        format!("{} at most {percent:.2} %", baseline.share)
+        format!("{outcome_category} at most {percent:.2} %")
     });
     let alarm_effects = format!(
         "The alarm threshold is {:.2} nats. While a device is drifting, decisions that rely on it go to {} at least; while the port is drifting, every container goes to {} at least.",
@@ -333,8 +339,8 @@ fn render_drift_monitoring(policy: &Policy, layout: Layout) -> String {
         drift_baseline.device_tier,
         drift_baseline.port_tier,
     );
-    let shares = layout.paragraph(&format!("Shares: {}", shares.collect::<Vec<_>>().join(", ")));
-    [weights, shares, layout.paragraph(&alarm_effects)].join("\n")
+    let outcome_rates = layout.paragraph(&format!("Shares: {}", outcome_rates.collect::<Vec<_>>().join(", ")));
+    [weights, outcome_rates, layout.paragraph(&alarm_effects)].join("\n")
 }
 
 /// Prints the values that differ between two policies.

@@ -16,7 +16,7 @@ pub(super) async fn run(
     cluster: &Cluster,
     output: &mut Output,
     inspection: u64,
-    out: Option<&Path>,
+    output_dir: Option<&Path>,
 ) -> Result<(), Failure> {
     const COLUMNS: [Column<'_>; 3] = [
         Column::key("SHA-256"),
@@ -33,7 +33,7 @@ pub(super) async fn run(
     let mut documents = Vec::new();
     for document in &response.documents {
         let (name, mut saved) = (hex::encode(&document.sha256), None);
-        if let Some(directory) = out {
+        if let Some(directory) = output_dir {
             std::fs::create_dir_all(directory)
                 .map_err(|error| files::failure(directory, format!("cannot create the directory: {error}")))?;
             let file = directory.join(&name);

@@ -41,7 +41,7 @@ pub(super) fn render_parties(response: &v1::GetPartiesResponse, layout: Layout) 
     format!("{title}\n\n{table}")
 }
 
-pub(super) fn render_traders(found: &v1::SearchPartiesResponse, layout: Layout) -> String {
+pub(super) fn render_traders(response: &v1::SearchPartiesResponse, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("INSPECTION"),
         Column::key("CONTAINER"),
@@ -50,7 +50,7 @@ pub(super) fn render_traders(found: &v1::SearchPartiesResponse, layout: Layout) 
         Column::key("EXAMINATION"),
     ];
     let mut parts = Vec::new();
-    for trader in &found.traders {
+    for trader in &response.traders {
         let rows = trader.visits.iter().map(|visit| {
             let examination = visit
                 .found
@@ -77,13 +77,13 @@ pub(super) fn render_traders(found: &v1::SearchPartiesResponse, layout: Layout) 
     if parts.is_empty() {
         parts.push("No trader matches.".to_owned());
     }
-    if found.unavailable_records > 0 {
+    if response.unavailable_records > 0 {
         parts.push(format!(
             "WARNING: {} records were not searched, because they are lost or not fetched yet. See `portcullis cluster status`.",
-            found.unavailable_records
+            response.unavailable_records
         ));
     }
-    if found.truncated {
+    if response.truncated {
         parts.push("More traders match: give more of the name, or raise --limit.".to_owned());
     }
     parts.join("\n\n")
@@ -91,6 +91,8 @@ pub(super) fn render_traders(found: &v1::SearchPartiesResponse, layout: Layout) 
 
 const NO_RECORD: &str = "No record has this name. `portcullis privacy search` finds other spellings.";
 
+/// `legacy` is set if the cluster may hold names announced before cluster version 3, which cannot be exported or
+/// erased.
 fn no_record_message(legacy: Option<&v1::LegacyNames>) -> String {
     match legacy {
         Some(_) => "No erasable record has this name. `portcullis privacy search` finds other spellings.".to_owned(),

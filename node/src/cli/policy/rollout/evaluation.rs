@@ -46,6 +46,7 @@ fn parse(bytes: &[u8], policy: Digest) -> Result<v1::PolicyEvaluation, String> {
     };
     Ok(v1::PolicyEvaluation {
         report_sha256: Digest::of(bytes).0.to_vec().into(),
+        // The number of compliant containers. In the report, "of" is the denominator of a rate.
         honest: count("hold_rate", "of")?,
         held: count("hold_rate", "count")?,
         interval: Some(v1::HoldRateBand {

@@ -75,8 +75,8 @@ impl Candidate {
         Ok(cluster.call(&request).await?.applied)
     }
 
-    /// Proposes the candidate ahead of the main request. Proposals are idempotent, so `--request-id` is reserved for
-    /// the main request.
+    /// Proposes the candidate before the request that activates it or starts its rollout. The user's `--request-id` is
+    /// reserved for that later request. The proposal does not need it, because proposals are idempotent.
     async fn ensure_proposed(&self, cluster: &Cluster, options: &RequestOptions) -> Result<(), Failure> {
         let options = RequestOptions {
             request_id: None,
@@ -161,6 +161,7 @@ pub(super) async fn run(
         } => {
             let candidate = Candidate::read(global, candidate).await?;
             let canary = v1::Canary {
+                // The default is 100 % of the containers.
                 share_ppm: share.unwrap_or(CERTAIN_PPM),
                 lanes: lane.iter().map(|lane| lane.0).collect(),
                 band: Some(match hold_rate {

@@ -64,7 +64,7 @@ pub(super) fn format_requirements(required: v1::RolloutRequirements) -> String {
             format!("a fairness check on {} containers", required.fairness_containers),
         ),
     ];
-    join_or_none(requirements.into_iter().filter_map(|(set, label)| set.then_some(label)))
+    join_or_none(requirements.into_iter().filter_map(|(is_required, label)| is_required.then_some(label)))
 }
 
 fn format_period(ms: u64) -> String {
@@ -100,9 +100,9 @@ fn render_status(state: &v1::GetRolloutResponse, layout: Layout) -> String {
     ])];
     match &state.rollout {
         None => parts.push(layout.paragraph("No candidate has run yet; see `portcullis policy shadow --help`.")),
-        Some(run) => {
-            parts.push(render_summary(run, layout));
-            parts.extend(render_disagreements(run, layout));
+        Some(rollout) => {
+            parts.push(render_summary(rollout, layout));
+            parts.extend(render_disagreements(rollout, layout));
         }
     }
     if !state.candidates.is_empty() {
@@ -111,7 +111,7 @@ fn render_status(state: &v1::GetRolloutResponse, layout: Layout) -> String {
     parts.join("\n\n")
 }
 
-fn render_summary(run: &v1::Rollout, layout: Layout) -> String {
+fn render_summary(rollout: &v1::Rollout, layout: Layout) -> String {
     let describe_change = |change: &v1::PolicyActivation| {
         let principal = Some(format!(" by {}", change.principal)).filter(|_| !change.principal.is_empty());
         let reason = Some(format!(": {}", change.reason)).filter(|_| !change.reason.is_empty());
@@ -120,41 +120,41 @@ fn render_summary(run: &v1::Rollout, layout: Layout) -> String {
             .flatten()
             .collect::<String>()
     };
-    let state = match run.state() {
+    let state = match rollout.state() {
         v1::RolloutState::Running | v1::RolloutState::Unspecified => "running",
         v1::RolloutState::Stopped => "stopped",
         v1::RolloutState::RolledBackHigh | v1::RolloutState::RolledBackLow => "ROLLED BACK",
         v1::RolloutState::Activated => "activated",
         v1::RolloutState::Superseded => "ended by the activation of another policy",
     };
-    let count_with_percent = |count: u64| match (count * 1000 + run.containers / 2).checked_div(run.containers) {
+    let count_with_percent = |count: u64| match (count * 1000 + rollout.containers / 2).checked_div(rollout.containers) {
         Some(permille) => format!("{count} ({}.{} %)", permille / 10, permille % 10),
         None => count.to_string(),
     };
-    let name = format!("{} ({})", run.policy_name, short_digest(&run.policy_sha256));
+    let name = format!("{} ({})", rollout.policy_name, short_digest(&rollout.policy_sha256));
     let mut facts = vec![
-        ("Candidate", format!("{name} {}", describe_mode(run.canary.as_ref()))),
+        ("Candidate", format!("{name} {}", describe_mode(rollout.canary.as_ref()))),
         ("State", state.to_owned()),
-        ("Started", or_dash(run.started.as_ref().map(describe_change))),
+        ("Started", or_dash(rollout.started.as_ref().map(describe_change))),
     ];
-    facts.extend(run.ended.as_ref().map(|ended| ("Ended", describe_change(ended))));
+    facts.extend(rollout.ended.as_ref().map(|ended| ("Ended", describe_change(ended))));
     facts.extend([
         (
             "Compared",
-            format!("{} containers, {} skipped", run.containers, run.skipped),
+            format!("{} containers, {} skipped", rollout.containers, rollout.skipped),
         ),
-        ("Active policy holds", count_with_percent(run.active_held)),
-        ("Candidate holds", count_with_percent(run.candidate_held)),
-        ("Disagreements", count_with_percent(run.disagreed)),
+        ("Active policy holds", count_with_percent(rollout.active_held)),
+        ("Candidate holds", count_with_percent(rollout.candidate_held)),
+        ("Disagreements", count_with_percent(rollout.disagreed)),
     ]);
-    if run.nuclear > 0 {
+    if rollout.nuclear > 0 {
         let description = "held as nuclear by the active policy, where the candidate is more lenient";
-        facts.push(("Nuclear", format!("{} {description}", run.nuclear)));
+        facts.push(("Nuclear", format!("{} {description}", rollout.nuclear)));
     }
     layout.key_values(&facts)
 }
 
-fn render_disagreements(run: &v1::Rollout, layout: Layout) -> Option<String> {
+fn render_disagreements(rollout: &v1::Rollout, layout: Layout) -> Option<String> {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("CONTAINER"),
         Column::key("INSPECTION"),
@@ -162,7 +162,7 @@ fn render_disagreements(run: &v1::Rollout, layout: Layout) -> Option<String> {
         Column::key("CANDIDATE"),
         Column::main("BECAUSE").wrapping(),
     ];
-    let rows = run
+    let rows = rollout
         .disagreements
         .iter()
         .take(MAX_DISAGREEMENTS_SHOWN)
@@ -177,11 +177,11 @@ fn render_disagreements(run: &v1::Rollout, layout: Layout) -> Option<String> {
             ]
         });
     let mut table = layout.table(&COLUMNS, rows.collect());
-    if run.disagreements.len() > MAX_DISAGREEMENTS_SHOWN {
-        let total = run.disagreements.len();
+    if rollout.disagreements.len() > MAX_DISAGREEMENTS_SHOWN {
+        let total = rollout.disagreements.len();
         table += &format!("\nThese are the latest {MAX_DISAGREEMENTS_SHOWN}; -o json has {total}.");
     }
-    (!run.disagreements.is_empty()).then_some(table)
+    (!rollout.disagreements.is_empty()).then_some(table)
 }
 
 fn render_candidates(candidates: &[v1::PolicyCandidate], layout: Layout) -> String {
