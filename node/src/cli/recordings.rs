@@ -46,8 +46,8 @@ impl FromStr for PixelSize {
 }
 
 /// Reads a radiation portal recording, optionally taking the background from a separate file.
-pub(super) fn read_portal(pass: &Path, background: Option<&Path>) -> Result<Recording, Failure> {
-    let recording = parse_file(pass, Recording::read)?;
+pub(super) fn read_portal(pass_file: &Path, background: Option<&Path>) -> Result<Recording, Failure> {
+    let recording = parse_file(pass_file, Recording::read)?;
     match background {
         Some(file) => parse_file(file, |bytes| recording.with_background(Background::read(bytes)?)),
         None => Ok(recording),

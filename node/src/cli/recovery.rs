@@ -194,6 +194,7 @@ fn collect_stopped_containers(
         );
         return Err(Failure::new(Exit::Usage, message).with_hint("nothing was reported; split the list"));
     }
+    // An ID has findings if it is not a valid ISO 6346 container number.
     for invalid_id in containers.iter().filter(|id| !id.findings().is_empty()) {
         print_stderr(format!(
             "{invalid_id} is not a valid container number; check it for a typing error."
@@ -218,7 +219,7 @@ fn expand_ranges(ranges: Vec<RangeInclusive<u16>>) -> Vec<u32> {
 }
 
 fn render_state(state: &v1::GetRecoveryResponse, layout: Layout) -> String {
-    let Some(former) = state.former_cluster_ids.last() else {
+    let Some(former_cluster) = state.former_cluster_ids.last() else {
         return "This cluster was never restored. Releases are not frozen.".to_owned();
     };
     let releases = if state.frozen {
@@ -230,7 +231,7 @@ fn render_state(state: &v1::GetRecoveryResponse, layout: Layout) -> String {
         ("releases", releases.to_owned()),
         (
             "restored",
-            format!("{} from cluster {former}", format_date_time(state.restored_at_ms)),
+            format!("{} from cluster {former_cluster}", format_date_time(state.restored_at_ms)),
         ),
     ];
     facts.extend((state.restored_until_ms > 0).then(|| {
@@ -306,7 +307,8 @@ fn render_entries(entries: &[v1::RecoveryEntry], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-/// Formats the numbers of the open entries for `check` as ranges, in the syntax of `--accept`.
+/// Formats the numbers of the open entries whose detected issue is `check`. The result uses ranges, in the syntax of
+/// `--accept`, such as `2,4-6`.
 fn format_open_entries(state: &v1::GetRecoveryResponse, check: Check) -> String {
     let open = state
         .entries
@@ -355,7 +357,7 @@ pub(super) fn scan_recovery_steps(restored: &Ledger) -> Vec<String> {
 }
 
 fn next_steps(state: &v1::GetRecoveryResponse) -> Vec<String> {
-    let is_open = |kind| {
+    let has_open_entry = |kind| {
         state
             .entries
             .iter()
@@ -377,7 +379,7 @@ fn next_steps(state: &v1::GetRecoveryResponse) -> Vec<String> {
     let steps = [
         (!scanners.is_empty(), await_scanners.as_str()),
         (
-            is_open(Kind::Gateway),
+            has_open_entry(Kind::Gateway),
             "Point EDI gateways at this cluster. Ask other terminals for their lists: `portcullis recovery report --terminal`.",
         ),
         (
@@ -385,13 +387,13 @@ fn next_steps(state: &v1::GetRecoveryResponse) -> Vec<String> {
             "Add the stopped containers that customs and other agencies know of: `portcullis recovery report`.",
         ),
         (
-            is_open(Kind::Container) || is_open(Kind::Bill),
+            has_open_entry(Kind::Container) || has_open_entry(Kind::Bill),
             "Place the holds again: `portcullis recovery hold`.",
         ),
         (!verdicts.is_empty(), check_verdicts.as_str()),
         (!exits.is_empty(), settle_exits.as_str()),
         (
-            is_open(Kind::Change),
+            has_open_entry(Kind::Change),
             "Repeat the other changes, and name their entries with --accept when you confirm.",
         ),
         (
@@ -440,11 +442,12 @@ mod tests {
             ),
             [1, 4, 5, 6]
         );
-        // An empty list would mean all entries.
+        // No input may parse to an empty range, because an empty list of entries would select all entries. Try every
+        // string of four of these parts.
         let parts = ["", "0", "1", "9", "-", " ", "65535", "é"];
-        for seed in 0..parts.len().pow(4) {
+        for combination in 0..parts.len().pow(4) {
             let text: String = (0..4)
-                .map(|place| parts[seed / parts.len().pow(place) % parts.len()])
+                .map(|place| parts[combination / parts.len().pow(place) % parts.len()])
                 .collect();
             assert!(
                 parse_entry_range(&text)

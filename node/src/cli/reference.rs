@@ -23,8 +23,8 @@ const MANUAL_TERMS: [(&str, &str); 4] = [
     ("ruling", "decision"),
 ];
 
-/// Reads a repository file, or concatenates all files in a directory. Comments and private tables are available only as
-/// source text.
+/// Reads a repository file, or concatenates all files in a directory. Some pages quote comments and private tables,
+/// which are available only as source text.
 fn read_source(path: impl AsRef<Path>) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path);
     match std::fs::read_dir(&path) {
@@ -41,12 +41,12 @@ fn split_at_marker<'a>(text: &'a str, marker: &str) -> (&'a str, &'a str) {
 
 /// Converts plain text to Markdown: substitutes the manual's terms, formats options as code and links to docs pages.
 fn to_markdown(text: &str) -> String {
-    let word = |word: &str| {
-        let (bare, end) = word.split_at(word.trim_end_matches(['.', ',', ';', ':', ')', ']', '\n']).len());
+    let convert_word = |word: &str| {
+        let (bare, punctuation) = word.split_at(word.trim_end_matches(['.', ',', ';', ':', ')', ']', '\n']).len());
         match bare.strip_prefix("docs/").filter(|page| page.ends_with(".md")) {
-            Some(page) => format!("[{bare}](../{page}){end}"),
+            Some(page) => format!("[{bare}](../{page}){punctuation}"),
             None if bare.starts_with("--") || bare.contains(['<', '*']) || bare.contains("://") => {
-                format!("`{bare}`{end}")
+                format!("`{bare}`{punctuation}")
             }
             None => word.to_owned(),
         }
@@ -57,6 +57,7 @@ fn to_markdown(text: &str) -> String {
         .split('`')
         .enumerate()
         .map(|(index, part)| {
+            // Odd-numbered parts are inside backticks, and stay unchanged.
             if index % 2 == 1 {
                 return part.to_owned();
             }
@@ -65,7 +66,7 @@ fn to_markdown(text: &str) -> String {
                 .fold(part.to_owned(), |part, &(api, manual)| part.replace(api, manual));
             Vec::from_iter(
                 part.split(' ')
-                    .map(|token| token.split_inclusive('\n').map(word).collect::<String>()),
+                    .map(|token| token.split_inclusive('\n').map(convert_word).collect::<String>()),
             )
             .join(" ")
         });
@@ -197,12 +198,12 @@ fn every_command_is_listed_with_its_help() {
 
 /// Renders `(heading, row)` pairs as one table per heading. Rows with the same heading must be consecutive.
 fn tables_by_heading(header: &str, rows: impl Iterator<Item = (String, String)>) -> String {
-    let rule = "|---".repeat(header.split('|').count());
-    let (mut text, mut last) = (String::new(), String::new());
+    let separator_row = "|---".repeat(header.split('|').count());
+    let (mut text, mut previous_heading) = (String::new(), String::new());
     for (heading, row) in rows {
-        if heading != last {
-            text.push_str(&format!("\n{heading}\n\n| {header} |\n{rule}|\n"));
-            last = heading;
+        if heading != previous_heading {
+            text.push_str(&format!("\n{heading}\n\n| {header} |\n{separator_row}|\n"));
+            previous_heading = heading;
         }
         text.push_str(&format!("| {row} |\n"));
     }
@@ -247,6 +248,8 @@ fn release_conditions_are_grouped_by_effect_of_a_release() {
         read_source("node/console/texts/en"),
     );
     let rest_of_line = |text: &str, start: String| split_at_marker(split_at_marker(text, &start).1, "\n").0.to_owned();
+    // Each release condition (`Blocker`) has a line in `gate.rs` with its variant, its API name and the party that
+    // resolves it. The rest of that line is the effect that a release has on the condition.
     let release_effect = |blocker: &Blocker| {
         rest_of_line(
             &gate,

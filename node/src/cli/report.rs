@@ -92,6 +92,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ReportArgs
         shifts: args.shifts.unwrap_or(0),
         ..Default::default()
     };
+    // A report is slow on every node, so give one node the whole timeout instead of saving time for a failover.
     let response = cluster.call_with_split(&request, TimeoutSplit::Whole).await?;
     let report = response.report.unwrap_or_default();
     for (file, render) in args.to.iter().zip(renderers) {
@@ -160,7 +161,7 @@ fn render_section(section: &v1::ReportSection, layout: Layout) -> String {
         .chain(headings)
         .map(|title| sanitize_text(title))
         .collect();
-    let is_count = |index: usize| {
+    let is_count_column = |index: usize| {
         let mut cells = section
             .rows
             .iter()
@@ -169,7 +170,7 @@ fn render_section(section: &v1::ReportSection, layout: Layout) -> String {
     };
     let columns = titles.iter().enumerate().map(|(index, title)| match index {
         0 => Column::key(title).wrapping(),
-        _ if is_count(index - 1) => Column::main(title).numeric(),
+        _ if is_count_column(index - 1) => Column::main(title).numeric(),
         _ => Column::main(title).wrapping(),
     });
     let row = |row: &v1::ReportRow| -> Vec<String> {

@@ -138,8 +138,8 @@ pub(super) fn print_receipt_with_details(
     Ok(Exit::Ok)
 }
 
-/// Returns whether the caller is authorised for `method`. Check first, because a denied call counts as a security
-/// event.
+/// Returns whether the caller is authorised for `method`. Use this before a call that may be denied, because a denied
+/// call counts as a security event.
 pub(super) async fn may_call(cluster: &Cluster, method: &str) -> Result<bool, Failure> {
     let login = cluster.call(&v1::GetLoginRequest::default()).await?;
     Ok(login.methods.iter().any(|allowed| allowed == method))
@@ -152,7 +152,8 @@ pub(super) async fn require_visit_support(cluster: &Cluster, options: &str) -> R
 
 /// Fails if the cluster version is below `needed`. `options` names the affected options in the error message.
 pub(super) async fn require_version(cluster: &Cluster, needed: u32, options: &str) -> Result<(), Failure> {
-    // Roles of other agencies cannot read the status, but they exist only since version 4.
+    // Callers from other agencies may not read the status, so the check is skipped for them. Their roles were
+    // introduced in version 4, so the cluster has at least that version.
     if !may_call(cluster, "ClusterService/GetStatus").await? {
         return Ok(());
     }

@@ -108,14 +108,14 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
     drop(fetched);
     let mut personal_data_sources = Vec::new();
     if let Some(url) = store {
-        let completed = async {
+        let fill_result = async {
             Store::open(url)?
                 .fill_missing_records(&mut backup, &data_dir, &scratch)
                 .await
         }
         .await;
         personal_data_sources =
-            completed.unwrap_or_else(|error| vec![format!("the other backups could not be read: {error:#}")]);
+            fill_result.unwrap_or_else(|error| vec![format!("the other backups could not be read: {error:#}")]);
     }
     let chown_result = owner.map(|owner| owner.chown_root_files(&data_dir)).transpose();
     chown_result.map_err(|error| to_failure(&error))?;
@@ -158,12 +158,12 @@ pub(super) async fn recover(output: &mut Output, args: &RecoverArgs) -> Result<E
     print_restore_summary(output, restored.map_err(|error| to_failure(&error))?)
 }
 
-async fn recover_node(config: &NodeConfig, to: Option<&Path>) -> anyhow::Result<RestoredNode> {
+async fn recover_node(config: &NodeConfig, target_dir: Option<&Path>) -> anyhow::Result<RestoredNode> {
     let old_dir = std::fs::canonicalize(&config.node.data_dir)
         .with_context(|| format!("node.data_dir: {}", config.node.data_dir.display()))?;
-    let data_dir = to.unwrap_or(&old_dir).to_owned();
+    let data_dir = target_dir.unwrap_or(&old_dir).to_owned();
     let work_dir = create_work_dir(&parent_of(&data_dir))?;
-    let new_dir = to.map_or_else(|| work_dir.path().join("new"), Path::to_owned);
+    let new_dir = target_dir.map_or_else(|| work_dir.path().join("new"), Path::to_owned);
     let cluster = ClusterId(rand::random());
     let (node, backup) = backup::recover(
         &old_dir,
@@ -185,8 +185,8 @@ async fn recover_node(config: &NodeConfig, to: Option<&Path>) -> anyhow::Result<
             backup.manifest.size
         ),
     );
-    match to {
-        Some(to) => next_steps.insert(0, format!("Set node.data_dir = {to:?}.")),
+    match target_dir {
+        Some(target_dir) => next_steps.insert(0, format!("Set node.data_dir = {target_dir:?}.")),
         None => {
             let mut renamed_dir = old_dir.clone().into_os_string();
             renamed_dir.push(format!(".of-cluster-{}", backup.manifest.cluster));
@@ -238,7 +238,8 @@ fn startup_steps(config: &NodeConfig, cluster: ClusterId) -> Vec<String> {
     if config.cluster.id.is_some_and(|id| id != cluster) {
         steps.push(format!("Set cluster.id = \"{cluster}\"."));
     }
-    // With `node.advertise`, new nodes may share this file and join through its peers.
+    // If `node.advertise` is set, new nodes may use this same configuration file and join through the peers that it
+    // lists, so the peers can stay.
     if config.other_peers().next().is_some() && config.node.advertise.is_none() {
         steps.push("Remove the other nodes from [[cluster.peers]].".to_owned());
     }

@@ -124,6 +124,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Retenti
                 context: to_proto_context(&context),
                 retention: Some(retention),
                 reason,
+                // The write is refused if the rules have changed since they were read.
                 replaces: Some(before),
             };
             let applied = cluster.call(&request).await?.applied;

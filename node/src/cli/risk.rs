@@ -121,6 +121,8 @@ fn show_manifest_model(output: &mut Output, model: &RiskModel) -> Result<Exit, F
 fn show_image_model(output: &mut Output, model: &ImageModel) -> Result<Exit, Failure> {
     let (parts, name) = (model.parts(), model.training_description());
     let digest = model.digest().to_string();
+    // The model has parameters for each X-ray view (`side` and `above`). For each view, `ways` has one detector per
+    // concealment method, and `customary` describes the typical appearance of goods.
     let mut targets: Vec<&str> = parts.side.ways.iter().map(|detector| detector.name.as_str()).collect();
     let headings = model.hs_headings();
     targets.extend(model.site_parts().map(|_| "objects added to the load"));
@@ -216,7 +218,8 @@ async fn ls(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
         || to_json("ListModelsResponse", &response),
         |layout| {
             let rows = response.models.iter().map(|record| {
-                let families: Vec<String> = record.weighs.iter().map(|family| words::family(*family)).collect();
+                let scored_families = &record.weighs;
+                let families: Vec<String> = scored_families.iter().map(|family| words::family(*family)).collect();
                 vec![
                     short_digest(&record.sha256),
                     families.join(", "),

@@ -35,7 +35,7 @@ pub(super) fn apply(matches: &ArgMatches, global: &mut GlobalOptions) {
     // `user confirm` requires the node's own key; no role allows root to confirm an account.
     let is_user_confirm =
         matches!(matches.subcommand(), Some(("user", user)) if user.subcommand_name() == Some("confirm"));
-    let holder = if is_user_confirm { NODE_IDENTITY } else { ROOT_IDENTITY };
+    let default_identity = if is_user_confirm { NODE_IDENTITY } else { ROOT_IDENTITY };
     // Only the installed binary gets the defaults, so that a test build cannot reach the production cluster by
     // accident.
     if current_exe == settings.program || current_exe == Path::new(INSTALLED_BINARY) {
@@ -43,7 +43,7 @@ pub(super) fn apply(matches: &ArgMatches, global: &mut GlobalOptions) {
             matches,
             global,
             &settings.command_endpoints(),
-            &installation.config_path(holder.file),
+            &installation.config_path(default_identity.file),
         );
     }
 }
@@ -66,15 +66,15 @@ fn fill_defaults(matches: &ArgMatches, global: &mut GlobalOptions, endpoints: &[
 }
 
 fn is_independent(matches: &ArgMatches) -> bool {
-    let Some((command, mut leaf)) = matches.subcommand() else {
+    let Some((command, mut innermost_matches)) = matches.subcommand() else {
         return true;
     };
-    let command = leaf.subcommand_name().filter(|_| command == "drill").unwrap_or(command);
-    while let Some((_, child)) = leaf.subcommand() {
-        leaf = child;
+    let command = innermost_matches.subcommand_name().filter(|_| command == "drill").unwrap_or(command);
+    while let Some((_, child)) = innermost_matches.subcommand() {
+        innermost_matches = child;
     }
     // A node's `--config` supplies both the endpoint and the identity; a gateway's does not.
-    let has_node_config = leaf.try_contains_id("config").unwrap_or(false) && !matches!(command, "scanner" | "edi");
+    let has_node_config = innermost_matches.try_contains_id("config").unwrap_or(false) && !matches!(command, "scanner" | "edi");
     has_node_config || INDEPENDENT_COMMANDS.contains(&command)
 }
 

@@ -42,6 +42,7 @@ async fn check_reason(cluster: &Cluster, inspection: u64, ruling: v1::Ruling, re
     if let Some(contradiction) = reason_contradiction(ruling, reason, false) {
         return Err(Failure::usage("--reason", contradiction));
     }
+    // The last argument is whether the container has a find. Fetch the case only if a find would contradict the reason.
     let Some(contradiction) = reason_contradiction(ruling, reason, true) else {
         return Ok(());
     };

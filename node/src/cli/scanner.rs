@@ -20,7 +20,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, print_stderr};
 
-/// The default of `--quiet`: 4 hours.
+/// By default, an alarm is raised after 4 hours without a scan. `--quiet` overrides this.
 const DEFAULT_IDLE_ALARM_MS: u64 = 4 * 3600 * 1000;
 
 /// Arguments of `portcullis scanner`.
@@ -294,12 +294,12 @@ async fn fetch_definition(cluster: &Cluster, name: &str) -> Result<Option<v1::Sc
 /// Fails if the cluster version does not support scanner lanes. A 0.5.0 node would register the scanner but ignore the
 /// lane options.
 async fn check_cluster_has_scanner_lanes(cluster: &Cluster) -> Result<(), Failure> {
-    let needed = Rule::ScannersBelongToLanes.since().number();
+    let min_version = Rule::ScannersBelongToLanes.since().number();
     match cluster.status().await?.cluster_version {
-        active if active >= needed => Ok(()),
+        active if active >= min_version => Ok(()),
         active => {
             let message =
-                format!("--lane, --kind, --offset and --window need cluster version {needed}, and {active} is active.");
+                format!("--lane, --kind, --offset and --window need cluster version {min_version}, and {active} is active.");
             Err(Failure::new(Exit::Precondition, message).with_hint("portcullis cluster upgrade status"))
         }
     }
@@ -411,7 +411,7 @@ async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Opti
         json
     };
     output.print_document(json, |layout| {
-        let candidate = |entry: &v1::get_scan_records_response::Candidate| {
+        let describe_candidate = |entry: &v1::get_scan_records_response::Candidate| {
             let reason = match entry.differences {
                 _ if entry.nearby => "passed the lane at that time, and is stopped".to_owned(),
                 Some(0) => "is mentioned in the record or its path".to_owned(),
@@ -429,7 +429,7 @@ async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Opti
             case_file::scans::render(&case, &response.records, layout)
         });
         text + &layout.section("Possible containers", |layout| {
-            layout.bullets(&Vec::from_iter(response.candidates.iter().map(candidate)))
+            layout.bullets(&Vec::from_iter(response.candidates.iter().map(describe_candidate)))
         })
     })?;
     Ok(exit)

@@ -98,6 +98,7 @@ pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failur
         .connect_for_models(&Vec::from_iter(needed_algorithms.map(|external| external.model)))?;
     let scorer = server.as_ref().map(|server| server as &dyn Scorer);
     let screened = screening::screen_with_scorer(&policy, &models, scorer, &container, Timestamp(now));
+    // If the image shows two containers, `pair` has the recommended tier of each.
     let pair_tiers = screened.pair.map(|tiers| tiers.map(|tier| tier.as_str()));
     summary_rows.extend(pair_tiers.map(|[left, right]| ("two containers", format!("left: {left}, right: {right}"))));
     let mut case = v1::Inspection {
@@ -173,12 +174,12 @@ impl Inputs {
         if let Some(code) = &args.size_type {
             let declared = std::mem::replace(&mut inputs.container.manifest.size_type, code.as_str().into());
             let differs = !declared.is_empty() && declared != code.as_str();
-            let instead = if differs {
+            let override_note = if differs {
                 format!(", instead of the declared {declared}")
             } else {
                 String::new()
             };
-            inputs.summary_rows.push(("size and type", format!("{code}{instead}")));
+            inputs.summary_rows.push(("size and type", format!("{code}{override_note}")));
         }
         if let Some(file) = &args.image {
             let image = recordings::read_image(file, &inputs.container.manifest.size_type, args.pixel_size)?;
@@ -246,18 +247,18 @@ fn render_result(
         .iter()
         .map(|modality| modality.describe().trim_start_matches("the ").to_owned())
         .collect();
-    let head = [
+    let verdict_rows = [
         ("recommendation", tier.unwrap_or_default()),
         ("not checked", not_checked.join(", ")),
         ("container", case.equipment_id.clone()),
     ];
     if !full {
-        let summary = case_file::summary::render_verdict(case, &[&head, summary_rows].concat(), layout);
+        let summary = case_file::summary::render_verdict(case, &[&verdict_rows, summary_rows].concat(), layout);
         return summary + "\n--full adds what each source saw, and --report FILE the marked image.";
     }
     format!(
         "{}\n\n{}",
-        layout.key_values(&[&head, summary_rows].concat()),
+        layout.key_values(&[&verdict_rows, summary_rows].concat()),
         case_file::render_rationale(case, layout)
     )
 }

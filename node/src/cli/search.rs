@@ -234,8 +234,7 @@ async fn fetch_pages(
     Ok((merged, !request.page_token.is_empty()))
 }
 
-/// A field covered by free-text search: its option name, minimum cluster version, whether it requires a customs role,
-/// and its accessor.
+/// A field covered by free-text search, as `(option name, minimum cluster version, requires a customs role, accessor)`.
 type TextField = (
     &'static str,
     u32,
@@ -268,15 +267,15 @@ async fn search_free_text(
     limit: usize,
 ) -> Result<SearchResults, Failure> {
     let (mut merged, mut has_more) = SearchResults::default();
-    let (mut matched_options, mut refusal, mut capabilities) = (Vec::new(), None, None);
+    let (mut matched_options, mut first_field_error, mut version_and_role) = (Vec::new(), None, None);
     for (name, min_version, needs_customs, field) in TEXT_FIELDS {
-        if min_version > 0 && capabilities.is_none() {
-            capabilities = Some((
+        if min_version > 0 && version_and_role.is_none() {
+            version_and_role = Some((
                 cluster.status().await?.cluster_version,
                 may_call(cluster, "CaseworkService/GetCasework").await?,
             ));
         }
-        let ((version, is_customs), mut request) = (capabilities.unwrap_or_default(), base_request.clone());
+        let ((version, is_customs), mut request) = (version_and_role.unwrap_or_default(), base_request.clone());
         let field = field(&mut request);
         if min_version > version || (needs_customs && !is_customs) || !field.is_empty() {
             continue;
@@ -289,7 +288,7 @@ async fn search_free_text(
                 if !failure.field.as_ref().is_some_and(|field| field.starts_with(name)) {
                     return Err(failure);
                 }
-                refusal = refusal.or(Some(failure));
+                first_field_error = first_field_error.or(Some(failure));
                 continue;
             }
             other => other?,
@@ -304,7 +303,8 @@ async fn search_free_text(
         merged.results.extend(page.results);
     }
     let too_short = text.chars().filter(|c| c.is_alphanumeric()).count() < 3;
-    match refusal {
+    match first_field_error {
+        // Without a read point, none of the searches succeeded.
         Some(failure) if merged.read_point.is_none() || (too_short && matched_options.is_empty()) => {
             return Err(failure);
         }

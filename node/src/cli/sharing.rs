@@ -1,4 +1,6 @@
-//! `portcullis sharing`: lets other agencies query local watch lists, and checks containers against their lists.
+//! `portcullis sharing`: lets other agencies query local watch lists, and checks containers against those agencies'
+//! lists. A share is a named grant that lets one agency query one list. A partner is an agency whose share this port
+//! queries.
 
 use clap::Subcommand;
 use portcullis_proto::v1;
@@ -114,7 +116,7 @@ pub(super) async fn run(
 ) -> Result<Exit, Failure> {
     use SharingCommand as C;
     let cluster = global.cluster()?;
-    let (name, why) = match command {
+    let (name, change_args) = match command {
         C::Grant { name, why, .. }
         | C::Rotate { name, why }
         | C::Revoke { name, why }
@@ -132,13 +134,13 @@ pub(super) async fn run(
             return Ok(Exit::Ok);
         }
     };
-    let (request_context, mut extra_fields) = (build_context(&why.options, None)?, json!({ "name": name }));
+    let (request_context, mut extra_fields) = (build_context(&change_args.options, None)?, json!({ "name": name }));
     macro_rules! send {
         ($request:ident { $($field:ident: $value:expr),* }) => {{
             let request = v1::$request {
                 context: to_proto_context(&request_context),
                 name: name.clone(),
-                reason: why.reason.clone(),
+                reason: change_args.reason.clone(),
                 $($field: $value),*
             };
             cluster.call(&request).await?

@@ -75,14 +75,14 @@ fn completions(shell: Shell) -> String {
 /// Adds the possible values of `--stage` and `--kind`. Used only for completion, because the real parsers accept more
 /// spellings.
 fn with_completion_values(command: clap::Command) -> clap::Command {
-    let is_device = command.get_name() == "set-device";
+    let is_set_device = command.get_name() == "set-device";
     let command = command.mut_args(|arg| {
         let values: Vec<&'static str> = match arg.get_long() {
             // Leak the names, because clap requires `&'static str`.
             Some("stage") => (1..=v1::Stage::Closed as i32)
                 .map(|stage| &*words::stage(stage).leak())
                 .collect(),
-            Some("kind") if is_device => DeviceKind::KEYWORDS.to_vec(),
+            Some("kind") if is_set_device => DeviceKind::KEYWORDS.to_vec(),
             Some("kind") => EVENT_KINDS.iter().copied().chain([CLEARANCE_CHANGED]).collect(),
             _ => return arg,
         };

@@ -24,6 +24,7 @@ const CSV_COMMANDS: [&str; 15] = [
     "errors",
     "hits",
     "list-backups",
+    // The access log.
     "looks",
     "ls",
     "notes",
@@ -116,11 +117,11 @@ struct DecisionArgs {
 
 /// Adds the shortcuts and flags to the derived commands.
 pub(super) fn add(root: clap::Command) -> clap::Command {
-    let copies: Vec<clap::Command> = TOP_LEVEL_SHORTCUTS
+    let top_level_copies: Vec<clap::Command> = TOP_LEVEL_SHORTCUTS
         .iter()
         .filter_map(|(parent, name)| root.find_subcommand(parent)?.find_subcommand(name).cloned())
         .collect();
-    let decision =
+    let decision_command =
         |name: &'static str, about: &'static str| DecisionArgs::augment_args(clap::Command::new(name)).about(about);
     let flag = |id: &'static str, long: &'static str, help: &'static str| {
         Arg::new(id)
@@ -136,8 +137,8 @@ pub(super) fn add(root: clap::Command) -> clap::Command {
     );
     let toml = flag("toml", "toml", "Print TOML on a terminal, too");
     let root = root
-        .subcommands(copies)
-        .subcommand(decision(
+        .subcommands(top_level_copies)
+        .subcommand(decision_command(
             "release",
             "Release a container; short for `inspection adjudicate ID release`",
         ))
@@ -150,11 +151,11 @@ pub(super) fn add(root: clap::Command) -> clap::Command {
         .mut_subcommand("inspection", |inspection| {
             inspection
                 .mut_subcommand("exit", |exit| exit.arg(as_container))
-                .subcommand(decision(
+                .subcommand(decision_command(
                     "release",
                     "Release a container; short for `adjudicate ID release`",
                 ))
-                .subcommand(decision("seize", "Seize a container; short for `adjudicate ID seize`"))
+                .subcommand(decision_command("seize", "Seize a container; short for `adjudicate ID seize`"))
         });
     with_aliases(root)
 }
@@ -173,7 +174,7 @@ fn with_aliases(command: clap::Command) -> clap::Command {
 
 /// Expands a shortcut to its full command. Returns `None` if the command is not a shortcut.
 pub(super) fn expand(matches: &ArgMatches) -> Result<Option<ClientCommand>, clap::Error> {
-    let decide = |ruling, matches: &ArgMatches| {
+    let to_adjudicate = |ruling, matches: &ArgMatches| {
         DecisionArgs::from_arg_matches(matches).map(|args| InspectionCommand::Adjudicate {
             target: args.target,
             ruling,
@@ -184,14 +185,14 @@ pub(super) fn expand(matches: &ArgMatches) -> Result<Option<ClientCommand>, clap
     };
     Ok(Some(match matches.subcommand() {
         Some(("status", _)) => ClientCommand::Cluster(ClusterCommand::from_arg_matches(matches)?),
-        Some(("release", args)) => ClientCommand::Inspection(decide(Ruling::Release, args)?),
+        Some(("release", args)) => ClientCommand::Inspection(to_adjudicate(Ruling::Release, args)?),
         Some(("queue" | "ls" | "search" | "show", _)) => {
             ClientCommand::Inspection(InspectionCommand::from_arg_matches(matches)?)
         }
         Some(("completions", _)) => ClientCommand::Shell(ShellCommand::from_arg_matches(matches)?),
         Some(("inspection", inspection)) => ClientCommand::Inspection(match inspection.subcommand() {
-            Some(("release", args)) => decide(Ruling::Release, args)?,
-            Some(("seize", args)) => decide(Ruling::Seize, args)?,
+            Some(("release", args)) => to_adjudicate(Ruling::Release, args)?,
+            Some(("seize", args)) => to_adjudicate(Ruling::Seize, args)?,
             _ => return Ok(None),
         }),
         _ => return Ok(None),

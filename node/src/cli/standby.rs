@@ -23,8 +23,8 @@ pub(super) fn is_lagging(node: &v1::Node, max_ms: u64) -> bool {
         .any(|(_, ms)| ms.is_none_or(|ms| ms > max_ms))
 }
 
-/// Returns the kinds of data that trail the standby's own log by more than `LAG_MAX_MS`, or were never fully copied.
-/// The result is empty if the log's lag is unknown.
+/// Returns the kinds of data whose lag exceeds the lag of the standby's log by more than `LAG_MAX_MS`, or that were
+/// never fully copied. The result is empty if the log's lag is unknown.
 pub(super) fn data_behind_log(lag: v1::StandbyLag) -> Vec<&'static str> {
     let is_behind = |ms: Option<u64>| {
         lag.log_ms

@@ -19,8 +19,9 @@ use crate::layout::{Column, Layout, or_dash, short_digest};
 use crate::output::Output;
 use crate::personal_data_replication;
 
-/// Name prefixes of the alarms for lost readings and lost personal records.
+/// Name prefix of the alarms for lost readings.
 const LOST_READINGS_PREFIX: &str = "lost:";
+/// Name prefix of the alarms for lost personal records.
 pub(super) const LOST_PERSONAL_PREFIX: &str = "lost-personal:";
 
 /// Replication status of the data stored outside the Raft log.
@@ -146,9 +147,10 @@ fn max_acknowledged(alarms: &[(u64, v1::Alarm)]) -> Option<u64> {
         .max()
 }
 
-/// Computes the unacknowledged loss. An incomplete count may omit the node that detected a loss, so open alarms are
-/// then considered too.
+/// Returns the number of lost items, or 0 if that loss has been acknowledged. If `lost_count` does not cover all nodes,
+/// it may omit the node that detected a loss. The counts in open alarms are then considered too.
 fn unacknowledged_loss(lost_count: u64, complete: bool, alarms: &[(u64, v1::Alarm)]) -> u64 {
+    // `returned_at_ms` is set once the alarm's cause has cleared.
     let is_open = |alarm: &v1::Alarm| alarm.acknowledged.is_none() && alarm.returned_at_ms.is_none();
     let open = alarms
         .iter()
@@ -245,10 +247,12 @@ fn node_warnings(node: &v1::Node) -> Vec<String> {
             describe_skew(skew_ms)
         ));
     }
-    if !node.found_at.is_empty() {
+    // Empty unless the node is reached at a different address than the one that the cluster expects.
+    let actual_address = &node.found_at;
+    if !actual_address.is_empty() {
         warnings.push(format!(
             "the cluster expects node-{} at {}, but it listens on {}: correct its address in its configuration",
-            node.id, node.address, node.found_at
+            node.id, node.address, actual_address
         ));
     }
     if node.up && !node.leaving && standby::is_lagging(node, standby::LAG_MAX_MS) {
@@ -419,7 +423,8 @@ pub(super) fn node_state_label(node: &v1::Node) -> &'static str {
     }
 }
 
-/// Renders the actor placements. Fusion shards are grouped by node unless `all` is set.
+/// Renders the node that each actor runs on. Fusion shards (the actors that combine evidence into recommendations) are
+/// grouped by node unless `all` is set.
 fn render_placements(placements: &[v1::ActorPlacement], all: bool, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("ACTOR"),

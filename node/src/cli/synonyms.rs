@@ -40,16 +40,16 @@ const COMMAND_SYNONYMS: [(&str, &str, &str); 12] = [
     ("seize", "inspection", "seize"),
 ];
 
-/// Replaces a synonym in `line` with its command. `line[0]` is the name of the binary.
-pub(super) fn resolve(root: &clap::Command, mut line: Vec<OsString>) -> Vec<OsString> {
-    let Some(index) = next_positional_index(&line, 1) else {
-        return line;
+/// Replaces a synonym in `args` with its command. `args[0]` is the name of the binary.
+pub(super) fn resolve(root: &clap::Command, mut args: Vec<OsString>) -> Vec<OsString> {
+    let Some(index) = next_positional_index(&args, 1) else {
+        return args;
     };
     let find = |table: &[(&'static str, &'static str, &'static str)]| {
-        table.iter().find(|(word, ..)| line[index] == **word).copied()
+        table.iter().find(|(word, ..)| args[index] == **word).copied()
     };
     let has_subcommand = |group: &str| {
-        let next = next_positional_index(&line, index + 1).map(|next| &line[next]);
+        let next = next_positional_index(&args, index + 1).map(|next| &args[next]);
         next.and_then(|next| root.find_subcommand(group)?.find_subcommand(next))
             .is_some()
     };
@@ -57,11 +57,11 @@ pub(super) fn resolve(root: &clap::Command, mut line: Vec<OsString>) -> Vec<OsSt
     let words = match (find(&GROUP_SYNONYMS), find(&COMMAND_SYNONYMS)) {
         (Some((_, group, _)), _) if has_subcommand(group) => vec![group],
         (Some((_, group, command)), _) | (_, Some((_, group, command))) => vec![group, command],
-        (None, None) if line[index] == *"backup" && line.iter().any(is_destination) => vec!["cluster", "backup"],
-        (None, None) => return line,
+        (None, None) if args[index] == *"backup" && args.iter().any(is_destination) => vec!["cluster", "backup"],
+        (None, None) => return args,
     };
-    line.splice(index..=index, words.into_iter().map(OsString::from));
-    line
+    args.splice(index..=index, words.into_iter().map(OsString::from));
+    args
 }
 
 const UPLOAD_HINT: &str = "each kind of file has its own command:
@@ -75,16 +75,16 @@ In the console, a clerk sends lists, scans and lists of gate-outs on the page Up
 ";
 
 /// Returns a usage error if the command is `import` or `upload`, which could mean several commands.
-pub(super) fn ambiguous_command_error(line: &[OsString]) -> Option<clap::Error> {
-    matches!(line[next_positional_index(line, 1)?].to_str()?, "import" | "upload")
+pub(super) fn ambiguous_command_error(args: &[OsString]) -> Option<clap::Error> {
+    matches!(args[next_positional_index(args, 1)?].to_str()?, "import" | "upload")
         .then(|| clap::Error::raw(clap::error::ErrorKind::InvalidSubcommand, UPLOAD_HINT))
 }
 
 /// Returns the position of the first non-option argument at or after `index`. All global options take a value, which is
 /// skipped too.
-fn next_positional_index(line: &[OsString], mut index: usize) -> Option<usize> {
+fn next_positional_index(args: &[OsString], mut index: usize) -> Option<usize> {
     loop {
-        index += match line.get(index)?.to_str()? {
+        index += match args.get(index)?.to_str()? {
             word if !word.starts_with('-') => return Some(index),
             option if option.len() == 2 || (option.starts_with("--") && !option.contains('=')) => 2,
             _ => 1,

@@ -20,16 +20,16 @@ use crate::output::Output;
 /// without its tiles, and an interrupted run can be retried.
 pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Path) -> Result<Exit, Failure> {
     let checkpoint_file = directory.join("checkpoint");
-    let earlier = checkpoint_file
+    let previous_checkpoint = checkpoint_file
         .exists()
         .then(|| trust::read_checkpoint(&checkpoint_file));
-    let earlier = earlier.transpose()?;
+    let previous_checkpoint = previous_checkpoint.transpose()?;
     let (signed, chain) = trust::fetch_checkpoint(cluster, true).await?;
     let head = signed.checkpoint();
     let mut tiler = Tiler::default();
-    if let Some(earlier) = &earlier {
-        trust::prove_extension(cluster, &checkpoint_file, earlier.checkpoint(), head).await?;
-        tiler = resume(directory, earlier.checkpoint())?;
+    if let Some(previous_checkpoint) = &previous_checkpoint {
+        trust::prove_extension(cluster, &checkpoint_file, previous_checkpoint.checkpoint(), head).await?;
+        tiler = resume(directory, previous_checkpoint.checkpoint())?;
     }
     let previous_size = tiler.size();
     let cannot_write = |error: io::Error| files::failure(directory, format!("cannot write to the directory: {error}"));
@@ -73,10 +73,11 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Pa
     };
     finish().map_err(cannot_write)?;
     for tile in Tile::partial_tiles(previous_size) {
-        let full = directory.join(Tile { width: WIDTH, ..tile }.path());
-        if full.exists() {
-            // Best effort: superseded partial tiles only waste disk space.
-            let _ = fs::remove_dir_all(full.with_extension("p"));
+        let full_tile_path = directory.join(Tile { width: WIDTH, ..tile }.path());
+        if full_tile_path.exists() {
+            // The `.p` directory holds the partial versions of a tile that is now full. Ignore errors, because leftover
+            // partial tiles only waste disk space.
+            let _ = fs::remove_dir_all(full_tile_path.with_extension("p"));
         }
     }
     let added = head.size - previous_size;
@@ -93,15 +94,15 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Pa
     Ok(Exit::Ok)
 }
 
-fn resume(directory: &Path, earlier: &Checkpoint) -> Result<Tiler, Failure> {
+fn resume(directory: &Path, previous_checkpoint: &Checkpoint) -> Result<Tiler, Failure> {
     let hint = "the directory is damaged; write the tiles to a new one";
-    let partial = Tile::partial_tiles(earlier.size).into_iter();
+    let partial = Tile::partial_tiles(previous_checkpoint.size).into_iter();
     let contents =
         partial.map(|tile| files::read(&directory.join(tile.path())).map_err(|failure| failure.with_hint(hint)));
     let contents: Vec<_> = contents.collect::<Result<_, _>>()?;
     let damaged = |message: String| files::failure(directory, message).with_hint(hint);
-    let tiler = Tiler::resume(earlier.size, &contents).map_err(|error: Error| damaged(error.to_string()))?;
-    match tiler.root() == earlier.root {
+    let tiler = Tiler::resume(previous_checkpoint.size, &contents).map_err(|error: Error| damaged(error.to_string()))?;
+    match tiler.root() == previous_checkpoint.root {
         true => Ok(tiler),
         false => Err(damaged("its tiles do not match the root of its checkpoint".to_owned())),
     }

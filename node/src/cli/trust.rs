@@ -58,6 +58,7 @@ pub(super) fn read_keys(option: &str, values: &[String], kind: KeyKind) -> Resul
     let mut keys = Vec::new();
     for value in values {
         let file = Path::new(value);
+        // A key has three parts separated by `+`.
         let is_key = value.matches('+').count() >= 2 && !file.exists();
         let text = if is_key {
             value.clone()
@@ -156,7 +157,8 @@ pub(super) fn decode_digest(bytes: &[u8]) -> Result<Digest, Failure> {
     })
 }
 
-/// Fetches and verifies the proof that `new` extends `old`, which is from `file`.
+/// Fetches and verifies the proof that the log at checkpoint `new` extends the log at checkpoint `old`. `file` is the
+/// path of `old`, for error messages.
 pub(super) async fn prove_extension(
     cluster: &Cluster,
     file: &Path,
@@ -170,7 +172,8 @@ pub(super) async fn prove_extension(
     check_extension(file, old, new, &proof).map(|()| proof)
 }
 
-/// Verifies the proof that `new` extends `old`, which is from `file`.
+/// Verifies the proof that the log at checkpoint `new` extends the log at checkpoint `old`. `file` is the path of
+/// `old`, for error messages.
 pub(super) fn check_extension(
     file: &Path,
     old: &Checkpoint,

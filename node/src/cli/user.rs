@@ -122,6 +122,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: UserCom
             let request = v1::ConfirmUserRequest {
                 context: to_proto_context(&context),
                 name: name.clone(),
+                // 0 confirms the account's current revision.
                 revision: 0,
                 reason: args.reason,
             };
@@ -188,7 +189,7 @@ fn render_users(users: &[v1::User], layout: Layout) -> String {
     if users.is_empty() && !layout.is_csv() {
         return "No local accounts. Invite somebody: portcullis user add NAME --role officer".to_owned();
     }
-    let role = |grant: &v1::Grant| {
+    let describe_grant = |grant: &v1::Grant| {
         let role = decode_role(grant.role()).map_or("unknown", Role::as_str);
         match grant.terminal.as_str() {
             "" => role.to_owned(),
@@ -198,13 +199,14 @@ fn render_users(users: &[v1::User], layout: Layout) -> String {
     let rows = users.iter().map(|user| {
         let state = match user.invited_until_ms {
             0 if user.confirmed => "confirmed".to_owned(),
+            // Until the account is confirmed, four-eyes rules treat it as the same person as the names in `counts_as`.
             0 if user.enrolled => format!("unconfirmed, counts as {}", user.counts_as.join(", ")),
             0 => "needs a new invitation".to_owned(),
             until => format!("invited until {}", layout.format_time(until)),
         };
         vec![
             user.name.clone(),
-            Vec::from_iter(user.grants.iter().map(role)).join(", "),
+            Vec::from_iter(user.grants.iter().map(describe_grant)).join(", "),
             state,
         ]
     });

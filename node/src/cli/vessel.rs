@@ -1,4 +1,4 @@
-//! `portcullis vessel`: lists, shows, moves and cancels vessel calls.
+//! `portcullis vessel`: lists, shows, moves and cancels vessel calls. A call is a vessel's stop at a terminal.
 
 mod change;
 
@@ -110,6 +110,7 @@ async fn show(cluster: &Cluster, output: &mut Output, vessel: String, terminal: 
     let mut response = match cluster.call(&request).await {
         Ok(response) => response,
         Err(mut failure) if failure.exit == Exit::NotFound => {
+            // Replace the default hints.
             failure.next.clear();
             let failure = failure.with_hint("list the calls with open inspections: portcullis vessel ls");
             return Err(failure.with_hint("find containers that have left: portcullis inspection search --vessel NAME"));
@@ -186,7 +187,9 @@ fn container_counts(call: &v1::VesselCallSummary) -> [(&'static str, String); 9]
         ("selected", call.selected),
         ("held", call.held),
         ("released", call.released),
+        // Missing from the vessel's discharge report.
         ("shortlanded", call.shortlanded),
+        // Discharged, but not announced or without declared goods.
         ("overlanded", call.overlanded),
     ]
     .map(|(name, count)| (name, count.to_string()))

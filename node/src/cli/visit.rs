@@ -115,7 +115,7 @@ enum IdentityCheck {
 }
 
 impl CollectorArgs {
-    /// Builds an exit request with only the collector's fields set.
+    /// Builds an exit request with only the haulier, plate, driver and identity check set.
     pub(super) fn into_request(self) -> v1::RecordExitRequest {
         v1::RecordExitRequest {
             haulier: self.haulier.unwrap_or_default(),
@@ -153,9 +153,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: VisitCo
             let (context, inspection) = (build_context(&options, None)?, target.resolve(cluster).await?);
             let extra_fields =
                 json!({ "inspection": inspection, "destination": to, "within_ms": within, "returns": returns });
-            let (back, time) = (if returns { " and back" } else { "" }, format_duration(within));
+            let (return_suffix, transit_time) = (if returns { " and back" } else { "" }, format_duration(within));
             let message = format!(
-                "insp-{inspection} may move to {}{back} within {time}; this is not a release",
+                "insp-{inspection} may move to {}{return_suffix} within {transit_time}; this is not a release",
                 sanitize_text(&to)
             );
             let request = v1::PermitMoveRequest {

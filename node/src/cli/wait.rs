@@ -41,11 +41,12 @@ impl WaitArgs {
     }
 }
 
-/// The command number that every node must have applied, and the time since the wait began. Older heartbeats do not
-/// count.
+/// The progress that every node must show to count as caught up.
 #[derive(Debug, Clone, Copy)]
 struct CatchUpTarget {
+    /// The command number that every node must have applied.
     applied: u64,
+    /// The time since the wait began. Heartbeats older than this do not count.
     elapsed: Duration,
 }
 
@@ -76,9 +77,10 @@ pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &Wai
                     args,
                 );
                 if reasons.is_empty() {
-                    let missing = timeout_at(deadline, replication_problems(&cluster, &status)).await;
-                    // If the count times out, keep the previous result, which is more informative.
-                    replica_problems = missing.unwrap_or(replica_problems);
+                    let latest_problems = timeout_at(deadline, replication_problems(&cluster, &status)).await;
+                    // If the replication check times out, keep its previous result, which is more informative than a
+                    // timeout.
+                    replica_problems = latest_problems.unwrap_or(replica_problems);
                     reasons.clone_from(&replica_problems);
                 }
                 if reasons.is_empty() {
@@ -139,8 +141,8 @@ async fn replication_problems(cluster: &Cluster, status: &v1::GetStatusResponse)
             };
             let gaps = personal_data_replication::gaps(&personal).filter(|(node, _)| is_required(*node));
             reasons.extend(gaps.map(|(_, gap)| gap));
-            // Older cluster versions have no alarm to acknowledge, so a loss would block the upgrade that introduces
-            // the alarm.
+            // Ignore lost records on cluster versions that have no alarm for them. There, the loss cannot be
+            // acknowledged, so it would block the very upgrade that introduces the alarm.
             if status.cluster_version >= AlarmKey::LostPersonal(0).min_version().number() {
                 let lost = fetch_unacknowledged_loss(cluster, status, LOST_PERSONAL_PREFIX, personal.lost, true).await;
                 reasons.extend(loss_message(lost, "personal records"));
@@ -178,7 +180,7 @@ fn not_ready_reasons(status: &v1::GetStatusResponse, target: CatchUpTarget, args
         let reason = match args
             .runs
             .as_ref()
-            .filter(|wanted| needs_version_check && **wanted != node.program_version)
+            .filter(|required_version| needs_version_check && **required_version != node.program_version)
         {
             _ if !node.up => "is down".to_owned(),
             _ if !has_fresh_heartbeat => "has sent no heartbeat".to_owned(),
@@ -187,7 +189,7 @@ fn not_ready_reasons(status: &v1::GetStatusResponse, target: CatchUpTarget, args
             _ if standby::is_lagging(node, target.elapsed.as_millis() as u64) => "is still copying data".to_owned(),
             _ if node.voter && node.standby.is_some() => "is still a voter".to_owned(),
             _ if !node.voter && node.standby.is_none() => "is not a voter yet".to_owned(),
-            Some(wanted) => format!("does not run {wanted}"),
+            Some(required_version) => format!("does not run {required_version}"),
             None => continue,
         };
         reasons.push(format!("node-{} {reason}", node.id));

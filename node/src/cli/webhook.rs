@@ -294,6 +294,7 @@ async fn send_test_event(cluster: &Cluster, output: &mut Output, name: String) -
 async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let consistency = v1::Consistency::Local.into();
     let response = cluster.call(&v1::ListWebhooksRequest { consistency }).await?;
+    // `live` means that the status came from the leader.
     if !response.live && !response.webhooks.is_empty() {
         print_stderr("warning: the leader did not respond, so this shows the committed cursors");
     }
@@ -338,9 +339,9 @@ fn render_webhooks(webhooks: &[v1::Webhook], layout: Layout) -> String {
     });
     let mut lines = vec![layout.table(&COLUMNS, rows.collect())];
     for webhook in webhooks {
-        let overlap = |until| format!("the previous secret also signs until {}", layout.format_time(until));
+        let describe_overlap = |until| format!("the previous secret also signs until {}", layout.format_time(until));
         let problem = Some(webhook.problem.clone()).filter(|problem| !problem.is_empty());
-        let notes = problem.into_iter().chain(webhook.previous_secret_until_ms.map(overlap));
+        let notes = problem.into_iter().chain(webhook.previous_secret_until_ms.map(describe_overlap));
         lines.extend(notes.map(|note| layout.paragraph(&format!("{}: {note}", webhook.name))));
     }
     lines.join("\n")

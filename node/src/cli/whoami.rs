@@ -13,7 +13,8 @@ use crate::output::Output;
 pub(super) async fn fetch_login(cluster: &Cluster) -> Result<v1::GetLoginResponse, Failure> {
     let mut login = cluster.call(&v1::GetLoginRequest::default()).await?;
     if login.name.is_empty() {
-        if !login.claimed {
+        let authentication_disabled = login.claimed;
+        if !authentication_disabled {
             return Err(Failure::new(Exit::Denied, "you are not logged in")
                 .with_hint("use --identity FILE, or: portcullis login"));
         }
@@ -24,7 +25,7 @@ pub(super) async fn fetch_login(cluster: &Cluster) -> Result<v1::GetLoginRespons
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let login = fetch_login(cluster).await?;
-    let role = |grant: &v1::Grant| {
+    let describe_grant = |grant: &v1::Grant| {
         let role = decode_role(grant.role())
             .map(|role| role.to_string())
             .unwrap_or_default();
@@ -36,7 +37,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output) -> Result<Exit, 
     let roles = match &login.grants[..] {
         _ if login.claimed => "not checked, because this cluster runs without TLS".to_owned(),
         [] => "none granted; see `portcullis access explain --help`".to_owned(),
-        grants => Vec::from_iter(grants.iter().map(role)).join(", "),
+        grants => Vec::from_iter(grants.iter().map(describe_grant)).join(", "),
     };
     output.print_document(
         || to_json("GetLoginResponse", &login),

@@ -13,7 +13,8 @@ fn enum_label(name: Option<&'static str>, prefix: &str, number: i32) -> String {
     }
 }
 
-macro_rules! words {
+/// Defines one function per `function Enum "PREFIX_"` entry, which returns the label for a value of that enum.
+macro_rules! enum_label_functions {
     ($($function:ident $enum:ident $prefix:literal),* $(,)?) => {$(
         pub(super) fn $function(number: i32) -> String {
             enum_label(v1::$enum::try_from(number).ok().map(|value| value.as_str_name()), $prefix, number)
@@ -21,9 +22,10 @@ macro_rules! words {
     )*};
 }
 
-words! {
+enum_label_functions! {
     family ThreatFamily "THREAT_FAMILY_",
     modality Modality "MODALITY_",
+    // How well a source could see the load.
     ability Ability "ABILITY_",
     tier Tier "TIER_",
     stage Stage "STAGE_",
@@ -100,8 +102,8 @@ pub(super) fn inspection_status(inspection: &v1::Inspection) -> String {
         ""
     };
     let hold = if inspection.on_hold { ", on hold" } else { "" };
-    let unselected = matches!(inspection.stage(), v1::Stage::Announced | v1::Stage::Profiled);
-    let awaits_manifest = unselected && inspection.release_gate.iter().any(|entry| entry.kind == "manifest");
+    let before_selection = matches!(inspection.stage(), v1::Stage::Announced | v1::Stage::Profiled);
+    let awaits_manifest = before_selection && inspection.release_gate.iter().any(|entry| entry.kind == "manifest");
     let manifest = if awaits_manifest { ", awaiting manifest" } else { "" };
     let permit = inspection.visit.as_ref().and_then(|visit| visit.permit.as_ref());
     let visit = match inspection.stage() {

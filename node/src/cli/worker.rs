@@ -119,8 +119,8 @@ fn lock_work_dir(work_dir: &Path) -> Result<File, Failure> {
 
 fn store_url(destination: &Path) -> Result<String, Failure> {
     if let Some(url) = backup::store_url(destination) {
-        // Skip the check for local stores: an unmounted disk must fail the job, which raises an alarm, instead of
-        // preventing startup.
+        // Open the store to validate it, unless it is local. An unmounted local disk must not prevent startup. It must
+        // fail the backup job instead, because that raises an alarm.
         if !url.starts_with("file:///") {
             Store::open(url).map_err(|error| backup::to_failure(&error).with_field("--backup-to"))?;
         }
@@ -188,7 +188,8 @@ impl Worker {
     async fn poll(&mut self) -> Result<(), Failure> {
         let jobs = fetch_jobs(&self.cluster).await?;
         let nightly = self.nightly.is_some();
-        // Disable the schedule only at startup, so that two workers with different flags do not keep toggling it.
+        // A worker may enable the nightly schedule on any poll, but disables it only on its first poll. Otherwise, two
+        // workers with different `--backup-at` options would keep toggling it.
         if jobs.nightly_backup != nightly && (nightly || self.started_ms.is_none()) {
             let context = self.context()?;
             self.cluster
@@ -199,8 +200,8 @@ impl Worker {
         if let Some(job) = jobs.jobs.iter().rfind(|job| job.state() == v1::JobState::Queued) {
             return Box::pin(self.run_job(job)).await;
         }
-        let slot_ms = self.nightly.as_ref().and_then(|daily| daily.latest_ms(jobs.now_ms));
-        if let Some(kind) = slot_ms.and_then(|slot_ms| schedule::due_job(&jobs, slot_ms, started_ms)) {
+        let scheduled_ms = self.nightly.as_ref().and_then(|daily| daily.latest_ms(jobs.now_ms));
+        if let Some(kind) = scheduled_ms.and_then(|scheduled_ms| schedule::due_job(&jobs, scheduled_ms, started_ms)) {
             let request = v1::RequestBackupRequest {
                 context: self.context()?,
                 test_restore: kind == v1::JobKind::TestRestore,
@@ -217,11 +218,11 @@ impl Worker {
             job.id,
             backup::jobs::kind_name(job.kind())
         ));
-        let (progress, latest) = watch::channel(Progress::default());
+        let (progress, latest_progress) = watch::channel(Progress::default());
         // Dropping `execute` kills the child process.
         let outcome = tokio::select! {
             outcome = Box::pin(self.execute(job, &progress)) => Some(outcome),
-            () = Box::pin(self.report_progress_until_ended(job.id, &latest)) => None,
+            () = Box::pin(self.report_progress_until_ended(job.id, &latest_progress)) => None,
             () = sleep(JOB_TIMEOUT) => Some(Err(Failure::new(Exit::Error, "it did not finish within 24 hours"))),
             () = self.stop.cancelled() => Some(Err(Failure::new(Exit::Error, "the worker was stopped"))),
         };
@@ -271,7 +272,7 @@ impl Worker {
     }
 
     /// Reports progress until the job is cancelled or replaced. A cluster outage does not end the job.
-    async fn report_progress_until_ended(&self, id: u64, latest: &watch::Receiver<Progress>) {
+    async fn report_progress_until_ended(&self, id: u64, latest_progress: &watch::Receiver<Progress>) {
         let (mut sent, mut sent_at) = (Progress::default(), Instant::now());
         loop {
             sleep(POLL_INTERVAL).await;
@@ -282,7 +283,7 @@ impl Worker {
                 .jobs
                 .iter()
                 .any(|job| job.id == id && job.state() == v1::JobState::Running);
-            let progress = latest.borrow().clone();
+            let progress = latest_progress.borrow().clone();
             let interval = if progress == sent {
                 KEEP_ALIVE_INTERVAL
             } else {

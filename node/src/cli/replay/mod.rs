@@ -91,6 +91,7 @@ struct DeviceOptions<'a> {
 /// A device and the readings that it will send.
 struct DeviceInput {
     signer: ReadingSigner,
+    /// Readings that are sent before each pass.
     prelude: Vec<ReadingContent>,
     samples: Vec<ReadingContent>,
 }
@@ -165,8 +166,8 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
         });
     }
     if let Some((file, device)) = scanner {
-        let announced = case.manifest.as_ref().map_or("", |manifest| &manifest.size_type);
-        let image = recordings::read_image(file, args.size_type.as_deref().unwrap_or(announced), args.pixel_size)?;
+        let announced_size_type = case.manifest.as_ref().map_or("", |manifest| &manifest.size_type);
+        let image = recordings::read_image(file, args.size_type.as_deref().unwrap_or(announced_size_type), args.pixel_size)?;
         let assumed = image
             .assumed_size_type
             .map(|code| format!("; size {code} assumed, specify the real one with --size-type"));
@@ -230,9 +231,9 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
     Ok(Exit::Ok)
 }
 
-/// Returns an empty input for the sensor that has no file, because a lane waits minutes for an absent sensor before
-/// scanning without it. Applies only to replay-only lanes, and only if the sensor's key is in the same directory as the
-/// other sensor's key.
+/// If only one of `--n42` and `--image` is given, returns an input without readings for the other sensor. Attaching
+/// that sensor avoids a delay, because a lane waits minutes for an absent sensor before scanning without it. This
+/// applies only to replay-only (unscheduled) lanes, and only if both sensors' keys are in the same directory.
 fn idle_sensor_input(definition: &v1::LaneDefinition, absent: &[String], args: &ReplayArgs) -> Option<DeviceInput> {
     let modality = match (&args.n42, &args.image) {
         (Some(_), None) => Modality::Radiography,
@@ -332,17 +333,17 @@ async fn fetch_open_lane(cluster: &Cluster, lane: LaneId) -> Result<v1::Lane, Fa
 }
 
 /// Selects the device to emulate, loads its key and checks both against the lane definition.
-fn resolve_device(definition: &v1::LaneDefinition, selection: DeviceOptions<'_>) -> Result<ReadingSigner, Failure> {
+fn resolve_device(definition: &v1::LaneDefinition, options: DeviceOptions<'_>) -> Result<ReadingSigner, Failure> {
     let (lane, modality, [device_option, key_option]) =
-        (LaneId(definition.lane), selection.modality, selection.option_names);
+        (LaneId(definition.lane), options.modality, options.option_names);
     let has_modality =
         |device: &&v1::Device| device.kind == Some(v1::device::Kind::Sensor(encode_modality(modality).into()));
-    let defined = definition.devices.iter().find(|device| match selection.device {
+    let defined = definition.devices.iter().find(|device| match options.device {
         Some(name) => device.id == name,
         None => has_modality(device),
     });
     let Some(defined) = defined.filter(has_modality) else {
-        let message = match (selection.device, defined) {
+        let message = match (options.device, defined) {
             (Some(id), Some(_)) => format!("{id} is not a {modality} sensor"),
             (Some(id), None) => format!("{id} is not a device of {lane}"),
             (None, _) => format!("{lane} has no {modality} sensor"),
@@ -353,7 +354,7 @@ fn resolve_device(definition: &v1::LaneDefinition, selection: DeviceOptions<'_>)
             .with_hint(format!("{lane} has {}", known.join(", "))));
     };
     let id = DeviceId::new(&defined.id).map_err(|error| Failure::usage(device_option, error.to_string()))?;
-    let path = key::path(selection.key, &id);
+    let path = key::path(options.key, &id);
     let key = key::load(&path, key_option)?;
     // The boot ID increases with each run, unless the system clock is set back.
     let boot = SystemTime::now()
@@ -417,7 +418,8 @@ fn render_result(reports: &[DeviceReport], case: &v1::Inspection, layout: Layout
     let refused = reports.iter().flat_map(|entry| &entry.result.refusals);
     let refused = refused.map(|entry| format!("{} {}: {}", entry.sequence, entry.reason, entry.detail));
     let passes = reports.iter().map(|entry| entry.result.passes).max().unwrap_or(0);
-    // Use the headline for observe-only lanes: the explanation covers only the verdict and does not mention that mode.
+    // For an observe-only lane, use the headline. The explanation covers only the verdict, and does not say that the
+    // lane is observe-only.
     let observed = case.headline.as_ref().filter(|_| case.stage() == v1::Stage::Observed);
     let explanation = observed.map(|headline| headline.sentence.clone());
     let explanation = explanation.or_else(|| {

@@ -130,7 +130,7 @@ enum PassState {
     Ended,
 }
 
-/// Why an attachment ended.
+/// The reason why an attachment (the device's connection to its lane) ended.
 enum AttachmentEnd {
     /// The inspection is concluded.
     Concluded(Box<v1::GetInspectionResponse>),
@@ -142,9 +142,9 @@ impl Player<'_> {
     /// Replays the recording until the inspection is concluded, reconnecting as needed.
     pub(super) async fn play(mut self) -> Result<(ReplayResult, v1::GetInspectionResponse), Failure> {
         let mut last_notice: Option<Instant> = None;
-        let mut node = 0;
+        let mut node_index = 0;
         loop {
-            let reason = match self.attach(node).await {
+            let reason = match self.attach(node_index).await {
                 Err(status) if is_stream_retryable(&status) => status.message().to_owned(),
                 Err(status) => return Err(Failure::from_status(&status, CallKind::Read)),
                 Ok(attachment) => match self.run_attachment(attachment).await? {
@@ -159,7 +159,7 @@ impl Player<'_> {
                 print_stderr(format!("Reconnecting ({}) ...", sanitize_text(&reason)));
                 last_notice = Some(Instant::now());
             }
-            node += 1;
+            node_index += 1;
             sleep(RECONNECT_DELAY).await;
         }
     }
@@ -178,12 +178,13 @@ impl Player<'_> {
         .with_hint("check the lane: portcullis lane ls; or wait longer with --patience")
     }
 
-    async fn attach(&self, node: usize) -> Result<Attachment, Status> {
-        let (channel, address) = self.cluster.connect(node).await?;
+    async fn attach(&self, node_index: usize) -> Result<Attachment, Status> {
+        let (channel, address) = self.cluster.connect(node_index).await?;
         let hello = Hello {
             lane: self.lane,
             device: self.signer.id().clone(),
             boot: self.signer.boot(),
+            // If another node runs the lane, let this node relay the connection.
             home_only: false,
             pass_reports: false,
         };
@@ -350,8 +351,8 @@ impl Player<'_> {
         pass: &PassState,
     ) -> Result<bool, Failure> {
         let bad_signature = reason == DeviceReason::SignatureInvalid;
-        // A refusal outside a pass rejects the container and is fatal. A refused sample only weakens the evidence, so
-        // the pass continues.
+        // Sequence number 0 means that the refused message was not a reading. Outside a pass, such a refusal rejects
+        // the container and is fatal. A refused sample only weakens the evidence, so the pass continues.
         if bad_signature || (sequence == 0 && matches!(pass, PassState::Waiting)) {
             let (exit, field) = match reason {
                 DeviceReason::SignatureInvalid => (Exit::Denied, "signature"),

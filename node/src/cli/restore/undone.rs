@@ -27,7 +27,7 @@ use crate::layout::Layout;
 use crate::ownership::Owner;
 use crate::time::format_date_time;
 
-/// The `undone` object of the JSON output.
+/// The changes that a restore has undone. Serialized as the `undone` object of the JSON output.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct UndoneChanges {
     /// Log time of the restored state.
@@ -45,6 +45,7 @@ pub(super) struct UndoneChanges {
     /// Losses for officers to review in the new cluster.
     #[serde(skip)]
     lost: Vec<Lost>,
+    /// The operator's next steps for scanners and image verdicts.
     #[serde(skip)]
     scan_steps: Vec<String>,
 }
@@ -67,14 +68,14 @@ struct StoppedContainer {
 }
 
 impl UndoneChanges {
-    /// Compares a data directory restored from the cluster `former` with the backups in `store`, and saves the losses
-    /// in that directory for the new cluster. Downloads go to `scratch`.
+    /// Compares a data directory restored from `former_cluster` with the backups in `store`, and saves the losses in
+    /// that directory for the new cluster. Downloads go to `scratch`.
     ///
     /// An unreadable newer backup is reported but is not an error, since it may be the reason for restoring an older
     /// backup.
     pub(super) async fn find_and_store(
         data_dir: &Path,
-        former: ClusterId,
+        former_cluster: ClusterId,
         store: Option<&str>,
         scratch: &Path,
     ) -> anyhow::Result<Self> {
@@ -93,7 +94,7 @@ impl UndoneChanges {
             ..Self::default()
         };
         if let Some(url) = store {
-            let compared = undone.compare_with_newer_backup(&restored, former, url, scratch).await;
+            let compared = undone.compare_with_newer_backup(&restored, former_cluster, url, scratch).await;
             undone.comparison_error = compared.err().map(|error| format!("{error:#}"));
         }
         let mut lost = std::mem::take(&mut undone.lost);
@@ -110,12 +111,12 @@ impl UndoneChanges {
     async fn compare_with_newer_backup(
         &mut self,
         restored: &HistoryReader,
-        former: ClusterId,
+        former_cluster: ClusterId,
         url: &str,
         scratch: &Path,
     ) -> anyhow::Result<()> {
-        let (store, work) = (Store::open(url)?, create_work_dir(scratch)?);
-        let Some((id, newer)) = store.download_log_after(former, restored, work.path()).await? else {
+        let (store, work_dir) = (Store::open(url)?, create_work_dir(scratch)?);
+        let Some((id, newer)) = store.download_log_after(former_cluster, restored, work_dir.path()).await? else {
             return Ok(());
         };
         self.newer_backup = Some(id);
@@ -124,7 +125,8 @@ impl UndoneChanges {
             self.lost.extend(match case.stage {
                 Stage::Held | Stage::Seized => Some(Lost::hold(case.equipment.clone())),
                 _ if case.targeting.hold.is_some() => Some(Lost::hold(case.equipment.clone())),
-                // `lost_holds` already lists this hold, and lifting it must be enough to release the container.
+                // The only blocker is a hold that `lost_holds` already lists. Add no second entry, because lifting that
+                // hold must be enough to release the container.
                 _ if newer.ledger().release_blockers(case) == [Blocker::Stop] => None,
                 // `Lost::Review` would wrongly suggest that the container was only waiting for an analyst.
                 _ if !case.image_reviews.is_empty() && !case.awaits_only_analyst() => {
@@ -206,13 +208,14 @@ impl UndoneChanges {
     }
 }
 
-/// Returns the inspections whose stop was lost, each with its restored stage. Comparing stages and release gates also
-/// finds automatic stops, such as conclusions and watch-list hits.
+/// Returns the inspections that are stopped in the newer backup in a way that the restored state lacks, each with its
+/// restored stage. This compares stages and unmet release conditions, so it also finds automatic stops, such as
+/// conclusions and watch-list hits.
 fn lost_stops<'a>(restored: &Ledger, newer: &'a Ledger) -> Vec<(&'a Inspection, Option<Stage>)> {
     let changed = newer.inspections_from(InspectionNo(0)).filter_map(|case| {
-        let before = restored.open_inspection(&case.equipment).map(|before| before.stage);
+        let restored_stage = restored.open_inspection(&case.equipment).map(|restored_case| restored_case.stage);
         let stopped = matches!(case.stage, Stage::UnderReview | Stage::Held | Stage::Seized);
-        let is_stricter = || {
+        let has_new_blocker = || {
             let restored_blockers = restored
                 .open_inspection(&case.equipment)
                 .map(|item| restored.release_blockers(item))
@@ -223,10 +226,10 @@ fn lost_stops<'a>(restored: &Ledger, newer: &'a Ledger) -> Vec<(&'a Inspection, 
                     .iter()
                     .any(|item| *item != Blocker::Decision && !restored_blockers.contains(item))
         };
-        ((before != Some(case.stage) || is_stricter())
-            && (stopped || before == Some(Stage::Released))
+        ((restored_stage != Some(case.stage) || has_new_blocker())
+            && (stopped || restored_stage == Some(Stage::Released))
             && !case.is_exercise())
-        .then_some((&**case, before))
+        .then_some((&**case, restored_stage))
     });
     changed.collect()
 }

@@ -88,8 +88,8 @@ fn render_results(response: &v1::TestRuleResponse, layout: Layout) -> String {
     if total == 0 {
         return "No inspections in this period.".to_owned();
     }
-    let share = 100.0 * matched as f64 / total as f64;
-    let mut summary = format!("The rule matches {matched} of {total} inspections ({share:.1} %).");
+    let matched_percent = 100.0 * matched as f64 / total as f64;
+    let mut summary = format!("The rule matches {matched} of {total} inspections ({matched_percent:.1} %).");
     if unknown > 0 {
         summary += &format!(
             " Its result is unknown for {unknown}; for the newest of them, {}.",

@@ -133,8 +133,9 @@ fn state_label(rule: &v1::TargetingRule) -> String {
 /// Formats a rule's validity period. Whole days are inclusive at both ends, matching `--from` and `--until`.
 fn format_validity(rule: &v1::TargetingRule) -> String {
     let definition = definition(rule);
-    let format_bound = |ms: u64, day: u64| match ms % time::DAY_MS {
-        0 => time::format_date(day),
+    // A bound at midnight is shown as the date of `date_ms`. For the exclusive end, that is the preceding day.
+    let format_bound = |ms: u64, date_ms: u64| match ms % time::DAY_MS {
+        0 => time::format_date(date_ms),
         _ => time::format_date_time(ms),
     };
     let from = definition

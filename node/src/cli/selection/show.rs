@@ -55,6 +55,7 @@ fn verify_draw(container: &str, reported: &v1::DrawProof) -> bool {
         return false;
     };
     let visit = InspectionNo(reported.inspection);
+    // `lot` is the random number used for sampling, and `tie` breaks ties between equal risks.
     draw::input(&container, visit) == reported.input.as_bytes()
         && Draw::from_proof(key, &container, visit, proof)
             .is_some_and(|draw| (draw.lot, draw.tie) == (reported.number, reported.tie_break))
@@ -112,16 +113,16 @@ fn render_selection(response: &v1::GetSelectionResponse, verified: bool, layout:
 }
 
 fn selection_facts(selection: &v1::SelectionRecord) -> Vec<(&'static str, String)> {
-    let controls = |controls: &[i32]| Vec::from_iter(controls.iter().copied().map(channel_label)).join(", ");
+    let format_controls = |controls: &[i32]| Vec::from_iter(controls.iter().copied().map(channel_label)).join(", ");
     let waived = if selection.waived {
         ", after a waiver by two officers"
     } else {
         ""
     };
     let mut facts = vec![("Channel", format!("{}{waived}", channel_label(selection.channel)))];
-    facts.extend((selection.controls.len() > 1).then(|| ("Controls", controls(&selection.controls))));
+    facts.extend((selection.controls.len() > 1).then(|| ("Controls", format_controls(&selection.controls))));
     facts.extend([
-        ("Outstanding", controls(&selection.outstanding)),
+        ("Outstanding", format_controls(&selection.outstanding)),
         ("Extra sensors", format_sensors(&selection.sensors)),
         ("Passive checks", format_sensors(&selection.passive)),
     ]);
@@ -213,17 +214,17 @@ mod tests {
         };
         assert!(verify_draw("MSKU1234565", &reported));
         assert!(!verify_draw("TEMU3412100", &reported));
-        let changes: [fn(&mut v1::DrawProof); 5] = [
+        let tamperings: [fn(&mut v1::DrawProof); 5] = [
             |draw| draw.number += 1,
             |draw| draw.tie_break += 1,
             |draw| draw.input.push('0'),
             |draw| draw.proof.truncate(79),
             |draw| draw.public_key = draw::SecretKey([8; 32]).public().to_vec().into(),
         ];
-        for change in changes {
-            let mut changed = reported.clone();
-            change(&mut changed);
-            assert!(!verify_draw("MSKU1234565", &changed), "{changed:?}");
+        for tamper in tamperings {
+            let mut tampered = reported.clone();
+            tamper(&mut tampered);
+            assert!(!verify_draw("MSKU1234565", &tampered), "{tampered:?}");
         }
     }
 }

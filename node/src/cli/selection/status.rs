@@ -36,6 +36,7 @@ fn render_status(status: &v1::GetSelectionStatusResponse, layout: Layout) -> Str
                 "Random examination",
                 format_ppm_as_percent(status.random_examination_ppm),
             ),
+            // Passive sensors, such as a radiation portal, measure every container regardless of selection.
             ("Every container", format_sensors(&status.passive)),
         ],
         false => vec![(

@@ -1,4 +1,5 @@
-//! `portcullis selection withdraw`: withdraws an incorrect find or watch list from all containers that it stops.
+//! `portcullis selection withdraw`: withdraws an incorrect examination find or watch list, so that it no longer stops
+//! any container.
 
 use clap::Args;
 use portcullis_proto::v1;

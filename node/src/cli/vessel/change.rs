@@ -29,12 +29,12 @@ pub struct CallChangeArgs {
     options: RequestOptions,
 }
 
-/// Moves the vessel call to the terminal `to`, or cancels it if `to` is `None`.
+/// Moves the vessel call to the terminal `new_terminal`, or cancels it if `new_terminal` is `None`.
 pub(super) async fn run(
     cluster: &Cluster,
     output: &mut Output,
     args: CallChangeArgs,
-    to: Option<String>,
+    new_terminal: Option<String>,
 ) -> Result<Exit, Failure> {
     let context = build_context(&args.options, None)?;
     if args.call.is_empty() {
@@ -43,12 +43,12 @@ pub(super) async fn run(
     let listed = fetch_vessel_calls(cluster, &args.call, args.terminal.as_deref().unwrap_or_default())
         .await
         .map_err(with_option_name)?;
-    let found = unique_call(&args.call, listed.calls, to.as_deref())?;
+    let found = unique_call(&args.call, listed.calls, new_terminal.as_deref())?;
     let (name, reason) = (sanitize_text(&call_label(&found)), args.reason);
     let v1::VesselCallSummary { call, terminal, .. } = found;
     let call_json = call.as_ref().map(|call| to_json("VesselCall", call));
-    let mut extra_fields = json!({ "call": call_json, "terminal": terminal, "destination": to });
-    let (applied, changed, unchanged, verb) = match to {
+    let mut extra_fields = json!({ "call": call_json, "terminal": terminal, "destination": new_terminal });
+    let (applied, changed, unchanged, verb) = match new_terminal {
         Some(destination) => {
             let verb = format!("moved to {destination}");
             let request = v1::MoveVesselCallRequest {
@@ -94,7 +94,7 @@ fn call_label(summary: &v1::VesselCallSummary) -> String {
 fn unique_call(
     text: &str,
     mut calls: Vec<v1::VesselCallSummary>,
-    to: Option<&str>,
+    new_terminal: Option<&str>,
 ) -> Result<v1::VesselCallSummary, Failure> {
     match calls.as_slice() {
         [] => {
@@ -103,7 +103,7 @@ fn unique_call(
                 .with_field("CALL")
                 .with_hint("it may be moved or cancelled already: portcullis vessel ls"))
         }
-        [summary] if Some(summary.terminal.as_str()) == to => {
+        [summary] if Some(summary.terminal.as_str()) == new_terminal => {
             let message = format!("the call is there already: {}", call_label(summary));
             Err(Failure::new(Exit::Precondition, message)
                 .with_field("--to")

@@ -95,9 +95,9 @@ pub(in crate::cli) fn evaluate(output: &mut Output, args: &EvaluateNamesArgs) ->
 }
 
 fn print_threshold_curve(output: &mut Output, lists: &[PathBuf], names: &Path) -> Result<Exit, Failure> {
-    let declared = read_size_limited(names)?;
+    let declared_names = read_size_limited(names)?;
     let index = Index::new(load_lists(lists)?.into_iter().map(|(_, list)| list).collect());
-    let points = threshold_curve(&index, &declared).map_err(|error| files::failure(names, error.to_string()))?;
+    let points = threshold_curve(&index, &declared_names).map_err(|error| files::failure(names, error.to_string()))?;
     output.print_document(
         || json!({ "curve": points, "matcher_version": MATCHER_VERSION }),
         |layout| text::render_threshold_curve(&points, layout),
