@@ -64,8 +64,10 @@ impl Checker {
         Ok(self.oracle.check(&self.load.journal()))
     }
 
-    /// Retries the acknowledged writes from `first_serial` on, half of those with an unknown outcome, and some older
-    /// writes. Returns the violations found so far.
+    /// Retries writes to check idempotency, and returns the violations found so far.
+    ///
+    /// From serial number `first_serial` on, retries every acknowledged write and half of the writes with an unknown
+    /// outcome. Also retries a random sample of older acknowledged writes.
     ///
     /// # Errors
     /// Fails if the history cannot be written.
@@ -84,7 +86,7 @@ impl Checker {
                 .range(first_serial..)
                 .filter(|(serial, outcome)| match outcome {
                     CallOutcome::Applied(_) => true,
-                    // The other half stays unknown for ever, as with a client that never retries.
+                    // Writes with an odd serial number stay unknown for ever, as with a client that never retries.
                     CallOutcome::Unknown => *serial % 2 == 0,
                     CallOutcome::Refused(_) => false,
                 });

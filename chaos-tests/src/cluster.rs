@@ -44,7 +44,7 @@ pub struct ClusterSpec {
     pub set: Vec<String>,
     /// The lanes created at bootstrap.
     pub lanes: Vec<LaneSpec>,
-    /// The port's clock.
+    /// The clock of the simulated seaport, which may run faster than real time.
     pub clock: PortClock,
     /// Each node's address and network namespace, by id. If empty, nodes use free loopback ports in this process's
     /// namespace.
@@ -118,10 +118,10 @@ pub fn command_in_namespace(namespace: Option<&Path>, program: &Path) -> Command
     let mut command = match namespace {
         None => Command::new(program),
         Some(file) => {
-            let mut enter = std::ffi::OsString::from("--net=");
-            enter.push(file);
+            let mut net_flag = std::ffi::OsString::from("--net=");
+            net_flag.push(file);
             let mut command = Command::new("nsenter");
-            command.arg(enter).arg("--").arg(program);
+            command.arg(net_flag).arg("--").arg(program);
             command
         }
     };

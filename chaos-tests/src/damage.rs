@@ -209,14 +209,14 @@ mod segment {
 /// # Errors
 /// Fails on an I/O error, or if there is no such file.
 pub fn newest_file(dir: &Path) -> io::Result<PathBuf> {
-    let mut best = None;
+    let mut latest = None;
     for file in files(dir)? {
         // Skip preallocated files that are still empty.
         if end_of_content(&file)? > 0 {
-            best = best.max(Some((fs::metadata(&file)?.modified()?, file)));
+            latest = latest.max(Some((fs::metadata(&file)?.modified()?, file)));
         }
     }
-    best.map(|(_, file)| file)
+    latest.map(|(_, file)| file)
         .ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no file in {}", dir.display())))
 }
 

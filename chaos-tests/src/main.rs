@@ -130,20 +130,22 @@ async fn run_campaign(crash_kind: CrashKind, cycles: u64, resume: bool, common: 
     };
     std::fs::create_dir_all(&dir).with_context(|| format!("creating {}", dir.display()))?;
     let dir = dir.canonicalize()?;
+    let recovery_timeout = Duration::from_secs(common.within);
+    let time_limit = Duration::from_secs(common.minutes * 60);
     let plan = Plan {
         harm: crash_kind,
         cycles,
         seed: common.seed,
-        within: Duration::from_secs(common.within),
-        at_most: Duration::from_secs(common.minutes * 60),
+        within: recovery_timeout,
+        at_most: time_limit,
     };
-    let blueprint = ClusterSpec {
+    let cluster_spec = ClusterSpec {
         power: crash_kind == CrashKind::PowerLoss,
         ..ClusterSpec::new(&program, &dir)
     };
     let bar = progress_bar(cycles);
     let campaign = async {
-        let campaign = Campaign::start(plan, &blueprint, resume).await?;
+        let campaign = Campaign::start(plan, &cluster_spec, resume).await?;
         campaign.run(|cycle| print_cycle(&bar, cycle)).await
     };
     let result = tokio::select! {

@@ -147,13 +147,15 @@ async fn run_inside(args: NemesisArgs) -> anyhow::Result<u8> {
             false
         }
     });
+    let time_limit = Duration::from_secs(args.minutes * 60);
+    let recovery_timeout = Duration::from_secs(args.within);
     let plan = run::Plan {
         seed: args.seed,
         faults,
         nodes: args.nodes,
-        at_most: Duration::from_secs(args.minutes * 60),
+        at_most: time_limit,
         steps: args.steps,
-        within: Duration::from_secs(args.within),
+        within: recovery_timeout,
         control_kills: args.control_kills,
     };
     let run = async { Run::start(plan, &program, &dir).await?.run(print_step).await };

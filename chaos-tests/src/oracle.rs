@@ -1,6 +1,7 @@
 //! A test oracle that reads the log through the public API and compares it with the responses that clients received.
 //!
-//! The oracle hashes every leaf itself, so a matching root from a node verifies all entries read so far.
+//! The oracle hashes every leaf itself and computes the Merkle root. If a node reports the same root, its log contains
+//! exactly the entries read so far.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -146,10 +147,10 @@ impl Oracle {
         let mut entries = fetch_entries(node, 0, self.size());
         while let Some(entry) = entries.next().await {
             let entry = entry?;
-            let before = usize::try_from(entry.entry)
+            let original_hash = usize::try_from(entry.entry)
                 .ok()
                 .and_then(|index| self.hashes.get(index));
-            if before != Some(&leaf_hash(&entry.leaf)) {
+            if original_hash != Some(&leaf_hash(&entry.leaf)) {
                 self.violations.push(Violation::LogChanged {
                     what: format!("entry {} differs from when it was first read", entry.entry),
                 });
@@ -220,10 +221,10 @@ impl Oracle {
         let Some((serial, logged)) = parse_load_write(event) else {
             return;
         };
-        if let Some(before) = self.logged_writes.get(&serial) {
+        if let Some(first_occurrence) = self.logged_writes.get(&serial) {
             self.violations.push(Violation::Twice {
                 serial,
-                entries: [before.entry, logged.entry],
+                entries: [first_occurrence.entry, logged.entry],
             });
         } else {
             self.logged_writes.insert(serial, logged);
@@ -245,7 +246,8 @@ fn parse_load_write(event: &pb::Event) -> Option<(u64, LoggedWrite)> {
         inspection: event.inspections.first().copied().unwrap_or_default(),
         equipment: event.equipment_id.clone(),
     };
-    // A non-numeric request id was never sent, so map it to a serial that is reported as a phantom.
+    // The load generator sends only numeric request ids. Map any other id to a serial number that was never used, so
+    // that `check` reports the entry as a phantom write.
     Some((context.request_id.parse().unwrap_or(u64::MAX), logged))
 }
 
@@ -279,7 +281,8 @@ fn fetch_entries(
             .map(move |entry| {
                 let mut log = log.clone();
                 async move {
-                    // Retry, because the node may first have to download a missing bundle.
+                    // Retry, because the node may first have to download the bundle of log entries that contains this
+                    // entry.
                     crate::wait::eventually(&format!("entry {entry} is read"), RPC_TIMEOUT, async || {
                         call_with_timeout(
                             log.get_entry(request_with_timeout(pb::GetEntryRequest { entry }, RPC_TIMEOUT)),

@@ -1,4 +1,5 @@
-//! Runs scanning lanes during a crash campaign, and checks at the end that the readings of every conclusion survived.
+//! Runs scanning lanes during a crash campaign, and checks at the end that the raw sensor readings of every concluded
+//! inspection survived.
 
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -12,8 +13,8 @@ use crate::invariants::{Evidence, Violation, check_reading_retention};
 use crate::port::{Misbehaviour, Nodes, Port, PortOptions};
 use crate::wait::eventually;
 
-/// Seconds on the port's clock per real second. A pass then takes less than a second, so many passes finish during a
-/// fault.
+/// Seconds on the port's clock per real second. A pass (one scan of a container) then takes less than a second, so many
+/// passes finish during a fault.
 const PORT_CLOCK_SPEED: f64 = 120.0;
 /// Start time of the port's clock, in milliseconds since 1970: 2026-01-05T06:00:00Z.
 const PORT_CLOCK_ORIGIN: Timestamp = Timestamp(1_767_592_800_000);
@@ -25,12 +26,12 @@ pub struct ScanWorkload {
 }
 
 impl ScanWorkload {
-    /// Creates the port for a seed, and returns `blueprint` with the port's lanes and clock. A resumed campaign gets a
-    /// new port with the same lanes.
+    /// Creates the port for a seed, and returns `cluster_spec` with the port's lanes and clock. A resumed campaign gets
+    /// a new port with the same lanes.
     ///
     /// # Errors
     /// Fails if the port cannot be created.
-    pub fn new(seed: u64, blueprint: &ClusterSpec) -> anyhow::Result<(Self, ClusterSpec)> {
+    pub fn new(seed: u64, cluster_spec: &ClusterSpec) -> anyhow::Result<(Self, ClusterSpec)> {
         let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let epoch_ms = u64::try_from(since_epoch.as_millis()).unwrap_or_default();
         let nodes = Nodes::default();
@@ -48,16 +49,16 @@ impl ScanWorkload {
         };
         let port = Port::new(options, nodes.clone()).context("creating the port")?;
         port.set_operators_enabled(false);
-        let blueprint = ClusterSpec {
+        let cluster_spec = ClusterSpec {
             lanes: port.lanes(),
             clock: PortClock {
                 origin: PORT_CLOCK_ORIGIN,
                 epoch_ms,
                 speed: PORT_CLOCK_SPEED,
             },
-            ..blueprint.clone()
+            ..cluster_spec.clone()
         };
-        Ok((Self { port, nodes }, blueprint))
+        Ok((Self { port, nodes }, cluster_spec))
     }
 
     /// Connects to the cluster and starts all clients.

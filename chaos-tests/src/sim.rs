@@ -120,16 +120,17 @@ async fn run_sweep(simulator: &Simulator, args: &SimArgs) -> anyhow::Result<bool
         }
     }
     print_summary(&summary)?;
-    let unproven = summary.untested_faults();
+    let untested_faults = summary.untested_faults();
     let unreached = summary.unreached_points();
-    let complete = summary.seeds < FULL_COVERAGE_SEEDS || (unproven.is_empty() && unreached.is_empty());
-    if !complete {
+    let has_required_coverage =
+        summary.seeds < FULL_COVERAGE_SEEDS || (untested_faults.is_empty() && unreached.is_empty());
+    if !has_required_coverage {
         eprintln!(
             "faults that never took effect: [{}]; coverage points not reached: {unreached:?}",
-            unproven.join(", ")
+            untested_faults.join(", ")
         );
     }
-    Ok(summary.failed.is_empty() && complete)
+    Ok(summary.failed.is_empty() && has_required_coverage)
 }
 
 async fn run_mutation_tests(simulator: &Simulator, only: Option<&str>) -> anyhow::Result<bool> {
@@ -165,10 +166,11 @@ async fn run_mutation_tests(simulator: &Simulator, only: Option<&str>) -> anyhow
 
 fn format_row(result: &MutantResult) -> String {
     let seeds = result.seeds.map_or_else(|| "-".to_owned(), |seeds| seeds.to_string());
-    let found: String = result.found.as_deref().unwrap_or("survived").chars().take(90).collect();
+    let (invariant, max_seeds) = (&result.promise, result.within);
+    let first_violation: String = result.found.as_deref().unwrap_or("survived").chars().take(90).collect();
     format!(
-        "{:<28} {:<6} {seeds:>6} {:>7}  {found}",
-        result.name, result.promise, result.within
+        "{:<28} {:<6} {seeds:>6} {:>7}  {first_violation}",
+        result.name, invariant, max_seeds
     )
 }
 

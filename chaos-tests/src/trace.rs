@@ -23,9 +23,9 @@ pub struct Syscall {
     pub data: Vec<u8>,
     /// The return value, negative on failure.
     pub result: i64,
-    /// Position of the call's start in the trace, which orders the starts and ends of all calls.
+    /// The index of the trace line on which the call started. These indices order the starts and ends of all calls.
     pub began: usize,
-    /// Position of the call's end, comparable with `began` and `ended` of any call.
+    /// The index of the trace line on which the call ended. Comparable with `began` and `ended` of any call.
     pub ended: usize,
     /// Completion time, in seconds since the Unix epoch.
     pub ended_at: f64,
@@ -158,8 +158,8 @@ fn parse_call(text: &str, began: usize, ended: usize, ended_at: impl Fn(f64) -> 
         .and_then(|(_, duration)| duration.strip_suffix('>')?.parse().ok())
         .unwrap_or_default();
     let result = result.split([' ', '<']).next()?.parse().ok()?;
-    let first = arguments.split(',').next()?;
-    let target = first
+    let first_argument = arguments.split(',').next()?;
+    let target = first_argument
         .split_once('<')
         .and_then(|(_, target)| target.trim_end().trim_end_matches(')').strip_suffix('>'))
         .map_or_else(String::new, |target| {

@@ -1,8 +1,9 @@
 //! The clients' write journal: the response to each write, in a file that outlives this process.
 //!
-//! One JSON object per line. `{"reserved":80}` means that serial numbers below 80 may have been sent; it is written before they
-//! are. `{"serial":7,"applied":"<hex>"}`, `{"serial":8,"refused":"NO_LEADER"}` and `{"serial":9,"unknown":true}` are responses. A
-//! reserved number without a response has an unknown outcome: its client was killed.
+//! One JSON object per line. `{"reserved":80}` means that serial numbers below 80 may have been sent. This line is
+//! written before any of the newly reserved numbers is sent. `{"serial":7,"applied":"<hex>"}`,
+//! `{"serial":8,"refused":"NO_LEADER"}` and `{"serial":9,"unknown":true}` are responses. A reserved number without a
+//! response has an unknown outcome: its client was killed.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -19,6 +20,7 @@ use crate::write::CallOutcome;
 pub struct WriteJournal {
     path: PathBuf,
     file: File,
+    /// Serial numbers below this value are reserved in the file.
     reserved: u64,
     next: u64,
     outcomes: BTreeMap<u64, CallOutcome>,

@@ -44,7 +44,8 @@ fn same_seed_produces_an_identical_trace() {
     );
 }
 
-/// Asserts that the run exercised selection, and that attempts to evade it were refused.
+/// Asserts that the run exercised the selection of containers for customs controls, and that attempts to evade a
+/// control were refused.
 fn assert_selection_exercised(outcome: &Outcome) {
     let applied = [
         "add_rule",
@@ -95,6 +96,7 @@ async fn first_seeds_violate_no_invariant() {
         first: 1,
         seeds: Some(3),
         until_failure: true,
+        // No time limit.
         at_most: None,
     };
     let mut digests = BTreeSet::new();

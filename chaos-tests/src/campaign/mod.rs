@@ -110,7 +110,7 @@ impl Campaign {
                 ),
             }
         }
-        let (mut passes, spec) = ScanWorkload::new(plan.seed, spec)?;
+        let (mut scan_workload, spec) = ScanWorkload::new(plan.seed, spec)?;
         let mut cluster = match resume {
             true => Cluster::open(&spec)?,
             false => Cluster::create(&spec)?,
@@ -127,13 +127,13 @@ impl Campaign {
         let journal = WriteJournal::open(&dir.join("account.jsonl"))?;
         let channels = cluster.nodes.values().map(|node| node.channel.clone()).collect();
         let timeout = plan.within;
-        passes.start(&cluster);
+        scan_workload.start(&cluster);
         Ok(Self {
             plan,
             dir,
             cluster,
             checker: Checker::new(LoadGenerator::new(channels, journal), timeout),
-            scan_workload: Some(passes),
+            scan_workload: Some(scan_workload),
             completed_cycles,
             cycles_file,
         })
@@ -172,14 +172,14 @@ impl Campaign {
         }
         let mut readings = 0;
         if violations.is_empty()
-            && let Some(passes) = self.scan_workload.take()
+            && let Some(scan_workload) = self.scan_workload.take()
         {
-            let found = passes.finish_and_check(self.plan.within, &self.dir).await;
-            let (stored, found) = found.context("checking the raw readings")?;
-            readings = stored;
-            violations = found
+            let check_result = scan_workload.finish_and_check(self.plan.within, &self.dir).await;
+            let (stored_readings, reading_violations) = check_result.context("checking the raw readings")?;
+            readings = stored_readings;
+            violations = reading_violations
                 .into_iter()
-                .map(|found| Violation::Readings { what: found.what })
+                .map(|violation| Violation::Readings { what: violation.what })
                 .collect();
         }
         if violations.is_empty() {
@@ -204,7 +204,7 @@ impl Campaign {
 
     async fn run_cycle(&mut self, number: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<Cycle> {
         let timeout = self.plan.within;
-        let (victims, target) = self.choose_victims(rng).await?;
+        let (victims, victims_label) = self.choose_victims(rng).await?;
         let loss = *[Loss::Everything, Loss::Torn]
             .choose(rng)
             .expect("the array is not empty");
@@ -220,36 +220,36 @@ impl Campaign {
         tokio::time::sleep(Duration::from_micros(rng.random_range(0..6000))).await;
         self.crash(&victims, loss, rng).await?;
 
-        let mut since = Instant::now();
+        let mut timer_start = Instant::now();
         let quorum_survives = victims.len() * 2 < self.cluster.nodes.len();
         if quorum_survives {
-            self.checker.load().wait_for_write_after(since, timeout).await?;
+            self.checker.load().wait_for_write_after(timer_start, timeout).await?;
         }
-        let recovery_time = since.elapsed();
+        let recovery_time = timer_start.elapsed();
         let twice = rng.random_bool(0.15);
         if twice {
             self.restart(&victims)?;
             tokio::time::sleep(Duration::from_millis(rng.random_range(0..150))).await;
             self.crash(&victims, loss, rng).await?;
         }
-        since = Instant::now();
+        timer_start = Instant::now();
         self.restart(&victims)?;
         let recovery_time = match quorum_survives {
             true => recovery_time,
             false => {
-                self.checker.load().wait_for_write_after(since, timeout).await?;
-                since.elapsed()
+                self.checker.load().wait_for_write_after(timer_start, timeout).await?;
+                timer_start.elapsed()
             }
         };
         self.checker.load().pause().await?;
         self.cluster.wait_until_caught_up(timeout).await?;
         Ok(Cycle {
             cycle: number,
-            harm: format!("{fault} {target}"),
+            harm: format!("{fault} {victims_label}"),
             victims,
             twice,
             serving_ms: millis(recovery_time),
-            agreed_ms: millis(since.elapsed()),
+            agreed_ms: millis(timer_start.elapsed()),
             applied: 0,
             refused: 0,
             unknown: 0,
@@ -263,7 +263,8 @@ impl Campaign {
         let ids = self.cluster.ids();
         let others: Vec<u64> = ids.iter().copied().filter(|id| *id != leader).collect();
         let follower = *others.choose(rng).context("a cluster of one node has no followers")?;
-        // A power failure rarely affects only one machine in a rack. The percentages are cumulative.
+        // A power failure rarely affects only one machine in a rack. Power losses therefore hit several nodes more
+        // often than kills do. The percentages are cumulative.
         let (one_node_percent, up_to_two_percent) = match self.plan.harm {
             CrashKind::Kill => (70, 90),
             CrashKind::PowerLoss => (45, 65),
@@ -297,13 +298,13 @@ impl Campaign {
         self.checker.check_log(&self.cluster, &head, reread, rng).await
     }
 
-    fn count_outcomes(&self, from: u64, cycle: &mut Cycle) {
+    fn count_outcomes(&self, first_serial: u64, cycle: &mut Cycle) {
         for outcome in self
             .checker
             .load()
             .journal()
             .outcomes()
-            .range(from..)
+            .range(first_serial..)
             .map(|(_, outcome)| outcome)
         {
             match outcome {

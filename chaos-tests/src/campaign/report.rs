@@ -31,7 +31,8 @@ pub struct Report {
     pub refused: u64,
     /// Writes whose outcome is unknown to the client.
     pub unknown: u64,
-    /// Raw readings that the log references and the nodes store, one per device and pass.
+    /// Number of raw sensor readings that the log references and the nodes store. Each device contributes one for each
+    /// pass of a container through its lane.
     pub readings: usize,
     /// Time until a write was applied, after crashing only the leader.
     pub leader: DurationStats,
@@ -91,10 +92,11 @@ impl Report {
         let count = |wanted: fn(&CallOutcome) -> bool| {
             journal.outcomes().values().filter(|outcome| wanted(outcome)).count() as u64
         };
-        let recovery_times = |wanted: &[&str]| {
+        // `Cycle::harm` describes the fault and ends with its victims, as in "kill leader".
+        let recovery_times = |victim_labels: &[&str]| {
             let matching = cycles
                 .iter()
-                .filter(|cycle| wanted.iter().any(|target| cycle.harm.ends_with(target)));
+                .filter(|cycle| victim_labels.iter().any(|label| cycle.harm.ends_with(label)));
             DurationStats::new(matching.map(|cycle| cycle.serving_ms))
         };
         Self {

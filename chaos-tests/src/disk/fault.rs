@@ -10,8 +10,8 @@ pub enum DiskFault {
     /// The disk is healthy.
     #[default]
     None,
-    /// Allocating a page or creating a directory entry fails with ENOSPC, as on a file system that overcommits
-    /// preallocated space.
+    /// Allocating a page or creating a directory entry fails with ENOSPC. This includes the first write to a
+    /// preallocated page, as on a file system that does not really reserve preallocated space.
     Full,
     /// Every sync fails with EIO and makes nothing durable.
     SyncFails,

@@ -70,7 +70,9 @@ struct Directory {
 /// A directory change: a removal (`from` only), a creation (`to` only) or a rename (both).
 #[derive(Debug)]
 struct DirChange {
+    /// The entry to remove: its parent directory and its name.
     from: Option<(Ino, OsString)>,
+    /// The entry to add: its parent directory, its name and the inode that it points to.
     to: Option<(Ino, OsString, Ino)>,
 }
 
@@ -293,14 +295,14 @@ impl Image {
         Ok(())
     }
 
-    /// Simulates a power loss. Durable data survives, and `loss` determines which unsynced changes do.
+    /// Simulates a power loss. Durable data survives, and `loss` determines which unsynced changes also survive.
     pub fn lose_power(&mut self, loss: Loss, rng: &mut impl Rng) {
         let unsynced = std::mem::take(&mut self.unsynced);
-        let kept = match loss {
+        let surviving_changes = match loss {
             Loss::Everything => 0,
             Loss::Torn => rng.random_range(0..=unsynced.len()),
         };
-        for change in &unsynced[..kept] {
+        for change in &unsynced[..surviving_changes] {
             self.make_durable(change);
         }
         for node in self.nodes.values_mut() {

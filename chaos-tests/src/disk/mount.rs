@@ -58,7 +58,7 @@ impl ImageFs {
         self.faults.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Runs `sync`, unless the active fault fails it, and applies any injected delay.
+    /// Runs `sync` after any injected delay. If syncs are set to fail, replies with an error instead.
     fn sync(&self, reply: ReplyEmpty, sync: impl FnOnce(&mut Image) -> rustix::io::Result<()> + Send + 'static) {
         match self.faults().before_sync() {
             Err(error) => reply.error(errno(error)),
@@ -83,10 +83,11 @@ fn errno(error: rustix::io::Errno) -> Errno {
 fn attributes(stat: Stat) -> FileAttr {
     // Nothing depends on file timestamps.
     let time = SystemTime::UNIX_EPOCH;
+    let allocated_bytes = stat.kept;
     FileAttr {
         ino: INodeNo(stat.ino),
         size: stat.length,
-        blocks: stat.kept.div_ceil(512),
+        blocks: allocated_bytes.div_ceil(512),
         atime: time,
         mtime: time,
         ctime: time,

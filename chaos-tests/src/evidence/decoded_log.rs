@@ -31,8 +31,8 @@ pub struct DecodedLog {
 }
 
 impl DecodedLog {
-    /// Decodes the reference log: the longest, with ties going to the log that most nodes have. Invariant P6 requires
-    /// the other logs to be prefixes of it.
+    /// Decodes the reference log, which is the longest log of any node. Among equally long logs, it is the log that
+    /// most nodes have. The replica agreement invariant (P6) requires the other logs to be prefixes of it.
     pub fn from_evidence(evidence: &Evidence) -> Self {
         let mut log = Self {
             bytes: evidence.reference_log().to_vec(),
@@ -62,7 +62,8 @@ impl DecodedLog {
         self.leaves.get(index).map(|(_, leaf)| leaf)
     }
 
-    /// Returns the inspection and leaf at `entry` if it is a conclusion, which a barrier order may cite.
+    /// Returns the inspection and leaf at `entry` if the entry is a conclusion, that is, the verdict on an inspection.
+    /// An order to a lane's barrier may cite such an entry as its justification.
     pub fn conclusion(&self, entry: u64) -> Option<(InspectionNo, &Leaf)> {
         let leaf = self.leaf(entry)?;
         match &leaf.event {
@@ -83,10 +84,10 @@ pub struct ConclusionInputs {
     pub policy: Option<Arc<Policy>>,
     /// The policy that should have decided: the active policy or a canary.
     pub active: Option<Digest>,
-    /// If another policy decided, the tier that the active policy assigns for the nuclear threat, given the recorded
-    /// evidence.
+    /// The tier (such as release or review) that the active policy would assign to the recorded evidence for the
+    /// nuclear threat. Computed only if a different policy, such as a canary, decided; otherwise `Tier::Release`.
     pub nuclear: Tier,
-    /// The fusion rule of the cluster version that was active.
+    /// The rule for combining evidence into a verdict. It depends on the cluster version that was active.
     pub rule: FusionRule,
     /// The drift charts that were in alarm.
     pub adrift: Vec<ChartKey>,
@@ -107,10 +108,10 @@ pub struct LogReplay {
     pub false_alarms: Vec<(u64, &'static str)>,
     /// The entry and inspection number of each selection that cannot be reproduced from its logged inputs.
     pub underived: Vec<(u64, InspectionNo)>,
-    /// Inspections that were still marked released after a command although they could not leave, each with the first
-    /// such entry.
+    /// Inspections whose release should have been revoked: after a command, they were still marked as released although
+    /// the container was not allowed to leave. The value is the first entry at which this was seen.
     pub unrevoked: BTreeMap<InspectionNo, u64>,
-    /// The stage of each inspection after each command that changed it.
+    /// The stage of each inspection after each command that changed it, keyed by inspection number and command number.
     pub stages: BTreeMap<(u64, u64), &'static str>,
 }
 
@@ -120,8 +121,8 @@ impl LogReplay {
         let mut replayed = Self::default();
         replayed.roots.push(replayed.ledger.log().root());
         let mut expected_alarms = VecDeque::new();
-        let mut not_departed = BTreeMap::new();
-        let (mut last_checked, mut sender) = (CommandNo(0), &Actor::Cluster);
+        let mut stages_without_departure = BTreeMap::new();
+        let (mut last_checked_command, mut sender) = (CommandNo(0), &Actor::Cluster);
         for (entry, leaf) in &log.leaves {
             match (&leaf.event, expected_alarms.pop_front()) {
                 (Event::DriftAlarmed { alarm }, Some(expected)) if *alarm == expected => {}
@@ -173,7 +174,7 @@ impl LogReplay {
             {
                 replayed.underived.push((*entry, *inspection));
             }
-            not_departed.extend(match leaf.event {
+            stages_without_departure.extend(match leaf.event {
                 Event::Withdrawn { inspection, .. } => Some((inspection, "withdrawn")),
                 Event::VisitClosed {
                     inspection, cleared, ..
@@ -185,9 +186,9 @@ impl LogReplay {
             expected_alarms.extend(replayed.ledger.replay(leaf.clone()));
             replayed.roots.push(replayed.ledger.log().root());
             for inspection_no in affected {
-                let closed = not_departed.get(&inspection_no).copied().unwrap_or("departed");
+                let final_stage = stages_without_departure.get(&inspection_no).copied().unwrap_or("departed");
                 let open = replayed.ledger.inspection(inspection_no);
-                let stage = open.map_or(closed, |case| case.stage.as_str());
+                let stage = open.map_or(final_stage, |case| case.stage.as_str());
                 replayed.stages.insert((inspection_no.0, number), stage);
             }
             if leaf.actor != Actor::Cluster {
@@ -196,7 +197,7 @@ impl LogReplay {
             // All entries of a command share a timestamp, and its follow-up entries are attributed to the cluster.
             let is_same_command = |next: &Leaf| next.at == leaf.at && [sender, &Actor::Cluster].contains(&&next.actor);
             if !log.leaf(entry + 1).is_some_and(is_same_command) {
-                replayed.check_releases(std::mem::replace(&mut last_checked, leaf.number), *entry);
+                replayed.check_releases(std::mem::replace(&mut last_checked_command, leaf.number), *entry);
             }
         }
         replayed
@@ -211,7 +212,8 @@ impl LogReplay {
     }
 }
 
-/// Returns `before` with its clock advanced to the leaf's time. Replaying a `DrillMarked` event has no other effect.
+/// Returns `before` with its clock advanced to the leaf's time. To do so, it replays a `DrillMarked` event, which
+/// advances the clock and has no other effect.
 fn ledger_at_leaf_time(before: &Ledger, leaf: &Leaf) -> Ledger {
     let mut ledger = before.clone();
     ledger.replay(Leaf {

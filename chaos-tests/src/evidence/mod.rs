@@ -77,7 +77,8 @@ pub struct Recovery {
     pub served: Option<Duration>,
     /// Maximum time from `healed` to `served`.
     pub serve_within: Duration,
-    /// When all announced inspections were concluded. Set only for the recovery after which the workload wound down.
+    /// When all announced inspections were concluded. Set only for the last recovery, after which the workload stops
+    /// announcing containers.
     pub concluded: Option<Duration>,
     /// Maximum time from `healed` to `concluded`, or `None` if the workload continued.
     pub conclude_within: Option<Duration>,
@@ -98,7 +99,7 @@ pub struct BoundedMetric {
 
 impl Evidence {
     /// Waits until the nodes agree on the log size and root, then collects their logs and readings. If they never
-    /// agree, collects the diverging logs, which the checker of invariant P6 then reports.
+    /// agree, collects the diverging logs, which the replica agreement check (invariant P6) then reports.
     ///
     /// # Errors
     /// Fails if a node does not respond within `timeout`.
@@ -130,7 +131,7 @@ impl Evidence {
             };
             match heads {
                 Ok(heads) if agree(&heads) => break heads,
-                last if tokio::time::Instant::now() > give_up_at => break last?,
+                last_result if tokio::time::Instant::now() > give_up_at => break last_result?,
                 _ => tokio::time::sleep(timeout / 200).await,
             }
         };
@@ -151,7 +152,8 @@ impl Evidence {
     /// limits.
     pub fn record_load_metrics(&mut self, max_devices: u64, max_actors: u64) {
         for operation in &self.history.operations {
-            let (Request::GetNodeStatus(_), CallOutcome::Applied(bytes)) = (&*operation.request, &operation.told)
+            let outcome = &operation.told;
+            let (Request::GetNodeStatus(_), CallOutcome::Applied(bytes)) = (&*operation.request, outcome)
             else {
                 continue;
             };
@@ -171,7 +173,8 @@ impl Evidence {
         }
     }
 
-    /// Returns the log that the others are compared with: the longest, with ties going to the log that most nodes have.
+    /// Returns the log that the others are compared with: the longest. Among equally long logs, picks the log that most
+    /// nodes have.
     pub(crate) fn reference_log(&self) -> &[Vec<u8>] {
         let replica_count = |log: &Vec<Vec<u8>>| self.logs.values().filter(|other| *other == log).count();
         let longest = self.logs.values().max_by_key(|log| (log.len(), replica_count(log)));
@@ -219,7 +222,8 @@ async fn fetch_leaves(node: &Channel, size: u64, timeout: Duration) -> anyhow::R
     Ok(leaves)
 }
 
-/// Fetches one leaf. Retries, because the node may first have to download a missing bundle.
+/// Fetches one leaf. Retries, because the node may first have to download the bundle of log entries that contains the
+/// leaf.
 async fn fetch_leaf(node: Channel, entry: u64, timeout: Duration) -> anyhow::Result<Vec<u8>> {
     let mut log = LogServiceClient::new(node);
     let give_up_at = tokio::time::Instant::now() + timeout;

@@ -68,13 +68,13 @@ pub(super) async fn gather(
 
 /// Returns the readings that the log records as archived.
 fn archived_readings(log: &[Vec<u8>]) -> BTreeSet<Digest> {
-    let mentions: Vec<ReadingEvent> = log
+    let reading_events: Vec<ReadingEvent> = log
         .iter()
         .filter_map(|leaf| decode_reading_event(leaf).ok().flatten())
         .collect();
-    let archived_inspections: BTreeSet<_> = mentions
+    let archived_inspections: BTreeSet<_> = reading_events
         .iter()
-        .filter_map(|mention| match mention {
+        .filter_map(|event| match event {
             ReadingEvent::Deleted {
                 inspections,
                 archived: true,
@@ -83,7 +83,7 @@ fn archived_readings(log: &[Vec<u8>]) -> BTreeSet<Digest> {
         })
         .flatten()
         .collect();
-    let recorded = mentions.iter().filter_map(|mention| match mention {
+    let recorded = reading_events.iter().filter_map(|event| match event {
         ReadingEvent::Recorded(inspection, digests) if archived_inspections.contains(inspection) => Some(digests),
         _ => None,
     });

@@ -1,4 +1,5 @@
-//! The history observed by a port's clients: every request and response, barrier order and injected sensor fault.
+//! The history observed by the clients of a simulated seaport: every request and response, barrier order and injected
+//! sensor fault.
 //!
 //! Events are ordered by a counter, not a clock. If one call returned before another was invoked, its return has the
 //! smaller number.
@@ -58,7 +59,7 @@ pub struct BarrierOrder {
     pub device: DeviceId,
     /// The controller's lane.
     pub lane: LaneId,
-    /// The epoch of the lane's placement.
+    /// The fencing epoch under which the lane's actor was assigned to its node.
     pub epoch: Epoch,
     /// The log entry that justifies the order.
     pub entry: EntryNo,
@@ -76,7 +77,7 @@ pub struct BarrierOrder {
 /// Deliberate misbehaviour by a simulated sensor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SensorFault {
-    /// Resends a reading from an earlier pass.
+    /// Resends a reading from an earlier pass. A pass is one trip of a container through a lane.
     Replay,
     /// Sends a reading with an invalid signature.
     Forge,

@@ -54,6 +54,7 @@ impl Recorder {
             invoked,
             returned: None,
             limit: timeout,
+            // The outcome is unknown until `complete` records it.
             told: CallOutcome::Unknown,
         });
         state.history.operations.len() - 1
@@ -80,7 +81,8 @@ impl Recorder {
     pub fn record_sensor_fault(&self, mut fault: SensorFaultEvent) {
         let mut state = self.lock_state();
         fault.at = self.next_moment(&mut state);
-        state.history.wrongs.push(fault);
+        let sensor_faults = &mut state.history.wrongs;
+        sensor_faults.push(fault);
     }
 
     /// Records a gap in a watcher's event stream.

@@ -49,13 +49,13 @@ macro_rules! requests {
                 match self { $(Self::$variant(message) => message.encode_to_vec(),)* }
             }
 
-            /// Sends the request once, and waits at most `limit` plus `DEADLINE_GRACE`.
-            pub async fn send(&self, channel: Channel, limit: Duration) -> CallOutcome {
+            /// Sends the request once, and waits at most `timeout` plus `DEADLINE_GRACE`.
+            pub async fn send(&self, channel: Channel, timeout: Duration) -> CallOutcome {
                 match self {
                     $(Self::$variant(message) => {
                         let mut client = $client::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES);
-                        let answer = client.$call(request_with_timeout(message.clone(), limit));
-                        self.outcome_of(tokio::time::timeout(limit + DEADLINE_GRACE, answer).await)
+                        let response = client.$call(request_with_timeout(message.clone(), timeout));
+                        self.outcome_of(tokio::time::timeout(timeout + DEADLINE_GRACE, response).await)
                     })*
                 }
             }
@@ -220,7 +220,8 @@ impl Request {
     pub(super) fn outcome_of_error(&self, status: &Status) -> CallOutcome {
         match WriteFailure::from_status(status) {
             WriteFailure::Refused { reason, .. } => CallOutcome::Refused(reason),
-            // A failed read also has its reason in `ErrorInfo`, but without a write outcome.
+            // The status of a failed read carries no write outcome, so it is parsed as `Unknown`. If its `ErrorInfo`
+            // gives a reason, treat the read as refused.
             WriteFailure::Unknown { .. } if !self.is_write() => status
                 .get_error_details()
                 .error_info()

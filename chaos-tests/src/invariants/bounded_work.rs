@@ -11,7 +11,7 @@ pub(super) fn check(evidence: &Evidence) -> Violations {
     let times = operations
         .iter()
         .flat_map(|call| [Some(call.invoked.at), call.returned.map(|returned| returned.at)]);
-    let end = times.flatten().max().unwrap_or_default();
+    let history_end = times.flatten().max().unwrap_or_default();
     for operation in operations {
         let description = format!(
             "{} of {} to node {} at {:?}",
@@ -23,7 +23,7 @@ pub(super) fn check(evidence: &Evidence) -> Violations {
         let allowed = operation.limit + DEADLINE_GRACE + evidence.slack;
         let elapsed = operation
             .returned
-            .map_or(end, |returned| returned.at)
+            .map_or(history_end, |returned| returned.at)
             .saturating_sub(operation.invoked.at);
         if elapsed > allowed {
             violations.add(match operation.returned {
@@ -34,7 +34,8 @@ pub(super) fn check(evidence: &Evidence) -> Violations {
                 ),
             });
         }
-        if matches!(&operation.told, CallOutcome::Refused(reason) if reason.is_empty()) {
+        let outcome = &operation.told;
+        if matches!(outcome, CallOutcome::Refused(reason) if reason.is_empty()) {
             violations.add(format!("{description} was refused without a reason"));
         }
     }

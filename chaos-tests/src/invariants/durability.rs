@@ -1,6 +1,6 @@
 //! Invariant P1: durability. An acknowledged command is never lost or changed. It is in every node's log, at the entry
-//! named in the response, and matches the request. The log contains no refused attempt, even if it was retried later,
-//! and no request that was never sent.
+//! named in the response, and matches the request. A refused attempt never takes effect, although a later retry of the
+//! same request may. The log contains no request that was never sent.
 
 mod targeting;
 mod visits;
@@ -18,7 +18,7 @@ use super::{DecodedLog, Evidence, Violations};
 use crate::history::{Operation, Request};
 use crate::write::CallOutcome;
 
-/// The placeholder that a node logs for a reason that it cannot redact.
+/// The text that a node logs in place of an officer's reason if it cannot redact the personal data in that reason.
 const WITHHELD_REASON: &str = "[withheld: the personal data store was unavailable]";
 
 pub(super) fn check(evidence: &Evidence, decoded_log: &DecodedLog) -> Violations {
@@ -33,7 +33,8 @@ pub(super) fn check(evidence: &Evidence, decoded_log: &DecodedLog) -> Violations
         sources.insert(context.source.clone());
         let id = (context.source.clone(), context.request_id.clone());
         requests.entry(id).or_default().push(operation);
-        if let CallOutcome::Applied(bytes) = &operation.told {
+        let outcome = &operation.told;
+        if let CallOutcome::Applied(bytes) = outcome {
             check_acknowledged(evidence, decoded_log, operation, context, bytes, &mut violations);
         }
     }
@@ -108,14 +109,15 @@ fn check_refused_not_applied(
     else {
         return;
     };
-    // Take the earliest time, because a lagging node can reach a smaller size after another node has reached a larger
-    // size.
-    let applied = evidence.applied.range(entry + 1..).map(|(_, at)| *at).min();
+    // `evidence.applied` maps each log size to the time at which it was first observed. Take the earliest time over all
+    // sizes that include the entry, because a lagging node can reach a smaller size after another node has reached a
+    // larger size.
+    let entry_seen_at = evidence.applied.range(entry + 1..).map(|(_, at)| *at).min();
     let could_have_caused = |call: &&Operation| {
-        let before = seen_commands.get(&call.invoked.order).copied().unwrap_or_default();
+        let last_seen_command = seen_commands.get(&call.invoked.order).copied().unwrap_or_default();
         !matches!(call.told, CallOutcome::Refused(_))
-            && before < leaf.number.0
-            && applied.is_none_or(|applied| call.invoked.at <= applied)
+            && last_seen_command < leaf.number.0
+            && entry_seen_at.is_none_or(|entry_seen_at| call.invoked.at <= entry_seen_at)
     };
     if let Some(first) = calls.first().filter(|_| !calls.iter().any(could_have_caused)) {
         violations.add(format!(
@@ -269,14 +271,14 @@ fn matches_request(leaf: &Leaf, request: &Request, response_bytes: &[u8]) -> boo
                 pb::Ruling::Unspecified => None,
             };
             // A hold or seizure takes effect, with a warning, even if no node can redact its reason. A release never
-            // does.
+            // takes effect in that case.
             let warned = request
                 .decode_applied(response_bytes)
                 .is_some_and(|applied| applied.warning() == pb::WriteWarning::TextWithheld);
             let withheld = *ruling != Ruling::Release && reason == WITHHELD_REASON && warned;
             sent.inspection == inspection.0 && wanted == Some(*ruling) && (sent.reason == *reason || withheld)
         }
-        // The first of two rulings is secret until the second one is made.
+        // If two officers must rule, the first ruling is secret until the second is made.
         (Request::Adjudicate(sent), Event::RulingSealed { inspection, .. }) => {
             let response = pb::AdjudicateResponse::decode(response_bytes).unwrap_or_default();
             sent.inspection == inspection.0 && response.awaits_officer
@@ -350,7 +352,7 @@ fn matches_request(leaf: &Leaf, request: &Request, response_bytes: &[u8]) -> boo
         (Request::Withdraw(sent), Event::Withdrawn { equipment, reason, .. }) => {
             same_equipment(equipment, &sent.equipment_id) && sent.reason == *reason
         }
-        // The container is already open, and its declaration has since been amended.
+        // The announced container already has an open inspection, and its declaration has since been amended.
         (
             Request::Announce(sent),
             Event::Amended {
@@ -498,7 +500,7 @@ mod tests {
     }
 
     #[test]
-    fn detects_applied_refused_write_from_a_read_before_the_retry() {
+    fn a_read_before_the_retry_reveals_that_a_refused_write_took_effect() {
         let mut run = fixture::clean_run();
         let (last, request, outcome) = refuse_departure(&mut run);
         // A read, or another client's write, shows that the departure was applied before the retry.
@@ -524,7 +526,7 @@ mod tests {
     }
 
     #[test]
-    fn detects_applied_refused_write_from_sampled_log_sizes() {
+    fn sampled_log_sizes_reveal_that_a_refused_write_took_effect() {
         let mut run = fixture::clean_run();
         let (_, request, outcome) = refuse_departure(&mut run);
         fixture::push_operation(&mut run, request, outcome);

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_domain::audit::{AuditInvariant, authorizes_release};
 use portcullis_domain::drift::ChartKey;
 use portcullis_domain::event::Event;
-use portcullis_domain::evidence::{Ability, Evidence as Piece};
+use portcullis_domain::evidence::{Ability, Evidence as SensorEvidence};
 use portcullis_domain::fusion::{MAX_DEVICE_CLOCK_SKEW_MS, Verdict};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{Policy, Requirement, Scope, Tier};
@@ -26,6 +26,7 @@ pub(super) fn check(evidence: &Evidence, log: &DecodedLog, replayed: &LogReplay)
     let mut violations = Violations::from_audit("P7", log, AuditInvariant::LeavesFree);
     check_barrier_orders(evidence, log, &mut violations);
     check_scan_joins(evidence, log, &mut violations);
+    let sensor_faults = &evidence.history.wrongs;
     for conclusion in &replayed.judged {
         let Some(leaf) = log.leaf(conclusion.entry) else {
             continue;
@@ -49,7 +50,7 @@ pub(super) fn check(evidence: &Evidence, log: &DecodedLog, replayed: &LogReplay)
             ));
             continue;
         };
-        for fault in invalid_scans(&evidence.history.wrongs, conclusion) {
+        for fault in invalid_scans(sensor_faults, conclusion) {
             violations.add(format!(
                 "entry {} releases {inspection}, though every reading of {} in its pass was a {}",
                 conclusion.entry,
@@ -71,7 +72,7 @@ pub(super) fn check(evidence: &Evidence, log: &DecodedLog, replayed: &LogReplay)
             ));
         }
         for piece in pieces {
-            for fault in undetected_tampering(&evidence.history.wrongs, conclusion, piece) {
+            for fault in undetected_tampering(sensor_faults, conclusion, piece) {
                 violations.add(format!(
                     "entry {} releases {inspection} by readings of {}, among which number {} was a {} without any finding",
                     conclusion.entry,
@@ -86,6 +87,7 @@ pub(super) fn check(evidence: &Evidence, log: &DecodedLog, replayed: &LogReplay)
 }
 
 fn check_barrier_orders(evidence: &Evidence, log: &DecodedLog, violations: &mut Violations) {
+    let quorum_outages = &evidence.cut_off;
     for order in evidence.history.orders.iter().filter(|order| order.open) {
         let description = format!(
             "{} was ordered at {:?} to open for {} ({}) by entry {}",
@@ -95,8 +97,7 @@ fn check_barrier_orders(evidence: &Evidence, log: &DecodedLog, violations: &mut 
         if !cited_leaf.is_some_and(|leaf| authorizes_release(leaf, order.inspection, &order.equipment)) {
             violations.add(format!("{description}, which does not release it"));
         }
-        if evidence
-            .cut_off
+        if quorum_outages
             .iter()
             .any(|outage| outage.from <= order.given.at && order.given.at <= outage.until)
         {
@@ -105,17 +106,19 @@ fn check_barrier_orders(evidence: &Evidence, log: &DecodedLog, violations: &mut 
     }
 }
 
-/// Checks that a scan without a container number does not stay joined to the wrong container once the right container
-/// has been reported.
+/// A scan without a container number is joined to a container by time and order on its lane. Checks that a wrong join
+/// is undone once the right container has been reported.
 fn check_scan_joins(evidence: &Evidence, log: &DecodedLog, violations: &mut Violations) {
-    let (mut passes, mut identified) = (BTreeMap::new(), BTreeSet::new());
+    let (mut unidentified_records, mut identified) = (BTreeMap::new(), BTreeSet::new());
     for operation in &evidence.history.operations {
         if let Request::SubmitScan(request) = &*operation.request
             && let Some(submitted) = &request.record
         {
+            let outcome = &operation.told;
             if submitted.containers.is_empty() {
-                passes.extend(decode_record(submitted.clone()).map(|decoded| (decoded.id, &submitted.record_id)));
-            } else if matches!(operation.told, CallOutcome::Applied(_)) {
+                unidentified_records
+                    .extend(decode_record(submitted.clone()).map(|decoded| (decoded.id, &submitted.record_id)));
+            } else if matches!(outcome, CallOutcome::Applied(_)) {
                 identified.insert(&submitted.record_id);
             }
         }
@@ -131,11 +134,11 @@ fn check_scan_joins(evidence: &Evidence, log: &DecodedLog, violations: &mut Viol
         }
     }
     for ((id, equipment), entry) in joined {
-        if let Some(pass) = passes
+        if let Some(record_id) = unidentified_records
             .get(&id)
-            .filter(|pass| identified.contains(*pass) && !pass.starts_with(equipment.as_str()))
+            .filter(|record_id| identified.contains(*record_id) && !record_id.starts_with(equipment.as_str()))
         {
-            violations.add(format!("entry {entry} joins the record of {pass} to {equipment}"));
+            violations.add(format!("entry {entry} joins the record of {record_id} to {equipment}"));
         }
     }
 }
@@ -144,10 +147,10 @@ fn check_scan_joins(evidence: &Evidence, log: &DecodedLog, violations: &mut Viol
 fn drifting_charts<'a>(
     policy: &Policy,
     conclusion: &'a ConclusionInputs,
-    pieces: &[&Piece],
+    pieces: &[&SensorEvidence],
     verdict: &Verdict,
 ) -> Vec<&'a ChartKey> {
-    let Some(baseline) = &policy.watch else {
+    let Some(drift_baseline) = &policy.watch else {
         return Vec::new();
     };
     let is_relevant = |chart: &&ChartKey| match chart {
@@ -156,7 +159,8 @@ fn drifting_charts<'a>(
             contributed && piece.readings.as_ref().is_some_and(|range| range.device == *device)
         }),
         ChartKey::Algorithm(name) => pieces.iter().any(|piece| piece.modality.custom_name() == Some(*name)),
-        ChartKey::Declarations | ChartKey::Share(_) => baseline.port_tier != Tier::Release,
+        // These charts cover the whole port: the weights of declarations, and the fraction of containers per outcome.
+        ChartKey::Declarations | ChartKey::Share(_) => drift_baseline.port_tier != Tier::Release,
     };
     conclusion.adrift.iter().filter(is_relevant).collect()
 }
@@ -165,7 +169,7 @@ fn drifting_charts<'a>(
 fn unmet_requirements(
     policy: &Policy,
     conclusion: &ConclusionInputs,
-    pieces: &[&Piece],
+    pieces: &[&SensorEvidence],
     verdict: &Verdict,
     now: Timestamp,
 ) -> Vec<String> {
@@ -178,15 +182,16 @@ fn unmet_requirements(
             .iter()
             .any(|item| item.commodity_code.starts_with(prefix)),
     };
-    let is_conclusive = |requirement: &Requirement, piece: &Piece| {
+    let is_conclusive = |requirement: &Requirement, piece: &SensorEvidence| {
         let step = piece.steps.iter().rfind(|step| step.sample <= verdict.at_sample);
         step.is_some_and(|step| match step.ability {
             Ability::Clear => true,
             Ability::Degraded => requirement.degraded_is_enough,
+            // The sensor could not observe the load.
             Ability::Shielded => false,
         })
     };
-    let is_fresh = |requirement: &Requirement, piece: &Piece| {
+    let is_fresh = |requirement: &Requirement, piece: &SensorEvidence| {
         let limit = policy
             .maximum_ages
             .iter()
@@ -196,17 +201,17 @@ fn unmet_requirements(
         limit.is_none_or(|limit| age_ms / 1000 <= u64::from(limit.seconds) && ahead_ms <= MAX_DEVICE_CLOCK_SKEW_MS)
     };
     let selection = conclusion.case.targeting.selection.as_deref();
-    let scanned = selection.is_none_or(|selection| selection.controls.scan);
-    let required_by_policy = policy.required.iter().filter(applies).filter(|_| scanned).cloned();
+    let needs_scan = selection.is_none_or(|selection| selection.controls.scan);
+    let required_by_policy = policy.required.iter().filter(applies).filter(|_| needs_scan).cloned();
     let required_by_selection = selection
         .iter()
-        .flat_map(|one| one.controls.sensors.iter().chain(&one.passive));
+        .flat_map(|selection| selection.controls.sensors.iter().chain(&selection.passive));
     let required_by_selection = required_by_selection.map(|&modality| {
-        let mut policy_requirements = policy.required.iter().filter(|one| one.modality == modality);
+        let mut policy_requirements = policy.required.iter().filter(|required| required.modality == modality);
         Requirement {
             modality,
             scope: Scope::Every,
-            degraded_is_enough: policy_requirements.next().is_none_or(|one| one.degraded_is_enough),
+            degraded_is_enough: policy_requirements.next().is_none_or(|required| required.degraded_is_enough),
             otherwise: Tier::Review,
         }
     });
@@ -223,9 +228,9 @@ fn unmet_requirements(
         }
     }
     for rule in policy.findings.iter().filter(|rule| rule.tier != Tier::Release) {
-        let noted = pieces.iter().flat_map(|piece| &piece.findings);
-        let mut before_verdict = noted.filter(|noted| noted.sample <= verdict.at_sample);
-        if before_verdict.any(|noted| noted.finding.code == rule.code) {
+        let findings = pieces.iter().flat_map(|piece| &piece.findings);
+        let mut before_verdict = findings.filter(|recorded| recorded.sample <= verdict.at_sample);
+        if before_verdict.any(|recorded| recorded.finding.code == rule.code) {
             reasons.push(format!("{} forbids a release", rule.code));
         }
     }
@@ -244,11 +249,12 @@ fn invalid_scans<'a>(
         .filter(move |fault| fault.all && (fault.inspection, fault.pass) == pass)
 }
 
-/// Undetected forged readings and gaps within the readings behind a piece of evidence.
+/// Returns the injected forgeries and sequence gaps in the readings from which `piece` was computed. Returns none if
+/// `piece` has a finding, because the tampering then counts as detected.
 fn undetected_tampering<'a>(
     faults: &'a [SensorFaultEvent],
     conclusion: &ConclusionInputs,
-    piece: &Piece,
+    piece: &SensorEvidence,
 ) -> impl Iterator<Item = &'a SensorFaultEvent> {
     let range = piece.readings.clone().filter(|_| piece.findings.is_empty());
     let pass = (conclusion.case.no, conclusion.case.passes);

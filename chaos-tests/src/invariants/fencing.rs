@@ -1,5 +1,6 @@
-//! Invariant P5: fencing. An actor that lost its placement changes nothing. Every entry of an actor carries the epoch
-//! of its live placement at that point in the log, and a device obeys no barrier order older than one it has seen.
+//! Invariant P5: fencing. A placement assigns an actor to a node under an epoch, and an actor that has lost its
+//! placement changes nothing. Every entry that an actor writes carries the epoch of the placement that is current at
+//! that point in the log. A device never obeys a barrier order after it has seen a newer order.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::command::{ActorBody, CommandBody, ExternalCommand};
 use portcullis_domain::event::{Actor, Event, Leaf};
-use portcullis_domain::evidence::{Evidence as Piece, Modality, ReadingRange, SampleFinding, Weights};
+use portcullis_domain::evidence::{Evidence as SensorEvidence, Modality, ReadingRange, SampleFinding, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{CommandNo, DeviceId, EntryNo, InspectionNo, LaneId, PassNo, SampleNo, Timestamp};
 use portcullis_domain::inspection::Stage;
@@ -72,7 +72,7 @@ pub(crate) fn clean_run() -> Evidence {
     port.evidence
 }
 
-/// The run with these events appended.
+/// Returns the clean run with these events appended.
 pub(crate) fn run_with_events(events: Vec<Event>) -> Evidence {
     let mut run = clean_run();
     let last = leaf(&run, run.logs[&1].len() - 1).number;
@@ -90,8 +90,9 @@ pub(crate) fn run_with_events(events: Vec<Event>) -> Evidence {
     run
 }
 
-/// The run with the evidence that released a container altered after its conclusion.
-pub(crate) fn run_with_edited_evidence(change_pieces: impl FnOnce(&mut Vec<Piece>)) -> Evidence {
+/// Returns the clean run, after applying `change_pieces` to the sensor evidence of the released container. The logged
+/// conclusion stays unchanged.
+pub(crate) fn run_with_edited_evidence(change_pieces: impl FnOnce(&mut Vec<SensorEvidence>)) -> Evidence {
     let mut run = clean_run();
     edit_event(&mut run, first_entry_of_kind("evidence_recorded"), |event| {
         let Event::EvidenceRecorded { evidence, .. } = event else {
@@ -174,7 +175,7 @@ pub(crate) fn changed_adjudication(run: &Evidence) -> (usize, Vec<u8>) {
     (entry, leaf.bytes())
 }
 
-/// The version of the departed container right after its announcement.
+/// Returns the version and stage that the container `DEPARTED` had right after its announcement.
 pub(crate) fn state_after_announcement(run: &Evidence) -> (u64, pb::Stage) {
     (
         leaf(run, first_entry_of_kind("announced")).number.0,
@@ -196,7 +197,7 @@ pub(crate) fn sensor_fault(run: &Evidence, kind: SensorFault) -> SensorFaultEven
     }
 }
 
-/// A finding that was known before the pass.
+/// Returns a finding at sample 0, that is, from before the container started to pass through the lane.
 pub(crate) fn finding(code: FindingCode) -> SampleFinding {
     SampleFinding {
         sample: SampleNo(0),
@@ -285,7 +286,8 @@ impl FixturePort {
         inspection
     }
 
-    /// Screens a container from manifest to conclusion and barrier order; every sensor reports `weight`.
+    /// Screens a container from manifest to conclusion and barrier order; every sensor reports `weight` as its weight
+    /// of evidence for every threat.
     fn screen(&mut self, inspection: InspectionNo, weight: i32) {
         let lane = ActorKey::Lane(LANE);
         self.driver.record_manifest_weights(inspection, Weights::ZERO).unwrap();
@@ -320,7 +322,7 @@ impl FixturePort {
         self.evidence.history.orders.push(BarrierOrder { given, ..order });
     }
 
-    fn sensor_evidence(&mut self, modality: Modality, weight: i32) -> Piece {
+    fn sensor_evidence(&mut self, modality: Modality, weight: i32) -> SensorEvidence {
         self.readings += 10;
         let readings = ReadingRange {
             boot: 7,

@@ -24,6 +24,7 @@ pub(super) fn check(evidence: &Evidence, log: &DecodedLog) -> Violations {
         for call in calls {
             bodies.entry(call.request.bytes()).or_default().push(call);
         }
+        // `told` is the outcome that the client received.
         let applied_bodies = bodies
             .values()
             .filter(|calls| calls.iter().any(|call| matches!(call.told, CallOutcome::Applied(_))));
@@ -32,28 +33,35 @@ pub(super) fn check(evidence: &Evidence, log: &DecodedLog) -> Violations {
                 "request {request} of {source} was applied with different bodies"
             ));
         }
-        let one_body = bodies.len() == 1;
+        let id_has_single_body = bodies.len() == 1;
         for calls in bodies.into_values() {
-            check_same_response(source, request, &calls, one_body, &mut violations);
+            check_same_response(source, request, &calls, id_has_single_body, &mut violations);
         }
     }
     violations
 }
 
 /// All final responses to one request must be identical.
-fn check_same_response(source: &str, request: &str, calls: &[&Operation], one_body: bool, violations: &mut Violations) {
+fn check_same_response(
+    source: &str,
+    request: &str,
+    calls: &[&Operation],
+    id_has_single_body: bool,
+    violations: &mut Violations,
+) {
     let mut first: Option<&CallOutcome> = None;
     for call in calls {
-        let is_response = match &call.told {
+        let is_final_response = match &call.told {
             CallOutcome::Applied(_) => true,
-            // The response has expired, or another body used the id first: not a response to this request.
+            // These two refusals are not responses to this request. They mean that the cached response has expired, or
+            // that a request with a different body used the id first.
             CallOutcome::Refused(reason) if reason == "REQUEST_EXPIRED" => false,
-            CallOutcome::Refused(reason) if reason == "REQUEST_ID_REUSED" && !one_body => false,
+            CallOutcome::Refused(reason) if reason == "REQUEST_ID_REUSED" && !id_has_single_body => false,
             // The service may refuse to drain a node before the request reaches the ledger.
             CallOutcome::Refused(reason) => is_final_refusal(reason) && !matches!(*call.request, Request::DrainNode(_)),
             CallOutcome::Unknown => false,
         };
-        if !is_response {
+        if !is_final_response {
             continue;
         }
         match first {
@@ -68,8 +76,9 @@ fn check_same_response(source: &str, request: &str, calls: &[&Operation], one_bo
     }
 }
 
-/// Strips the parts of a response that are not cached: `Applied.warning`, which describes the personal data store
-/// during one attempt, and an analyst's next images.
+/// Strips the two parts of a response that are not cached and may differ on a retry. `Applied.warning` describes the
+/// state of the personal data store during one attempt. A response to an image analyst also lists the next images to
+/// review.
 fn cached_part(request: &Request, outcome: &CallOutcome) -> CallOutcome {
     use prost::Message as _;
     /// The protobuf tag of field 1, which is `Applied` in the response to a write.

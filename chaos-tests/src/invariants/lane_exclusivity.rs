@@ -41,15 +41,15 @@ mod tests {
         };
         let two_lanes = fixture::run_with_events(vec![assigned(inspection, 1), assigned(inspection, 2)]);
         assert!(run_check(&two_lanes)[0].contains("is on"));
-        let two_called = fixture::run_with_events(vec![assigned(inspection, 1), assigned(other, 1)]);
-        assert!(run_check(&two_called)[0].contains("is called up to"));
-        let two_in_pass = fixture::run_with_events(vec![
+        let two_assigned_to_one_lane = fixture::run_with_events(vec![assigned(inspection, 1), assigned(other, 1)]);
+        assert!(run_check(&two_assigned_to_one_lane)[0].contains("is called up to"));
+        let two_scanned_at_once = fixture::run_with_events(vec![
             assigned(inspection, 1),
             started(inspection),
             assigned(other, 1),
             started(other),
         ]);
-        assert!(run_check(&two_in_pass)[0].contains("is in one"));
+        assert!(run_check(&two_scanned_at_once)[0].contains("is in one"));
         let unassigned = fixture::run_with_events(vec![started(inspection)]);
         assert!(run_check(&unassigned)[0].contains("to which None is called up"));
     }

@@ -26,7 +26,7 @@ pub(super) fn check(evidence: &Evidence, log: &DecodedLog, replayed: &LogReplay)
     violations
 }
 
-/// The lower bound for a read: command number and log size.
+/// The lowest command number and log size that a linearizable read may report.
 #[derive(Debug, Clone, Copy, Default)]
 struct LowerBound {
     command: u64,
@@ -42,19 +42,20 @@ fn check_monotonic(evidence: &Evidence, violations: &mut Violations) {
         }
     }
     events.sort_by_key(|(order, ..)| *order);
-    let mut known = LowerBound::default();
+    let mut highest_seen = LowerBound::default();
     let mut bound_at_invocation = std::collections::BTreeMap::new();
     for (_, is_response, operation) in events {
         if !is_response {
-            bound_at_invocation.insert(operation.invoked.order, known);
+            bound_at_invocation.insert(operation.invoked.order, highest_seen);
             continue;
         }
-        let CallOutcome::Applied(bytes) = &operation.told else {
+        let outcome = &operation.told;
+        let CallOutcome::Applied(bytes) = outcome else {
             continue;
         };
         if let Some(applied) = operation.request.decode_applied(bytes) {
-            known.command = known.command.max(applied.command_number);
-            known.entries = known.entries.max(applied.entry.map_or(0, |entry| entry + 1));
+            highest_seen.command = highest_seen.command.max(applied.command_number);
+            highest_seen.entries = highest_seen.entries.max(applied.entry.map_or(0, |entry| entry + 1));
         }
         let Some(point) = operation.request.read_point(bytes).filter(|point| point.linearizable) else {
             continue;
@@ -75,12 +76,13 @@ fn check_monotonic(evidence: &Evidence, violations: &mut Violations) {
                 required.entries
             ));
         }
-        known.command = known.command.max(point.command_number);
-        known.entries = known.entries.max(point.log_size);
+        highest_seen.command = highest_seen.command.max(point.command_number);
+        highest_seen.entries = highest_seen.entries.max(point.log_size);
     }
 }
 
-/// Every read of a container, including a local one, matches the log at that version.
+/// Every read of a container, including a local (possibly stale) read, must return the stage that the log has for the
+/// returned version.
 fn check_against_log(evidence: &Evidence, replayed: &LogReplay, violations: &mut Violations) {
     for operation in &evidence.history.operations {
         let (Request::GetInspection(_), CallOutcome::Applied(bytes)) = (&*operation.request, &operation.told) else {

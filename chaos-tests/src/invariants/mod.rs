@@ -1,4 +1,5 @@
-//! Checks of the invariants P1 to P10, P13, P15, P19 and P22 after a run, against the clients' history and the nodes' state.
+//! Checks the system's invariants after a run, against the clients' history and the nodes' state. Each checking
+//! submodule states one invariant and the number under which it is reported: P1 to P10, P13, P15, P19 or P22.
 //!
 //! A check only reads evidence and makes no requests. The runner collects a [`crate::history::History`] from its workload, the
 //! logs from the nodes, and facts that only it knows, such as when all faults were healed.

@@ -1,6 +1,6 @@
-//! Invariant P22 for scans: an acknowledged scan is in the log exactly once for each container, with its vendor's
-//! alarms. Invariant P19 (release gate) covers its effect on the release. A scan whose files were lost may be recorded
-//! again.
+//! Invariant P22 (nothing is discarded), for scans: an acknowledged scan is in the log exactly once for each container,
+//! with the alarms that the scanner vendor's software raised. A scan whose files were lost may be recorded again. The
+//! `release_gate` module (invariant P19) checks how a scan affects the container's release.
 
 use std::collections::BTreeMap;
 
@@ -15,25 +15,25 @@ use super::{DecodedLog, Evidence, Violations};
 use crate::history::Request;
 use crate::write::CallOutcome;
 
-struct Entry {
+struct ScanEntry {
     tier: Tier,
     files_lost: bool,
 }
 
 /// Appends a log entry for one scan and container. Replaces the previous entry if that entry's files were lost.
-fn add_entry(entries: &mut Vec<Entry>, tier: Tier, findings: &[Finding]) {
+fn add_entry(entries: &mut Vec<ScanEntry>, tier: Tier, findings: &[Finding]) {
     let files_lost = findings
         .iter()
         .any(|finding| finding.code == FindingCode::ScanUnreadable && finding.field == "files");
     if entries.last().is_some_and(|last| last.files_lost) {
         entries.pop();
     }
-    entries.push(Entry { tier, files_lost });
+    entries.push(ScanEntry { tier, files_lost });
 }
 
 pub(super) fn check(evidence: &Evidence, log: &DecodedLog) -> Violations {
     let mut violations = Violations::new("P22");
-    let mut recorded: BTreeMap<(&[u8], &str), Vec<Entry>> = BTreeMap::new();
+    let mut recorded: BTreeMap<(&[u8], &str), Vec<ScanEntry>> = BTreeMap::new();
     for (_, leaf) in &log.leaves {
         if let (
             Actor::External { .. }
@@ -43,12 +43,14 @@ pub(super) fn check(evidence: &Evidence, log: &DecodedLog) -> Violations {
             Event::ScanRecorded { scan, result, .. },
         ) = (&leaf.actor, &leaf.event)
         {
-            let entries = recorded.entry((&scan.id.0, scan.named.as_str())).or_default();
+            let container_number = scan.named.as_str();
+            let entries = recorded.entry((&scan.id.0, container_number)).or_default();
             add_entry(entries, result.verdict.tier, &scan.findings);
         }
     }
     for operation in &evidence.history.operations {
-        let (Request::SubmitScan(request), CallOutcome::Applied(bytes)) = (&*operation.request, &operation.told) else {
+        let outcome = &operation.told;
+        let (Request::SubmitScan(request), CallOutcome::Applied(bytes)) = (&*operation.request, outcome) else {
             continue;
         };
         let (sent, response) = (

@@ -1,6 +1,7 @@
 //! Invariant P13: the raw readings behind every conclusion survive the loss of any node for their retention period. At
 //! the end, after the nodes have had time to re-replicate, every reading that the log references and has not deleted is
-//! intact on two nodes, or on the only node. Archived readings can be retrieved from the archive.
+//! intact on two nodes, or on the one node of a single-node cluster. Archived readings can be retrieved from the
+//! archive.
 
 use std::collections::BTreeMap;
 
@@ -12,19 +13,20 @@ pub(super) fn check(evidence: &Evidence, log: &DecodedLog) -> Violations {
     let mut violations = Violations::new("P13");
     let required_replicas = DEFAULT_REPLICAS.min(evidence.logs.len());
     // Other checks report unreadable entries.
-    let mentions = || {
-        let mentions = (0..).zip(&log.bytes);
-        mentions.filter_map(|(entry, leaf)| Some((entry, decode_reading_event(leaf).ok()??)))
+    let reading_events = || {
+        let leaves = (0..).zip(&log.bytes);
+        leaves.filter_map(|(entry, leaf)| Some((entry, decode_reading_event(leaf).ok()??)))
     };
-    let deleted: BTreeMap<_, bool> = mentions()
-        .filter_map(|(_, mention)| match mention {
+    // Maps each inspection whose readings were deleted to whether they were archived first.
+    let deleted: BTreeMap<_, bool> = reading_events()
+        .filter_map(|(_, event)| match event {
             ReadingEvent::Deleted { inspections, archived } => Some((inspections, archived)),
             _ => None,
         })
         .flat_map(|(inspections, archived)| inspections.into_iter().map(move |inspection| (inspection, archived)))
         .collect();
-    for (entry, mention) in mentions() {
-        let ReadingEvent::Recorded(inspection, digests) = mention else {
+    for (entry, event) in reading_events() {
+        let ReadingEvent::Recorded(inspection, digests) = event else {
             continue;
         };
         if let Some(archived) = deleted.get(&inspection) {

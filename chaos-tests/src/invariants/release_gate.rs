@@ -1,6 +1,6 @@
 //! Invariant P19: a container is released only if all its release conditions are met. The domain's audit checks this
-//! from the leaves. This module also checks that exports wait for their gate-in, and uses the replayed ledger to find
-//! releases that a later command should have revoked.
+//! from the leaves. This module also checks that exports wait for their gate-in (their arrival at the terminal's gate),
+//! and uses the replayed ledger to find releases that a later command should have revoked.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,7 @@ pub(super) fn check(log: &DecodedLog, replayed: &LogReplay) -> Violations {
     }
     // The workload has one terminal. Once it has reported a gate-in, later exports must wait for their own gate-in
     // before selection.
-    let (mut unchanged_exports, mut awaiting_gate_in, mut reports_gate_ins) = (BTreeSet::new(), BTreeSet::new(), false);
+    let (mut unchanged_exports, mut awaiting_gate_in, mut has_seen_gate_in) = (BTreeSet::new(), BTreeSet::new(), false);
     for (entry, leaf) in &log.leaves {
         let Some(inspection) = leaf.event.subjects().inspections.first().copied() else {
             continue;
@@ -33,7 +33,7 @@ pub(super) fn check(log: &DecodedLog, replayed: &LogReplay) -> Violations {
                     unchanged_exports.insert(inspection);
                     // A gate-in can itself announce a container.
                     awaiting_gate_in
-                        .extend((reports_gate_ins && manifest.routing.arrived.is_none()).then_some(inspection));
+                        .extend((has_seen_gate_in && manifest.routing.arrived.is_none()).then_some(inspection));
                 }
             }
             Event::Profiled { .. } | Event::Reported { .. } => {}
@@ -42,8 +42,9 @@ pub(super) fn check(log: &DecodedLog, replayed: &LogReplay) -> Violations {
             } => {
                 // A hold placed before the announcement causes immediate selection.
                 let on_hold = hold.is_some() || *stage == Stage::Held || selection.grounds.contains(&Ground::Hold);
-                // A hold carried over from an earlier visit does not add `Ground::Hold` if the carried controls already
-                // include a scan.
+                // A hold carried over from an earlier visit also causes immediate selection. If the controls carried
+                // over with it already include a scan, the grounds contain only `Ground::Carried` for it, not
+                // `Ground::Hold`.
                 let is_carried = |ground: &Ground| matches!(ground, Ground::Carried(_));
                 let carried = *stage != Stage::Released && selection.grounds.iter().any(is_carried);
                 if awaiting_gate_in.remove(&inspection) && selection.draw.is_some() && !on_hold && !carried {
@@ -54,7 +55,7 @@ pub(super) fn check(log: &DecodedLog, replayed: &LogReplay) -> Violations {
                 }
             }
             Event::Moved { arrived, .. } => {
-                reports_gate_ins |= unchanged_exports.remove(&inspection) && *arrived == Some(ArrivalMode::GateIn);
+                has_seen_gate_in |= unchanged_exports.remove(&inspection) && *arrived == Some(ArrivalMode::GateIn);
                 awaiting_gate_in.remove(&inspection);
             }
             Event::Amended { .. }

@@ -1,5 +1,5 @@
 //! Invariant P6: all replicas hold the same log: the same size, the same leaves, and at each size the same RFC 6962
-//! Merkle root, recomputed here from the leaves with a frontier. The roots that nodes report and the streams that
+//! Merkle root. This module recomputes the roots from the leaves. The roots that nodes report and the streams that
 //! watchers saw are checked against that log.
 
 use portcullis_domain::id::Digest;
@@ -56,7 +56,8 @@ pub(super) fn check(evidence: &Evidence, replayed: &LogReplay) -> Violations {
         check_reported_head(head.node, head.size, Some(head.root));
     }
     for operation in &evidence.history.operations {
-        let CallOutcome::Applied(bytes) = &operation.told else {
+        let outcome = &operation.told;
+        let CallOutcome::Applied(bytes) = outcome else {
             continue;
         };
         match &*operation.request {
@@ -75,9 +76,10 @@ pub(super) fn check(evidence: &Evidence, replayed: &LogReplay) -> Violations {
         }
     }
     for gap in &evidence.history.holes {
+        let received = gap.came;
         violations.add(format!(
             "{} watched through node {} and got entry {} where {} was due",
-            gap.client, gap.node, gap.came, gap.expected
+            gap.client, gap.node, received, gap.expected
         ));
     }
     violations

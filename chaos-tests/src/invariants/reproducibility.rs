@@ -1,6 +1,7 @@
 //! Invariant P8: reproducibility. Every decision can be recomputed from the log alone, bit for bit: a conclusion from
-//! its evidence and policy, and a selection from its inputs. Every leaf round-trips to the same bytes. Log time, which
-//! determines ages, is monotonic, unless a skewed clock had put it far ahead.
+//! its evidence and policy, and a selection from its inputs. Every leaf round-trips to the same bytes. The log's
+//! timestamps determine the age of evidence, so they never go backwards. The only exception is a reset after a skewed
+//! clock has put them far ahead.
 
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::event::Event;
@@ -15,8 +16,8 @@ pub(super) fn check(log: &DecodedLog, replayed: &LogReplay) -> Violations {
     }
     for pair in log.leaves.windows(2) {
         let ((_, before), (entry, leaf)) = (&pair[0], &pair[1]);
-        // Alarms share the command number of the conclusion that raised them, and a rollback shares that of its
-        // assessment.
+        // Drift alarms have the same command number as the conclusion that raised them. A canary's rollback has the
+        // same number as the assessment that caused it.
         let is_follow_up = matches!(
             (&before.event, &leaf.event),
             (
@@ -41,10 +42,12 @@ pub(super) fn check(log: &DecodedLog, replayed: &LogReplay) -> Violations {
             violations.add(format!("entry {entry}'s bytes change when it is re-encoded"));
         }
     }
-    for (entry, inspection) in &replayed.unfounded {
+    let conclusions_without_inspection = &replayed.unfounded;
+    for (entry, inspection) in conclusions_without_inspection {
         violations.add(format!("entry {entry} concludes {inspection}, which is not open"));
     }
-    for (entry, inspection) in &replayed.underived {
+    let irreproducible_selections = &replayed.underived;
+    for (entry, inspection) in irreproducible_selections {
         violations.add(format!(
             "entry {entry} selects {inspection} inconsistently with its inputs"
         ));
@@ -79,7 +82,8 @@ pub(super) fn check(log: &DecodedLog, replayed: &LogReplay) -> Violations {
                 "entry {entry} concludes {inspection} by {policy}, which was not active"
             ));
         }
-        if conclusion.case.nuclear_tier(verdict) < conclusion.nuclear {
+        let active_policy_nuclear_tier = conclusion.nuclear;
+        if conclusion.case.nuclear_tier(verdict) < active_policy_nuclear_tier {
             violations.add(format!(
                 "entry {entry} lets a canary lower {inspection}, which the active policy holds as nuclear"
             ));
@@ -96,10 +100,11 @@ pub(super) fn check(log: &DecodedLog, replayed: &LogReplay) -> Violations {
             ));
             continue;
         };
+        let drifting_charts = &conclusion.adrift;
         let recomputed =
             conclusion
                 .case
-                .compute_verdict(conclusion.rule, policy, evidence, leaf.at, &conclusion.adrift);
+                .compute_verdict(conclusion.rule, policy, evidence, leaf.at, drifting_charts);
         if to_bytes(&recomputed) != to_bytes(verdict) {
             violations.add(format!(
                 "entry {entry} records {} for {inspection} with {:?}; deriving it again gives {} with {:?}",
@@ -188,9 +193,9 @@ mod tests {
     #[test]
     fn detects_out_of_order_leaves() {
         let mut run = fixture::clean_run();
-        let (at, conclusion) = (fixture::first_conclusion_entry(), fixture::first_conclusion_entry());
+        let conclusion = fixture::first_conclusion_entry();
         for log in run.logs.values_mut() {
-            log.swap(at - 1, conclusion);
+            log.swap(conclusion - 1, conclusion);
         }
         let violations = run_check(&run);
         assert!(

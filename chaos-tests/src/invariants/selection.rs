@@ -1,5 +1,5 @@
-//! Invariant P15: no single person can deselect a container, repeat its random draw or lift its hold. The domain's
-//! audit checks this from the leaves.
+//! Invariant P15: no single person can cancel a container's selection for a customs control, repeat the random draw
+//! that may select it, or lift its hold. The audit in `portcullis_domain` checks this from the log entries.
 
 use portcullis_domain::audit::AuditInvariant;
 

@@ -1,9 +1,10 @@
 //! A greedy interval checker. It linearizes each change as early as possible and verifies that all operations still
 //! fit.
 //!
-//! The register is a counter, so the order of the changes is known, and each read falls between two of them. A change
-//! must take effect after the previous change, its own invocation, and the invocation of every read of the previous
-//! position. The earliest such time constrains later operations least. Runs in linear time, apart from sorting.
+//! The register is a counter, so the order of the changes is known, and each read falls between two of them. The
+//! counter's value is called its position. A change must take effect after the previous change, its own invocation, and
+//! the invocation of every read of the previous position. The checker picks the earliest such time, because it leaves
+//! the most room for later operations. Runs in linear time, apart from sorting.
 
 use std::collections::BTreeMap;
 
@@ -35,23 +36,23 @@ pub fn check_intervals(operations: &[Operation]) -> Result<(), String> {
     }
     // The earliest time at which the current position can have been reached.
     let mut earliest = 0;
-    let mut reached = 0;
-    let mut last_read = 0;
+    let mut reached_position = 0;
+    let mut last_read_invoked = 0;
     for (index, position) in positions {
         if index > 0 {
-            let change = position.change.filter(|_| index == reached + 1);
+            let change = position.change.filter(|_| index == reached_position + 1);
             let change = change.ok_or_else(|| {
                 format!("position {index} was seen or reached, but no sequence of changes leads to it")
             })?;
-            earliest = earliest.max(change.invoked).max(last_read);
+            earliest = earliest.max(change.invoked).max(last_read_invoked);
             if change.returned.is_some_and(|returned| returned <= earliest) {
                 return Err(format!(
                     "the change to {index} returned before an operation that must precede it was invoked"
                 ));
             }
-            reached = index;
+            reached_position = index;
         }
-        last_read = 0;
+        last_read_invoked = 0;
         for read in position.reads {
             if read.returned.is_some_and(|returned| returned <= earliest) {
                 return Err(format!(
@@ -59,7 +60,7 @@ pub fn check_intervals(operations: &[Operation]) -> Result<(), String> {
                     read.returned
                 ));
             }
-            last_read = last_read.max(read.invoked);
+            last_read_invoked = last_read_invoked.max(read.invoked);
         }
     }
     Ok(())

@@ -1,8 +1,8 @@
 //! Checks that the clients' reads and writes of each container are linearizable.
 //!
-//! A container is modelled as a register whose value, its position, counts its changes in the log: 0, 1, 2, ... Every
-//! response identifies the position that it wrote or read. Two independent checkers examine the same operations, and a
-//! run passes only if they agree.
+//! A container is modelled as a register that counts the container's changes in the log. The register's value (0, 1, 2,
+//! ...) is called its position. Every response identifies the position that it wrote or read. Two independent checkers
+//! examine the same operations, and a run passes only if they agree.
 
 mod intervals;
 mod register;
@@ -130,17 +130,17 @@ mod tests {
                 .collect();
             // Give each operation a start and end time close together, so that only some histories are linearizable.
             let mut moments: Vec<(u64, usize)> = Vec::new();
-            let mut state = seed;
+            let mut rng_state = seed;
             for (index, act) in actions.iter().enumerate() {
                 let at = match act {
                     RegisterAction::Change(to) => 20 * to,
                     RegisterAction::Observe(position) => 20 * position + 10,
                 };
                 for shift in [0, 15] {
-                    state = state
+                    rng_state = rng_state
                         .wrapping_mul(6_364_136_223_846_793_005)
                         .wrapping_add(1_442_695_040_888_963_407);
-                    moments.push((at + shift + (state >> 60), index));
+                    moments.push((at + shift + (rng_state >> 60), index));
                 }
             }
             moments.sort_unstable();

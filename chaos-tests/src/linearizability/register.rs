@@ -60,16 +60,17 @@ pub fn registers(history: &History, log: &DecodedLog) -> Result<BTreeMap<Subject
 }
 
 /// Returns the subject of a linearizable read and the version it saw, which is `None` if the subject did not exist.
-/// Ignores failed reads, and local reads because they may be stale.
+/// Ignores failed reads. Also ignores local reads, because they may be stale.
 fn observed_version(read: &history::Operation) -> Option<(Subject, Option<u64>)> {
     let linearizable = |consistency: pb::Consistency| {
         matches!(consistency, pb::Consistency::Lease | pb::Consistency::Quorum).then_some(())
     };
-    match (&*read.request, &read.told) {
+    let read_outcome = &read.told;
+    match (&*read.request, read_outcome) {
         (Request::GetInspection(request), outcome) => {
             linearizable(request.consistency())?;
             let subject = match request.target.as_ref()? {
-                Target::Inspection(no) => Subject::Inspection(*no),
+                Target::Inspection(inspection_no) => Subject::Inspection(*inspection_no),
                 Target::EquipmentId(text) => Subject::Container(EquipmentId::new(text).ok()?),
             };
             match outcome {
@@ -217,20 +218,20 @@ fn changes(
         let window = window.copied().unwrap_or_else(|| entry_bounds.window(*entry));
         let inspections = leaf.event.subjects().inspections.into_iter();
         let (containers, last_visits) = (&containers, &last_visits);
-        let touched = inspections.flat_map(|no| {
+        let touched = inspections.flat_map(|inspection_no| {
             let container = containers
-                .get(&no)
-                .filter(|container| last_visits.get(*container) == Some(&no));
+                .get(&inspection_no)
+                .filter(|container| last_visits.get(*container) == Some(&inspection_no));
             let container = container.cloned().map(Subject::Container);
-            let both = [Some(Subject::Inspection(no.0)), container].into_iter().flatten();
-            both.map(|subject| (subject, leaf.number.0))
+            let subjects = [Some(Subject::Inspection(inspection_no.0)), container].into_iter().flatten();
+            subjects.map(|subject| (subject, leaf.number.0))
         });
-        let activates = matches!(
+        let activates_policy = matches!(
             leaf.event,
             Event::Founded { .. } | Event::PolicyActivated { .. } | Event::PolicyAdopted { .. }
         );
         // An inspection's version is a command number, while the policy's version is the entry that activated it.
-        let policy = activates.then_some((Subject::Policy, *entry));
+        let policy = activates_policy.then_some((Subject::Policy, *entry));
         for (subject, version) in touched.chain(policy) {
             let register = registers.entry(subject.clone()).or_default();
             let position = register.len() as u64 + 1;

@@ -242,8 +242,8 @@ impl FaultInjector {
                 RevertCheck::NoRules(rules)
             }
             Undo::StopFlapping(flapping) => {
-                let (rules, times, packets) = flapping.end().await?;
-                let text = format!("partitioned {times} times; packets matched by the rules: {packets}");
+                let (rules, partition_count, packets) = flapping.end().await?;
+                let text = format!("partitioned {partition_count} times; packets matched by the rules: {packets}");
                 proof = match packets {
                     0 => Err(anyhow::anyhow!(text)),
                     _ => Ok(text),
@@ -324,22 +324,22 @@ fn filter_rules(
     let all: Vec<u64> = std::iter::once(roles.leader)
         .chain(roles.followers.iter().copied())
         .collect();
-    let others = |id: u64| addresses(&all.iter().copied().filter(|other| *other != id).collect::<Vec<_>>());
+    let peer_addresses = |id: u64| addresses(&all.iter().copied().filter(|other| *other != id).collect::<Vec<_>>());
     let on_every_node = |rules: &dyn Fn(u64) -> anyhow::Result<Vec<Rule>>| -> anyhow::Result<Rules> {
         all.iter().map(|id| Ok((*id, rules(*id)?))).collect()
     };
-    let from_others = |id: u64, action: PacketAction| -> anyhow::Result<Vec<Rule>> {
+    let inbound_peer_rules = |id: u64, action: PacketAction| -> anyhow::Result<Vec<Rule>> {
         let rule = |other| Rule {
             way: Direction::Arriving,
             other: Some(other),
             fate: action,
         };
-        Ok(others(id)?.into_iter().map(rule).collect())
+        Ok(peer_addresses(id)?.into_iter().map(rule).collect())
     };
     match fault {
         Fault::IsolateLeader => Ok(BTreeMap::from([(
             roles.leader,
-            network::partition_rules(&others(roles.leader)?),
+            network::partition_rules(&peer_addresses(roles.leader)?),
         )])),
         Fault::Unreachable => {
             let drop_all = [Direction::Arriving, Direction::Leaving].map(|direction| Rule {
@@ -349,24 +349,26 @@ fn filter_rules(
             });
             Ok(BTreeMap::from([(target, drop_all.into())]))
         }
-        Fault::Apart => on_every_node(&|id| Ok(network::partition_rules(&others(id)?))),
+        // Partition every node from every other node.
+        Fault::Apart => on_every_node(&|id| Ok(network::partition_rules(&peer_addresses(id)?))),
         Fault::OneWay => {
             let direction = if rng.random_bool(0.5) {
                 Direction::Arriving
             } else {
                 Direction::Leaving
             };
-            let lost = others(target)?
+            let drop_rules = peer_addresses(target)?
                 .into_iter()
                 .map(|other| network::drop_rule(direction, other));
-            Ok(BTreeMap::from([(target, lost.collect())]))
+            Ok(BTreeMap::from([(target, drop_rules.collect())]))
         }
+        // Cut only the link between the leader and one follower, so that the other nodes still reach both.
         Fault::Bridge => Ok(BTreeMap::from([(
             follower,
             network::partition_rules(&[address(roles.leader)?]),
         )])),
-        Fault::Loss => on_every_node(&|id| from_others(id, PacketAction::SomeLost(20))),
-        Fault::Reset => on_every_node(&|id| from_others(id, PacketAction::SomeReset(2))),
+        Fault::Loss => on_every_node(&|id| inbound_peer_rules(id, PacketAction::SomeLost(20))),
+        Fault::Reset => on_every_node(&|id| inbound_peer_rules(id, PacketAction::SomeReset(2))),
         Fault::AnswersLost => on_every_node(&|_| Ok(vec![network::drop_rule(Direction::Leaving, client_address())])),
         other => anyhow::bail!("{} is not a packet filter fault", other.name()),
     }

@@ -84,7 +84,8 @@ pub(super) async fn compare_failover(
         }
         node.start()?;
     }
-    injector.cluster.wait_for_convergence(plan.within).await?;
+    let recovery_timeout = plan.within;
+    injector.cluster.wait_for_convergence(recovery_timeout).await?;
     comparison.ours = measure_portcullis(injector, checker, plan)
         .await
         .context("portcullis")?;
@@ -99,7 +100,7 @@ pub(super) async fn compare_failover(
             for node in injector.cluster.nodes.values_mut() {
                 node.start()?;
             }
-            injector.cluster.wait_for_convergence(plan.within).await?;
+            injector.cluster.wait_for_convergence(recovery_timeout).await?;
         }
         Err(error) => comparison.skipped = Some(format!("{error:#}")),
     }

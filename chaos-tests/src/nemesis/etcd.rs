@@ -22,8 +22,8 @@ use crate::cluster::{NetworkLocation, command_in_namespace};
 use crate::wait::eventually;
 
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
-/// In milliseconds. As close to the Portcullis timers as etcd allows: its election timeout must be at least five
-/// heartbeats.
+/// The Raft timers of etcd, in milliseconds. They are as close to the Portcullis timers as possible, given that etcd
+/// requires an election timeout of at least five heartbeats.
 const ETCD_TIMERS: [(&str, u32); 2] = [("--heartbeat-interval", 30), ("--election-timeout", 150)];
 
 /// Locates the `etcd` binary in `PATH`.
@@ -130,7 +130,7 @@ impl Etcd {
     /// Waits until all members report the same leader, and returns its id.
     pub(super) async fn leader(&self, timeout: Duration) -> anyhow::Result<u64> {
         eventually("all etcd members agree on the leader", timeout, async || {
-            let mut found = None;
+            let mut leader_id = None;
             let mut leaders = Vec::new();
             for (id, member) in &self.members {
                 let status = unary::<StatusRequest, StatusResponse>(
@@ -143,11 +143,11 @@ impl Etcd {
                 let status = status.map_err(|status| format!("member {id}: {status}"))?;
                 let member_id = status.header.unwrap_or_default().member_id;
                 if status.leader == member_id && member_id != 0 {
-                    found = Some(*id);
+                    leader_id = Some(*id);
                 }
                 leaders.push(status.leader);
             }
-            match (found, leaders.windows(2).all(|pair| pair[0] == pair[1])) {
+            match (leader_id, leaders.windows(2).all(|pair| pair[0] == pair[1])) {
                 (Some(leader), true) => Ok(leader),
                 _ => Err(format!("reported leaders: {leaders:?}")),
             }
@@ -222,15 +222,15 @@ struct Header {
     member_id: u64,
 }
 
-async fn unary<Q, A>(channel: Channel, request: Q, path: &'static str) -> Result<A, Status>
+async fn unary<Req, Resp>(channel: Channel, request: Req, path: &'static str) -> Result<Resp, Status>
 where
-    Q: prost::Message + Default + 'static,
-    A: prost::Message + Default + 'static,
+    Req: prost::Message + Default + 'static,
+    Resp: prost::Message + Default + 'static,
 {
     let mut grpc = Grpc::new(channel);
     let ready = grpc.ready().await;
     ready.map_err(|error| Status::unavailable(error.to_string()))?;
-    let codec = ProstCodec::<Q, A>::default();
+    let codec = ProstCodec::<Req, Resp>::default();
     let response = grpc
         .unary(Request::new(request), PathAndQuery::from_static(path), codec)
         .await?;

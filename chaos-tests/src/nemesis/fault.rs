@@ -183,8 +183,8 @@ impl Fault {
         )
     }
 
-    /// Returns whether this fault must be injected first in a pair. It can be confirmed only on a node that is writing
-    /// or responding, which the other fault might prevent.
+    /// Returns whether this fault must be injected first in a pair. Such a fault can be confirmed only on a node that
+    /// is writing or responding, which the other fault might prevent.
     pub fn must_be_injected_first(self) -> bool {
         matches!(
             self,
@@ -192,8 +192,8 @@ impl Fault {
         )
     }
 
-    /// Returns whether both faults can be active and confirmed at the same time. A rolling restart needs each node's
-    /// response before it proceeds.
+    /// Returns whether both faults can be active and confirmed at the same time. A rolling restart waits for each node
+    /// to respond, so it cannot be combined with a fault that drops responses.
     pub fn is_compatible_with(self, other: Self) -> bool {
         let drops_replies = |fault| matches!(fault, Self::Unreachable | Self::AnswersLost);
         let is_rolling = |fault| fault == Self::RollingRestart;

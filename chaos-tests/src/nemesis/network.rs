@@ -22,7 +22,7 @@ use crate::wait::eventually;
 const TABLE: &str = "nemesis";
 /// Time allowed for packets to match a rule. Heartbeats provide steady traffic.
 const MATCH_TIMEOUT: Duration = Duration::from_secs(10);
-/// Bandwidth of a throttled link, in bits per second. Lower than heartbeats and clients need.
+/// Bandwidth of a throttled link, in bits per second. This is less than the heartbeats and the client traffic need.
 const THROTTLED_RATE: &str = "200kbit";
 
 /// The direction of packets, relative to the node.
@@ -61,9 +61,9 @@ pub type Rules = BTreeMap<u64, Vec<Rule>>;
 
 /// Returns rules that drop all packets to and from `others`.
 pub fn partition_rules(others: &[Ipv4Addr]) -> Vec<Rule> {
-    let both =
+    let drop_both_directions =
         |other: &Ipv4Addr| [Direction::Arriving, Direction::Leaving].map(|direction| drop_rule(direction, *other));
-    others.iter().flat_map(both).collect()
+    others.iter().flat_map(drop_both_directions).collect()
 }
 
 /// Returns a rule that drops all packets exchanged with `other` in one direction.
@@ -189,12 +189,12 @@ pub async fn verify_no_rules(network: &Network, rules: &Rules) -> anyhow::Result
 }
 
 #[derive(Deserialize)]
-struct Listing {
-    nftables: Vec<Object>,
+struct NftListing {
+    nftables: Vec<NftObject>,
 }
 
 #[derive(Deserialize)]
-struct Object {
+struct NftObject {
     counter: Option<Counter>,
 }
 
@@ -204,7 +204,7 @@ struct Counter {
 }
 
 fn sum_packet_counters(listing: &str) -> anyhow::Result<u64> {
-    let listing: Listing = serde_json::from_str(listing).context("parsing nft output")?;
+    let listing: NftListing = serde_json::from_str(listing).context("parsing nft output")?;
     let counters = listing.nftables.into_iter().filter_map(|object| object.counter);
     Ok(counters.map(|counter| counter.packets).sum())
 }
@@ -232,8 +232,8 @@ impl Flapping {
     /// Fails if any `nft` call failed.
     pub async fn end(self) -> anyhow::Result<(Rules, u64, u64)> {
         let _ = self.stop.send(());
-        let (times, packets) = self.task.await??;
-        Ok((self.rules, times, packets))
+        let (install_count, packets) = self.task.await??;
+        Ok((self.rules, install_count, packets))
     }
 }
 
@@ -244,19 +244,19 @@ async fn flap(
     mut stopped: oneshot::Receiver<()>,
 ) -> anyhow::Result<(u64, u64)> {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    let (mut times, mut packets) = (0, 0);
+    let (mut install_count, mut packets) = (0, 0);
     loop {
         install_rules(&network, &rules).await?;
-        times += 1;
+        install_count += 1;
         let stop_signal = tokio::time::timeout(Duration::from_millis(rng.random_range(100..1000)), &mut stopped).await;
         packets += matched_packets(&network, &rules).await?.values().sum::<u64>();
         remove_rules(&network, &rules).await?;
         if stop_signal.is_ok() {
-            return Ok((times, packets));
+            return Ok((install_count, packets));
         }
         let pause = Duration::from_millis(rng.random_range(100..1000));
         if tokio::time::timeout(pause, &mut stopped).await.is_ok() {
-            return Ok((times, packets));
+            return Ok((install_count, packets));
         }
     }
 }
@@ -297,8 +297,8 @@ pub async fn wait_for_throttling(network: &Network, node: u64) -> anyhow::Result
         let output = output.map_err(|error| format!("{error:#}"))?;
         match overlimits(&output) {
             0 => Err(output),
-            times => Ok(format!(
-                "{THROTTLED_RATE}/s at node {node}; packets that had to wait: {times}"
+            delayed_packets => Ok(format!(
+                "{THROTTLED_RATE}/s at node {node}; packets that had to wait: {delayed_packets}"
             )),
         }
     })

@@ -64,15 +64,16 @@ impl Run {
     pub async fn start(plan: Plan, program: &Path, dir: &Path) -> anyhow::Result<Self> {
         let network = Arc::new(Network::create(dir, plan.nodes).await.context("creating the network")?);
         let mut traffic = Traffic::new(plan.seed)?;
-        let blueprint = ClusterSpec {
+        let cluster_spec = ClusterSpec {
             nodes: plan.nodes,
+            // Use disks that can simulate power loss and other faults.
             power: true,
             seats: network.locations().clone(),
             lanes: traffic.lanes(),
             clock: traffic.clock(),
             ..ClusterSpec::new(program, dir)
         };
-        let cluster = Cluster::start(&blueprint, plan.within)
+        let cluster = Cluster::start(&cluster_spec, plan.within)
             .await
             .context("starting the cluster")?;
         traffic.start(&cluster);
@@ -187,14 +188,14 @@ impl Run {
             let fault = self.injector.inject(*fault, &roles, rng).await;
             active.push(fault.context("injecting the fault")?);
         }
-        let injected = Instant::now();
+        let injected_at = Instant::now();
         let outage_start = self.traffic.now();
-        let served = self.checker.load().wait_for_write_after(injected, step.lasts);
+        let served = self.checker.load().wait_for_write_after(injected_at, step.lasts);
         let (served, ()) = tokio::join!(
-            async { served.await.is_ok().then(|| injected.elapsed()) },
+            async { served.await.is_ok().then(|| injected_at.elapsed()) },
             tokio::time::sleep(step.lasts)
         );
-        let tally = WriteCounts::from_journal(&self.checker.load().journal(), first_serial);
+        let write_counts = WriteCounts::from_journal(&self.checker.load().journal(), first_serial);
         if step.faults.iter().any(|fault| fault.breaks_quorum()) {
             self.traffic.record_quorum_outage(outage_start);
         }
@@ -203,10 +204,10 @@ impl Run {
         for fault in active.into_iter().rev() {
             reverted_faults.push(self.injector.revert(fault).await.context("reverting the fault")?);
         }
-        let healed = Instant::now();
+        let healed_at = Instant::now();
         self.traffic.record_healed();
-        self.checker.load().wait_for_write_after(healed, timeout).await?;
-        let recovery = healed.elapsed();
+        self.checker.load().wait_for_write_after(healed_at, timeout).await?;
+        let recovery = healed_at.elapsed();
         let mut faults = Vec::new();
         for fault in reverted_faults.into_iter().rev() {
             let reverted = self.injector.verify_reverted(&fault).await;
@@ -214,7 +215,7 @@ impl Run {
         }
         self.checker.load().pause().await?;
         let head = self.injector.cluster.wait_until_caught_up(timeout).await?;
-        let caught_up = healed.elapsed();
+        let caught_up = healed_at.elapsed();
 
         let reread = step.number.is_multiple_of(8);
         let mut log_violations = self
@@ -224,19 +225,19 @@ impl Run {
         log_violations.extend(self.checker.check_retries(first_serial, rng).await?);
         let mut violations: Vec<String> = log_violations.iter().map(ToString::to_string).collect();
         let blocking_fault = step.faults.iter().find(|fault| fault.blocks_acknowledgements());
-        if let (Some(fault), Some(after)) = (blocking_fault, served) {
+        if let (Some(fault), Some(acknowledged_after)) = (blocking_fault, served) {
             violations.push(format!(
                 "step {}: a write that was sent under {} was acknowledged after {} ms",
                 step.number,
                 fault.name(),
-                millis(after)
+                millis(acknowledged_after)
             ));
         }
         let report = StepReport {
             step: step.number,
             faults,
-            lasted_ms: millis(injected.duration_since(injection_started) + step.lasts),
-            during: tally,
+            lasted_ms: millis(injected_at.duration_since(injection_started) + step.lasts),
+            during: write_counts,
             served_ms: served.map(millis),
             recovery_ms: millis(recovery),
             caught_up_ms: millis(caught_up),

@@ -150,9 +150,9 @@ pub fn init_inside_sandbox() -> anyhow::Result<oneshot::Receiver<()>> {
         bail!("--inside is internal to the nemesis command: run it without this flag");
     }
     let links = std::fs::read_to_string("/proc/net/dev").context("listing network devices")?;
-    let other = links.lines().skip(2).find(|line| !line.trim_start().starts_with("lo:"));
-    if let Some(other) = other {
-        bail!("this network namespace is not new, it has a device: {other}");
+    let non_loopback_device = links.lines().skip(2).find(|line| !line.trim_start().starts_with("lo:"));
+    if let Some(non_loopback_device) = non_loopback_device {
+        bail!("this network namespace is not new, it has a device: {non_loopback_device}");
     }
     let (stop_sender, stop) = oneshot::channel();
     std::thread::spawn(move || {

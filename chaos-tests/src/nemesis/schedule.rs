@@ -54,13 +54,13 @@ impl Iterator for Schedule {
         let faults = match self.untried.pop() {
             Some(fault) => vec![fault],
             None => {
-                let faults_on = |part| {
+                let faults_on = |target| {
                     let faults = self.faults.iter().copied();
-                    faults.filter(|fault| fault.target() == part).collect::<Vec<_>>()
+                    faults.filter(|fault| fault.target() == target).collect::<Vec<_>>()
                 };
                 let (network, node) = (faults_on(FaultTarget::Network), faults_on(FaultTarget::Node));
-                let pair = self.rng.random_range(0..100) < PAIR_PERCENT;
-                match (pair, network.choose(&mut self.rng), node.choose(&mut self.rng)) {
+                let try_pair = self.rng.random_range(0..100) < PAIR_PERCENT;
+                match (try_pair, network.choose(&mut self.rng), node.choose(&mut self.rng)) {
                     (true, Some(network), Some(node)) if !network.is_compatible_with(*node) => vec![*node],
                     (true, Some(network), Some(node)) if node.must_be_injected_first() => vec![*node, *network],
                     // Inject the network fault first, because confirming it needs traffic from running nodes.
@@ -102,11 +102,12 @@ mod tests {
             .collect();
         assert!(pairs.len() > 80, "{} different pairs", pairs.len());
         assert!(pairs.iter().all(|pair| pair[0].is_compatible_with(pair[1])));
-        let first = |pair: &&[Fault]| pair[0].target() == FaultTarget::Node;
+        let starts_with_node_fault = |pair: &&[Fault]| pair[0].target() == FaultTarget::Node;
         assert!(
             pairs
                 .iter()
-                .all(|pair| first(pair) == pair[0].must_be_injected_first() && !pair[1].must_be_injected_first())
+                .all(|pair| starts_with_node_fault(pair) == pair[0].must_be_injected_first()
+                    && !pair[1].must_be_injected_first())
         );
     }
 

@@ -13,7 +13,7 @@ use crate::invariants::{Evidence, QuorumOutage, Recovery, check};
 use crate::port::{Counts, Nodes, Port, PortOptions};
 use crate::wait::eventually;
 
-/// Seconds on the port's clock per real second. At this speed, a pass takes about a second.
+/// Seconds on the port's clock per real second. At this speed, scanning one container takes about a second.
 const PORT_CLOCK_SPEED: f64 = 60.0;
 /// Start time of the port's clock, in milliseconds since 1970: 2026-01-05T06:00:00Z.
 const PORT_CLOCK_ORIGIN: Timestamp = Timestamp(1_767_592_800_000);
@@ -24,7 +24,8 @@ const QUORUM_LOSS_DETECTION_TIME: Duration = Duration::from_millis(2500);
 const DEADLINE_SLACK: Duration = Duration::from_secs(2);
 /// Time allowed for the cluster to serve again after all faults have ended.
 pub(super) const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
-/// Added to the final conclusion timeout for each open inspection.
+/// At the end of a run, the timeout for all inspections to conclude grows by this much for each inspection that is
+/// still open.
 const TIME_PER_OPEN_INSPECTION: Duration = Duration::from_secs(1);
 
 /// The port workload, and the fault timeline that the invariant checks need.
@@ -133,13 +134,13 @@ impl Traffic {
         let _ = eventually("a write of the port is applied", RECOVERY_TIMEOUT, served).await;
         port.wind_down();
         let wind_down_at = recorder.elapsed();
-        let open = async || match port.open_inspections() {
+        let check_none_open = async || match port.open_inspections() {
             open if open.is_empty() => Ok(()),
             open => Err(format!("inspections {open:?} are open")),
         };
-        let waiting = u32::try_from(port.open_inspections().len()).unwrap_or(u32::MAX);
-        let conclude_within = timeout + TIME_PER_OPEN_INSPECTION.saturating_mul(waiting);
-        let concluded = eventually("everything is concluded", conclude_within, open).await;
+        let open_count = u32::try_from(port.open_inspections().len()).unwrap_or(u32::MAX);
+        let conclude_within = timeout + TIME_PER_OPEN_INSPECTION.saturating_mul(open_count);
+        let concluded = eventually("everything is concluded", conclude_within, check_none_open).await;
         let concluded = concluded.is_ok().then(|| recorder.elapsed());
         let still_open = match concluded {
             Some(_) => Vec::new(),

@@ -14,13 +14,14 @@ use super::client::Client;
 use crate::history::Request;
 use crate::write::CallOutcome;
 
-/// Maximum change to a threshold, in milli-decibans.
+/// Maximum change to a threshold, in milli-decibans (a unit of log odds).
 const MAX_THRESHOLD_SHIFT: i32 = 3_000;
 
 /// Changes the policy periodically, and idles once the workload winds down.
 pub(super) async fn run(mut client: Client) {
-    let mut number = 0;
-    // Selection is refused until the newest cluster version is active, so retry until it is accepted.
+    let mut policy_number = 0;
+    // A policy with a selection section scans only some containers. The cluster refuses such a policy until the newest
+    // cluster version is active, so retry until it is accepted.
     let mut selection_pending = client.shared.options.selective;
     loop {
         let options = &client.shared.options;
@@ -35,12 +36,12 @@ pub(super) async fn run(mut client: Client) {
         let Some(active) = fetch_active_policy(&mut client).await else {
             continue;
         };
-        number += 1;
+        policy_number += 1;
         let active = match client.shared.options.selective {
             true => with_selection(&mut client, active, selection_pending),
             false => active,
         };
-        let policy = mutate_policy(&mut client, active, number);
+        let policy = mutate_policy(&mut client, active, policy_number);
         if client.shared.options.rollouts && !selection_pending && client.rng.random_ratio(3, 4) {
             super::rollout::start_candidate(&mut client, policy).await;
             continue;
@@ -68,8 +69,8 @@ async fn fetch_active_policy(client: &mut Client) -> Option<pb::Policy> {
     pb::GetPolicyResponse::decode(&*bytes).ok()?.policy
 }
 
-/// Gives the policy new random sampling rates, high enough to matter in a short run. Sometimes adds a passive check,
-/// and occasionally disables selection so that everything is scanned.
+/// Gives the policy new random sampling rates, high enough to matter in a short run. Sometimes adds a passive check (a
+/// radiation portal that every container passes), and occasionally disables selection so that everything is scanned.
 fn with_selection(client: &mut Client, active: pb::Policy, is_first_activation: bool) -> pb::Policy {
     let Ok(mut policy) = decode_policy(active.clone()) else {
         return active;
@@ -96,10 +97,11 @@ fn with_selection(client: &mut Client, active: pb::Policy, is_first_activation: 
 }
 
 /// Changes one randomly chosen setting of the policy.
-fn mutate_policy(client: &mut Client, mut policy: pb::Policy, number: u32) -> pb::Policy {
-    policy.name = format!("drill {number}");
+fn mutate_policy(client: &mut Client, mut policy: pb::Policy, policy_number: u32) -> pb::Policy {
+    policy.name = format!("drill {policy_number}");
     if let Some(stopping) = policy.stopping.as_mut().filter(|_| client.shared.options.early_stops) {
-        // These lanes' sensors never reach the initial policy's margin.
+        // A pass stops early only if its scores are this far below the review threshold. The simulated sensors never
+        // reach the margin of the initial policy, so remove the margin.
         stopping.release_margin_milli_decibans = 0;
     }
     let make_invalid = client.misbehaves(|rates| rates.wrong_moment);
@@ -114,10 +116,10 @@ fn mutate_policy(client: &mut Client, mut policy: pb::Policy, number: u32) -> pb
         _ => {
             let shift = client.rng.random_range(-MAX_THRESHOLD_SHIFT..=MAX_THRESHOLD_SHIFT);
             if let Some(family) = policy.families.choose_mut(&mut client.rng) {
-                let review = family.review_milli_decibans + shift;
+                let review_threshold = family.review_milli_decibans + shift;
                 family.review_milli_decibans = match make_invalid {
                     true => family.exam_milli_decibans + 1,
-                    false => review.min(family.exam_milli_decibans),
+                    false => review_threshold.min(family.exam_milli_decibans),
                 };
             }
         }

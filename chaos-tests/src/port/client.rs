@@ -91,7 +91,8 @@ impl Client {
         outcome
     }
 
-    /// Returns `true` with the per-mille probability that `rate` selects. Always `false` once the workload winds down.
+    /// Decides at random whether the client misbehaves now. `rate` picks the probability, in permille, from the
+    /// configured rates. Always returns `false` once the workload winds down.
     pub(super) fn misbehaves(&mut self, rate: impl Fn(&Misbehaviour) -> u32) -> bool {
         let roll = self.rng.random_range(0..1000);
         !self.shared.is_winding_down() && roll < rate(&self.shared.options.misbehaviour)

@@ -62,6 +62,7 @@ pub(super) async fn run(mut client: Client) {
         let current = client.shared.clock.borrow().map(|time| time.now());
         match current {
             Some(current) if node_times.len() == 2 => {
+                // Sort the closer time last, so that it is at index `len / 2` below.
                 node_times.sort_by_key(|time| std::cmp::Reverse(time.now().0.abs_diff(current.0)))
             }
             _ => node_times.sort_by_key(PortTime::now),

@@ -1,4 +1,5 @@
-//! A simulated lane controller: reports the arrival of called-up trucks and handles barrier orders.
+//! A simulated lane controller: reports the arrival of trucks that the lane has called up (summoned for a scan), and
+//! handles orders to open or shut the barrier.
 
 use std::sync::Arc;
 
@@ -25,12 +26,12 @@ struct CalledTruck {
     equipment: EquipmentId,
     /// If set, the truck arrives only after the workload starts winding down or the lane calls it again.
     is_no_show: bool,
-    drive: AbortOnDropHandle<()>,
+    trip_task: AbortOnDropHandle<()>,
 }
 
 impl CalledTruck {
     fn is_on_its_way(&self, equipment: &EquipmentId) -> bool {
-        self.equipment == *equipment && !self.is_no_show && !self.drive.is_finished()
+        self.equipment == *equipment && !self.is_no_show && !self.trip_task.is_finished()
     }
 }
 
@@ -60,7 +61,7 @@ impl Truck {
         let jitter_ms = client.rng.random_range(0..2_000);
         let (shared, lane) = (device.shared.clone(), device.lane);
         let called_equipment = equipment.clone();
-        let drive = tokio::spawn(async move {
+        let trip_task = tokio::spawn(async move {
             if is_no_show {
                 shared.wait_for_wind_down().await;
             }
@@ -79,7 +80,7 @@ impl Truck {
         self.called = Some(CalledTruck {
             equipment: called_equipment,
             is_no_show,
-            drive: AbortOnDropHandle::new(drive),
+            trip_task: AbortOnDropHandle::new(trip_task),
         });
     }
 }

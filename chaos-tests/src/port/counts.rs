@@ -11,7 +11,8 @@ use crate::write::CallOutcome;
 pub struct Counts {
     /// Keyed by request kind, then by outcome: `applied`, `unknown`, or the refusal reason.
     pub calls: BTreeMap<String, BTreeMap<String, u64>>,
-    /// Other events: passes by sensor fault, device attachments, barrier orders and watched events.
+    /// Other events: scans (counted separately for each injected sensor fault), device attachments, barrier orders and
+    /// watched events.
     pub events: BTreeMap<String, u64>,
 }
 

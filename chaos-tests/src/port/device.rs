@@ -67,7 +67,8 @@ impl Device {
     /// Attaches to the cluster and reattaches after every disconnect. Never returns.
     pub(super) async fn run(self: Arc<Self>) {
         let mut client = Client::new(&self.shared, self.id.as_str());
-        // The current time exceeds every earlier boot id, including those from a previous run against this cluster.
+        // Use the current time as the boot id. It exceeds every earlier boot id, including those from a previous run
+        // against this cluster.
         self.state().boot = self.shared.port_clock().await.now().0;
         loop {
             // Every connection is dropped eventually, and some after a few seconds.
@@ -100,17 +101,18 @@ impl Device {
 
     /// Attaches to a random node and handles its messages until the stream ends.
     async fn run_attachment(self: &Arc<Self>) {
-        let (boot, count) = {
+        let (boot, attachment_number) = {
             let mut state = self.state();
             state.attachments += 1;
             (state.boot, state.attachments)
         };
-        let mut client = Client::new(&self.shared, format!("{}/{count}", self.id));
+        let mut client = Client::new(&self.shared, format!("{}/{attachment_number}", self.id));
         let Some((mut node, channel)) = self.shared.nodes.choose_random(&mut client.rng) else {
             return;
         };
-        // Every other attachment insists on the node that runs the lane (its home node), instead of accepting a relay.
-        let home_only = count % 2 == 0;
+        // Every second attachment must go directly to the node that runs the lane (its home node). The remaining
+        // attachments allow any node to relay their messages.
+        let home_only = attachment_number % 2 == 0;
         let mut result = self.attach(channel, boot, home_only).await;
         if let Err(status) = &result
             && let Some(home) = LaneOwner::from_status(status)

@@ -7,11 +7,13 @@ use portcullis_domain::manifest::{Announcement, Document, GoodsItem, Manifest};
 use portcullis_domain::routing::{Bill, BillNo, Direction, Routing, VesselCall};
 use portcullis_simulator::Visit;
 
-/// A document problem that triggers a release condition. A container has at most one, so that conditions cannot mask
-/// each other.
+/// A document problem that affects whether a container may be released. A container has at most one flaw, so that the
+/// check for one flaw cannot hide a missing check for another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Flaw {
+    /// The container stays on board, bound for another port.
     OtherPort,
+    /// The document has a free-text remark that was not screened.
     UnreadText,
     LateManifest,
     ConflictingStowagePlan,
@@ -32,8 +34,8 @@ pub(super) fn flaw(visit: &Visit) -> Option<Flaw> {
     }
 }
 
-/// Returns the bill number. Containers without a flaw share bills. Those on one bill arrive far apart, so that some
-/// arrive after a find on that bill.
+/// Returns the bill number. Containers without a flaw share bills. The containers on one bill of lading arrive far
+/// apart, so that some arrive after an examination has found contraband in another.
 pub(super) fn bill_number(visit: &Visit) -> String {
     match flaw(visit) {
         Some(_) => format!("OWN{}", visit.index),
@@ -89,7 +91,8 @@ pub(super) fn assign_new_voyage(manifest: &mut Manifest, earlier_visits: usize) 
     }
 }
 
-/// Returns the stowage plan to send before the manifest, if any. A contradicting plan declares explosives.
+/// Returns the stowage plan to send before the manifest, if any. For `Flaw::ConflictingStowagePlan`, the plan
+/// contradicts the manifest by declaring explosives.
 pub(super) fn stowage_plan(announcement: &Announcement, visit: &Visit) -> Option<Announcement> {
     let goods = match flaw(visit)? {
         Flaw::LateManifest => Vec::new(),

@@ -1,4 +1,5 @@
-//! A terminal system that tries to evade selection by amending announcements, or by withdrawing and resubmitting them.
+//! A terminal system that tries to keep containers from being selected for a customs control, by amending
+//! announcements, or by withdrawing and resubmitting them.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Timestamp;
@@ -67,8 +68,8 @@ async fn withdraw_and_reannounce(client: &mut Client, visit: &Visit, attempt: u6
     };
     if let CallOutcome::Applied(_) = client.write(Request::Withdraw(request)).await {
         let now = client.shared.port_clock().await.now();
-        let begin = Timestamp(now.0.saturating_sub(visit.ready_after_ms));
-        let request = announce_request(&client.shared, visit, begin, SOURCE, &attempt.to_string());
+        let plan_start = Timestamp(now.0.saturating_sub(visit.ready_after_ms));
+        let request = announce_request(&client.shared, visit, plan_start, SOURCE, &attempt.to_string());
         client.write(request).await;
     }
 }

@@ -21,7 +21,8 @@ pub(super) async fn run(mut client: Client) {
                 .collect::<Vec<_>>()
         });
         report_random_departure(&mut client, announced.as_ref().unwrap_or(&may_leave)).await;
-        // Few containers await an officer at any one time, so the random choice above rarely picks one.
+        // Few containers await an officer at any one time, so the random choice above rarely picks such a container.
+        // Target them separately.
         if client.misbehaves(|rates| rates.wrong_moment * 2) {
             let undecided = containers_at_stages(&mut client, &[pb::Stage::UnderReview, pb::Stage::Held]).await;
             report_random_departure(&mut client, &undecided).await;

@@ -10,8 +10,8 @@ use crate::write::CallOutcome;
 
 const SOURCE: &str = "reading-room";
 
-/// Reviews images until the workload winds down. Occasionally tries to skip an image, or goes off duty with one still
-/// allocated.
+/// Reviews images until the workload winds down. Occasionally tries to skip an image, or goes off duty while an image
+/// is still allocated.
 pub(super) async fn run(mut client: Client) {
     let name = client.name.to_string();
     while !client.shared.is_winding_down() {
@@ -25,8 +25,8 @@ pub(super) async fn run(mut client: Client) {
         };
         let response = pb::GetImageWorkResponse::decode(&*bytes).unwrap_or_default();
         let (work, context) = (response.work.unwrap_or_default(), client.context(SOURCE, &name));
-        let skips = client.misbehaves(|rates| rates.wrong_moment);
-        let request = match work.tasks.get(usize::from(skips)) {
+        let skips_first_image = client.misbehaves(|rates| rates.wrong_moment);
+        let request = match work.tasks.get(usize::from(skips_first_image)) {
             _ if !work.on_duty => Request::StartDuty(pb::StartDutyRequest { context }),
             Some(task) => Request::ReadImage(pb::SubmitImageVerdictRequest {
                 context,

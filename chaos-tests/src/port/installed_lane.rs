@@ -18,16 +18,16 @@ use crate::history::Request;
 const LANE: u32 = 801;
 const CAMERA: &str = "installed-camera";
 const WEIGHBRIDGE: &str = "installed-weighbridge";
-/// The port time between two convoys.
+/// The time between two convoys, on the port's clock. A convoy is one or two trucks that pass close together.
 const CONVOY_GAP_MS: u64 = 3 * 60 * 1000;
 
 /// Submits records until the workload winds down. `origin` is the instant at which port time equalled real time.
 pub(super) async fn run(mut client: Client, origin: Timestamp) {
     let shared = client.shared.clone();
-    for number in (0_u64..).take_while(|_| !shared.is_winding_down()) {
+    for convoy_number in (0_u64..).take_while(|_| !shared.is_winding_down()) {
         let clock = shared.port_clock().await;
         tokio::time::sleep(clock.real_duration(CONVOY_GAP_MS)).await;
-        if number == 0 {
+        if convoy_number == 0 {
             register(&mut client).await;
         }
         let mut cases = client.list_inspections(&[Released, UnderReview]).await;
@@ -36,7 +36,7 @@ pub(super) async fn run(mut client: Client, origin: Timestamp) {
         let containers = cases
             .into_iter()
             .map(|case| case.equipment_id)
-            .chain((2 * number..).filter_map(unannounced_container));
+            .chain((2 * convoy_number..).filter_map(unannounced_container));
         let convoy = Vec::from_iter(containers.take(client.rng.random_range(1..=2)));
 
         let (mut records, mut at_ms) = (Vec::new(), clock.now().millis_since(origin));
@@ -44,8 +44,9 @@ pub(super) async fn run(mut client: Client, origin: Timestamp) {
             at_ms -= client.rng.random_range(8_000..28_000);
             let record = |scanner: &str, kind: Kind, content: String| pb::ScanRecord {
                 scanner: scanner.to_owned(),
-                // The cluster only hashes the id. The invariants read the true container from it.
-                record_id: format!("{container}/{number}"),
+                // The cluster only hashes this id, so it cannot learn the container number from it. The invariant
+                // checks use the id to find out which container the record really belongs to.
+                record_id: format!("{container}/{convoy_number}"),
                 captured_at_ms: origin.0 + clock.real_duration(at_ms).as_millis() as u64,
                 containers: Vec::from_iter((scanner == CAMERA).then(|| container.clone())),
                 files: vec![pb::ScanFile {

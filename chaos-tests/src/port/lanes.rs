@@ -12,7 +12,7 @@ use rand::Rng;
 /// The terminal of the simulated port.
 pub(super) const TERMINAL: &str = "T1";
 
-/// A modality that the initial policy does not require. Faults in its scans must still be handled.
+/// A kind of sensor that the initial policy does not require. Faults in its scans must still be handled.
 const OPTIONAL_MODALITY: Modality = Modality::Trace;
 
 /// Generates `count` lanes and their device keys. Each has a controller, the required sensors and one optional sensor.

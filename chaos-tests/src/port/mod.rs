@@ -61,7 +61,7 @@ use crate::write::CallOutcome;
 
 /// Number of terminal systems that announce containers.
 const TERMINALS: u32 = 2;
-/// A second reading of an image needs a second analyst.
+/// Some images are reviewed twice, and the second review must come from a different analyst.
 const IMAGE_ANALYSTS: u32 = 2;
 /// Rate of nuclear threats with the `selective` option. High enough for a short run to see radiation alarms.
 const NUCLEAR_PERMILLE: u32 = 100;
@@ -88,9 +88,9 @@ impl Port {
         plan.arrivals = Arrivals::Poisson {
             per_hour: (options.per_minute * 60.0).round().max(1.0) as u32,
         };
-        for (family, share) in ThreatFamily::ALL.into_iter().zip(&mut plan.threat_permille) {
+        for (family, permille) in ThreatFamily::ALL.into_iter().zip(&mut plan.threat_permille) {
             if options.selective && family == ThreatFamily::Nuclear {
-                *share = NUCLEAR_PERMILLE;
+                *permille = NUCLEAR_PERMILLE;
             }
         }
         let plan = PortPlan::new(options.seed, options.containers.max(1), plan);
@@ -184,7 +184,7 @@ impl Port {
     }
 
     /// Returns the open inspections in ascending order. An inspection is open from its acknowledged announcement until
-    /// a watcher sees it concluded, withdrawn or decided on documents.
+    /// a watcher sees it concluded, withdrawn or decided from its documents alone, without a scan.
     pub fn open_inspections(&self) -> Vec<u64> {
         let containers = self.shared.containers();
         let open = containers

@@ -84,7 +84,7 @@ async fn redefine(client: &mut Client, lane: &LaneSpec) {
     .await;
 }
 
-/// Sets a free-space target that the disks never meet, which keeps retention active.
+/// Sets a free-space target that the disks never meet, so that the nodes keep archiving or deleting raw readings.
 async fn set_retention(client: &mut Client) -> CallOutcome {
     let rules = pb::Retention {
         free_percent: Some(50),

@@ -32,16 +32,18 @@ pub struct PortOptions {
     pub watchers: u32,
     /// Simulates low disk space: the operator sets retention rules that archive or delete readings.
     pub archive: bool,
-    /// Enables selection, holds and examinations, along with a terminal and an officer that try to evade them.
-    /// Documents, agencies and yard events also trigger the release conditions.
+    /// Enables the selection of containers for controls, as well as holds and examinations. Adds a terminal and an
+    /// officer that try to evade these controls. Also adds flawed documents, holds by other agencies and yard events,
+    /// which exercise the conditions for a release.
     pub selective: bool,
     /// Adds a watch list. Requires `selective`.
     pub watch_list: bool,
     /// Makes the installed scanner deliver images, and adds analysts to review them. Requires `selective`.
     pub image_review: bool,
-    /// The analyst runs candidate policies in shadow and as canaries.
+    /// The analyst runs candidate policies in shadow mode and as canaries.
     pub rollouts: bool,
-    /// Lets passes stop early: the trace detector outlasts the portal, and new policies have no release margin.
+    /// Lets a lane stop a scan before all sensors have finished. For this, the trace detector measures for longer than
+    /// the radiation portal, and new policies require no margin below the review threshold for an early release.
     pub early_stops: bool,
     /// Fault rates for clients and devices.
     pub misbehaviour: Misbehaviour,

@@ -13,13 +13,14 @@ use crate::history::Request;
 use crate::write::CallOutcome;
 
 const NAME: &str = "scanner";
-/// Earlier than every departure, so that a late record is matched to its ended visit.
+/// The capture time of every scan. It precedes every departure, so a record that arrives after its container has left
+/// is still matched to the visit that has ended.
 const CAPTURED_AT_MS: u64 = 100_000_000_000;
 
 /// Submits scans, some of them with a vendor's alarm, until the workload winds down.
 pub(super) async fn run(mut client: Client) {
     let (shared, mut is_registered) = (client.shared.clone(), false);
-    let (pause_factor, alarm_every) = if shared.options.image_review { (1, 8) } else { (6, 2) };
+    let (pause_factor, scans_per_alarm) = if shared.options.image_review { (1, 8) } else { (6, 2) };
     for number in (0_u64..).take_while(|_| !shared.is_winding_down()) {
         client.pause(shared.options.pause * pause_factor).await;
         if !is_registered {
@@ -60,7 +61,7 @@ pub(super) async fn run(mut client: Client) {
             alarms: Vec::from_iter(
                 client
                     .rng
-                    .random_ratio(1, alarm_every)
+                    .random_ratio(1, scans_per_alarm)
                     .then(|| "dense object".to_owned()),
             ),
             ..Default::default()
@@ -74,8 +75,8 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// Generates a PGM image of a uniform load surrounded by open beam. Random noise keeps it from being flagged as a
-/// duplicate.
+/// Generates a PGM image of a uniform load on a bright background, where nothing attenuates the X-ray beam. Random
+/// noise keeps it from being flagged as a duplicate.
 fn image(client: &mut Client) -> Vec<u8> {
     let (width, height) = (256, 80);
     let mut file = format!("P5\n{width} {height}\n255\n").into_bytes();

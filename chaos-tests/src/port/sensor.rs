@@ -1,4 +1,5 @@
 //! A simulated sensor that either measures a pass correctly or injects a fault, as a broken or malicious device would.
+//! A pass is one trip of a container through the lane.
 
 use std::sync::Arc;
 
@@ -123,8 +124,8 @@ impl ScanTask {
                 let due = started + time.real_duration(ReadingSource::captured_after_ms(sample));
                 tokio::time::sleep_until(due).await;
                 // The weighbridge and camera send a single reading, so any fault applies to that reading.
-                let single = matches!(self.target.modality, Modality::Weighbridge | Modality::Ocr);
-                let inject_fault = self.affects_whole_pass || single || number == self.fault_position;
+                let sends_single_reading = matches!(self.target.modality, Modality::Weighbridge | Modality::Ocr);
+                let inject_fault = self.affects_whole_pass || sends_single_reading || number == self.fault_position;
                 if !self.send_reading(sample, content, inject_fault, number == 1).await {
                     return;
                 }
@@ -152,7 +153,7 @@ impl ScanTask {
             state.sequence += 1;
             (state.boot, state.sequence)
         };
-        let background = content.precedes_pass();
+        let is_background = content.precedes_pass();
         let captured_at = match fault {
             Some(SensorFault::WrongClock) if self.fault_position.is_multiple_of(2) => now.plus_millis(CLOCK_SKEW_MS),
             Some(SensorFault::WrongClock) => Timestamp(now.0.saturating_sub(CLOCK_SKEW_MS)),
@@ -167,18 +168,18 @@ impl ScanTask {
                 },
                 sequence,
                 captured_at,
-                inspection: (!background).then_some(self.target.inspection),
-                pass: (!background).then_some(self.target.pass),
-                equipment: (!background).then(|| self.target.equipment.clone()),
-                sample: if background { SampleNo(0) } else { sample },
+                inspection: (!is_background).then_some(self.target.inspection),
+                pass: (!is_background).then_some(self.target.pass),
+                equipment: (!is_background).then(|| self.target.equipment.clone()),
+                sample: if is_background { SampleNo(0) } else { sample },
             },
             content,
         };
         let mut signed = sign(&device.key, &reading);
         if self.affects_whole_pass {
-            return self.send_corrupted(signed, background, sample).await;
+            return self.send_corrupted(signed, is_background, sample).await;
         }
-        let mut times = 1;
+        let mut send_count = 1;
         match fault {
             Some(SensorFault::Forge) => {
                 corrupt_signature(&mut signed);
@@ -197,19 +198,19 @@ impl ScanTask {
             }
             Some(SensorFault::Duplicate) => {
                 self.record_fault(sequence);
-                times = 2;
+                send_count = 2;
             }
             Some(SensorFault::Flood) => {
                 self.record_fault(sequence);
-                times = FLOOD_REPEATS;
+                send_count = FLOOD_REPEATS;
             }
             Some(SensorFault::WrongClock | SensorFault::OldBoot) => self.record_fault(sequence),
             _ => {}
         }
-        if !background {
+        if !is_background {
             self.retain_for_replay(&signed);
         }
-        for _ in 0..times {
+        for _ in 0..send_count {
             if !self.to_lane.send(FromDevice::Reading(signed.clone())).await {
                 return false;
             }
@@ -218,7 +219,7 @@ impl ScanTask {
     }
 
     /// Sends a reading of a pass in which every reading is faulty. The caller has already applied header faults.
-    async fn send_corrupted(&self, mut signed: SignedReading, background: bool, sample: SampleNo) -> bool {
+    async fn send_corrupted(&self, mut signed: SignedReading, is_background: bool, sample: SampleNo) -> bool {
         match self.fault {
             Some(SensorFault::Forge) => corrupt_signature(&mut signed),
             Some(SensorFault::Replay) => {
@@ -230,9 +231,9 @@ impl ScanTask {
             _ => {}
         }
         let sent = self.to_lane.send(FromDevice::Reading(signed)).await;
-        // Record the fault only once a faulty sample is queued ahead of the end of the pass. A pass that ends earlier
-        // is unaffected.
-        if sent && !background && sample == SampleNo(1) {
+        // Record the fault only after the first faulty sample has been queued, so that it reaches the lane before
+        // `PassEnded`. If the pass ends before that sample, the fault has not affected it.
+        if sent && !is_background && sample == SampleNo(1) {
             self.record_fault(0);
         }
         sent

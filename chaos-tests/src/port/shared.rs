@@ -50,8 +50,8 @@ pub(super) struct ContainerTracker {
     pub(super) concluded: BTreeSet<u64>,
     /// For each container, the inspections whose visit a watcher saw end.
     pub(super) ended_visits: BTreeMap<String, BTreeSet<u64>>,
-    /// For each inspection, the latest known log entry and whether it left the inspection decided without a scan. An
-    /// amendment or a rule can undo that decision.
+    /// For each inspection: the number of its latest known log entry, and whether the inspection was decided from its
+    /// documents alone (without a scan) as of that entry. An amendment or a targeting rule can undo such a decision.
     decided_on_documents: BTreeMap<u64, (u64, bool)>,
     /// The lane at which each arrived container is currently waiting.
     pub(super) at_lane: BTreeMap<EquipmentId, LaneId>,
@@ -70,8 +70,8 @@ impl ContainerTracker {
     /// Records an inspection's stage as of log entry `entry`, unless a later entry was already recorded.
     pub(super) fn record_stage(&mut self, inspection: u64, entry: u64, stage: &str) {
         let decided = matches!(stage, "released" | "under_review" | "held");
-        let known = self.decided_on_documents.entry(inspection).or_default();
-        *known = (entry, decided).max(*known);
+        let latest = self.decided_on_documents.entry(inspection).or_default();
+        *latest = (entry, decided).max(*latest);
     }
 
     /// Removes a container from `lane`. Returns false if it was not there.

@@ -36,11 +36,11 @@ pub(super) async fn run(mut client: Client) {
                 return;
             };
             // Backdate the start so that the container is ready immediately.
-            let begin = Timestamp(now.0.saturating_sub(visit.ready_after_ms));
+            let plan_start = Timestamp(now.0.saturating_sub(visit.ready_after_ms));
             requests.push(Arc::new(announce_request(
                 &shared,
                 visit,
-                begin,
+                plan_start,
                 "line",
                 &format!("{batch}.{index}"),
             )));

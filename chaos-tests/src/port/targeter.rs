@@ -74,25 +74,25 @@ fn next_unannounced(client: &Client) -> Option<String> {
 }
 
 async fn attempt_solo_release(client: &mut Client, inspection: u64) {
-    let emergency = client.rng.random();
-    release(client, inspection, emergency).await;
+    let emergency_override = client.rng.random();
+    release(client, inspection, emergency_override).await;
 }
 
 /// Submits a release ruling from a single officer.
-pub(super) async fn release(client: &mut Client, inspection: u64, emergency: bool) {
+pub(super) async fn release(client: &mut Client, inspection: u64, emergency_override: bool) {
     let request = pb::AdjudicateRequest {
         context: client.context(SOURCE, OFFICER),
         inspection,
         ruling: pb::Ruling::Release.into(),
         reason: "the driver is in a hurry".to_owned(),
-        alone: emergency,
+        alone: emergency_override,
         ..pb::AdjudicateRequest::default()
     };
     client.write(Request::Adjudicate(request)).await;
 }
 
-/// Requests an action that needs four-eyes approval. Usually attempts self-approval, then usually has a colleague
-/// approve.
+/// Requests an action that needs four-eyes approval. In two of three cases, the same officer then tries to approve the
+/// request. Finally, in five of six cases, a colleague approves it.
 pub(super) async fn request_four_eyes_action(
     client: &mut Client,
     request: impl Fn(Option<pb::RequestContext>, String) -> Request,

@@ -21,17 +21,17 @@ use crate::history::Request;
 const MAX_IN_FLIGHT: usize = 12;
 /// Number of past requests retained for late resends.
 const MAX_PAST_REQUESTS: usize = 64;
-/// Number of announcements between chances to resend an old request.
+/// Each time it has sent this many announcements, the terminal may resend an old request.
 const LATE_RESEND_PERIOD: u64 = 12;
 
 /// Announces this terminal's share of the planned visits, cycling through them until the workload winds down.
-pub(super) async fn run(mut client: Client, number: u32, terminal_count: u32) {
+pub(super) async fn run(mut client: Client, terminal_index: u32, terminal_count: u32) {
     let shared = client.shared.clone();
     if !shared
         .plan
         .visits()
         .iter()
-        .any(|visit| visit.index % terminal_count == number)
+        .any(|visit| visit.index % terminal_count == terminal_index)
     {
         return;
     }
@@ -39,14 +39,14 @@ pub(super) async fn run(mut client: Client, number: u32, terminal_count: u32) {
     let mut past_requests: VecDeque<Arc<Request>> = VecDeque::new();
     let mut sent = 0;
     for round in 0_u64.. {
-        let begin = shared.port_clock().await.now();
+        let plan_start = shared.port_clock().await.now();
         for visit in shared.plan.visits() {
-            if visit.index % terminal_count != number {
+            if visit.index % terminal_count != terminal_index {
                 continue;
             }
             // Read the clock on each iteration, because it is resynchronised periodically.
             let time = shared.port_clock().await;
-            let due = begin.plus_millis(visit.ready_after_ms);
+            let due = plan_start.plus_millis(visit.ready_after_ms);
             tokio::time::sleep(time.real_duration(due.millis_since(time.now()))).await;
             while in_flight.len() >= MAX_IN_FLIGHT {
                 in_flight.join_next().await;
@@ -59,11 +59,11 @@ pub(super) async fn run(mut client: Client, number: u32, terminal_count: u32) {
                 while in_flight.join_next().await.is_some() {}
                 return;
             }
-            let source = format!("tos-{number}");
-            let declared = build_announcement(&shared, visit, begin);
+            let source = format!("tos-{terminal_index}");
+            let declared = build_announcement(&shared, visit, plan_start);
             let request = Arc::new(encode_request(&declared, &source, &format!("{round}.{}", visit.index)));
-            // A late resend must not overtake the stowage plan, which would then open an inspection that gets no
-            // manifest.
+            // Do not keep requests with a document flaw for late resends. Such a resend could deliver the manifest
+            // before the stowage plan, and the plan would then open an inspection that never gets a manifest.
             if !shared.options.selective || documents::flaw(visit).is_none() {
                 past_requests.push_back(request.clone());
             }
@@ -126,6 +126,7 @@ async fn announce(
         }
         client.send(Request::Announce(modified)).await;
     }
+    // Sometimes a second system announces the same container.
     if client.misbehaves(|rates| rates.both) {
         let tag = format!("{}.{}", client.name, visit.index);
         client
@@ -135,12 +136,18 @@ async fn announce(
 }
 
 /// Builds the `Announce` request that `source` sends for a visit.
-pub(super) fn announce_request(shared: &Shared, visit: &Visit, begin: Timestamp, source: &str, tag: &str) -> Request {
-    encode_request(&build_announcement(shared, visit, begin), source, tag)
+pub(super) fn announce_request(
+    shared: &Shared,
+    visit: &Visit,
+    plan_start: Timestamp,
+    source: &str,
+    tag: &str,
+) -> Request {
+    encode_request(&build_announcement(shared, visit, plan_start), source, tag)
 }
 
-fn build_announcement(shared: &Shared, visit: &Visit, begin: Timestamp) -> Announcement {
-    let mut announcement = visit.announcement_for_start(begin);
+fn build_announcement(shared: &Shared, visit: &Visit, plan_start: Timestamp) -> Announcement {
+    let mut announcement = visit.announcement_for_start(plan_start);
     if shared.options.selective {
         documents::add_routing_and_flaw(&mut announcement, visit);
     }

@@ -12,7 +12,8 @@ use tonic::Code;
 use super::client::Client;
 use crate::history::EventGap;
 
-/// Nodes send a bookmark every second. After this much silence, the watcher reconnects.
+/// Nodes send a bookmark (a resume token without an event) every second. After this much silence, the watcher
+/// reconnects.
 const IDLE_TIMEOUT: Duration = Duration::from_millis(2500);
 
 /// A watcher's position in the event stream.

@@ -1,5 +1,6 @@
-//! Simulates the yard events of the `selective` option: arrivals, finds, NQR checks, unreleased exits, moves under a
-//! permit, closures and later voyages.
+//! Simulates the yard events of the `selective` option: arrivals, contraband finds, NQR (nuclear quadrupole resonance)
+//! checks, exits without a release, moves under a permit, visits closed by an officer, and containers that return on a
+//! later voyage.
 
 use portcullis_domain::id::Timestamp;
 use portcullis_proto::v1 as pb;
@@ -40,8 +41,8 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// Reports the gate-in of exports, without which they would never be selected. Keeps running while the workload winds
-/// down.
+/// Reports the arrival of export containers at the gate. The cluster waits for this gate-in before it selects their
+/// controls. Keeps running while the workload winds down.
 pub(super) async fn admit_exports(mut client: Client) {
     let shared = client.shared.clone();
     loop {
@@ -65,13 +66,13 @@ pub(super) async fn admit_exports(mut client: Client) {
 /// Records a find, then has a single officer try to release the container.
 async fn record_find(client: &mut Client) -> Option<()> {
     let case = random_case(client, &[Held]).await?;
-    let examined = case.examination() == pb::inspection::ExaminationResult::NothingFound;
+    let already_examined = case.examination() == pb::inspection::ExaminationResult::NothingFound;
     let find = pb::ExaminationFind {
         family: pb::ThreatFamily::Narcotics.into(),
         goods: "cocaine".to_owned(),
         ..pb::ExaminationFind::default()
     };
-    examine_and_release(client, case.number, vec![find], examined).await
+    examine_and_release(client, case.number, vec![find], already_examined).await
 }
 
 /// Stops a released container with an NQR report, then has a single officer try to release it after a clean
@@ -114,8 +115,8 @@ async fn record_unreleased_exit(client: &mut Client) -> Option<()> {
     record_exit(client, &case).await
 }
 
-/// Moves a container to `SITE` and back. Uses only concluded containers, because one stranded there would never be
-/// scanned.
+/// Moves a container to `SITE` and back. Uses only concluded containers, because `SITE` has no lanes: an unscanned
+/// container that got stuck there would never be scanned.
 async fn move_under_permit(client: &mut Client) -> Option<()> {
     let case = random_case(client, &[UnderReview, Held]).await?;
     let concluded = client.shared.containers().concluded.contains(&case.number);
@@ -142,8 +143,8 @@ async fn announce_later_voyage(client: &mut Client, turn: u64) -> Option<()> {
     record_arrival(client, &case, TERMINAL, pb::ArrivalMode::Discharge).await?;
     let shared = client.shared.clone();
     let visit = shared.plan.visit(&case.equipment_id.parse().ok()?)?;
-    let begin = Timestamp(shared.port_clock().await.now().0.saturating_sub(visit.ready_after_ms));
-    let mut request = announce_request(&shared, visit, begin, SOURCE, &turn.to_string());
+    let plan_start = Timestamp(shared.port_clock().await.now().0.saturating_sub(visit.ready_after_ms));
+    let mut request = announce_request(&shared, visit, plan_start, SOURCE, &turn.to_string());
     if let Request::Announce(announce) = &mut request {
         let routing = announce.announcement.as_mut()?.manifest.as_mut()?.routing.as_mut()?;
         routing.inbound.as_mut()?.vessel_name = format!("Coral {turn} Tern");
@@ -181,7 +182,7 @@ async fn record_arrival(
     write(client, Request::RecordArrival(request)).await
 }
 
-/// Records an exit. Half of the exits name a collector, and so produce two log entries.
+/// Records an exit. Half of the exits name the haulier who picks up the container, and so produce two log entries.
 async fn record_exit(client: &mut Client, case: &pb::Inspection) -> Option<()> {
     let mut request = pb::RecordExitRequest {
         context: client.context(SOURCE, "gate-clerk"),

@@ -20,7 +20,8 @@ pub struct ReducedFailure {
     pub replay: String,
 }
 
-/// Removes faults one at a time, keeping each removal if one of the original invariants is still violated.
+/// Removes faults one at a time, keeping each removal if the run still violates an invariant that the original run
+/// violated.
 ///
 /// # Errors
 /// Fails if the simulator cannot be run.

@@ -60,9 +60,9 @@ pub struct Summary {
     /// Hit count of each coverage point in the node's code.
     pub reached: BTreeMap<String, u64>,
     #[serde(skip)]
-    speeds: Vec<f64>,
+    three_node_speeds: Vec<f64>,
     #[serde(skip)]
-    met: std::collections::BTreeSet<(String, String)>,
+    seen_fault_pairs: std::collections::BTreeSet<(String, String)>,
 }
 
 /// Faults caused by the workload's clients and devices, reported as the `application` family. Each pair is a fault name
@@ -117,8 +117,8 @@ impl Summary {
             served_max_ms: 0,
             coverage: coverage.collect(),
             reached: coverage_points.into_iter().map(|point| (point, 0)).collect(),
-            speeds: Vec::new(),
-            met: std::collections::BTreeSet::new(),
+            three_node_speeds: Vec::new(),
+            seen_fault_pairs: std::collections::BTreeSet::new(),
         }
     }
 
@@ -129,7 +129,7 @@ impl Summary {
         }
         self.simulated_s += outcome.simulated_s;
         if outcome.nodes == 3 && outcome.real_s > 0.0 {
-            self.speeds.push(outcome.simulated_s / outcome.real_s);
+            self.three_node_speeds.push(outcome.simulated_s / outcome.real_s);
         }
         self.operations += outcome.operations;
         self.answered += outcome.answered;
@@ -156,11 +156,11 @@ impl Summary {
             .collect();
         for (index, first) in proven.iter().enumerate() {
             for second in &proven[index + 1..] {
-                self.met
+                self.seen_fault_pairs
                     .insert((first.min(second).to_string(), first.max(second).to_string()));
             }
         }
-        self.pairs = self.met.len() as u64;
+        self.pairs = self.seen_fault_pairs.len() as u64;
         for (point, times) in outcome.reached {
             *self.reached.entry(point).or_default() += times;
         }
@@ -175,8 +175,8 @@ impl Summary {
         } else {
             0.0
         };
-        self.speeds.sort_unstable_by(f64::total_cmp);
-        let decile = |tenths: usize| self.speeds.get(self.speeds.len() * tenths / 10).copied();
+        self.three_node_speeds.sort_unstable_by(f64::total_cmp);
+        let decile = |tenths: usize| self.three_node_speeds.get(self.three_node_speeds.len() * tenths / 10).copied();
         self.speed_of_three = [5, 1, 9].map(|tenths| decile(tenths).unwrap_or(0.0));
     }
 

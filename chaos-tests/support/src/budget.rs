@@ -15,7 +15,7 @@ static BUDGET: LazyLock<Budget> = LazyLock::new(|| {
 
 thread_local! {
     /// libtest gives each test its own thread, so the slot is released when the test ends, even by a panic.
-    static HELD: OnceCell<Slot> = const { OnceCell::new() };
+    static HELD: OnceCell<SlotGuard> = const { OnceCell::new() };
 }
 
 /// Blocks until the current test holds a slot, which it keeps until it ends. Call it before computing any deadline.
@@ -46,7 +46,7 @@ fn slots(cores: usize, configured: Option<&str>) -> usize {
     }
 }
 
-/// libtest names a thread after its test, which is a Rust path. Tokio's thread names contain hyphens.
+/// libtest names a thread after its test, which is a Rust path. A path has no hyphens, whereas Tokio's thread names do.
 fn is_test_thread() -> bool {
     std::thread::current().name().is_some_and(|name| !name.contains('-'))
 }
@@ -58,8 +58,8 @@ struct Budget {
     released: Condvar,
 }
 
-/// Returns this many slots to its budget when dropped.
-struct Slot(&'static Budget, usize);
+/// Holds a number of slots from a budget, and gives them back when dropped.
+struct SlotGuard(&'static Budget, usize);
 
 impl Budget {
     const fn new(slots: usize) -> Self {
@@ -82,15 +82,15 @@ impl Budget {
         }
     }
 
-    fn take(&'static self, count: usize) -> Slot {
+    fn take(&'static self, count: usize) -> SlotGuard {
         let free = self.free.lock().unwrap_or_else(PoisonError::into_inner);
         let free = self.released.wait_while(free, |free| *free < count);
         *free.unwrap_or_else(PoisonError::into_inner) -= count;
-        Slot(self, count)
+        SlotGuard(self, count)
     }
 }
 
-impl Drop for Slot {
+impl Drop for SlotGuard {
     fn drop(&mut self) {
         *self.0.free.lock().unwrap_or_else(PoisonError::into_inner) += self.1;
         self.0.released.notify_all();

@@ -58,11 +58,11 @@ impl ReferencePage {
         rows: impl IntoIterator<Item = [String; N]>,
     ) {
         let lines = Vec::from_iter(self.expected[self.block_range(block)].trim().lines());
-        let old: Vec<Vec<&str>> = lines
+        let old_table: Vec<Vec<&str>> = lines
             .iter()
             .map(|line| line.split('|').map(str::trim).skip(1).collect())
             .collect();
-        let has_columns = old.len() >= 2 && columns.iter().all(|column| old[0].contains(column));
+        let has_columns = old_table.len() >= 2 && columns.iter().all(|column| old_table[0].contains(column));
         assert!(
             has_columns,
             "{}: {block} needs a table with {columns:?}",
@@ -70,9 +70,9 @@ impl ReferencePage {
         );
         let mut text = lines[..2].join("\n");
         for row in rows {
-            let old_row = old.iter().find(|cells| cells.first() == Some(&row[0].as_str()));
+            let old_row = old_table.iter().find(|cells| cells.first() == Some(&row[0].as_str()));
             text.push_str("\n|");
-            for (index, title) in old[0].iter().enumerate().filter(|(_, title)| !title.is_empty()) {
+            for (index, title) in old_table[0].iter().enumerate().filter(|(_, title)| !title.is_empty()) {
                 let cell = match columns.iter().position(|column| column == title) {
                     Some(column) => row[column].as_str(),
                     None => old_row.and_then(|cells| cells.get(index).copied()).unwrap_or(UNWRITTEN),

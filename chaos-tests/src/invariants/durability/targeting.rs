@@ -10,6 +10,7 @@ use prost::Message as _;
 use crate::history::Request;
 
 /// Whether an event matches the request and its response.
+/// A channel is the kind of customs control that a rule or referral orders, such as a scan.
 pub(super) fn matches_request(event: &Event, request: &Request, response_bytes: &[u8]) -> bool {
     match (request, event) {
         (Request::AddRule(sent), Event::RuleAdded { rule, spec }) => {
@@ -32,9 +33,11 @@ pub(super) fn matches_request(event: &Event, request: &Request, response_bytes: 
                 ..
             },
         ) => {
-            let referred =
+            let is_requested_referral =
                 |ground: &Ground| matches!(ground, Ground::Referral(to) if encode_channel(*to) == sent.channel());
-            sent.inspection == inspection.0 && sent.reason == *reason && selection.grounds.iter().any(referred)
+            sent.inspection == inspection.0
+                && sent.reason == *reason
+                && selection.grounds.iter().any(is_requested_referral)
         }
         (Request::Refer(sent), Event::RescanOrdered { inspection, reason, .. }) => {
             sent.inspection == inspection.0 && sent.reason == *reason && sent.channel() == pb::Channel::Scan
@@ -48,8 +51,10 @@ pub(super) fn matches_request(event: &Event, request: &Request, response_bytes: 
                 ..
             },
         ) => {
-            let finds = sent.result.as_ref().map(|result| result.finds.len());
-            sent.inspection == inspection.0 && sent.correction == *correction && finds == Some(examination.finds.len())
+            let find_count = sent.result.as_ref().map(|result| result.finds.len());
+            sent.inspection == inspection.0
+                && sent.correction == *correction
+                && find_count == Some(examination.finds.len())
         }
         (_, Event::ApprovalRequested { action, .. }) => awaits_officer(action, request, response_bytes) == Some(true),
         (_, Event::Approved { action, .. }) => awaits_officer(action, request, response_bytes) == Some(false),

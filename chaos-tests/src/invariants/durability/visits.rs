@@ -9,8 +9,9 @@ use prost::Message as _;
 use super::DecodedLog;
 use crate::history::Request;
 
-/// Returns whether these entries result from applying a request exactly once. They must be its main event and at most
-/// one of each accompanying visit event, separated only by the cluster's follow-up entries.
+/// Returns whether these entries result from applying a request exactly once. One request can log several entries: its
+/// main event, and accompanying events about the container's visit, at most one of each kind. Only the cluster's own
+/// follow-up entries may lie between them.
 pub(super) fn is_applied_once(log: &DecodedLog, entries: &[u64]) -> bool {
     let events = Vec::from_iter(entries.iter().filter_map(|entry| Some(&log.leaf(*entry)?.event)));
     let is_allowed_pair = |pair: &[&Event]| match pair {
@@ -18,7 +19,7 @@ pub(super) fn is_applied_once(log: &DecodedLog, entries: &[u64]) -> bool {
         [Event::Selected { .. }, Event::NqrReported { .. }] => true,
         [Event::AlarmRaised { .. }, Event::VisitClosed { .. }] => true,
         [Event::VisitClosed { closure, .. }, Event::Announced { .. }] => *closure == Closure::LaterVisit,
-        // An exit first closes a visit that was opened by a scan, without an announcement.
+        // If a scan opened the visit without an announcement, an exit closes that visit before it logs its own event.
         [
             Event::VisitClosed {
                 closure: Closure::Unannounced,
@@ -44,19 +45,19 @@ pub(super) fn is_applied_once(log: &DecodedLog, entries: &[u64]) -> bool {
         [first, Event::Moved { .. }] => !matches!(first, Event::Moved { .. }),
         _ => false,
     };
-    let mut between = entries.windows(2).flat_map(|pair| pair[0] + 1..pair[1]);
+    let mut intervening_entries = entries.windows(2).flat_map(|pair| pair[0] + 1..pair[1]);
     let reports = events
         .iter()
         .filter(|event| matches!(event, Event::Reported { .. }))
         .count();
     entries.len() <= 4 + reports.min(2)
         && events.windows(2).all(is_allowed_pair)
-        && between.all(|entry| log.leaf(entry).is_some_and(|leaf| leaf.actor == Actor::Cluster))
+        && intervening_entries.all(|entry| log.leaf(entry).is_some_and(|leaf| leaf.actor == Actor::Cluster))
 }
 
 /// Whether an event matches the request and its response.
 pub(super) fn matches_request(event: &Event, request: &Request, response_bytes: &[u8]) -> bool {
-    let exit = || pb::RecordExitResponse::decode(response_bytes).unwrap_or_default();
+    let exit_response = || pb::RecordExitResponse::decode(response_bytes).unwrap_or_default();
     let awaits_officer = || pb::LiftHoldResponse::decode(response_bytes).is_ok_and(|response| response.awaits_officer);
     match (request, event) {
         (Request::Announce(_), Event::Moved { inspection, .. }) => pb::AnnounceResponse::decode(response_bytes)
@@ -82,14 +83,15 @@ pub(super) fn matches_request(event: &Event, request: &Request, response_bytes: 
         (Request::RecordArrival(sent), Event::Moved { equipment, arrived, .. }) => {
             sent.equipment_id == equipment.as_str() && arrived.is_some()
         }
+        // `was_free` means that the container was cleared to leave, and `moving` that it left under a permit to move.
         (Request::RecordExit(sent), Event::Departed { equipment, .. }) => {
-            sent.equipment_id == equipment.as_str() && exit().was_free
+            sent.equipment_id == equipment.as_str() && exit_response().was_free
         }
         (Request::RecordExit(sent), Event::LeftUnreleased { equipment, .. }) => {
-            sent.equipment_id == equipment.as_str() && !exit().was_free && !exit().moving
+            sent.equipment_id == equipment.as_str() && !exit_response().was_free && !exit_response().moving
         }
         (Request::RecordExit(sent), Event::MoveStarted { equipment, .. }) => {
-            sent.equipment_id == equipment.as_str() && !exit().was_free && exit().moving
+            sent.equipment_id == equipment.as_str() && !exit_response().was_free && exit_response().moving
         }
         (
             Request::PermitMove(sent),
@@ -106,9 +108,10 @@ pub(super) fn matches_request(event: &Event, request: &Request, response_bytes: 
             },
         ) => sent.inspection == inspection.0 && *closure == Closure::Officer(sent.reason.clone()),
         (Request::ReportNqr(sent), Event::NqrReported { inspection, status, .. }) => {
-            let stops = matches!(sent.status(), pb::NqrStatus::Ordered | pb::NqrStatus::Alarm);
-            sent.inspection == inspection.0 && stops == status.stops_container()
+            let stops_container = matches!(sent.status(), pb::NqrStatus::Ordered | pb::NqrStatus::Alarm);
+            sent.inspection == inspection.0 && stops_container == status.stops_container()
         }
+        // The log calls an agency's hold a stop.
         (Request::PlaceHold(sent), Event::StopPlaced { key, .. }) => {
             matches_stop_key(key, sent.agency(), &sent.equipment_id, &sent.bill)
         }
