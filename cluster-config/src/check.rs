@@ -34,11 +34,11 @@ fn check_value(kind: Kind, path: &str, located: LocatedValue, problems: &mut Vec
         (Kind::Word(words), Value::Text(text)) if words.contains(&text.as_str()) => Value::Text(text),
         (Kind::Bool, Value::Bool(value)) => Value::Bool(value),
         (Kind::Integer(min, max), Value::Integer(number)) if (min..=max).contains(&number) => Value::Integer(number),
-        (Kind::Factor(max), Value::Float(number)) if number > 0.0 && number <= max => Value::Float(number),
-        (Kind::Factor(max), Value::Integer(number)) if number > 0 && number as f64 <= max => {
+        (Kind::PositiveNumber(max), Value::Float(number)) if number > 0.0 && number <= max => Value::Float(number),
+        (Kind::PositiveNumber(max), Value::Integer(number)) if number > 0 && number as f64 <= max => {
             Value::Float(number as f64)
         }
-        (Kind::Numbers, Value::List(items)) => {
+        (Kind::PositiveIntegers, Value::List(items)) => {
             let numbers = items.into_iter().enumerate();
             let item_kind = Kind::Integer(1, i64::MAX);
             Value::List(
@@ -91,7 +91,7 @@ fn has_expected_type(kind: Kind, value: &Value) -> bool {
         (kind, value),
         (Kind::Text | Kind::Word(_), Value::Text(_))
             | (Kind::Integer(..), Value::Integer(_))
-            | (Kind::Factor(_), Value::Integer(_) | Value::Float(_))
+            | (Kind::PositiveNumber(_), Value::Integer(_) | Value::Float(_))
     )
 }
 

@@ -26,8 +26,8 @@ pub(crate) struct Millis;
 pub(crate) struct Seconds;
 
 macro_rules! conversions {
-    ($($by:ty: $type:ty as $written:ty = $read:expr, $write:expr;)*) => {$(
-        impl Convert<$type> for $by {
+    ($($converter:ty: $type:ty as $written:ty = $read:expr, $write:expr;)*) => {$(
+        impl Convert<$type> for $converter {
             type Written = $written;
 
             fn read(written: &$written) -> $type {

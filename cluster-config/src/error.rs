@@ -63,6 +63,7 @@ impl fmt::Display for Problem {
     }
 }
 
+/// Formats a single problem on its own, or several as a list under a heading.
 fn listed(problems: &[Problem]) -> String {
     match problems {
         [only] => only.to_string(),

@@ -96,9 +96,10 @@ fn finish_stage(problems: &mut Vec<Problem>) -> Result<(), ConfigError> {
 pub fn load_lanes(file: &Path) -> Result<Vec<LaneSpec>, ConfigError> {
     let mut file_layer = file::read(file)?;
     file_layer.retain(|key, _| key == "lanes");
-    // Use a placeholder joining node, so that checking the lanes' node ids is left to the cluster.
-    let node = ["node.data_dir=\"/\"", "cluster.join=[\"127.0.0.1:1\"]"].map(str::to_owned);
-    Ok(LoadedConfig::from_layers(file_layer, std::iter::empty(), &node)?
+    // Complete the configuration with placeholder settings for a node that joins a cluster. Such a node does not know
+    // its peers yet, so validation accepts any node id in a lane and leaves that check to the cluster.
+    let placeholder_overrides = ["node.data_dir=\"/\"", "cluster.join=[\"127.0.0.1:1\"]"].map(str::to_owned);
+    Ok(LoadedConfig::from_layers(file_layer, std::iter::empty(), &placeholder_overrides)?
         .config
         .lanes)
 }

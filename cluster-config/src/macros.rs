@@ -1,7 +1,8 @@
 //! The macros that declare a table of the configuration file, with one entry per key.
 //!
-//! The braces of an entry hold the key's [`Kind`](crate::table::Kind), its [`Preset`](crate::table::Preset) and its
-//! description for the reference. The variants of both enums are in scope there.
+//! The braces of an entry hold the key's [`Kind`](crate::table::Kind), its default as a
+//! [`Preset`](crate::table::Preset), and its description for the reference. The variants of both enums are in scope
+//! there.
 //!
 //! A *shape* is a table as serde reads and writes it. `None` is never written. A list that may be absent needs
 //! `#[serde(default, skip_serializing_if = "Vec::is_empty")]`.
@@ -94,7 +95,8 @@ macro_rules! section {
             })*
         }
     };
-    // Each entry now has a list of `key in conversion` pairs, of which the first applies.
+    // Internal rule. The rule above gave each entry a list of `key in conversion` pairs: the explicit pair, if there is
+    // one, and then the fallback `field in Plain`. This rule uses the first pair and ignores the rest.
     (
         @shape [$($table:tt)*] $shape:ident, $section:ident, [$($derived:ident: $derived_type:ty,)*]
         $({
@@ -143,7 +145,8 @@ macro_rules! section {
     };
 }
 
-/// Expands to the contents of its first bracketed argument, so that an optional one can override a fallback.
+/// Expands to the contents of its first bracketed argument. Callers pass an optional argument followed by a fallback,
+/// so the fallback is used only if the optional argument is absent.
 macro_rules! first {
     ([$($chosen:tt)*] $($unused:tt)*) => { $($chosen)* };
 }

@@ -37,8 +37,8 @@ pub(crate) fn overlay(base: &mut Fields, top: Fields) {
     }
 }
 
-/// Fills in defaults for unset keys and reports missing required keys. `item_origin` is the table's own origin if the
-/// table is a list item.
+/// Fills in defaults for unset keys and reports missing required keys. If the table is an item of a list, `item_origin`
+/// is where that item was defined, and missing keys are reported at that location.
 pub(crate) fn apply_defaults(
     table: &'static Table,
     path: &str,

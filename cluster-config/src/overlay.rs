@@ -60,7 +60,8 @@ pub(crate) fn from_environment(
         let Some(name) = variable.strip_prefix(ENV_PREFIX) else {
             continue;
         };
-        // Ignore `PORTCULLIS_PORT` from Docker Compose, which is a port number. Kubernetes sets it to an address.
+        // With Docker Compose, `PORTCULLIS_PORT` holds a port number and is ignored. Kubernetes sets the same variable
+        // to an address, which is reported as an error below.
         let is_compose_port = name == "PORT" && text.parse::<u16>().is_ok();
         if NON_CONFIG_VARIABLES.contains(&variable.as_str()) || is_compose_port {
             continue;
@@ -92,11 +93,11 @@ fn variable_name_error(name: &str) -> Option<String> {
             name.to_ascii_uppercase()
         ));
     }
-    let suffix = format!("_{name}");
+    let underscored_name = format!("_{name}");
     let is_service_link = ["_SERVICE_HOST", "_SERVICE_PORT", "_PORT_"]
         .iter()
-        .any(|part| suffix.contains(part));
-    if !name.contains("__") && (is_service_link || suffix.ends_with("_PORT")) {
+        .any(|part| underscored_name.contains(part));
+    if !name.contains("__") && (is_service_link || underscored_name.ends_with("_PORT")) {
         return Some(
             "not a key: Kubernetes sets such variables for a Service whose name begins with portcullis; \
              set enableServiceLinks: false in the pod"
@@ -202,16 +203,16 @@ fn value_at(
 /// returned as a string so that the type check reports it, except for lists, where the parser's error is more helpful.
 fn parse_value(kind: Kind, text: &str, origin: &Origin) -> Result<LocatedValue, String> {
     let origin_of = |_: std::ops::Range<usize>| origin.clone();
-    let plain = || LocatedValue {
+    let as_plain_string = || LocatedValue {
         value: Value::Text(text.to_owned()),
         origin: origin.clone(),
     };
     let parsed = DeValue::parse(text.trim());
     match (kind, parsed) {
         (Kind::Text | Kind::Word(_), Ok(value)) if value.get_ref().is_str() => Ok(annotate_value(&value, &origin_of)),
-        (Kind::Text | Kind::Word(_), _) => Ok(plain()),
+        (Kind::Text | Kind::Word(_), _) => Ok(as_plain_string()),
         (_, Ok(value)) => Ok(annotate_value(&value, &origin_of)),
-        (Kind::Numbers | Kind::Texts | Kind::Tables(_), Err(error)) => Err(error.message().trim().to_owned()),
-        (_, Err(_)) => Ok(plain()),
+        (Kind::PositiveIntegers | Kind::Texts | Kind::Tables(_), Err(error)) => Err(error.message().trim().to_owned()),
+        (_, Err(_)) => Ok(as_plain_string()),
     }
 }

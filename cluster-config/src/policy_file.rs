@@ -115,10 +115,11 @@ const ALL_DETECTORS: &str = include_str!("../policies/all-detectors.toml");
 /// The policy for a real port with a scan budget of 5 %.
 const SELECTIVE: &str = include_str!("../policies/selective.toml");
 
-/// The shipped models. The first two score manifests, for narcotics and undeclared goods. The third scores X-ray
-/// images.
+/// The shipped model that scores manifests for narcotics.
 const NARCOTICS_MODEL: &[u8] = include_bytes!("../models/narcotics.model");
+/// The shipped model that scores manifests for undeclared goods.
 const UNDECLARED_MODEL: &[u8] = include_bytes!("../models/undeclared.model");
+/// The shipped model that scores X-ray images.
 const IMAGE_MODEL: &[u8] = include_bytes!("../models/images.model");
 
 /// An error in a policy file.
@@ -179,8 +180,10 @@ pub struct PolicyFile {
     manifest_models: BTreeMap<String, String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     two_officers: Vec<TwoOfficersEntry>,
+    /// The rescan settings.
     #[serde(skip_serializing_if = "Option::is_none")]
     look_again: Option<RescanEntry>,
+    /// The baseline for drift detection.
     #[serde(skip_serializing_if = "Option::is_none")]
     watch: Option<DriftBaselineEntry>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -189,6 +192,7 @@ pub struct PolicyFile {
     selection: Option<SelectionEntry>,
     #[serde(skip_serializing_if = "Option::is_none")]
     image_review: Option<ImageReviewEntry>,
+    /// The response to each kind of discrepancy between reports.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     differences: BTreeMap<String, String>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -200,6 +204,7 @@ pub struct PolicyFile {
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct TwoOfficersEntry {
+    /// The tier that the system concluded for the case, such as `exam`.
     concluded: String,
     ruling: String,
 }
@@ -218,6 +223,7 @@ struct RequiredEntry {
     modality: String,
     scope: String,
     degraded_is_enough: bool,
+    /// The minimum tier if the requirement is not met.
     otherwise: String,
 }
 
@@ -250,20 +256,20 @@ struct StoppingEntry {
 pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, PolicyFileError> {
     let text = text_file::decode(text.as_ref()).map_err(PolicyFileError::Text)?;
     let file: PolicyFile = toml::from_str(&text).map_err(|error| PolicyFileError::Shape(error.to_string()))?;
-    let kinds = file.sensor_kinds.iter().map(|(key, entry)| entry.read(key));
-    let kinds: Vec<SensorKind> = kinds.collect::<Result<_, _>>()?;
+    let sensor_kinds = file.sensor_kinds.iter().map(|(key, entry)| entry.read(key));
+    let sensor_kinds: Vec<SensorKind> = sensor_kinds.collect::<Result<_, _>>()?;
     // Validate these keys first, because the code below would silently skip unknown families.
     for key in file.manifest_models.keys() {
         parse_family(&format!("manifest_models.{key}"), key)?;
     }
     let coefficients = file.coefficients.iter().map(|(key, &permille)| {
-        let modality = parse_any_modality(&format!("coefficients.{key}"), key, &kinds)?;
+        let modality = parse_any_modality(&format!("coefficients.{key}"), key, &sensor_kinds)?;
         Ok(Coefficient { modality, permille })
     });
     let families = file.families.iter().map(|(key, entry)| {
         let FamilyEntry { prior, review, exam } = *entry;
         let path = format!("families.{key}");
-        let listed = kinds
+        let listed = sensor_kinds
             .iter()
             .flat_map(|kind| &kind.families)
             .find(|candidate| candidate.name() == key);
@@ -283,7 +289,7 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
         .into_iter()
         .partition(|rule| rule.family.custom_name().is_some());
     let maximum_ages = file.maximum_ages.iter().map(|(key, &seconds)| {
-        let modality = parse_any_modality(&format!("maximum_ages.{key}"), key, &kinds)?;
+        let modality = parse_any_modality(&format!("maximum_ages.{key}"), key, &sensor_kinds)?;
         Ok(MaximumAge { modality, seconds })
     });
     let manifest_models = ThreatFamily::ALL.into_iter().filter_map(|family| {
@@ -295,7 +301,7 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
     });
     let required = file.required.iter().enumerate().map(|(index, entry)| {
         Ok(Requirement {
-            modality: parse_any_modality(&format!("required[{index}].modality"), &entry.modality, &kinds)?,
+            modality: parse_any_modality(&format!("required[{index}].modality"), &entry.modality, &sensor_kinds)?,
             scope: parse_scope(&format!("required[{index}].scope"), &entry.scope)?,
             degraded_is_enough: entry.degraded_is_enough,
             otherwise: parse_tier(&format!("required[{index}].otherwise"), &entry.otherwise)?,
@@ -339,7 +345,7 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
             })
             .collect(),
         manifest_models: manifest_models.collect::<Result<_, _>>()?,
-        watch: file.watch.as_ref().map(|watch| watch.read(&kinds)).transpose()?,
+        watch: file.watch.as_ref().map(|baseline| baseline.read(&sensor_kinds)).transpose()?,
         two_officers: file
             .two_officers
             .iter()
@@ -363,7 +369,7 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
         image_review: file.image_review.as_ref().map(ImageReviewEntry::read).transpose()?,
         gases: gases::read(&file.gases)?,
         name: file.name,
-        sensor_kinds: kinds,
+        sensor_kinds,
     }
     .normalized();
     policy
@@ -591,7 +597,7 @@ mod tests {
             assert!(policy.coefficient_permille(modality) > 0, "{modality}");
         }
         // The initial policy's finding rules carry over, except for `SubstanceFound`. Harmless ions can mimic a
-        // substance, so that finding is judged by its weight.
+        // substance, so that finding does not force a tier. It only counts through its weight of evidence.
         let is_judged_by_weight = |rule: &&FindingRule| rule.code == FindingCode::SubstanceFound;
         let initial_rules = Policy::initial().findings;
         assert!(initial_rules.iter().any(|rule| is_judged_by_weight(&rule)));

@@ -66,12 +66,12 @@ const fn table(name: &'static str, table: &'static Table) -> Key {
     }
 }
 
-/// Declares a list of tables. `empty` describes the meaning of an empty list.
-const fn list(name: &'static str, table: &'static Table, empty: &'static str) -> Key {
+/// Declares a list of tables. `meaning_if_empty` describes the meaning of an empty list.
+const fn list(name: &'static str, table: &'static Table, meaning_if_empty: &'static str) -> Key {
     Key {
         name,
         kind: Kind::Tables(table),
-        preset: Preset::Absent(empty),
+        preset: Preset::Absent(meaning_if_empty),
         about: "",
     }
 }

@@ -7,8 +7,8 @@ use crate::table::{Table, join_path};
 
 /// Builds the error for an unknown key in `table`, suggesting the closest match and listing the valid keys.
 ///
-/// `path` is the table's path, including list indices. `extra_names` are further candidates that are valid in this
-/// config layer but are not keys.
+/// `path` is the table's path, including list indices. `extra_names` are further candidates for the suggestion that are
+/// not config keys, such as the environment variables of the CLI.
 pub(crate) fn unknown_key(
     table: &'static Table,
     path: &str,

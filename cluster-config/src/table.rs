@@ -2,7 +2,8 @@
 
 use serde::de::DeserializeOwned;
 
-/// One hour. No timer of the cluster should be longer, so this catches a value in the wrong unit.
+/// The upper limit for timer settings: one hour. No timer of the cluster should be longer, so the limit catches a value
+/// in the wrong unit.
 pub(crate) const TIMER_MAX_MS: i64 = 3_600_000;
 
 /// The schema of a TOML table.
@@ -37,9 +38,9 @@ pub(crate) enum Kind {
     /// An integer in this inclusive range.
     Integer(i64, i64),
     /// A positive number with the given inclusive maximum.
-    Factor(f64),
+    PositiveNumber(f64),
     /// A list of positive integers.
-    Numbers,
+    PositiveIntegers,
     /// A list of non-empty strings.
     Texts,
     /// A table.
@@ -113,8 +114,8 @@ impl Kind {
             Self::Bool => "true or false".to_owned(),
             Self::Integer(min, i64::MAX) => format!("an integer from {min}"),
             Self::Integer(min, max) => format!("an integer from {min} to {max}"),
-            Self::Factor(max) => format!("a number above 0 and at most {max}"),
-            Self::Numbers => "a list of integers from 1, such as [1, 2]".to_owned(),
+            Self::PositiveNumber(max) => format!("a number above 0 and at most {max}"),
+            Self::PositiveIntegers => "a list of integers from 1, such as [1, 2]".to_owned(),
             Self::Texts => "a list of strings, such as [\"127.0.0.1:7401\"]".to_owned(),
             Self::Table(_) => "a table".to_owned(),
             Self::Tables(_) => "a list of tables".to_owned(),

@@ -47,10 +47,10 @@ impl<'a> Validator<'a> {
     /// Rejects `key` unless `value` exceeds `factor` times `other_value`. The message assumes a `factor` of 1 or 2.
     pub(crate) fn require_above(&mut self, key: &str, value: u64, factor: u64, other_key: &str, other_value: u64) {
         if value <= other_value.saturating_mul(factor) {
-            let times = if factor == 1 { "" } else { "twice " };
+            let factor_word = if factor == 1 { "" } else { "twice " };
             self.reject(
                 key,
-                format!("must be more than {times}{}", self.describe_setting(other_key)),
+                format!("must be more than {factor_word}{}", self.describe_setting(other_key)),
             );
         }
     }

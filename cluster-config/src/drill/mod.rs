@@ -24,7 +24,8 @@ pub struct DrillFile {
     pub faults: Vec<PlannedFault>,
     /// Simulated container traffic on dedicated lanes.
     pub lanes: Option<SimulatedLanes>,
-    /// Whether to inject faults into a simulated scanner's gateway, instead of using `faults` and `lanes`.
+    /// If true, the drill injects faults into the gateway of a simulated scanner. `faults` and `lanes` must then be
+    /// empty.
     pub gateway: bool,
     /// The write load generated during the drill.
     pub load: WriteLoad,
@@ -203,7 +204,7 @@ impl Default for SteadyState {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct AbortConditions {
-    /// The drill aborts if an outage exceeds its limit by this many seconds.
+    /// The drill aborts if an outage lasts this many seconds longer than the drill's invariants allow.
     pub patience_s: u32,
 }
 
@@ -229,6 +230,7 @@ pub struct DrillInvariants {
     pub lane_stands_at_most_s: u32,
 }
 
+/// The default for the longest time that a lane may be out of service, in seconds.
 fn lane_stands_at_most_s() -> u32 {
     15
 }

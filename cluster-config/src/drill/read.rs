@@ -19,6 +19,7 @@ const CONTAINERS_MAX: u32 = 100;
 /// The upper bound on a drill's start delays and time limits, in seconds.
 const SECONDS_MAX: u32 = 600;
 
+/// A drill file as serde reads it, before validation.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Shape {
@@ -35,31 +36,38 @@ struct Shape {
     steady: SteadyState,
     #[serde(default)]
     guards: AbortConditions,
+    /// The invariants that must hold during the drill.
     holds: DrillInvariants,
 }
 
+/// The `[lanes]` table, before validation.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct LanesShape {
     containers: u32,
     detector: Option<String>,
+    /// The fault to inject into `detector`.
     does: Option<DetectorFault>,
     #[serde(default)]
     officer: bool,
 }
 
+/// One `[[faults]]` table, before validation.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct FaultShape {
+    /// The kind of fault to inject.
     does: FaultKeyword,
     on: FaultTarget,
     #[serde(default)]
     after_s: u32,
     during: Option<FaultTrigger>,
     lasts_s: Option<u32>,
+    /// The delay of a slow link or disk, or the skew of a clock.
     by_ms: Option<i32>,
 }
 
+/// The name of a fault in the file. Each variant maps to the [`FaultAction`] of the same name, which describes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum FaultKeyword {

@@ -12,11 +12,15 @@ use super::{PolicyFileError, parse_any_modality, parse_tier, unknown_value};
 #[serde(deny_unknown_fields)]
 pub(super) struct DriftBaselineEntry {
     shift_permille: u32,
+    /// The alarm threshold of the charts, in micro-nats.
     limit: u32,
+    /// The minimum tier of a conclusion that uses a drifting device.
     device_tier: String,
+    /// The minimum tier of every conclusion while a port-wide chart drifts.
     port_tier: String,
     #[serde(default)]
     weights: BTreeMap<String, WeightEntry>,
+    /// The expected fraction of containers with each monitored outcome, such as `held`.
     #[serde(default)]
     shares: BTreeMap<String, ShareEntry>,
 }
@@ -79,7 +83,7 @@ impl DriftBaselineEntry {
 
 impl From<&DriftBaseline> for DriftBaselineEntry {
     fn from(baseline: &DriftBaseline) -> Self {
-        let weight = |reference: &WeightBaseline| {
+        let weight_entry = |reference: &WeightBaseline| {
             let entry = WeightEntry {
                 low: reference.low,
                 high: reference.high,
@@ -90,7 +94,7 @@ impl From<&DriftBaseline> for DriftBaselineEntry {
             };
             (reference.modality.to_string(), entry)
         };
-        let share = |reference: &ShareBaseline| {
+        let share_entry = |reference: &ShareBaseline| {
             let ShareBaseline { share, ppm, hit, toll } = *reference;
             (share.to_string(), ShareEntry { ppm, hit, toll })
         };
@@ -99,8 +103,8 @@ impl From<&DriftBaseline> for DriftBaselineEntry {
             limit: baseline.limit,
             device_tier: baseline.device_tier.to_string(),
             port_tier: baseline.port_tier.to_string(),
-            weights: baseline.weights.iter().map(weight).collect(),
-            shares: baseline.shares.iter().map(share).collect(),
+            weights: baseline.weights.iter().map(weight_entry).collect(),
+            shares: baseline.shares.iter().map(share_entry).collect(),
         }
     }
 }

@@ -24,6 +24,7 @@ struct RateEntry {
     /// A TOML date or a date string.
     from: toml::Value,
     to: toml::Value,
+    /// Units of `currency` per unit of the base currency.
     per_base: f64,
 }
 
@@ -46,7 +47,7 @@ impl RateEntry {
             value,
             expected: expected.to_owned(),
         };
-        let day = |key: &str, value: &toml::Value| {
+        let parse_day = |key: &str, value: &toml::Value| {
             let text = match value {
                 toml::Value::String(text) => text.clone(),
                 toml::Value::Datetime(date) => date.to_string(),
@@ -67,8 +68,8 @@ impl RateEntry {
         }
         Ok(ExchangeRate {
             currency: self.currency.to_ascii_uppercase(),
-            first_day: day("from", &self.from)?,
-            last_day: day("to", &self.to)?,
+            first_day: parse_day("from", &self.from)?,
+            last_day: parse_day("to", &self.to)?,
             per_base: (self.per_base * RATE_ONE as f64).round() as u64,
         })
     }

@@ -14,8 +14,10 @@ use super::sensor_kind::{PointEntry, invalid, parse_custom_name, read_points, wr
 #[serde(deny_unknown_fields)]
 pub(super) struct GasEntry {
     limit_ppm: Option<f64>,
+    /// The limit for flammability, in percent of the lower explosive limit (LEL).
     limit_percent_lel: Option<f64>,
     required: Option<bool>,
+    /// The threat family that this gas indicates.
     marker_of: Option<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     calibration: Vec<PointEntry>,

@@ -11,16 +11,20 @@ use super::selection::{parse_percent, ppm_to_percent};
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ImageReviewEntry {
+    /// The percentage of all images that is selected for review at random.
     #[serde(default)]
     share: f64,
+    /// An image is also reviewed if the score of a built-in threat family reaches this threshold, in milli-decibans.
     #[serde(skip_serializing_if = "Option::is_none")]
     score_from: Option<i32>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     rules: Vec<String>,
+    /// The percentage of reviewed images that another analyst reviews again.
     #[serde(default)]
     second_read: f64,
     timeout_s: Option<u32>,
     overdue_s: Option<u32>,
+    /// Whether a released container stays released while a new image of it is reviewed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     drive_on: bool,
 }

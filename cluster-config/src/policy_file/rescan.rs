@@ -5,14 +5,19 @@ use serde::{Deserialize, Serialize};
 
 use super::{PolicyFileError, parse_modality};
 
-/// The `[look_again]` table. See `RescanPolicy` for the meaning of each key.
+/// The `[look_again]` table, which holds the settings of a `RescanPolicy`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct RescanEntry {
+    /// The modality used for the rescan.
     with: String,
+    /// The threshold for a rescan: the posterior odds that any threat family must reach, in milli-decibans.
     from: i32,
+    /// The reduction of the review thresholds after a rescan, in milli-decibans.
     lowers: i32,
+    /// The required modality that the rescan can replace if that evidence is missing or inconclusive.
     makes_up_for: String,
+    /// The rescan timeout.
     wait_s: u32,
 }
 

@@ -11,18 +11,25 @@ const PPM_PER_PERCENT: f64 = CERTAIN_PPM as f64 / 100.0;
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct SelectionEntry {
+    /// The scan budget, in percent of all containers. It includes the two random samples below.
     budget: f64,
     random_scan: Option<f64>,
     random_examination: Option<f64>,
+    /// Sensors that measure every container regardless of selection, such as a radiation portal.
     #[serde(default)]
     passive: Vec<String>,
+    /// The risk at or above which a document check is mandatory.
     #[serde(skip_serializing_if = "Option::is_none")]
     check_from: Option<i32>,
+    /// The risk at or above which a scan is mandatory.
     #[serde(skip_serializing_if = "Option::is_none")]
     scan_from: Option<i32>,
+    /// The risk at or above which an examination is mandatory.
     #[serde(skip_serializing_if = "Option::is_none")]
     examine_from: Option<i32>,
+    /// The percentage of examinations that find something.
     find_rate: Option<f64>,
+    /// The scale factor for the weight of a trader's history, in thousandths.
     history: Option<u32>,
 }
 
@@ -182,7 +189,8 @@ mod tests {
     fn real_port_policies_omit_simulated_manifest_models_and_baselines() {
         for text in [SELECTIVE, include_str!("../../policies/x-ray-only.toml")] {
             let policy = policy_from_toml(text).unwrap();
-            assert!(policy.manifest_models.is_empty() && policy.watch.is_none() && policy.image_model.is_some());
+            let drift_baseline = &policy.watch;
+            assert!(policy.manifest_models.is_empty() && drift_baseline.is_none() && policy.image_model.is_some());
         }
         for bytes in crate::shipped_models() {
             assert!(portcullis_domain::model::Model::new(bytes).unwrap().is_simulated());

@@ -9,6 +9,7 @@ table! {
     pub(super) static ACCESS = "[access]",
         "Role-based access control (RBAC). Roles are granted with `portcullis access`. Needs `[tls]`.";
 
+    // The raw form of the table, as serde reads and writes it.
     #[derive(Debug)]
     pub(crate) struct AccessShape {
         pub(crate) administrator: Option<String> {

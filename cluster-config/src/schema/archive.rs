@@ -10,6 +10,7 @@ section! {
          `AZURE_STORAGE_KEY`, `GOOGLE_SERVICE_ACCOUNT`, or the machine's role. `AWS_CA_BUNDLE` names a private CA. \
          `AWS_PROFILE` is not supported.";
 
+    // The raw form of the table, as serde reads and writes it.
     struct ArchiveShape;
 
     /// The object store that raw readings are moved to.

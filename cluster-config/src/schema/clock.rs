@@ -12,6 +12,7 @@ table! {
         "The port's clock. The same on every node. In a simulated port, port time = `origin_ms` + (real time - \
          `epoch_ms`) x `speed`. Omit these three keys for a real port, which uses real time.";
 
+    // The raw form of the table, as serde reads and writes it.
     #[derive(Debug)]
     pub(crate) struct ClockShape {
         origin_ms: Option<u64> {
@@ -23,7 +24,7 @@ table! {
             "Real time at which the port's clock showed `origin_ms`, milliseconds since 1970.",
         }
         speed: f64 {
-            Factor(10_000.0), Value("1.0"),
+            PositiveNumber(10_000.0), Value("1.0"),
             "Port seconds per real second. A value other than 1 needs `origin_ms` and `epoch_ms`; otherwise port time \
              would be off by centuries.",
         }

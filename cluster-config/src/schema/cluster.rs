@@ -11,6 +11,7 @@ section! {
     pub(super) static CLUSTER = "[cluster]",
         "The cluster that the node belongs to. The same on every node, except for `bootstrap`, `join` and `standby`.";
 
+    // The raw form of the table, as serde reads and writes it.
     struct ClusterShape;
 
     /// The cluster that the node belongs to.
@@ -41,7 +42,7 @@ section! {
             Tables(&PEERS), Absent("a single-node cluster at `node.listen`"),
             "The initial members, including this node. After bootstrap the cluster tracks its own membership: do not \
              update this list when nodes join or leave.",
-            custom Vec<PeerShape> = |cluster| written_peers(cluster),
+            custom Vec<PeerShape> = |cluster| peers_to_serialize(cluster),
         }
         /// Addresses of nodes in a running cluster that this node sends its join request to.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -93,7 +94,7 @@ section! {
 }
 
 /// A joining node gets its peers from the cluster, so its file lists none.
-fn written_peers(cluster: &ClusterSection) -> Vec<PeerShape> {
+fn peers_to_serialize(cluster: &ClusterSection) -> Vec<PeerShape> {
     match cluster.join.is_empty() {
         true => cluster
             .peers
@@ -209,8 +210,8 @@ fn validate_join(
                 "needs cluster.join: a standby joins a running cluster",
             );
         }
-        let from_certificate = has_certificate && node_shape.advertise.is_some() && !shape.bootstrap;
-        if node_shape.id.is_none() && !from_certificate {
+        let takes_id_from_certificate = has_certificate && node_shape.advertise.is_some() && !shape.bootstrap;
+        if node_shape.id.is_none() && !takes_id_from_certificate {
             validator.reject(
                 "node.id",
                 "required unless the node joins a cluster, which assigns one. Set it in [node] of the file, as \
@@ -249,11 +250,11 @@ fn validate_peers(validator: &mut Validator<'_>, shape: &ClusterShape) -> Vec<Pe
         else {
             continue;
         };
-        let before = &shape.peers[..index];
-        if let Some(first) = before.iter().position(|other| other.id == peer.id) {
+        let earlier_peers = &shape.peers[..index];
+        if let Some(first) = earlier_peers.iter().position(|other| other.id == peer.id) {
             validator.reject_duplicate(&format!("{key}.id"), &format!("cluster.peers[{first}].id"));
         }
-        if let Some(first) = before.iter().position(|other| other.address == peer.address) {
+        if let Some(first) = earlier_peers.iter().position(|other| other.address == peer.address) {
             validator.reject_duplicate(&format!("{key}.address"), &format!("cluster.peers[{first}].address"));
         }
         peers.push(peer.to_section(address));

@@ -22,27 +22,27 @@ table! {
         }
         /// The cost per hour that a lane is open.
         pub lane_hour: Option<f64> {
-            Factor(RATE_MAX), Absent("no cost"),
+            PositiveNumber(RATE_MAX), Absent("no cost"),
             "Cost per hour that a lane is open, including staff and depreciation.",
         }
         /// The cost per scanned container.
         pub scan: Option<f64> {
-            Factor(RATE_MAX), Absent("no cost"),
+            PositiveNumber(RATE_MAX), Absent("no cost"),
             "Cost per scanned container, on top of `lane_hour`.",
         }
         /// The cost per ruling by an officer.
         pub ruling: Option<f64> {
-            Factor(RATE_MAX), Absent("no cost"),
+            PositiveNumber(RATE_MAX), Absent("no cost"),
             "Cost per decision by an officer.",
         }
         /// The cost per examined container.
         pub examination: Option<f64> {
-            Factor(RATE_MAX), Absent("no cost"),
+            PositiveNumber(RATE_MAX), Absent("no cost"),
             "Cost per examined container.",
         }
         /// The cost per recorded hour of an examination.
         pub examination_hour: Option<f64> {
-            Factor(RATE_MAX), Absent("no cost"),
+            PositiveNumber(RATE_MAX), Absent("no cost"),
             "Cost per recorded hour of an examination, on top of `examination`.",
         }
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -63,7 +63,7 @@ table! {
             "Sensor kind as in `lanes.devices`, such as `nqr` or `custom:NAME`.",
         }
         hour: f64 {
-            Factor(RATE_MAX), Required,
+            PositiveNumber(RATE_MAX), Required,
             "Cost of the sensor per hour that its lane is open.",
         }
     }

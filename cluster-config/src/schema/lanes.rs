@@ -16,6 +16,7 @@ table! {
         "The screening lanes, one table each. A node submits them to the cluster when its file has changed; after \
          that, the cluster's own definitions apply (`portcullis lane`).";
 
+    // The raw form of the table, as serde reads and writes it.
     #[derive(Debug)]
     pub(crate) struct LaneShape {
         id: u32 {
@@ -27,7 +28,7 @@ table! {
             "The lane's terminal: 1 to 64 visible ASCII characters. Each terminal has its own scheduler.",
         }
         nodes: Vec<u64> {
-            Numbers, Value("[]"),
+            PositiveIntegers, Value("[]"),
             "Nodes wired to the lane's hardware, which are preferred for running it. Any node runs it if the list is \
              empty or none of them is up.",
         }
@@ -109,7 +110,8 @@ pub(crate) fn validate(
             usual_pass_s: shape.usual_pass_s,
             scheduled: shape.scheduled,
         };
-        // A fallback: the checks above report the same problems with the exact key.
+        // Run the domain's own check only if nothing has failed so far. It would repeat the problems found above, but
+        // without their exact keys.
         if validator.problems.is_empty() {
             validator.ok_or_reject(&format!("{key}.id"), lane.check());
         }

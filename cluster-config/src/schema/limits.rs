@@ -14,6 +14,7 @@ section! {
         "Timeouts, rate limits and queue sizes. Every queue is bounded. A client that hits a limit gets an error and may \
          retry.";
 
+    // The raw form of the table, as serde reads and writes it.
     struct LimitsShape;
 
     /// Timeouts, rate limits and queue sizes.
@@ -74,7 +75,7 @@ section! {
              address without a certificate may have eight times as many, because browsers share addresses.",
         }
         /// Number of reads by one identity within ten minutes that raises a security alarm.
-        // Omitted at its default, so that 0.2.0 can read a file that this version wrote.
+        // Omitted at its default, so that release 0.2.0 can read a file that this version wrote.
         #[serde(skip_serializing_if = "is_default_bulk_reads")]
         pub bulk_reads: u32 {
             Integer(1, 1_000_000), Value("500"),

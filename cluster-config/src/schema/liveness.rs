@@ -13,6 +13,7 @@ section! {
         "Failure detection. The same on every node. Durations are real time. These timeouts only determine how soon \
          work fails over; fencing by epoch guarantees that a node cannot act on work that it has lost.";
 
+    // The raw form of the table, as serde reads and writes it.
     struct LivenessShape;
 
     /// Failure detector timeouts, in real time.

@@ -9,6 +9,7 @@ use crate::validator::Validator;
 section! {
     pub(super) static LOG = "[log]", "The node's diagnostic logging to stderr. Not the decision log.";
 
+    // The raw form of the table, as serde reads and writes it.
     struct LogShape;
 
     /// Diagnostic logging settings.

@@ -53,6 +53,7 @@ table! {
         "Authentication for people without a certificate: a login link from an administrator (`portcullis access \
          link`), or single sign-on through the port's OpenID Connect identity provider. The same on every node.";
 
+    // The raw form of the table, as serde reads and writes it.
     #[derive(Debug)]
     pub(crate) struct LoginShape {
         issuer: Option<String> {

@@ -12,6 +12,7 @@ section! {
         "A server of external algorithms that speaks the Open Inference Protocol v2 over gRPC. A policy names a model \
          and its version; only this file maps it to a server. Needed on every node that can run a lane.";
 
+    // The raw form of the table, as serde reads and writes it.
     struct ModelServerShape;
 
     /// Connection settings for one model server.
@@ -54,7 +55,7 @@ section! {
 
 /// Validates and converts the tables. On failure, returns the invalid key and the reason.
 pub(crate) fn check(shapes: &[ModelServerShape]) -> Result<Vec<ModelServerSection>, (String, String)> {
-    let (mut listed, mut has_default) = (BTreeSet::new(), false);
+    let (mut seen_models, mut has_default_server) = (BTreeSet::new(), false);
     for (index, shape) in shapes.iter().enumerate() {
         let reject = |key: &str, reason: &str| Err((format!("model_servers[{index}].{key}"), reason.to_owned()));
         let encrypted = shape.url.starts_with("https://");
@@ -64,13 +65,13 @@ pub(crate) fn check(shapes: &[ModelServerShape]) -> Result<Vec<ModelServerSectio
         if !encrypted && shape.authorities.is_some() {
             return reject("authorities", "needs an https:// url");
         }
-        if let Some(duplicate) = shape.models.iter().find(|model| !listed.insert(*model)) {
+        if let Some(duplicate) = shape.models.iter().find(|model| !seen_models.insert(*model)) {
             return reject(
                 "models",
                 &format!("{duplicate} is listed twice; a model has one server"),
             );
         }
-        if shape.models.is_empty() && std::mem::replace(&mut has_default, true) {
+        if shape.models.is_empty() && std::mem::replace(&mut has_default_server, true) {
             return reject("url", "only one server may omit `models`; list the models of this one");
         }
     }

@@ -14,6 +14,7 @@ use crate::validator::Validator;
 section! {
     pub(super) static NODE = "[node]", "This node.";
 
+    // The raw form of the table, as serde reads and writes it.
     struct NodeShape;
 
     /// Settings specific to this node.

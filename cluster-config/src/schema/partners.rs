@@ -56,7 +56,8 @@ table! {
             Texts, Absent("SPIFFE IDs of nodes"),
             "Names in its nodes' certificates, such as `dns:node-*.customs.example`, where `*` is the node's number.",
         }
-        /// Timeout for the partner's response during the selection of a new container, in milliseconds.
+        /// How long to wait for the partner's response while deciding which controls a new container needs, in
+        /// milliseconds.
         pub wait_ms: u64 {
             Integer(0, 10_000), Value("2000"),
             "How long the selection of a new container waits for this partner before continuing as not checked.",

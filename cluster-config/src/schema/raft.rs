@@ -10,6 +10,7 @@ section! {
     pub(super) static RAFT = "[raft]",
         "Raft consensus. The same on every node. Durations are real time, regardless of the speed of the port's clock.";
 
+    // The raw form of the table, as serde reads and writes it.
     struct RaftShape;
 
     /// Raft timeouts (in real time) and snapshot frequency.

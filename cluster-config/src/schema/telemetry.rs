@@ -9,6 +9,7 @@ section! {
         "OpenTelemetry export of metrics and traces, by OTLP over gRPC or HTTP. Metrics are always available at `/metrics`. An \
          unreachable collector does not affect the node: data that overflows the queue is dropped and counted.";
 
+    // The raw form of the table, as serde reads and writes it.
     struct TelemetryShape;
 
     /// Export settings for metrics and traces.

@@ -13,6 +13,7 @@ section! {
         "Mutual TLS (mTLS). With a certificate, the node may listen on any address, accepts only TLS 1.3, and requests \
          client certificates. The files are reloaded when they change.";
 
+    // The raw form of the table, as serde reads and writes it.
     struct TlsShape;
 
     /// The node's certificate and trusted CAs.
@@ -128,7 +129,7 @@ pub(crate) fn validate(validator: &mut Validator<'_>, shape: &TlsShape) -> Optio
                 "expected one * in both certificate and name, or in neither",
             );
         }
-        // Any number can stand in for the wildcard.
+        // To check the syntax of a name pattern, replace its wildcard with an arbitrary number.
         validator.ok_or_reject(&key("name"), name.name.replacen('*', "1", 1).parse::<Name>());
     }
     Some(shape.to_section(certificate.into()))

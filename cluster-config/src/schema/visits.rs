@@ -13,7 +13,7 @@ table! {
     /// The deadlines of a visit.
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
     pub struct VisitsSection {
-        /// Hours from a container's ready time until its manifest is overdue.
+        /// Hours from the time at which a container is ready for screening until its manifest is overdue.
         pub manifest_hours: u32 {
             Integer(0, 2_160), Value("24"),
             "A container that still waits for its manifest this many hours after its ready time raises the alarm `manifest:CONTAINER`. \

@@ -13,6 +13,7 @@ section! {
     pub(super) static WEBHOOKS = "[webhooks]",
         "Webhook delivery. The leader delivers, so this should be the same on every node.";
 
+    // The raw form of the table, as serde reads and writes it.
     struct WebhooksShape;
 
     /// The settings of webhook delivery.

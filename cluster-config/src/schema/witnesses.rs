@@ -10,7 +10,8 @@ use portcullis_tlog::{KeyKind, VerifierKey};
 use crate::convert::Seconds;
 use crate::macros::section;
 
-/// Signed-note verifiers are only required to accept 16 signatures, including the log's own.
+/// Checkpoints use the signed-note format, whose verifiers are only required to accept 16 signatures. The log's own
+/// signature takes one of them.
 const WITNESSES_MAX: usize = 15;
 
 section! {
@@ -18,6 +19,7 @@ section! {
         "An outside witness that cosigns checkpoints of the decision log (c2sp.org/tlog-witness). It learns the size \
          of the log, but no entry. The same on every node.";
 
+    // The raw form of the table, as serde reads and writes it.
     struct WitnessShape;
 
     /// Settings for one witness.

@@ -371,22 +371,22 @@ fn listen_address_must_be_loopback_without_tls() {
 
 #[test]
 fn peers_must_be_unique_and_include_this_node() {
-    let peers =
+    let problem_with_peers =
         |peers: &str| problem_with_minimal(&format!("cluster.peers = [{peers}]\ncluster.id = \"{CLUSTER_ID}\""));
     assert_eq!(
-        peers("{ id = 1, address = \"a:1\" }, { id = 1, address = \"b:1\" }"),
+        problem_with_peers("{ id = 1, address = \"a:1\" }, { id = 1, address = \"b:1\" }"),
         "node.toml:3:54: cluster.peers[1].id = 1: duplicate of cluster.peers[0].id = 1 (node.toml:3:25)"
     );
     assert!(
-        peers("{ id = 1, address = \"a:1\" }, { id = 2, address = \"a:1\" }")
+        problem_with_peers("{ id = 1, address = \"a:1\" }, { id = 2, address = \"a:1\" }")
             .contains("cluster.peers[1].address = \"a:1\": duplicate of cluster.peers[0].address = \"a:1\"")
     );
     assert_eq!(
-        peers("{ id = 2, address = \"a:1\" }, { id = 3, address = \"b:1\" }"),
+        problem_with_peers("{ id = 2, address = \"a:1\" }, { id = 3, address = \"b:1\" }"),
         "node.toml:1:11: node.id = 1: is not in cluster.peers, which has 2, 3: add this node there if the cluster is new. \
          To join a running cluster, use cluster.join instead, or with TLS set node.advertise and omit node.id"
     );
-    assert!(peers("{ id = 1, address = \"http://a:1\" }").contains("without a scheme"));
+    assert!(problem_with_peers("{ id = 1, address = \"http://a:1\" }").contains("without a scheme"));
 }
 
 #[test]
