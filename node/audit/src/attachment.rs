@@ -107,7 +107,7 @@ impl OmissionReason {
 pub struct Attachment {
     /// The kind of content.
     pub kind: AttachmentKind,
-    /// SHA-256 of the file; for [`AttachmentKind::Personal`], of the salt and the file.
+    /// The SHA-256 of the file. For [`AttachmentKind::Personal`], the SHA-256 of the salt followed by the file.
     pub digest: Digest,
 }
 

@@ -23,7 +23,7 @@ use crate::report::{Problem, Report};
 
 /// The maximum total size of a case's log entries, in bytes.
 const MAX_TOTAL_ENTRY_BYTES: usize = 64 << 20;
-/// The maximum number of files per directory that are checked for a referencing entry.
+/// The maximum number of files to list per directory when looking for files that no entry references.
 const MAX_LISTED_FILES: usize = 100_000;
 
 /// A case reconstructed from its verified log entries.
@@ -94,7 +94,7 @@ fn replay_entries(
     if let Some(pair) = entries.windows(2).find(|pair| pair[0] >= pair[1]) {
         return Err(Problem::at(pair[1], "pack.json lists it out of order"));
     }
-    let (mut excerpt, mut total_bytes) = (CaseReplay::default(), 0);
+    let (mut replay, mut total_bytes) = (CaseReplay::default(), 0);
     let (mut case_entries, mut configuration) = (Vec::new(), Vec::new());
     for &entry in entries {
         let problem = |message: String| Problem::at(entry, message);
@@ -123,12 +123,12 @@ fn replay_entries(
             )));
         }
         let rederive =
-            |excerpt: &mut CaseReplay, verified_leaf| excerpt.verify_and_apply(EntryNo(entry), verified_leaf);
+            |replay: &mut CaseReplay, verified_leaf| replay.verify_and_apply(EntryNo(entry), verified_leaf);
         checker
             .check_entry(
                 (entry, is_case_entry),
                 verified_leaf,
-                &mut excerpt,
+                &mut replay,
                 CaseReplay::ledger,
                 rederive,
             )
@@ -144,7 +144,7 @@ fn replay_entries(
     let conclusion_policy = inspection.conclusion.as_ref().map(|decision| decision.policy);
     let digest = conclusion_policy.or(inspection.targeting.selection.as_ref().map(|decision| decision.policy));
     Ok(Case {
-        policy: digest.and_then(|digest| excerpt.ledger().policy_by_digest(&digest).cloned()),
+        policy: digest.and_then(|digest| replay.ledger().policy_by_digest(&digest).cloned()),
         inspection,
         course: case_entries,
         configuration,

@@ -18,7 +18,8 @@ use crate::report::{FileCount, Report, Tally};
 /// Capacity of the cache of checked files. Thousands of entries can reference the same document.
 const MAX_CACHED_FILES: usize = 1 << 16;
 
-/// Decodes an entry and verifies its random draw.
+/// Decodes an entry. If it records a random draw (the sampling of a container for a control), also verifies the draw's
+/// proof.
 pub(crate) fn decode_and_verify_leaf(bytes: &[u8]) -> Result<DrawVerifiedLeaf, String> {
     DrawVerifiedLeaf::new(from_bytes(bytes).map_err(|error| format!("it cannot be read: {error}"))?)
 }
@@ -39,7 +40,7 @@ pub(crate) struct EntryChecker<'a> {
     checked_files: BTreeSet<Attachment>,
     file_counts: BTreeMap<(AttachmentKind, Option<OmissionReason>), u64>,
     signed_readings: u64,
-    /// The first entry and the number of occurrences, by note text.
+    /// Notes for the auditor. Maps each note's text to the first entry that caused it and to its number of occurrences.
     notes: BTreeMap<&'static str, (u64, u64)>,
     last_entry_at: Timestamp,
     draw_key_count: u64,
@@ -113,11 +114,12 @@ impl<'a> EntryChecker<'a> {
             };
             *self.file_counts.entry((attachment.kind, omitted)).or_default() += 1;
         }
-        let is_signed = !matches!(event, Event::ScanRecorded { .. }) || is_new_live_scan(event, ledger_before);
+        let has_newly_signed_readings =
+            !matches!(event, Event::ScanRecorded { .. }) || is_new_live_scan(event, ledger_before);
         for range in event
             .evidence()
             .iter()
-            .filter(|_| is_signed)
+            .filter(|_| has_newly_signed_readings)
             .filter_map(|evidence| evidence.readings.as_ref())
         {
             self.keys.expire_previous_key(&range.device);
@@ -150,7 +152,8 @@ impl<'a> EntryChecker<'a> {
             (None, Event::ScanRecorded { equipment, .. }) => (inspection_no, equipment, FIRST_SCAN_PASS),
             (None, _) => return Err(format!("{inspection_no} is not open")),
         };
-        // Evidence from an external algorithm repeats the reading range of its sensor.
+        // Evidence from an external algorithm has the same reading range as the evidence of the sensor that supplied
+        // its input. Remove the duplicates, so that each range is verified once.
         let evidence = event.evidence().iter().filter(|item| item.digest == attachment.digest);
         let mut ranges: Vec<_> = evidence.filter_map(|item| item.readings.as_ref()).collect();
         ranges.dedup();
@@ -169,6 +172,7 @@ impl<'a> EntryChecker<'a> {
             note("One person may have logged in as both officers of a four-eyes ruling");
         }
         match leaf.event {
+            // `first` is the ruling of the first of two officers.
             Event::Ruled { first: None, .. } => note("One officer made an emergency ruling that normally takes two"),
             Event::LeftUnreleased { .. } => note("A container left without a release"),
             Event::Departed { inspection, .. }

@@ -14,7 +14,8 @@ use portcullis_domain::selection::Ground;
 ///
 /// Matching ignores letter case, UTF-16 encoding, punctuation between the parts and line breaks within them.
 pub fn mentions_other_container(text: &[u8], own: &EquipmentId) -> bool {
-    // A line break can end a number, or be in the middle of one.
+    // A line break can end a container number or fall in the middle of it, so search twice: with and without the line
+    // breaks. Both searches drop NUL bytes, which turns UTF-16 letters and digits into ASCII.
     [&b"\0"[..], b"\0\r\n"].into_iter().any(|ignored| {
         let filtered = text.iter().filter(|byte| !ignored.contains(byte));
         let text: Vec<u8> = filtered.map(u8::to_ascii_uppercase).collect();
@@ -49,8 +50,9 @@ fn split_digits(text: &[u8]) -> (&[u8], &[u8]) {
     text.split_at(text.iter().take(8).take_while(|byte| byte.is_ascii_digit()).count())
 }
 
-/// Returns whether an entry belongs in the pack of a case. A node failure that aborts several passes is included, since
-/// it identifies the other cases only by inspection number.
+/// Returns whether an entry belongs in the pack of a case. A node failure that aborts several passes (scans in
+/// progress) is included, although it also concerns other cases. It identifies them only by inspection number, so it
+/// reveals no other container.
 pub fn belongs_to_case(event: &Event, inspection: InspectionNo) -> bool {
     let subjects = event.subjects().inspections;
     match event {
@@ -64,15 +66,18 @@ pub fn belongs_to_case(event: &Event, inspection: InspectionNo) -> bool {
 pub struct ConfigurationSelector {
     equipment: EquipmentId,
     announcement_entry: u64,
+    /// The entries that define each lane that the case used.
     lanes: BTreeMap<LaneId, Vec<u64>>,
     scanners: BTreeMap<DeviceId, Vec<u64>>,
+    /// The entries about each rule that the case cites. `None` if the rule is withheld for naming another container.
     rules: BTreeMap<RuleNo, Option<Vec<u64>>>,
-    /// The policies that the case references. `policy_entries` has the first entry that contains each policy.
+    /// The policies that the case references.
     referenced_policies: BTreeSet<Digest>,
+    /// The first entry that contains each policy.
     policy_entries: BTreeMap<Digest, u64>,
     activations: Vec<(u64, Digest)>,
-    draw_keys: Vec<u64>,
-    versions: Vec<u64>,
+    draw_key_entries: Vec<u64>,
+    version_entries: Vec<u64>,
 }
 
 impl ConfigurationSelector {
@@ -85,7 +90,8 @@ impl ConfigurationSelector {
         let (mut lanes, mut rules, mut referenced_policies) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
         let mut scanners = BTreeMap::new();
         for leaf in history {
-            // Skips scans from before cluster version 6, because a 0.5.0 verifier would reject their scanners' entries.
+            // This pattern does not match scans from before cluster version 6. The entries that define their scanners
+            // are left out, because the verifier of release 0.5.0 would reject those entries.
             if let Event::RecordReceived { scan, .. } | Event::ScanRecorded { scan, .. } = &leaf.event
                 && let Origin::LaneScanner { id, signed: true, .. } = &scan.origin
             {
@@ -123,8 +129,8 @@ impl ConfigurationSelector {
             referenced_policies,
             policy_entries: BTreeMap::new(),
             activations: Vec::new(),
-            draw_keys: Vec::new(),
-            versions: Vec::new(),
+            draw_key_entries: Vec::new(),
+            version_entries: Vec::new(),
         }
     }
 
@@ -165,14 +171,15 @@ impl ConfigurationSelector {
             self.activations.push((entry, digest));
         }
         match &leaf.event {
-            Event::Founded { .. } | Event::VersionActivated { .. } => self.versions.push(entry),
+            Event::Founded { .. } | Event::VersionActivated { .. } => self.version_entries.push(entry),
             Event::DrawKeySet { .. } => {
-                self.draw_keys.retain(|_| !precedes_case);
-                self.draw_keys.push(entry);
+                self.draw_key_entries.retain(|_| !precedes_case);
+                self.draw_key_entries.push(entry);
             }
             Event::LaneDefined { spec } => {
                 if let Some(entries) = self.lanes.get_mut(&spec.id) {
-                    // Readings taken just before the pass may be signed with the previous key.
+                    // Readings taken just before the pass may be signed with a device's previous key, so keep the last
+                    // two lane definitions that precede the case.
                     if precedes_case && entries.len() == 2 {
                         entries.remove(0);
                     }
@@ -202,7 +209,7 @@ impl ConfigurationSelector {
             .filter_map(|digest| self.policy_entries.get(digest));
         let mut entries: BTreeSet<u64> = policies.copied().collect();
         entries.extend(self.activations.iter().map(|(entry, _)| *entry));
-        entries.extend(self.versions.into_iter().chain(self.draw_keys));
+        entries.extend(self.version_entries.into_iter().chain(self.draw_key_entries));
         entries.extend(
             self.lanes
                 .into_values()

@@ -17,7 +17,8 @@ use crate::attachment::{Attachment, AttachmentKind};
 use crate::pack::{AttachmentContent, Pack};
 use crate::report::Report;
 
-/// A node checks the signature before it stores the files, so a record can be logged this long after its key was replaced.
+/// How long after the replacement of a key a record signed with it may still be logged. A node checks the signature
+/// first and then stores the files, so the key can be replaced before the record reaches the log.
 const KEY_GRACE_PERIOD_MS: u64 = 10 * 60 * 1000;
 
 struct RegisteredKey {
@@ -27,11 +28,11 @@ struct RegisteredKey {
 
 #[derive(Default)]
 pub(crate) struct GatewaySignatures {
-    /// Oldest first.
+    /// The gateway keys registered for each scanner, oldest first.
     keys: BTreeMap<DeviceId, Vec<RegisteredKey>>,
-    /// The commitments of the records with a valid signature.
+    /// The salted digests of the records with a valid signature.
     verified: BTreeSet<Digest>,
-    /// The commitments of the records that could not be checked, by reason.
+    /// The digests of the records that could not be checked, by reason.
     unchecked: BTreeMap<&'static str, BTreeSet<Digest>>,
     signed_with_replaced_key: u64,
 }
@@ -59,6 +60,7 @@ impl GatewaySignatures {
     }
 
     fn check_record(&mut self, pack: &Pack, leaf: &Leaf, scan: &Scan) -> Result<(), String> {
+        // A notice only points to a record of another inspection, so it has no signature of its own to check.
         let Some(scanner) = scan.origin.scanner().filter(|_| !scan.is_notice()) else {
             return Ok(());
         };
@@ -91,7 +93,8 @@ impl GatewaySignatures {
         let is_replaced = signer
             .replaced_at
             .is_some_and(|at| leaf.at.millis_since(at) > KEY_GRACE_PERIOD_MS);
-        // A join, an assignment or a reanalysis logs a record again, at any time after its receipt.
+        // Require a current key only when the record is first received. The record can be logged again at any later
+        // time, when it is matched or assigned to a container, or reanalysed.
         if is_replaced && matches!(leaf.event, Event::RecordReceived { .. }) {
             return Err(record_error("is signed with a key that had been replaced"));
         }
@@ -140,8 +143,10 @@ fn matches_signed_fields(scan: &Scan, signed: &SignedFields) -> bool {
         .files
         .iter()
         .map(|file| (file.kind, file.size, file.stored.is_some()));
+    let logged_container = &scan.named;
+    // A joined scan had no container number. It was matched to a container by time and order on its lane.
     (scan.id, scan.revision) == (signed.id, signed.revision)
-        && (scan.named == *container || scan.is_joined())
+        && (logged_container == container || scan.is_joined())
         && alarms.all(|alarm| scan.findings.contains(alarm))
         && files.eq(signed
             .files

@@ -29,7 +29,8 @@ pub(crate) fn consistency_file(size: u64) -> String {
     format!("consistency/{size}")
 }
 
-/// The contents of `pack.json`. It is unsigned: it only defines what to verify, and the report restates that scope.
+/// The contents of `pack.json`. The file needs no signature, because it only defines the scope to verify, and the
+/// verification report states which scope was verified.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PackManifest {

@@ -1,5 +1,6 @@
-//! Writes and verifies audit packs: exports of the decision log that can be checked without a cluster (invariants P8,
-//! P16). `docs/reference/log.md` describes the format.
+//! Writes and verifies audit packs: exports of the decision log that can be checked without a cluster. An auditor can
+//! reproduce each decision from the log alone (invariant P8), and can detect a rewritten log with the public key and
+//! one earlier checkpoint (invariant P16). `docs/reference/log.md` describes the format.
 //!
 //! Start with [`Writer`], which builds a pack, and [`verify`], which checks it: signatures and proofs with
 //! `portcullis-tlog`, decisions by replaying them through the ledger, and invariants with the independent checks of

@@ -16,20 +16,21 @@ use crate::layout::{ENTRIES_FILE, HASHES_FILE};
 use crate::pack::Pack;
 use crate::report::{Problem, Report};
 
-/// A batch ends when it reaches either limit.
+/// The maximum number of entries in a batch.
 const BATCH_ENTRIES: usize = 2048;
+/// A batch also ends once its entries reach this total size.
 const BATCH_BYTES: usize = 2 << 20;
 
 /// A decoded entry and its hash, or the reason it is invalid.
 type DecodeResult = Result<(DrawVerifiedLeaf, Digest), String>;
 
-/// Computes the tree root at each of `sizes` from the pack's leaf hashes. No size may exceed `entries`.
-pub(crate) fn compute_roots(pack: &Pack, entries: u64, sizes: &[u64]) -> Result<BTreeMap<u64, Digest>, String> {
+/// Computes the tree root at each of `sizes` from the pack's leaf hashes. No size may exceed `entry_count`.
+pub(crate) fn compute_roots(pack: &Pack, entry_count: u64, sizes: &[u64]) -> Result<BTreeMap<u64, Digest>, String> {
     let file = pack.open_file(HASHES_FILE)?;
     let unreadable = |error| format!("{HASHES_FILE} cannot be read: {error}");
-    if Some(file.metadata().map_err(unreadable)?.len()) != entries.checked_mul(32) {
+    if Some(file.metadata().map_err(unreadable)?.len()) != entry_count.checked_mul(32) {
         return Err(format!(
-            "{HASHES_FILE} does not have the {entries} hashes that pack.json states"
+            "{HASHES_FILE} does not have the {entry_count} hashes that pack.json states"
         ));
     }
     let mut roots: BTreeMap<u64, Digest> = sizes.iter().map(|size| (*size, Digest([0; 32]))).collect();
@@ -49,7 +50,7 @@ pub(crate) fn compute_roots(pack: &Pack, entries: u64, sizes: &[u64]) -> Result<
     Ok(roots)
 }
 
-/// Re-derives the entries, stopping at the first invalid one.
+/// Replays the log and checks that each entry follows from the entries before it. Stops at the first invalid entry.
 pub(crate) fn replay(pack: &Pack, first_entry: u64, entries: u64, report: &mut Report) -> Result<(), Problem> {
     let buffered = |name| pack.open_file(name).map(|file| BufReader::with_capacity(1 << 20, file));
     let mut reader = EntryReader {

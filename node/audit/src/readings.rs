@@ -14,7 +14,7 @@ use portcullis_domain::reading::{CurrentPass, SignedReading};
 use portcullis_wire::reading::decode_reading;
 
 /// The current and previous key of each device. A key can change during a pass, so the previous key stays valid until
-/// the device's next evidence.
+/// the next evidence from that device has been logged.
 #[derive(Debug, Default)]
 pub(crate) struct DeviceKeys(BTreeMap<DeviceId, ([u8; 32], Option<[u8; 32]>)>);
 
@@ -41,7 +41,7 @@ impl DeviceKeys {
         &self,
         stored: &[u8],
         range: &ReadingRange,
-        (inspection, equipment, passes): (InspectionNo, &EquipmentId, PassNo),
+        (inspection, equipment, latest_pass): (InspectionNo, &EquipmentId, PassNo),
         pass: Option<PassNo>,
     ) -> Result<u64, String> {
         let device = &range.device;
@@ -67,12 +67,12 @@ impl DeviceKeys {
                     "is from another device, or another boot of the same device".to_owned(),
                 ));
             }
-            let in_lane = CurrentPass {
+            let expected_pass = CurrentPass {
                 inspection,
-                pass: pass.or(header.pass).unwrap_or(passes),
+                pass: pass.or(header.pass).unwrap_or(latest_pass),
                 equipment,
             };
-            if !reading.content.precedes_pass() && in_lane.check(header).is_err() {
+            if !reading.content.precedes_pass() && expected_pass.check(header).is_err() {
                 let problem = format!("is not about this pass of {equipment} ({inspection})");
                 return Err(reading_error(problem));
             }

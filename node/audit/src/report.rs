@@ -85,7 +85,7 @@ pub struct FileCount {
     pub count: u64,
 }
 
-/// Counts of entries, exercises included.
+/// Counts of entries, including entries about exercises, which involve no real container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
 pub struct Tally {
     /// All entries.
@@ -100,7 +100,7 @@ pub struct Tally {
     pub selections: u64,
     /// Selections with a random draw.
     pub draws: u64,
-    /// Conclusions, including the proposals of observe-only lanes.
+    /// Conclusions, including those of observe-only lanes, which neither release nor hold a container.
     pub conclusions: u64,
     /// Conclusions that recommend a review or an examination.
     pub held: u64,
@@ -131,9 +131,9 @@ impl Tally {
             }
             Event::SecondLookGranted { .. } => self.rescans += 1,
             Event::Adjudicated { .. } => self.rulings += 1,
-            Event::Ruled { first, .. } => {
+            Event::Ruled { first: first_officer_ruling, .. } => {
                 self.rulings += 1;
-                self.four_eyes += u64::from(first.is_some());
+                self.four_eyes += u64::from(first_officer_ruling.is_some());
             }
             Event::Approved { .. } | Event::StopLifted { .. } => self.four_eyes += 1,
             Event::ExaminationRecorded { .. } => self.examinations += 1,

@@ -15,9 +15,9 @@ use crate::report::{Problem, Report};
 
 /// Verifies a pack against trusted keys and saved checkpoints that the auditor obtained independently. For a case pack
 /// with valid entries, also returns the reconstructed case.
-pub fn verify(pack: &Pack, trust: Option<&TrustedKeys>, saved: &[Checkpoint]) -> (Report, Option<Case>) {
+pub fn verify(pack: &Pack, trust: Option<&TrustedKeys>, saved_checkpoints: &[Checkpoint]) -> (Report, Option<Case>) {
     let mut report = Report::default();
-    let case = run_checks(pack, trust, saved, &mut report).unwrap_or_else(|problem| {
+    let case = run_checks(pack, trust, saved_checkpoints, &mut report).unwrap_or_else(|problem| {
         report.problems.insert(0, problem);
         None
     });
@@ -25,7 +25,7 @@ pub fn verify(pack: &Pack, trust: Option<&TrustedKeys>, saved: &[Checkpoint]) ->
     report.trusted &= report.verified;
     report.first_wrong_entry = report.problems.iter().filter_map(|problem| problem.entry).min();
     if report.verified {
-        let caveats = list_caveats(pack, saved, &report);
+        let caveats = list_caveats(pack, saved_checkpoints, &report);
         report.not_checked.splice(0..0, caveats);
     } else {
         report.not_checked = vec!["Everything after the first problem.".to_owned()];
@@ -36,7 +36,7 @@ pub fn verify(pack: &Pack, trust: Option<&TrustedKeys>, saved: &[Checkpoint]) ->
 fn run_checks(
     pack: &Pack,
     trust: Option<&TrustedKeys>,
-    saved: &[Checkpoint],
+    saved_checkpoints: &[Checkpoint],
     report: &mut Report,
 ) -> Result<Option<Case>, Problem> {
     let signed: SignedCheckpoint = pack.parse_file(CHECKPOINT_FILE)?;
@@ -55,7 +55,7 @@ fn run_checks(
             ref entries,
         } => {
             report.inspection = Some(inspection);
-            check_saved_checkpoints(pack, checkpoint, saved, &BTreeMap::new(), report);
+            check_saved_checkpoints(pack, checkpoint, saved_checkpoints, &BTreeMap::new(), report);
             case::verify(pack, (InspectionNo(inspection), entries), checkpoint, report).map(Some)
         }
         Scope::Period { first_entry, entries } => {
@@ -64,7 +64,7 @@ fn run_checks(
                     .to_owned()
                     .into());
             }
-            let sizes = saved.iter().map(|old| old.size).filter(|size| *size <= entries);
+            let sizes = saved_checkpoints.iter().map(|old| old.size).filter(|size| *size <= entries);
             let roots = period::compute_roots(pack, entries, &sizes.chain([entries]).collect::<Vec<_>>())?;
             let computed = Checkpoint {
                 size: entries,
@@ -75,24 +75,25 @@ fn run_checks(
                 let message = format!("the entries are not those that the checkpoint signs: {reason}");
                 report.problems.push(message.into());
             }
-            check_saved_checkpoints(pack, checkpoint, saved, &roots, report);
+            check_saved_checkpoints(pack, checkpoint, saved_checkpoints, &roots, report);
             period::replay(pack, first_entry, entries, report).map(|()| None)
         }
     }
 }
 
 /// Checks that `checkpoint` extends each saved checkpoint. `roots` holds the roots computed from the pack's own
-/// entries, by tree size. Origins need not match, because a restored cluster continues the same tree.
+/// entries, by tree size. The checkpoints' origins (the names of their logs) need not match, because a restored cluster
+/// continues the same tree.
 fn check_saved_checkpoints(
     pack: &Pack,
     checkpoint: &Checkpoint,
-    saved: &[Checkpoint],
+    saved_checkpoints: &[Checkpoint],
     roots: &BTreeMap<u64, Digest>,
     report: &mut Report,
 ) {
-    let mut saved: Vec<_> = saved.iter().collect();
-    saved.sort_by_key(|earlier| earlier.size);
-    for old in saved {
+    let mut saved_checkpoints: Vec<_> = saved_checkpoints.iter().collect();
+    saved_checkpoints.sort_by_key(|earlier| earlier.size);
+    for old in saved_checkpoints {
         let size = old.size;
         let reason = match roots.get(&size) {
             Some(root) if *root == old.root => None,
@@ -136,12 +137,12 @@ fn check_extends(pack: &Pack, old: &Checkpoint, new: &Checkpoint) -> Result<(), 
 }
 
 /// Lists the properties that a successful verification does not prove.
-fn list_caveats(pack: &Pack, saved: &[Checkpoint], report: &Report) -> Vec<String> {
+fn list_caveats(pack: &Pack, saved_checkpoints: &[Checkpoint], report: &Report) -> Vec<String> {
     let mut caveats = Vec::new();
     if !report.trusted {
         caveats.push("Who wrote this log: no trusted key was given.".to_owned());
     }
-    if saved.is_empty() {
+    if saved_checkpoints.is_empty() {
         caveats.push("Whether the key holder rewrote the log: no earlier checkpoint was given.".to_owned());
     }
     match pack.manifest().scope {
@@ -162,13 +163,13 @@ fn list_caveats(pack: &Pack, saved: &[Checkpoint], report: &Report) -> Vec<Strin
     }
     for files in &report.files {
         if let Some(omission) = files.omitted {
-            let claim = if omission == OmissionReason::LeftOut {
+            let attribution = if omission == OmissionReason::LeftOut {
                 ""
             } else {
                 ", according to the exporter"
             };
             let (kind, count) = (files.kind.describe(), files.count);
-            caveats.push(format!("{count} of the {kind}: {}{claim}.", omission.describe()));
+            caveats.push(format!("{count} of the {kind}: {}{attribution}.", omission.describe()));
         }
     }
     caveats.push(

@@ -17,7 +17,7 @@ use super::report::PauseResult;
 use super::system::{System, SystemKind};
 use super::writers::{AckedWrite, WriteHistory};
 
-/// Idle timeout for the event stream. A healthy node sends a bookmark every second.
+/// Idle timeout for the event stream. A healthy node sends a bookmark (a resume token without an event) every second.
 const STREAM_TIMEOUT: Duration = Duration::from_secs(10);
 /// Keys per response.
 const PAGE_SIZE: i64 = 10_000;
@@ -72,8 +72,8 @@ async fn writes_in_decision_log(address: &str, source: &str) -> anyhow::Result<(
         .await
         .map_err(|status| anyhow::anyhow!("reading the log: {status}"))?
         .into_inner();
-    let mut next = 0;
-    while next < head.size {
+    let mut next_entry = 0;
+    while next_entry < head.size {
         let response = timeout(STREAM_TIMEOUT, events.message())
             .await
             .context("the log stream timed out")?;
@@ -84,10 +84,10 @@ async fn writes_in_decision_log(address: &str, source: &str) -> anyhow::Result<(
         let Some(pb::watch_response::Item::Event(event)) = item else {
             continue;
         };
-        if event.entry != next {
-            bail!("the log's stream jumped from entry {next} to {}", event.entry);
+        if event.entry != next_entry {
+            bail!("the log's stream jumped from entry {next_entry} to {}", event.entry);
         }
-        next += 1;
+        next_entry += 1;
         let external = match event.actor.and_then(|actor| actor.actor) {
             Some(pb::actor::Actor::External(external)) if external.source == source => external,
             _ => continue,
@@ -106,7 +106,7 @@ async fn writes_in_decision_log(address: &str, source: &str) -> anyhow::Result<(
 async fn writes_in_etcd(address: &str, namespace: IdNamespace) -> anyhow::Result<BTreeSet<u64>> {
     let mut client = KvClient::new(connect(address)?).max_decoding_message_size(64 << 20);
     let prefix = namespace.etcd_key("");
-    // Keys are digits after the prefix, and ':' follows '9'.
+    // Keys are digits after the prefix, and ':' follows '9' in ASCII, so this exclusive upper bound covers all keys.
     let end = namespace.etcd_key(":");
     let mut from = prefix.clone();
     let mut present = BTreeSet::new();

@@ -80,7 +80,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &AuditBenchArgs) -> anyhow
         "conclusions": count("conclusions"), "seconds": seconds, "cpu_s": cpu_s, "entries_per_s": entries_per_s,
         "memory_mb": memory_mb, "pack_mb": pack_mb, "proof_us": proof_us,
     });
-    let facts = [
+    let summary = [
         ("Inspections", count("inspections").to_string()),
         ("Entries", format!("{}, {pack_mb} MB", count("entries"))),
         ("Random draws", count("draws").to_string()),
@@ -90,7 +90,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &AuditBenchArgs) -> anyhow
         ("Peak memory", format!("{memory_mb} MB")),
         ("Anchor", format!("{proof_us:.0} µs to verify the proof of one draw")),
     ];
-    print_document(global, || document, |layout| layout.key_values(&facts))?;
+    print_document(global, || document, |layout| layout.key_values(&summary))?;
     Ok(Exit::Ok.into())
 }
 
@@ -267,7 +267,8 @@ async fn verify(pack: &Path, key: &str) -> anyhow::Result<Measurement> {
     })
 }
 
-/// Measures the time to verify one draw proof, in microseconds. This is a lower bound on the cost of auditing a draw.
+/// Measures the time to verify the proof of one random draw (the sampling of a container for a control), in
+/// microseconds. This is a lower bound on the cost of auditing a draw.
 fn measure_proof_us() -> f64 {
     const ROUNDS: u32 = 500;
     let secret = SecretKey([1; 32]);

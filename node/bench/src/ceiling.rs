@@ -62,7 +62,7 @@ pub(super) async fn run_echo_server(listen: SocketAddr) -> anyhow::Result<()> {
         .with_context(|| format!("listening on {listen}"))?;
     let incoming = TcpListenerStream::new(listener)
         .map(|stream| stream.and_then(|stream| stream.set_nodelay(true).map(|()| stream)));
-    let ended = async {
+    let stdin_closed = async {
         let (mut stdin, mut sink) = (tokio::io::stdin(), [0; 64]);
         while stdin.read(&mut sink).await.is_ok_and(|count| count > 0) {}
     };
@@ -73,8 +73,8 @@ pub(super) async fn run_echo_server(listen: SocketAddr) -> anyhow::Result<()> {
         .add_service(EchoServer::new(EchoService))
         .serve_with_incoming(incoming);
     tokio::select! {
-        ended = server => Ok(ended?),
-        () = ended => Ok(()),
+        result = server => Ok(result?),
+        () = stdin_closed => Ok(()),
         () = portcullis_client::signal::shutdown_signal() => Ok(()),
     }
 }

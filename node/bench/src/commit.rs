@@ -100,9 +100,10 @@ pub(super) fn check_newly_written(response: &pb::AnnounceResponse) -> Result<(),
 
 /// Runs `bench commit`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &CommitArgs) -> anyhow::Result<Report> {
-    harness.start_progress(args.clients.len() as u64 * u64::from(args.pace.rounds) * args.other.system_count());
+    let (cluster_args, comparison) = (&args.bed, &args.other);
+    harness.start_progress(args.clients.len() as u64 * u64::from(args.pace.rounds) * comparison.system_count());
     harness
-        .start_systems(global, &args.bed, &args.other, args.actors, &[])
+        .start_systems(global, cluster_args, comparison, args.actors, &[])
         .await?;
     let mut report = Report::new(harness.machine.clone());
     for clients in &args.clients {

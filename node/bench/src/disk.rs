@@ -65,7 +65,8 @@ fn latency_histogram() -> Histogram<u64> {
     Histogram::new_with_bounds(1, MAX_LATENCY_US, 3).unwrap_or_else(|_| unreachable!("the bounds are valid"))
 }
 
-/// Samples disk latency in the background during a benchmark. It is a lower bound on commit latency at that moment.
+/// Samples disk latency in the background during a benchmark. Each sample is a lower bound on the commit latency at
+/// that moment.
 pub(super) struct DiskProbe {
     /// Dropping this sender stops the thread.
     _stop_tx: mpsc::Sender<()>,
@@ -86,7 +87,7 @@ impl DiskProbe {
         };
         let temp_file = create_file().with_context(|| format!("writing to {}", dir.display()))?;
         let (stop_tx, stop_rx) = mpsc::channel::<()>();
-        let max_latency = thread::spawn(move || {
+        let worker = thread::spawn(move || {
             let mut max_latency = Duration::ZERO;
             while stop_rx.recv_timeout(PROBE_INTERVAL) == Err(mpsc::RecvTimeoutError::Timeout) {
                 let before = Instant::now();
@@ -98,7 +99,7 @@ impl DiskProbe {
         });
         Ok(Self {
             _stop_tx: stop_tx,
-            worker: max_latency,
+            worker,
         })
     }
 
@@ -109,13 +110,13 @@ impl DiskProbe {
     pub(super) fn finish(self) -> anyhow::Result<Duration> {
         let Self {
             _stop_tx: stop_tx,
-            worker: longest,
+            worker,
         } = self;
         drop(stop_tx);
-        let longest = longest
+        let max_latency = worker
             .join()
             .map_err(|_| anyhow::anyhow!("the disk probe thread panicked"))?;
-        longest.context("probing the disk")
+        max_latency.context("probing the disk")
     }
 }
 

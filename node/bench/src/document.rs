@@ -1,5 +1,6 @@
 //! `bench document`: measures the time from sending a vessel's stowage plan and manifest until its last container is
-//! selected, and the effect on lane latency.
+//! selected, and the effect on lane latency. A container counts as selected once the cluster has decided which controls
+//! it needs, if any.
 //!
 //! Except for the RPC duration, times come from decision log timestamps, so a slow event stream does not affect them.
 
@@ -41,13 +42,13 @@ use super::system::{System, SystemKind};
 use crate::args::DocumentBenchArgs;
 
 const LANES: u32 = 8;
-/// Number of passes measured before the document is sent.
+/// Number of passes (scans of one container on a lane) measured before the document is sent.
 const BASELINE_PASSES: usize = 12;
 /// Timeout for each RPC and each wait for events.
 const STEP_TIMEOUT: Duration = Duration::from_secs(120);
 /// Duration of the background lane traffic, in seconds.
 const TRAFFIC_S: f64 = 600.0;
-/// Far in the future, so that no lane calls up the vessel's containers.
+/// Time until the vessel's containers arrive. It is so long that no lane starts to scan them during the benchmark.
 const ARRIVAL_DELAY_MS: u64 = 365 * 24 * 3600 * 1000;
 /// Generated documents are screened against a generated watch list: 50,000 entries for 10,000 containers.
 const LIST_ENTRIES_PER_CONTAINER: u32 = 5;
@@ -131,7 +132,8 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
         !global.endpoints_given,
         "bench document starts its own nodes, lanes and devices: omit --endpoint"
     );
-    ensure!(!args.bed.tls, "bench document does not support --tls");
+    let cluster_args = &args.bed;
+    ensure!(!cluster_args.tls, "bench document does not support --tls");
     ensure!(args.rate <= 100.0, "--rate: at most 100 containers per second");
     let with_manifest = |content: Vec<u8>| {
         let manifest = manifest_for(&content).map(String::into_bytes);
@@ -157,7 +159,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
     let (mut results, mut machine) = (Vec::new(), None);
     for (format, files) in runs {
         // Each run uses a new cluster. Later runs use subdirectories of the first run's directory.
-        let dir = args.bed.dir.as_ref().map(|dir| {
+        let dir = cluster_args.dir.as_ref().map(|dir| {
             if results.is_empty() {
                 dir.clone()
             } else {
@@ -174,24 +176,24 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
         machine = Some(measured_on);
     }
     let machine = machine.context("nothing was measured")?;
-    let mut facts = Vec::from_iter(results.iter().flat_map(summary_lines));
+    let mut summary = Vec::from_iter(results.iter().flat_map(summary_lines));
     if let [_, cuscar, asycuda] = results.as_slice() {
-        facts.push((
+        summary.push((
             "ASYCUDA to CUSCAR",
             format!("{:.2} x the time", asycuda.selected_s / cuscar.selected_s),
         ));
     }
-    facts.extend(machine.summary_lines());
+    summary.extend(machine.summary_lines());
     print_document(
         global,
         || json!({ "results": &results, "machine": &machine }),
-        |layout| layout.key_values(&facts),
+        |layout| layout.key_values(&summary),
     )?;
     Ok(Exit::Ok.into())
 }
 
 fn summary_lines(measured: &Measurement) -> Vec<(&'static str, String)> {
-    let passes = |latency: &PassLatency| {
+    let format_latency = |latency: &PassLatency| {
         format!(
             "{} passes, median {} ms, longest {} ms",
             latency.count, latency.p50_ms, latency.max_ms
@@ -216,8 +218,8 @@ fn summary_lines(measured: &Measurement) -> Vec<(&'static str, String)> {
                 .unwrap_or_default(),
         ),
         ("sent again", format!("{:.2} s", measured.repeat_s)),
-        ("lanes before", passes(&measured.lanes_before)),
-        ("lanes meanwhile", passes(&measured.lanes_during)),
+        ("lanes before", format_latency(&measured.lanes_before)),
+        ("lanes meanwhile", format_latency(&measured.lanes_during)),
     ]
 }
 
@@ -241,6 +243,7 @@ async fn measure(
         outfit: SensorSet::Basic,
         port: 0,
         clock,
+        // Keep the production timeouts for failure detection.
         hasty: false,
         set: args.bed.set.clone(),
     })?;
@@ -429,9 +432,9 @@ fn generated_plan(containers: u32) -> String {
     plan
 }
 
-/// Generates a manifest for the laden containers that the file lists without declaring their goods, which would
-/// otherwise never be selected. Each container gets goods and two parties, and every fourth has the same importer.
-/// Returns `None` if there are no such containers.
+/// Generates a manifest for the laden containers that the file lists without declaring their goods. Without declared
+/// goods, these containers would never be selected. Each container gets goods and two parties, and every fourth has the
+/// same importer. Returns `None` if there are no such containers.
 fn manifest_for(content: &[u8]) -> Option<String> {
     let parsed = portcullis_edifact::read(content, &ReadOptions::default(), rand::random).ok()?;
     let (mut planned, mut declared) = (BTreeMap::new(), BTreeSet::new());

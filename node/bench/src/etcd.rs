@@ -60,6 +60,7 @@ pub(super) fn configure_cluster(
         let member_dir = dir.join(format!("etcd-{id}"));
         std::fs::create_dir_all(&member_dir)?;
         let (client, peer) = (address(index), format!("http://{}", address(nodes + index)));
+        // Run etcd through `portcullis bench tied`, which makes it exit when this process does.
         let mut arguments: Vec<OsString> = ["bench", "tied", "--to"].map(Into::into).into();
         arguments.extend([std::process::id().to_string().into(), program.into()]);
         let options = [

@@ -23,22 +23,23 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Runs `bench failover`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &FailoverArgs) -> anyhow::Result<Report> {
+    let (cluster_args, comparison) = (&args.bed, &args.other);
     anyhow::ensure!(
         !global.endpoints_given,
         "bench failover only kills nodes that it started itself: omit --endpoint"
     );
     anyhow::ensure!(
-        args.bed.nodes >= 3,
+        cluster_args.nodes >= 3,
         "--nodes: 3 nodes or more are needed to keep a quorum after the leader is killed"
     );
-    harness.start_progress(u64::from(args.kills) * args.other.system_count());
+    harness.start_progress(u64::from(args.kills) * comparison.system_count());
     let flags = if args.same_timing {
         etcd_timing_flags(args)?
     } else {
         Vec::new()
     };
     harness
-        .start_systems(global, &args.bed, &args.other, false, &flags)
+        .start_systems(global, cluster_args, comparison, false, &flags)
         .await?;
     let config = WriterConfig {
         writers: args.writers,
@@ -122,8 +123,8 @@ async fn measure_failover(system: &mut System, writers: &Writers) -> anyhow::Res
     system.server(leader)?.kill().await?;
     let downtime = writers
         .wait_for(count_before_kill, RECOVERY_TIMEOUT, |new_writes| {
-            let after = new_writes.iter().filter(|write| write.attempted_at > killed_at);
-            after.map(|write| write.acked_at - killed_at).min()
+            let attempted_after_kill = new_writes.iter().filter(|write| write.attempted_at > killed_at);
+            attempted_after_kill.map(|write| write.acked_at - killed_at).min()
         })
         .await?;
     system.server(leader)?.start()?;

@@ -69,21 +69,21 @@ pub(super) async fn run(global: &GlobalOptions, args: &VisitsBenchArgs) -> anyho
             format!("{ratio:.2} times, last size against first")
         })
     };
-    let mut facts = vec![
+    let mut summary = vec![
         ("CPU per visit", format_ratio(cpu)),
         ("writes per visit", format_ratio(written)),
     ];
-    facts.extend(
+    summary.extend(
         args.program
             .iter()
             .map(|program| ("node's binary", program.display().to_string())),
     );
-    facts.extend(machine.summary_lines());
+    summary.extend(machine.summary_lines());
     let program = args.program.as_deref().map(Path::to_string_lossy);
     print_document(
         global,
         || json!({ "results": &rows, "cpu_ratio": cpu, "written_ratio": written, "program": program, "machine": &machine }),
-        |layout| format!("{}\n\n{}", table(layout, &rows), layout.key_values(&facts)),
+        |layout| format!("{}\n\n{}", table(layout, &rows), layout.key_values(&summary)),
     )?;
     Ok(Exit::Ok.into())
 }
@@ -114,27 +114,28 @@ async fn measure(harness: &mut Harness, args: &VisitsBenchArgs) -> anyhow::Resul
     };
     let mut before = usage()?;
     harness.set_message("visits");
-    for done in (0..total).step_by(args.batch as usize) {
+    for visits_before_batch in (0..total).step_by(args.batch as usize) {
         traffic.run_visits(args.batch).await?;
-        let reached = done + args.batch;
-        // Background work counts towards the visits that caused it.
+        let visits_after_batch = visits_before_batch + args.batch;
+        // At the edges of a window, wait for background work to finish, so that its cost counts towards the visits that
+        // caused it.
         if rows
             .iter()
-            .any(|row| [row.window.start, row.window.end].contains(&reached))
+            .any(|row| [row.window.start, row.window.end].contains(&visits_after_batch))
         {
             harness.wait_until_idle().await;
         }
         let after = usage()?;
-        for row in rows.iter_mut().filter(|row| row.window.contains(&done)) {
+        for row in rows.iter_mut().filter(|row| row.window.contains(&visits_before_batch)) {
             let visits = row.window.len() as f64;
             row.cpu_ms_per_visit += after.0.saturating_sub(before.0).as_secs_f64() * 1e3 / visits;
             row.written_kb_per_visit += (after.1 - before.1) / 1e3 / visits;
         }
         before = after;
-        if let Some(row) = rows.iter_mut().find(|row| row.visits == reached) {
+        if let Some(row) = rows.iter_mut().find(|row| row.visits == visits_after_batch) {
             row.resident_mb = cpu::resident_mb(pid).context("the node has exited")?;
-            node::copy_data(harness, &live_dir, &copy_dir(reached)).await?;
-            row.disk_mb = subdirectory_sizes_mb(&copy_dir(reached).join(node::DATA_DIR))?;
+            node::copy_data(harness, &live_dir, &copy_dir(visits_after_batch)).await?;
+            row.disk_mb = subdirectory_sizes_mb(&copy_dir(visits_after_batch).join(node::DATA_DIR))?;
         }
         harness.advance_progress();
     }

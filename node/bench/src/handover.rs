@@ -26,17 +26,18 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Runs `bench handover`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &HandoverArgs) -> anyhow::Result<Report> {
+    let (cluster_args, comparison) = (&args.bed, &args.other);
     anyhow::ensure!(
         !global.endpoints_given,
         "bench handover only transfers leadership between nodes that it started itself: omit --endpoint"
     );
     anyhow::ensure!(
-        args.bed.nodes >= 2,
+        cluster_args.nodes >= 2,
         "--nodes: at least 2 nodes are needed to transfer leadership"
     );
-    harness.start_progress(u64::from(args.rounds) * args.other.system_count());
+    harness.start_progress(u64::from(args.rounds) * comparison.system_count());
     harness
-        .start_systems(global, &args.bed, &args.other, false, &[])
+        .start_systems(global, cluster_args, comparison, false, &[])
         .await?;
     let config = WriterConfig {
         writers: args.writers,
@@ -97,16 +98,16 @@ async fn measure_transfer(system: &mut System, writers: &Writers) -> anyhow::Res
     let now = Instant::now();
     writers
         .wait_for(initial_count, TRANSFER_TIMEOUT, |new_writes| {
-            let mut previous = started - OBSERVATION_MARGIN;
-            let mut longest = Duration::ZERO;
+            let mut previous_ack_at = started - OBSERVATION_MARGIN;
+            let mut longest_gap = Duration::ZERO;
             for write in new_writes
                 .iter()
                 .filter(|write| write.acked_at > started - OBSERVATION_MARGIN)
             {
-                longest = longest.max(write.acked_at.saturating_duration_since(previous));
-                previous = write.acked_at;
+                longest_gap = longest_gap.max(write.acked_at.saturating_duration_since(previous_ack_at));
+                previous_ack_at = write.acked_at;
             }
-            Some(longest.max(now.saturating_duration_since(previous)))
+            Some(longest_gap.max(now.saturating_duration_since(previous_ack_at)))
         })
         .await
 }

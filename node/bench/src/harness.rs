@@ -73,7 +73,8 @@ impl Harness {
         result.transpose()
     }
 
-    /// Runs `work` on its own thread. It must check the [`Interrupt`] often, because the cleanup waits for it.
+    /// Runs `work` on its own thread. `work` must check the [`Interrupt`] often, because the cleanup waits for the
+    /// thread to finish.
     pub(super) async fn run_blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Interrupt) -> anyhow::Result<T> + Send + 'static,
@@ -131,7 +132,8 @@ impl Harness {
                 !args.tls && args.set.is_empty(),
                 "--tls and --set cannot configure a running cluster: omit them or --endpoint"
             );
-            // With --beside, --nodes sets the size of the other system.
+            // `--beside` names a system to compare with. `--nodes` is then allowed, because it sets the size of that
+            // system.
             anyhow::ensure!(
                 args.nodes == DEFAULT_NODES || comparison.beside.is_some(),
                 "--nodes cannot resize a running cluster: omit it or --endpoint"

@@ -14,7 +14,8 @@ use portcullis_driver::LedgerDriver;
 use super::visits::{VisitGenerator, apply_step, refusal_error};
 
 /// Log time between commands. With eight commands per container, this matches the busiest port's rate of one container
-/// per second. It determines how many responses the ledger still caches, because they expire by age.
+/// per second. The rate matters because the ledger caches responses until they reach a certain age, so it determines
+/// the size of that cache.
 const COMMAND_INTERVAL_MS: u64 = 125;
 /// An inspection that needs more commands is stuck in a loop.
 const MAX_COMMANDS_PER_INSPECTION: u32 = 24;

@@ -40,9 +40,9 @@ struct ConclusionSample {
     /// When the conclusion was observed.
     at: Instant,
     /// Time since the last device finished sending readings for the pass.
-    since_devices: Duration,
+    since_devices_done: Duration,
     /// Time since the evidence was observed in the log.
-    since_recorded: Option<Duration>,
+    since_evidence_recorded: Option<Duration>,
 }
 
 /// The observed progress of all inspections, by inspection number.
@@ -76,8 +76,8 @@ impl Observations {
                 if let Some(devices_done_at) = self.devices_done.remove(&inspection) {
                     self.samples.push(ConclusionSample {
                         at,
-                        since_devices: at.saturating_duration_since(devices_done_at),
-                        since_recorded: self
+                        since_devices_done: at.saturating_duration_since(devices_done_at),
+                        since_evidence_recorded: self
                             .evidence_recorded_at
                             .remove(&inspection)
                             .map(|recorded| at.saturating_duration_since(recorded)),
@@ -95,18 +95,19 @@ impl Observations {
 
 /// Runs `bench inspect`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &InspectArgs) -> anyhow::Result<Report> {
+    let cluster_args = &args.bed;
     anyhow::ensure!(
         !global.endpoints_given,
         "bench inspect starts its own nodes, lanes and devices: omit --endpoint"
     );
-    anyhow::ensure!(!args.bed.tls, "bench inspect does not support --tls");
+    anyhow::ensure!(!cluster_args.tls, "bench inspect does not support --tls");
     if args.node_down {
         anyhow::ensure!(
             args.seconds >= 25.0,
             "--node-down needs --seconds 25 or more: the node is killed halfway, and the next 10 s are not measured"
         );
         anyhow::ensure!(
-            args.bed.nodes >= 3,
+            cluster_args.nodes >= 3,
             "--node-down needs --nodes 3 or more, to keep a quorum"
         );
     }
@@ -123,13 +124,14 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
     let cluster = Cluster::prepare(&ClusterSpec {
         tls: false,
         dir: harness.dir().to_owned(),
-        nodes: args.bed.nodes,
+        nodes: cluster_args.nodes,
         lanes: args.lanes,
         outfit: SensorSet::Basic,
         port: 0,
         clock,
+        // Keep the production timeouts for failure detection.
         hasty: false,
-        set: args.bed.set.clone(),
+        set: cluster_args.set.clone(),
     })?;
     let Cluster { nodes, lanes, keys, .. } = cluster;
     harness
@@ -171,9 +173,9 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
     loop {
         tokio::select! {
             event = events.recv() => observed.record(&event.context("the event stream ended")?, Instant::now()),
-            Some((InspectionNo(no), at)) = devices_done.recv() => {
+            Some((InspectionNo(inspection), at)) = devices_done.recv() => {
                 // With several devices or passes, the last one to finish overwrites the others.
-                observed.devices_done.insert(no, at);
+                observed.devices_done.insert(inspection, at);
             }
             _ = ticks.tick() => {
                 harness.set_message(&format!("{} concluded, {} open", observed.concluded.len(), observed.open_count()));
@@ -234,8 +236,8 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
     Ok(report)
 }
 
-/// Returns two rows for the given period: the latency to the conclusion from the last device reading, and from the
-/// recorded evidence.
+/// Returns two rows for the given period. The first has the latency from the last device reading to the conclusion. The
+/// second has the latency from the recording of the evidence to the conclusion.
 fn latency_rows(
     samples: &[ConclusionSample],
     mode: &str,
@@ -246,8 +248,8 @@ fn latency_rows(
     let mut devices = Tally::new(from, until);
     let mut recorded = Tally::new(from, until);
     for sample in samples.iter().filter(|sample| sample.at >= from && sample.at < until) {
-        devices.record_latency(sample.at, sample.since_devices);
-        if let Some(since) = sample.since_recorded {
+        devices.record_latency(sample.at, sample.since_devices_done);
+        if let Some(since) = sample.since_evidence_recorded {
             recorded.record_latency(sample.at, since);
         }
     }
@@ -257,7 +259,8 @@ fn latency_rows(
 }
 
 pub(super) async fn wait_for_actor_placement(nodes: &Nodes, lanes: usize) -> anyhow::Result<()> {
-    // One actor per lane and per fusion shard, plus the scheduler of the single terminal.
+    // One actor per lane and per fusion shard (which combines evidence into conclusions), plus the scheduler of the
+    // single terminal.
     let expected = lanes + usize::from(portcullis_domain::placement::FUSION_SHARDS) + 1;
     let deadline = Instant::now() + PLACEMENT_TIMEOUT;
     loop {

@@ -61,7 +61,10 @@ use portcullis_command::global::{GlobalOptions, print_document};
 /// Fails if the benchmark cannot be set up or completed.
 pub fn run(global: &GlobalOptions, command: BenchCommand) -> anyhow::Result<ExitCode> {
     match command {
-        BenchCommand::Tied { to, command } => kill_with_parent::run(to, &command).map(|never| match never {}),
+        BenchCommand::Tied {
+            to: parent_pid,
+            command,
+        } => kill_with_parent::run(parent_pid, &command).map(|never| match never {}),
         BenchCommand::EchoServer { listen } => {
             let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
             runtime.block_on(ceiling::run_echo_server(listen))?;
@@ -114,6 +117,7 @@ pub fn run(global: &GlobalOptions, command: BenchCommand) -> anyhow::Result<Exit
 }
 
 async fn measure(global: &GlobalOptions, command: BenchCommand) -> anyhow::Result<ExitCode> {
+    // `bed` holds the options of the cluster under test.
     let dir = match &command {
         BenchCommand::Commit(args) => args.bed.dir.as_deref(),
         BenchCommand::Stream(args) => args.bed.dir.as_deref(),

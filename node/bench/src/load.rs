@@ -57,9 +57,9 @@ impl UnaryLoad<'_> {
     /// Fails if no request succeeds.
     pub(super) async fn run(&self, workload: Rc<dyn UnaryWorkload>) -> anyhow::Result<Tally> {
         let started = Instant::now();
-        let from = started + self.warm_up;
-        let until = from + self.duration;
-        let tally = Rc::new(RefCell::new(Tally::new(from, until)));
+        let measure_from = started + self.warm_up;
+        let until = measure_from + self.duration;
+        let tally = Rc::new(RefCell::new(Tally::new(measure_from, until)));
         let outstanding = Rc::new(Cell::new(0_u64));
         let mut clients = JoinSet::new();
         for index in 0..self.clients {

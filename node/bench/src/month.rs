@@ -100,7 +100,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &MonthArgs) -> anyhow::Res
 struct Simulation {
     consensus: Consensus,
     visits: VisitGenerator,
-    sweep: Sweep,
+    retention_sweep: Sweep,
     clock: Arc<AtomicU64>,
     per_day: u64,
     next_container: u64,
@@ -127,7 +127,7 @@ impl Simulation {
             sleep(Duration::from_millis(10)).await;
         }
         let mut simulation = Self {
-            sweep: Sweep::new(consensus.clone(), None, None),
+            retention_sweep: Sweep::new(consensus.clone(), None, None),
             consensus,
             visits: VisitGenerator::new(placeholder_readings)?,
             clock,
@@ -172,12 +172,13 @@ impl Simulation {
             self.run_batch(count).await?;
             remaining -= count;
             self.clock.fetch_add(count * DAY_MS / self.per_day, Ordering::Relaxed);
-            self.sweep.expire_by_age().await;
+            self.retention_sweep.expire_by_age().await;
         }
-        // Logged deletions are applied to the disk asynchronously, so wait for them.
-        let size = self.consensus.with_ledger(|ledger| ledger.log().size());
+        // Logged deletions are applied to the disk asynchronously, so wait for them. `deleted` in the status is the log
+        // size up to which they have been applied.
+        let log_size = self.consensus.with_ledger(|ledger| ledger.log().size());
         let deleted = async {
-            while self.consensus.reading_replication_status().deleted < size {
+            while self.consensus.reading_replication_status().deleted < log_size {
                 sleep(Duration::from_millis(50)).await;
             }
         };
@@ -259,7 +260,7 @@ fn check_growth(days: &[DailyUsage], keep_days: u32) -> Vec<String> {
             keep_days * 3
         )];
     }
-    let (before, last) = days[third..].split_at(days.len() - 2 * third);
+    let (middle_third, last_third) = days[third..].split_at(days.len() - 2 * third);
     let metrics: [(&str, UsageMetric); 3] = [
         ("memory", |day| day.memory),
         ("readings", |day| day.readings),
@@ -267,9 +268,9 @@ fn check_growth(days: &[DailyUsage], keep_days: u32) -> Vec<String> {
     ];
     let grown = metrics.into_iter().filter_map(|(name, metric)| {
         let peak = |days: &[DailyUsage]| days.iter().map(metric).max().unwrap_or(0);
-        let (before, last) = (peak(before), peak(last));
-        let text = || format!("{name}: at most {} MB, then {} MB", megabytes(before), megabytes(last));
-        (last as f64 > before as f64 * MAX_GROWTH_RATIO).then(text)
+        let (middle_peak, last_peak) = (peak(middle_third), peak(last_third));
+        let text = || format!("{name}: at most {} MB, then {} MB", megabytes(middle_peak), megabytes(last_peak));
+        (last_peak as f64 > middle_peak as f64 * MAX_GROWTH_RATIO).then(text)
     });
     grown.collect()
 }

@@ -66,14 +66,16 @@ impl UnaryWorkload for ReadWorkload {
 
 /// Runs `bench read`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &ReadArgs) -> anyhow::Result<Report> {
+    let (cluster_args, comparison) = (&args.bed, &args.other);
+    let record_count = args.known;
     let row_count = args.consistency.len() * args.clients.len() * 2;
     harness.start_progress(row_count as u64 * u64::from(args.pace.rounds));
     harness
-        .start_systems(global, &args.bed, &args.other, false, &[])
+        .start_systems(global, cluster_args, comparison, false, &[])
         .await?;
     let mut test_data = Vec::new();
     for system in &mut harness.systems {
-        test_data.push(populate(system, args.known).await?);
+        test_data.push(populate(system, record_count).await?);
     }
     let mut report = Report::new(harness.machine.clone());
     for level in &args.consistency {

@@ -73,7 +73,7 @@ pub(super) struct PauseResult {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) first_failure: Option<String>,
     #[serde(skip)]
-    all: Vec<Duration>,
+    pauses: Vec<Duration>,
 }
 
 /// The result of starting nodes with a long history.
@@ -81,6 +81,7 @@ pub(super) struct PauseResult {
 pub(super) struct RestartResult {
     pub(super) system: String,
     pub(super) mode: String,
+    /// The number of closed inspections in the history.
     pub(super) closed: u64,
     pub(super) entries: u64,
     /// Size of a node's data directory at startup.
@@ -153,19 +154,19 @@ impl PauseResult {
             failed: 0,
             replicas_agree: false,
             first_failure: None,
-            all: Vec::new(),
+            pauses: Vec::new(),
         }
     }
 
     /// Records a pause and updates the quantiles.
     pub(super) fn record(&mut self, pause: Duration) {
-        self.all.push(pause);
-        self.all.sort_unstable();
+        self.pauses.push(pause);
+        self.pauses.sort_unstable();
         self.rounds += 1;
         // Nearest-rank method: each quantile is an actual sample, even with few samples.
         let quantile_ms = |quantile: f64| {
-            let rank = ((self.all.len() as f64 * quantile).ceil() as usize).max(1);
-            to_ms(self.all[rank - 1])
+            let rank = ((self.pauses.len() as f64 * quantile).ceil() as usize).max(1);
+            to_ms(self.pauses[rank - 1])
         };
         (self.p50_ms, self.p99_ms, self.max_ms) = (quantile_ms(0.5), quantile_ms(0.99), quantile_ms(1.0));
     }
@@ -232,7 +233,8 @@ impl Results {
 }
 
 impl LoadResult {
-    /// Aggregates rounds by their medians, except for the maximum latency and the total of failures.
+    /// Combines several rounds into one result. Each figure is the median over the rounds, except that `max_us` is the
+    /// maximum and `failed` is the sum.
     pub(super) fn from_rounds(system: &str, mode: &str, clients: u32, batch: u32, rounds: &[Round]) -> Self {
         let median_of = |value: &dyn Fn(&Round) -> Option<f64>| median(rounds.iter().filter_map(value).collect());
         let round_to_u64 = |value: Option<f64>| value.unwrap_or(0.0).round() as u64;

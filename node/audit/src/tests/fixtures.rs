@@ -10,7 +10,7 @@ use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::evidence::{Modality, ReadingRange, Weights};
 use portcullis_domain::id::{CommandNo, Digest, InspectionNo, LaneId, PassNo, SampleNo, Timestamp};
 use portcullis_domain::inspection::Ruling;
-use portcullis_domain::manifest::{GoodsItem, Manifest as Declared};
+use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::merkle::{leaf_hash, root_of};
 use portcullis_domain::policy::{Policy, SelectionPolicy, Tier};
 use portcullis_domain::reading::{Reading, ReadingContent, ReadingHeader, SignedReading, Weighing};
@@ -143,7 +143,9 @@ pub(super) fn decide(inspection: InspectionNo, ruling: Ruling) -> ExternalBody {
         inspection,
         ruling,
         reason: "examined".to_owned(),
+        // Zero skips the check that the officer saw the latest version of the case.
         facts: CommandNo(0),
+        // No emergency override of four-eyes approval.
         alone: false,
         salt: [4; 16],
     }
@@ -182,9 +184,9 @@ impl LogBuilder {
             commodity_code: "090111".into(),
             ..GoodsItem::default()
         };
-        let declared = Declared {
+        let declared = Manifest {
             goods: vec![coffee],
-            ..Declared::default()
+            ..Manifest::default()
         };
         let announcement = build::announcement(container.parse().unwrap(), "T1", declared);
         let inspection = driver.announce(announcement).unwrap();

@@ -16,19 +16,19 @@ use super::assert_fails;
 use super::fixtures::{Log, SUSPECT, signed_weighing, standard_log, trust};
 
 /// Forges the last entry of `kind` and signs the resulting log. Asserts that both the period pack and the case pack
-/// fail at that entry.
+/// fail at that entry. `expected_errors` has the error for each pack, in that order.
 #[track_caller]
 fn assert_caught(version: Version, kind: &str, expected_errors: [&str; 2], forge: impl FnOnce(&mut Leaf)) {
     let mut log = standard_log(version);
     let entry = log.last_index_of(kind);
     forge(&mut log.leaves[entry]);
-    assert_both_fail(&log, entry, expected_errors);
+    assert_period_and_case_packs_fail(&log, entry, expected_errors);
 }
 
 #[track_caller]
-fn assert_both_fail(log: &Log, entry: usize, [period, case]: [&str; 2]) {
-    assert_fails(&log.period_pack().verify(), Some(entry), period);
-    assert_fails(&log.case_pack(&[]).verify(), Some(entry), case);
+fn assert_period_and_case_packs_fail(log: &Log, entry: usize, [period_error, case_error]: [&str; 2]) {
+    assert_fails(&log.period_pack().verify(), Some(entry), period_error);
+    assert_fails(&log.case_pack(&[]).verify(), Some(entry), case_error);
 }
 
 fn selection(leaf: &mut Leaf) -> &mut Selection {
@@ -97,7 +97,7 @@ fn detects_removed_or_reordered_entry_in_validly_signed_log(version: Version) {
     let mut log = standard_log(version);
     let entry = log.last_index_of("evidence_recorded");
     log.leaves.remove(entry);
-    assert_both_fail(&log, entry, ["scanned completely", "other evidence"]);
+    assert_period_and_case_packs_fail(&log, entry, ["scanned completely", "other evidence"]);
 }
 
 #[apply(from_v3!)]
@@ -136,6 +136,7 @@ fn detects_skipped_forged_or_repeated_draw(version: Version) {
         selection(leaf).draw = None
     });
     assert_caught(version, "selected", ["does not follow from its proof"; 2], |leaf| {
+        // `lot` is the random value of the draw.
         selection(leaf).draw.iter_mut().for_each(|draw| draw.lot ^= 1);
     });
     // Both proofs are valid, but one uses the forger's own key and the other is for a later visit.
@@ -183,7 +184,7 @@ fn detects_dispute_or_amendment_that_bypasses_selection(version: Version) {
     log.leaves[entry].actor = log.leaves[entry - 1].actor.clone();
     for event in [disputed, amended] {
         log.leaves[entry].event = event;
-        assert_both_fail(&log, entry, ["revokes a release"; 2]);
+        assert_period_and_case_packs_fail(&log, entry, ["revokes a release"; 2]);
     }
 }
 
@@ -296,7 +297,7 @@ fn detects_release_without_required_four_eyes_approval(version: Version) {
         ruling,
         reason,
     };
-    assert_both_fail(&log, entry, ["four-eyes approval is required"; 2]);
+    assert_period_and_case_packs_fail(&log, entry, ["four-eyes approval is required"; 2]);
 }
 
 #[apply(from_v3!)]
@@ -313,7 +314,7 @@ fn detects_swapped_reading(version: Version) {
 
     let mut log = original.clone();
     log.files.insert(own_digest, (Vec::new(), other_readings.clone()));
-    assert_both_fail(&log, entry, ["is not the file that the entry names"; 2]);
+    assert_period_and_case_packs_fail(&log, entry, ["is not the file that the entry names"; 2]);
 
     // Also forge the entry, so that it references the substituted file.
     for (readings, expected_error) in [
@@ -329,7 +330,7 @@ fn detects_swapped_reading(version: Version) {
             evidence[0].digest = Digest::of(&readings);
         }
         log.files.insert(Digest::of(&readings), (Vec::new(), readings));
-        assert_both_fail(&log, entry, [expected_error; 2]);
+        assert_period_and_case_packs_fail(&log, entry, [expected_error; 2]);
     }
 }
 
@@ -341,6 +342,6 @@ fn detects_shifted_boundary_between_salt_and_note(version: Version) {
             let all = [&salt[..], content].concat();
             (*salt, *content) = (all[..split].to_vec(), all[split..].to_vec());
         }
-        assert_both_fail(&log, log.last_index_of("hold_placed"), ["personal/"; 2]);
+        assert_period_and_case_packs_fail(&log, log.last_index_of("hold_placed"), ["personal/"; 2]);
     }
 }

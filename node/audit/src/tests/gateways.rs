@@ -17,7 +17,7 @@ use crate::ConfigurationSelector;
 
 const PHOTO: &[u8] = b"the doors";
 
-fn commitment(content: &[u8]) -> Digest {
+fn salted_digest(content: &[u8]) -> Digest {
     Digest::of(&[&SALT[..], content].concat())
 }
 
@@ -74,9 +74,9 @@ fn log_with_record(key_seed: u8, change: fn(&mut Scan)) -> Log {
         files: vec![ScanFile {
             kind,
             size,
-            stored: Some(commitment(PHOTO)),
+            stored: Some(salted_digest(PHOTO)),
         }],
-        record: Some(commitment(&record)),
+        record: Some(salted_digest(&record)),
         names: Vec::new(),
         findings: submission.findings,
     };
@@ -89,7 +89,7 @@ fn log_with_record(key_seed: u8, change: fn(&mut Scan)) -> Log {
         same_plate: Vec::new(),
     };
     driver.send_external("gateway", ExternalBody::Scan(receive)).unwrap();
-    let files = [&record[..], PHOTO, NOTE].map(|content| (commitment(content), (SALT.to_vec(), content.to_vec())));
+    let files = [&record[..], PHOTO, NOTE].map(|content| (salted_digest(content), (SALT.to_vec(), content.to_vec())));
     Log {
         leaves: driver.leaves,
         files: files.into(),
@@ -122,7 +122,7 @@ fn detects_record_changed_after_signing() {
     let changes: [fn(&mut Scan); 4] = [
         |scan| scan.id = Digest([8; 32]),
         |scan| scan.named = COMPLIANT.parse().unwrap(),
-        |scan| scan.files[0].stored = Some(commitment(NOTE)),
+        |scan| scan.files[0].stored = Some(salted_digest(NOTE)),
         |scan| scan.findings.clear(),
     ];
     for change in changes {

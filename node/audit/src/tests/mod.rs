@@ -68,12 +68,12 @@ fn valid_case_passes_and_discloses_no_other_container(version: Version) {
     assert!(report.verified && report.trusted, "{report:#?}");
     assert_eq!((report.checked.conclusions, report.checked.four_eyes), (1, 2));
     let contents: Vec<Vec<u8>> = pack.files().iter().map(|file| fs::read(file).unwrap()).collect();
-    let has = |text: &[u8]| {
+    let pack_contains = |text: &[u8]| {
         contents
             .iter()
             .any(|bytes| bytes.windows(text.len()).any(|part| part == text))
     };
-    assert!(has(SUSPECT.as_bytes()) && has(NOTE) && !has(COMPLIANT.as_bytes()));
+    assert!(pack_contains(SUSPECT.as_bytes()) && pack_contains(NOTE) && !pack_contains(COMPLIANT.as_bytes()));
 }
 
 #[apply(from_v3!)]

@@ -44,6 +44,7 @@ pub(super) async fn measure(
     harness.systems[0].stop().await;
     let started = Instant::now();
     let pid = node.start(harness, dir, false).await?;
+    // No container awaits selection, so this returns as soon as the node serves a linearizable read.
     traffic.wait_until_selected().await?;
     measured.restart_s = started.elapsed().as_secs_f64();
     node.run_cluster_command(dir, &["wait"]).await?;

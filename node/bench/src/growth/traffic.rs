@@ -24,7 +24,7 @@ const WATCH_LIST_ENTRIES: u32 = 2_000;
 const TRADERS: u32 = 20_000;
 const DRIVERS: u32 = 5_000;
 const HAULIERS: u32 = 200;
-/// Timeout for an RPC, and for the selection of a batch.
+/// Timeout for an RPC, and for the node to select the controls for all containers of a batch.
 const CALL_TIMEOUT: Duration = Duration::from_secs(300);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -36,7 +36,8 @@ pub(super) struct Traffic {
 }
 
 impl Traffic {
-    /// Imports a watch list, and activates a policy that releases containers on their documents.
+    /// Imports a watch list, and activates a policy that releases containers based on their documents alone, without a
+    /// scan.
     pub(super) async fn prepare(address: &str) -> anyhow::Result<Self> {
         let addresses = [address.to_owned()];
         let nodes = Nodes::new(&addresses);
