@@ -76,7 +76,8 @@ pub(super) async fn print_plan(
     };
     output.print_document(
         || {
-            let faults = fault_rows().map(|row| json!({ "after": row[0], "on": row[1], "what": row[2], "for": row[3] }));
+            let faults =
+                fault_rows().map(|row| json!({ "after": row[0], "on": row[1], "what": row[2], "for": row[3] }));
             json!({
                 "drill": drill.name, "about": drill.about, "faults": faults.collect::<Vec<_>>(),
                 "interrupts": interrupts_port(drill), "not_now": blockers, "lanes": drill.lanes.as_ref().map(describe_lanes),
