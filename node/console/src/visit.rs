@@ -229,13 +229,13 @@ pub(crate) fn case_file_section(case: &pb::Inspection) -> Markup {
     html! { @if case.visit.is_some() { section.rule #visit { header { h2 { (say!("visit-title")) } } (visit_details(case, false)) } } }
 }
 
-fn visit_details(case: &pb::Inspection, linked: bool) -> Markup {
+fn visit_details(case: &pb::Inspection, with_links: bool) -> Markup {
     let Some(visit) = &case.visit else {
         return Markup::default();
     };
     let routing = visit.routing.clone().unwrap_or_default();
-    let link = |to: String, text: String| html! { @if linked { a href=(to) { (text) } } @else { (text) } };
-    let bill = |number: &str| html! { @if linked { (bill_link(number)) } @else { (number) } };
+    let link = |to: String, text: String| html! { @if with_links { a href=(to) { (text) } } @else { (text) } };
+    let bill = |number: &str| html! { @if with_links { (bill_link(number)) } @else { (number) } };
     let calls = [
         (say!("visit-inbound"), &routing.inbound),
         (say!("visit-outbound"), &routing.outbound),
@@ -283,7 +283,7 @@ fn visit_details(case: &pb::Inspection, linked: bool) -> Markup {
                     @if find.reviewed { ", " (say!("visit-find-reviewed")) }
                 }
             }
-            @for item in &visit.collectors { dt { (say!("collector")) } dd { (collector(item)) } }
+            @for item in &visit.collectors { dt { (say!("collector")) } dd { (pickup_checks(item)) } }
             @if let Some(closure) = &visit.closure {
                 dt { @if case.stage() == pb::Stage::Closed { (say!("status-closed")) } @else { (say!("visit-closed")) } }
                 dd { @if closure.later_visit { (say!("visit-closed-later")) } @else if closure.unannounced { (say!("visit-closed-unannounced")) } @else if closure.left_early { (say!("visit-closed-left-early")) } @else if closure.identified { (say!("visit-closed-identified")) } @else { (say!("visit-closed-by-officer")) " " span.typed { (closure.reason) } } }
@@ -323,8 +323,9 @@ fn permit(permit: &pb::Permit) -> Markup {
     }
 }
 
-/// Renders a collector's check results. Names are omitted here; authorised users see them in the list of parties.
-fn collector(collector: &pb::Collector) -> Markup {
+/// Renders the results of the checks on a collector: the haulier, driver and vehicle that took the container through a
+/// gate. Names are omitted here; authorised users see them in the list of parties.
+fn pickup_checks(collector: &pb::Collector) -> Markup {
     let roles = Vec::from_iter(collector.parties.iter().map(|party| party_role_label(party.role()))).join(", ");
     html! {
         @match collector.identity_check() {

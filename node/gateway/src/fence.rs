@@ -27,8 +27,8 @@ use crate::state::{lock_state_dir, read_if_present, replace_file};
 
 const STATE_FILE: &str = "cluster.json";
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// At startup, how long to wait for the remaining endpoints after the first response. Also the age at which a probe is
-/// overdue.
+/// At startup, how long to wait for the remaining endpoints after the first response. Later, a probe that has run for
+/// this long counts as failed.
 const PROBE_GRACE: Duration = Duration::from_secs(3);
 /// Interval between repeated warnings about a refused endpoint.
 const WARN_INTERVAL: Duration = Duration::from_secs(60);
@@ -37,8 +37,10 @@ const WARN_INTERVAL: Duration = Duration::from_secs(60);
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Lineage {
     id: String,
+    /// The IDs of the predecessors.
     former: Vec<String>,
     restored_at_ms: u64,
+    /// The cluster was restored, and releases nothing until officers confirm the recovery.
     frozen: bool,
 }
 
@@ -56,8 +58,9 @@ impl Binding {
         self.left.contains(id) || self.current.former.contains(id)
     }
 
-    /// Returns whether `other` replaces the current cluster. If both were restored from the same cluster, the later
-    /// restore wins, unless officers have already confirmed the current cluster.
+    /// Returns whether `other` replaces the current cluster, as it does if it was restored from it. If the two were
+    /// restored from a common predecessor, the later restore wins, unless officers have already confirmed the current
+    /// cluster's recovery.
     fn is_successor(&self, other: &Lineage) -> bool {
         let current = &self.current;
         let is_later_sibling =
@@ -68,8 +71,8 @@ impl Binding {
     }
 
     fn switch_to(&mut self, other: &Lineage) {
-        let before = std::mem::replace(&mut self.current, other.clone()).id;
-        self.left.extend(Some(before).filter(|id| !id.is_empty()));
+        let previous_id = std::mem::replace(&mut self.current, other.clone()).id;
+        self.left.extend(Some(previous_id).filter(|id| !id.is_empty()));
         self.left.remove(&other.id);
     }
 
@@ -309,6 +312,7 @@ impl Fence {
         Ok(())
     }
 
+    /// Returns the error that explains why `endpoint` is not used, if it is alive but belongs to another cluster.
     fn refusal(&self, endpoint: &Endpoint) -> Option<Failure> {
         let binding = self.binding.borrow();
         let (current, responds) = (

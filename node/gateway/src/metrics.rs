@@ -11,7 +11,8 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
-/// Set by the systemd units, which run only one gateway of each kind on a machine.
+/// The environment variable with the default listen address. The systemd units can set a fixed address, because they
+/// run only one gateway of each kind on a machine.
 const DEFAULT_ADDRESS_ENV: &str = "DEFAULT_METRICS_ADDRESS";
 /// Scrapes are served sequentially, so a stalled client must not block the rest.
 const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);

@@ -1,5 +1,5 @@
-//! TLS clients without a locally known identity: users who log in, and clients whose certificate only the nodes can map
-//! to a name.
+//! TLS clients that do not know their own name. Such a client either has no certificate, because its user logs in
+//! instead, or has a certificate that only the nodes can map to a name.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -27,19 +27,19 @@ impl std::fmt::Debug for AnonymousClient {
 }
 
 impl AnonymousClient {
-    /// Creates a client that presents no certificate and trusts the CAs in `authorities`. Also accepts files from
+    /// Creates a client that presents no certificate and trusts the CAs in `ca_file`. Also accepts files from
     /// `portcullis pki issue`.
     ///
     /// # Errors
     /// Fails if the file is unreadable or contains no certificate.
-    pub fn from_ca_file(authorities: &Path) -> Result<Self, FileError> {
-        let ca_certificates = read_certificates(authorities)?;
+    pub fn from_ca_file(ca_file: &Path) -> Result<Self, FileError> {
+        let ca_certificates = read_certificates(ca_file)?;
         let client = match ca_certificates.is_empty() {
             true => Err("the file contains no PEM or DER certificate".to_owned()),
             false => Self::new(&ca_certificates, None),
         };
         client.map_err(|reason| FileError {
-            path: authorities.to_owned(),
+            path: ca_file.to_owned(),
             why: reason,
         })
     }
@@ -79,10 +79,10 @@ impl AnonymousClient {
     }
 
     fn new(authorities: &[CertificateDer<'static>], material: Option<&TlsMaterial>) -> Result<Self, String> {
-        let revoked = material
+        let revocations = material
             .map(|material| Arc::clone(&material.revoked))
             .unwrap_or_default();
-        let config = Verifier::new(authorities, revoked, &crypto_provider())
+        let config = Verifier::new(authorities, revocations, &crypto_provider())
             .and_then(|verifier| client_config(material, Arc::new(verifier)));
         let domains: Vec<String> = authorities.iter().flat_map(domains_of).collect();
         Ok(Self {

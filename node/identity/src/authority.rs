@@ -101,8 +101,8 @@ impl Authority {
     }
 
     /// Like [`Authority::init`], but adds name constraints, so that a browser can trust the CA without letting it
-    /// impersonate other websites. The CA is limited to private networks, and to the subdomains and /24 or /64 networks
-    /// of `hosts`.
+    /// impersonate other websites. The CA is limited to private networks and to `hosts`. A host name includes its
+    /// subdomains, and an IP address includes its /24 (IPv4) or /64 (IPv6) network.
     ///
     /// # Errors
     /// See [`Authority::init`].
@@ -165,10 +165,10 @@ impl Authority {
                 )
             })?
             .to_owned();
-        let subject = x509_cert::Certificate::from_der(&der).map_err(|error| file_error(&certificate_file, error))?;
-        let constraints = Constraints::from_certificate(&subject);
+        let x509 = x509_cert::Certificate::from_der(&der).map_err(|error| file_error(&certificate_file, error))?;
+        let constraints = Constraints::from_certificate(&x509);
         let hash = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, &der);
-        let subject = subject.tbs_certificate().subject().to_string();
+        let subject = x509.tbs_certificate().subject().to_string();
         let common_name = subject.trim_start_matches("CN=").to_owned();
         // Issued certificates identify their issuer by this common name and by the CA key.
         let issuer = Issuer::new(base_ca_params(&common_name), key);
@@ -381,14 +381,14 @@ impl Authority {
         let now = SystemTime::now();
         let path = self.folder.join(CRL_FILE);
         // Nodes reject a lower CRL number, so it must increase even if the clock was set back.
-        let previous = std::fs::read(&path)
+        let previous_number = std::fs::read(&path)
             .ok()
             .and_then(|content| CrlFile::parse(&content).ok()?.highest_number());
         let seconds = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
         let list = CertificateRevocationListParams {
             this_update: now.into(),
             next_update: (now + CA_LIFETIME).into(),
-            crl_number: SerialNumber::from(seconds.max(previous.unwrap_or(0).saturating_add(1))),
+            crl_number: SerialNumber::from(seconds.max(previous_number.unwrap_or(0).saturating_add(1))),
             issuing_distribution_point: None,
             revoked_certs: serials
                 .iter()
@@ -405,8 +405,8 @@ impl Authority {
         let list = list.map_err(|error| file_error(&path, error))?;
         replace_secret(&path, &list)?;
         // The CRL is public, and a node running as another user must be able to read a copy of it.
-        let public = std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o644));
-        public.map_err(|error| file_error(&path, error))?;
+        let made_readable = std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o644));
+        made_readable.map_err(|error| file_error(&path, error))?;
         Ok(path)
     }
 }
@@ -426,7 +426,8 @@ fn authority_params(
 ) -> Result<CertificateParams, FileError> {
     let mut params = base_ca_params(common_name);
     params.subject_alt_names = vec![SanType::URI(ia5_string(&format!("spiffe://{domain}"), folder)?)];
-    // The default serial is derived from the key, and Firefox rejects two certificates with the same issuer and serial.
+    // Use a random serial. The default is derived from the key, so a reissued CA certificate would repeat it, and
+    // Firefox rejects two certificates with the same issuer and serial.
     params.serial_number = Some(SerialNumber::from_slice(&random_serial()));
     set_validity(&mut params, CA_LIFETIME);
     if let Some(constraints) = constraints {
@@ -439,8 +440,8 @@ fn authority_params(
 
 fn is_host(host: &str) -> bool {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
-    let last = host.rsplit('.').next().unwrap_or_default();
-    let is_name = host.chars().all(is_allowed) && last.contains(|c: char| c.is_ascii_alphabetic());
+    let last_label = host.rsplit('.').next().unwrap_or_default();
+    let is_name = host.chars().all(is_allowed) && last_label.contains(|c: char| c.is_ascii_alphabetic());
     host.parse::<IpAddr>().is_ok() || is_name
 }
 

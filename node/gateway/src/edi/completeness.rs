@@ -12,7 +12,8 @@ const ZIP_END_BYTES: usize = 22;
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Completeness {
     Complete,
-    /// A table's last row has all columns but no line break, which some programs omit.
+    /// A table's last row has all its columns but no final line break. Some programs omit that line break, but the row
+    /// may also have been cut off in its last column.
     Ambiguous,
     /// Holds a description of the problem.
     Truncated(&'static str),
@@ -23,7 +24,7 @@ pub(super) fn is_text_table(bytes: &[u8]) -> bool {
 }
 
 pub(super) fn check_completeness(bytes: &[u8]) -> Completeness {
-    let require = |is_complete: bool, fault| {
+    let complete_if = |is_complete: bool, fault| {
         if is_complete {
             Completeness::Complete
         } else {
@@ -34,7 +35,7 @@ pub(super) fn check_completeness(bytes: &[u8]) -> Completeness {
         return Completeness::Truncated("the file is empty or too short for a document");
     } else if bytes.starts_with(ZIP_MAGIC) {
         let mut tail = bytes.windows(ZIP_END_BYTES).rev().take(1 << 16);
-        return require(
+        return complete_if(
             tail.any(|record| record.starts_with(b"PK\x05\x06")),
             "the workbook is cut off",
         );
@@ -46,13 +47,13 @@ pub(super) fn check_completeness(bytes: &[u8]) -> Completeness {
     let text = String::from_iter(ascii.map(|byte| char::from(byte.to_ascii_lowercase())));
     match text.trim_start().chars().next() {
         None => Completeness::Truncated("the file has no text"),
-        Some('<') => require(
+        Some('<') => complete_if(
             has_root_end_tag(&text) == Some(true),
             "the XML lacks the end tag of its root element",
         ),
         Some('{' | '[') => {
             let is_truncated = serde_json::from_str::<IgnoredAny>(&text).is_err_and(|error| error.is_eof());
-            require(!is_truncated, "the JSON is cut off")
+            complete_if(!is_truncated, "the JSON is cut off")
         }
         // Windows preallocates a file's full size when copying, so the unwritten part reads as zeros.
         _ if bytes.ends_with(&[0; 4]) && is_text_table(bytes) => Completeness::Truncated("the file ends in zero bytes"),

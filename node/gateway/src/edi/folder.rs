@@ -48,14 +48,15 @@ pub(super) fn is_locked(inbox: &Path, name: &str) -> bool {
 
 /// Creates the inbox on first use. Later calls fail if the inbox is missing or appears to be an empty mount point.
 pub(super) fn prepare_inbox(partner: &Partner, inbox: &Path, partner_dir: &Path) -> Result<(), Failure> {
-    let record = partner_dir.join(LAST_INBOX_FILE);
-    let previous = read_if_present(&record)?.unwrap_or_default();
-    let [plain, mounted] = ["directory", "mount"].map(|kind| format!("{kind} {}", inbox.display()).into_bytes());
+    let record_path = partner_dir.join(LAST_INBOX_FILE);
+    let previous = read_if_present(&record_path)?.unwrap_or_default();
+    let [as_directory, as_mount] =
+        ["directory", "mount"].map(|kind| format!("{kind} {}", inbox.display()).into_bytes());
     let device = |path: &Path| fs::metadata(path).map(|stat| stat.dev()).ok();
     let is_mount = device(inbox) != device(&inbox.join(".."));
-    if previous == plain || previous == mounted {
+    if previous == as_directory || previous == as_mount {
         let mut entries = io_context(inbox, "list the directory; mount or create it", fs::read_dir(inbox))?;
-        if entries.next().is_none() && (partner.text_receipts || (previous == mounted && !is_mount)) {
+        if entries.next().is_none() && (partner.text_receipts || (previous == as_mount && !is_mount)) {
             return Err(files::failure(inbox, "the folder seems to be an empty mount point")
                 .with_hint("mount it; if it is the right folder, put a document into it"));
         }
@@ -68,15 +69,16 @@ pub(super) fn prepare_inbox(partner: &Partner, inbox: &Path, partner_dir: &Path)
         // The inbox's permissions control access to the receipts. Ignore errors, since a share may not support modes.
         let _ = fs::set_permissions(&receipts, Permissions::from_mode(0o755));
     }
-    let current = if is_mount { mounted } else { plain };
+    let current = if is_mount { as_mount } else { as_directory };
     if current != previous {
         create_private_dir(partner_dir)?;
-        replace_file(&record, &current)?;
+        replace_file(&record_path, &current)?;
     }
     Ok(())
 }
 
-/// Returns `None` if the partner has an outbox, or if the directory is missing or a symlink.
+/// Returns the directory for text receipts. Returns `None` if the partner has an outbox instead, or if the directory is
+/// missing or a symlink.
 pub(super) fn receipts_directory(partner: &Partner) -> Option<PathBuf> {
     let directory = partner
         .inbox

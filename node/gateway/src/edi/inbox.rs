@@ -29,7 +29,8 @@ use super::{Gateway, PROCESSED_DIR, REJECTED_DIR, consumed, folder};
 use crate::fence::Site;
 use crate::state::{create_private_dir, io_context, sync_dir, write_durably};
 
-/// Multiplies the settle time for a table that has no final line break.
+/// A file is normally read once it has been unchanged for the settle time. A table without a final line break may still
+/// be incomplete, so it must be unchanged for this many times as long.
 pub(super) const AMBIGUOUS_SETTLE_FACTOR: u32 = 5;
 
 /// Interval between repeated alarms for a blocked inbox.
@@ -168,14 +169,16 @@ pub(super) fn prune(gateway: &Gateway<'_>, outbox: &Outbox) -> Result<(), Failur
 }
 
 /// Processes the inbox files in order. Stops at the first file that cannot be processed yet, so that a cancellation
-/// never overtakes its original. Only locked or truncated files are skipped.
+/// never overtakes the document that it cancels. The exceptions are locked and truncated files, which later files may
+/// overtake.
 pub(super) async fn poll(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Result<PollOutcome, Failure> {
     let partner = outbox.borrow().partner.clone();
     let Some(inbox) = &partner.inbox else {
         return Ok(PollOutcome::default());
     };
     let prepared = folder::prepare_inbox(&partner, inbox, &outbox.borrow().partner_dir);
-    // If no cluster is available, the status loop reports the reason.
+    // A cluster is ready once it has been told which containers its predecessor had stopped. Errors are ignored here,
+    // because the status sync loop reports them.
     let ready_site = || {
         gateway
             .fence
@@ -249,12 +252,13 @@ pub(super) async fn poll(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Res
     Ok(PollOutcome::default())
 }
 
-/// Raises an alarm about the failure that blocks an inbox, and returns that failure.
+/// Raises an alarm about the failure that blocks an inbox, and returns that failure. The alarm is raised by submitting
+/// a generated file that is marked as rejected.
 async fn report_blocked(site: &Site, partner: &Partner, mut failure: Failure) -> Failure {
-    let marked =
+    let notice =
         GatewayFault::InboxBlocked.to_rejected_file(time::now() / BLOCKED_ALARM_INTERVAL_MS, failure.what.as_bytes());
-    let request_id = format!("edi-{:.40}", Digest::of(&marked).to_string());
-    if let Err(submit_error) = submit(site, partner, request_id, &marked).await {
+    let request_id = format!("edi-{:.40}", Digest::of(&notice).to_string());
+    if let Err(submit_error) = submit(site, partner, request_id, &notice).await {
         failure.what = format!("{}; customs was not notified: {}", failure.what, submit_error.what);
     }
     failure
@@ -285,10 +289,11 @@ fn check_interchange(partner: &Partner, bytes: &[u8], may_grow: bool) -> Prechec
         }
         Err(error) => return PrecheckOutcome::Reject((&error).into(), error.to_string()),
     };
-    let any_sender = partner.address.id.is_empty() && partner.other_senders.is_empty();
-    let any_recipient = partner.port_address.id.is_empty() && partner.other_port_ids.is_empty();
+    let accepts_any_sender = partner.address.id.is_empty() && partner.other_senders.is_empty();
+    let accepts_any_recipient = partner.port_address.id.is_empty() && partner.other_port_ids.is_empty();
     let is_known = |sender: &String| {
-        any_sender || sender.is_empty() || *sender == partner.address.id || partner.other_senders.contains(sender)
+        accepts_any_sender || sender.is_empty() || *sender == partner.address.id ||
+            partner.other_senders.contains(sender)
     };
     if let Some(sender) = interchange
         .messages
@@ -303,7 +308,7 @@ fn check_interchange(partner: &Partner, bytes: &[u8], may_grow: bool) -> Prechec
         return PrecheckOutcome::Reject(SyntaxFault::UnknownSender, reason);
     }
     let is_ours = |id: &&String| {
-        any_recipient
+        accepts_any_recipient
             || id.is_empty()
             || [&partner.port_address.id]
                 .into_iter()
@@ -347,8 +352,8 @@ async fn process_file(
     // Never acknowledge an acknowledgement, which would loop forever.
     if let Some(receipt) = edifact::read_receipt(bytes) {
         if receipt.rejected && !(partner.is_test && edifact::is_test(bytes)) {
-            let marked = GatewayFault::PartnerRejected.to_rejected_file(file.metadata.ctime().cast_unsigned(), bytes);
-            submit(site, partner, file.delivery_id(), &marked)
+            let notice = GatewayFault::PartnerRejected.to_rejected_file(file.metadata.ctime().cast_unsigned(), bytes);
+            submit(site, partner, file.delivery_id(), &notice)
                 .await
                 .map_err(add_context)?;
         }
@@ -369,8 +374,8 @@ async fn process_file(
     let reject = async |fault: SyntaxFault, reason: String| {
         // Submit the file marked as rejected, so that the cluster also refuses it and customs is notified.
         if !edifact::is_test(bytes) {
-            let marked = edifact::mark_rejected(bytes, &reason);
-            Box::pin(submit(site, partner, file.delivery_id(), &marked))
+            let notice = edifact::mark_rejected(bytes, &reason);
+            Box::pin(submit(site, partner, file.delivery_id(), &notice))
                 .await
                 .map_err(add_context)?;
         }
@@ -451,7 +456,8 @@ fn departed_containers(response: &v1::SubmitDocumentResponse) -> Vec<String> {
     departed.map(|result| result.equipment_id.clone()).collect()
 }
 
-/// Archives a rejected file with its `reasons`. If there are none, archives the file only when retention is configured.
+/// Archives a copy of the file. If `reasons` is not empty, the file was rejected, and the reasons are stored beside it.
+/// An accepted file is archived only if a retention period for processed files is configured.
 fn archive(
     gateway: &Gateway<'_>,
     partner_dir: &Path,
@@ -487,6 +493,7 @@ fn reply_envelope(envelope: &OutgoingEnvelope, received: Option<&Envelope>) -> O
     reply
 }
 
+/// Sends the EDIFACT acknowledgements for a file: CONTRL for its syntax, and APERAK for the result of each message.
 fn acknowledge(
     outbox: &mut Outbox,
     file: &ListedFile,

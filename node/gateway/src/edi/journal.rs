@@ -30,9 +30,11 @@ pub(super) struct Submission {
     pub(super) departed: Vec<String>,
     pub(super) at_ms: u64,
     pub(super) cluster: String,
-    /// A log size at which `cluster` contained all effects of this submission.
+    /// The size of `cluster`'s decision log after this submission. A restored log of at least this size contains all of
+    /// the submission's effects.
     pub(super) log_size: u64,
-    /// The latest successor cluster that either contains this submission or was notified of its loss.
+    /// The ID of the latest restored cluster for which this submission needs no further action: the cluster either
+    /// contains it, or was told that it is lost.
     pub(super) settled_in: String,
 }
 
@@ -60,8 +62,8 @@ pub(super) fn append(partner_dir: &Path, submission: &Submission) -> Result<(), 
     io_context(&path, "write the file", file.and_then(append))
 }
 
-/// Reads all entries, oldest first. Torn lines are safe to skip: their files were never acknowledged, so they were
-/// resubmitted.
+/// Reads all entries, oldest first. A line that a crash left half-written is safe to skip. Its file had not been
+/// acknowledged yet, so the gateway submitted it again after the restart.
 pub(super) fn read(partner_dir: &Path) -> Result<Vec<Submission>, Failure> {
     let path = partner_dir.join(JOURNAL_FILE);
     let bytes = read_if_present(&path)?.unwrap_or_default();
@@ -79,11 +81,11 @@ pub(super) fn write(partner_dir: &Path, submissions: &[Submission]) -> Result<()
 }
 
 pub(super) fn prune(partner_dir: &Path, now_ms: u64) -> Result<(), Failure> {
-    let all = read(partner_dir)?;
+    let entries = read(partner_dir)?;
     let is_old = |entry: &&Submission| now_ms.saturating_sub(entry.at_ms) >= HISTORY_RETENTION_MS;
-    match all.iter().take_while(is_old).count() {
+    match entries.iter().take_while(is_old).count() {
         0 => Ok(()),
-        old => write(partner_dir, &all[old..]),
+        expired_count => write(partner_dir, &entries[expired_count..]),
     }
 }
 

@@ -12,7 +12,7 @@ use crate::metrics::{label, write_metric};
 #[derive(Default)]
 pub(super) struct Metrics {
     partners: BTreeMap<String, PartnerCounts>,
-    statuses_failing: Cell<bool>,
+    status_sync_failing: Cell<bool>,
     last_sync_s: Cell<u64>,
 }
 
@@ -59,7 +59,7 @@ impl Metrics {
 
     /// Records the result of a status sync and returns it unchanged.
     pub(super) fn track_statuses(&self, result: Result<(), Failure>) -> Result<(), Failure> {
-        self.statuses_failing.set(result.is_err());
+        self.status_sync_failing.set(result.is_err());
         result.inspect(|()| self.last_sync_s.set(time::now() / 1000))
     }
 
@@ -101,7 +101,7 @@ impl Metrics {
         unlabelled(
             "statuses_failing",
             "1 while the cluster cannot be read or an outbox cannot be written.",
-            self.statuses_failing.get().into(),
+            self.status_sync_failing.get().into(),
         );
         unlabelled(
             "last_sync_timestamp_seconds",
@@ -126,17 +126,18 @@ mod tests {
     #[test]
     fn counts_files_per_partner_and_clears_failure_on_success() {
         let metrics = Metrics::new(["north", "south"].map(String::from));
-        let has = |line: &str| metrics.render(0).contains(&format!("\nportcullis_edi_{line}\n"));
+        let has_line = |line: &str| metrics.render(0).contains(&format!("\nportcullis_edi_{line}\n"));
         for result in ["accepted", "rejected", "partly_accepted", "incomplete"] {
             metrics.count_file("north", result);
         }
-        assert!(has("rejected_files_total{partner=\"north\"} 2") && has("rejected_files_total{partner=\"south\"} 0"));
+        assert!(has_line("rejected_files_total{partner=\"north\"} 2") &&
+            has_line("rejected_files_total{partner=\"south\"} 0"));
         let failure = Failure::new(Exit::Error, "disk full");
         assert!(metrics.track_inbox("south", Err(failure.clone())).is_err());
         assert!(metrics.track_statuses(Err(failure)).is_err());
-        assert!(has("inbox_failing{partner=\"south\"} 1") && has("statuses_failing 1"));
-        assert!(has("last_sync_timestamp_seconds 0"));
+        assert!(has_line("inbox_failing{partner=\"south\"} 1") && has_line("statuses_failing 1"));
+        assert!(has_line("last_sync_timestamp_seconds 0"));
         metrics.track_statuses(Ok(())).unwrap();
-        assert!(has("statuses_failing 0") && !has("last_sync_timestamp_seconds 0"));
+        assert!(has_line("statuses_failing 0") && !has_line("last_sync_timestamp_seconds 0"));
     }
 }

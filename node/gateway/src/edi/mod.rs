@@ -42,10 +42,12 @@ use crate::state::{lock_state_dir, poll_loop};
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Interval between deletions of expired copies.
 const PRUNE_INTERVAL: Duration = Duration::from_secs(3_600);
-/// Retention of journal entries and of stop records for ended visits: 30 days, twice the default backup retention.
+/// How long to keep journal entries, and the record that a container was stopped once its visit has ended. 30 days is
+/// twice the default backup retention.
 const HISTORY_RETENTION_MS: u64 = 30 * 86_400_000;
-/// Subdirectories of a partner's state directory that hold archived copies.
+/// The subdirectory of a partner's state directory that holds copies of accepted files.
 const PROCESSED_DIR: &str = "processed";
+/// The subdirectory of a partner's state directory that holds copies of rejected files.
 const REJECTED_DIR: &str = "rejected";
 const FOLLOW_COMMAND: &str = "portcullis edi follow --partners FILE";
 
@@ -67,8 +69,8 @@ pub enum EdiCommand {
 struct Gateway<'a> {
     fence: Fence,
     metrics: Metrics,
-    /// ID of the cluster that has been sent its predecessor's stopped containers. Files are submitted only to this
-    /// cluster.
+    /// After a restore, the gateway must first tell the new cluster which containers the former cluster had stopped.
+    /// This is the ID of the cluster for which that step is done. Files are submitted only to this cluster.
     stops_reported_to: RefCell<String>,
     settings: Settings,
     outboxes: Vec<RefCell<Outbox>>,
@@ -154,7 +156,8 @@ fn request_context(purpose: &str) -> Option<v1::RequestContext> {
 }
 
 impl Gateway<'_> {
-    /// Runs continuously. Each inbox has its own loop, so that a large file delays neither other partners nor holds.
+    /// Runs continuously. Each inbox has its own loop, so that a large file does not delay other partners' files or the
+    /// delivery of holds.
     async fn serve(&self) -> Result<(), Failure> {
         for outbox in &self.outboxes {
             outbox.borrow_mut().recover()?;
@@ -190,15 +193,15 @@ impl Gateway<'_> {
         Box::pin(syncer.connect(self)).await?;
         for outbox in &self.outboxes {
             let recovered = outbox.borrow_mut().recover();
-            let pass = async {
+            let drain_inbox = async {
                 recovered?;
-                let mut waits = 0..inbox::AMBIGUOUS_SETTLE_FACTOR;
-                while inbox::poll(self, outbox).await?.has_unsettled_file && waits.next().is_some() {
+                let mut remaining_waits = 0..inbox::AMBIGUOUS_SETTLE_FACTOR;
+                while inbox::poll(self, outbox).await?.has_unsettled_file && remaining_waits.next().is_some() {
                     sleep(self.settings.settle_time + Duration::from_millis(10)).await;
                 }
                 Ok::<(), Failure>(())
             };
-            first_failure = first_failure.or(Box::pin(pass).await.err());
+            first_failure = first_failure.or(Box::pin(drain_inbox).await.err());
         }
         first_failure
             .or(Box::pin(syncer.sync(self)).await.err())

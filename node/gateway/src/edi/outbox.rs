@@ -52,6 +52,7 @@ struct Record {
     answered: Option<String>,
     /// The file names of the last batch, in order, each with the changes that roll back its statuses.
     staged: Vec<(String, StatusChanges)>,
+    /// The containers that the partner was told to block.
     #[serde(default)]
     stops: Stops,
 }
@@ -146,7 +147,8 @@ impl Outbox {
         self.record.stops = stops;
     }
 
-    /// Binds the record to `cluster`. Stops from a previous cluster are marked unreported if the new log may lack them.
+    /// Binds the record to `cluster`. If the record belonged to another cluster, each stopped container that the new
+    /// cluster's log may lack is marked as still to be reported.
     pub(super) fn bind_to_cluster(&mut self, cluster: &v1::GetRecoveryResponse) -> Result<(), Failure> {
         self.recover()?;
         let Record {
@@ -158,8 +160,9 @@ impl Outbox {
         if !stops.cluster.is_empty() {
             stops.carry_over(cluster);
         } else if *reference > 0 && (cluster.frozen || *reference < cluster.restored_at_ms) {
-            // Records from before 0.5.0 store only status codes. Their `reference` is the timestamp of the last file
-            // sent.
+            // This record is from before 0.5.0, and the cluster may have been restored since it was written:
+            // `reference` is the time at which the last file was sent. Such records have no stops, so derive them from
+            // the status codes.
             for (container, sent) in sent {
                 let has_status = |status| self.partner.codes.code(status).to_string() == sent.code;
                 if has_status(Status::Detained) {

@@ -74,10 +74,10 @@ impl FileOutcome {
     }
 
     pub(super) fn verdict(&self) -> Verdict {
-        let all = |verdict| self.messages.iter().all(|message| message.verdict == verdict);
+        let all_messages_are = |verdict| self.messages.iter().all(|message| message.verdict == verdict);
         [Verdict::Accepted, Verdict::Rejected]
             .into_iter()
-            .find(|verdict| all(*verdict))
+            .find(|verdict| all_messages_are(*verdict))
             .unwrap_or(Verdict::Partly)
     }
 

@@ -49,16 +49,19 @@ pub(super) struct Partner {
     /// Set if no outbox is configured. The partner then receives text receipts in its inbox instead of EDIFACT.
     pub(super) text_receipts: bool,
     column_mapping: Arc<[u8]>,
-    /// Each parsed layout with its raw file content.
+    /// The layouts that describe how to read the partner's custom document formats, each with the bytes of its file.
     layouts: Arc<[(Layout, Vec<u8>)]>,
     pub(super) status_scope: StatusScope,
     /// Whether status messages include instructions on where each container must go.
     pub(super) send_instructions: bool,
+    /// Whether to send a CONTRL message (the EDIFACT syntax acknowledgement) even if the partner did not request one.
     pub(super) always_send_contrl: bool,
+    /// Whether to send APERAK messages, which say whether each received message was accepted.
     pub(super) send_aperak: bool,
     pub(super) syntax: Syntax,
     pub(super) is_test: bool,
     pub(super) messages_per_file: usize,
+    /// The partner's variant of CUSRES, the customs response message that carries holds and releases.
     pub(super) profile: CusresProfile,
     pub(super) codes: CodeTable,
 }
@@ -325,7 +328,8 @@ impl RawPartner {
             other_senders: self.other_senders,
             terminal: self.terminal,
             inbox: self.inbox.map(|inbox| base.join(inbox)),
-            // Recording acknowledged files requires a staging directory, even if nothing is ever sent.
+            // A partner without an outbox gets a private one in the state directory. Nothing is sent to it, but
+            // recording which files were acknowledged uses the outbox's staging directory.
             outbox: self
                 .outbox
                 .map_or_else(|| state_dir.join(name).join("outbox"), |outbox| base.join(outbox)),

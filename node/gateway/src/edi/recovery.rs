@@ -48,7 +48,8 @@ pub(super) async fn send_stop_report(
 }
 
 impl StopReporter {
-    /// Reports all stops except scan selections, and then unblocks inbox processing.
+    /// Reports the stopped containers, except those that were only selected for a scan. Then lets the inboxes submit
+    /// files to this cluster.
     pub(super) async fn report_all(
         &mut self,
         gateway: &Gateway<'_>,
@@ -61,7 +62,8 @@ impl StopReporter {
                 ..Self::default()
             };
         }
-        // Maps each terminal to whether any of its records covers the former cluster.
+        // `terminals` maps each terminal to whether one of its partners has a record from before the restore. `failed`
+        // holds the terminals whose report is incomplete.
         let (mut terminals, mut failed) = (BTreeMap::new(), BTreeSet::new());
         for outbox in &gateway.outboxes {
             let terminal = outbox.borrow().partner.terminal.clone();
@@ -111,6 +113,7 @@ impl StopReporter {
             let request = v1::ReportStoppedRequest {
                 terminal: partner.terminal.clone(),
                 containers: chunk.to_vec(),
+                // Further requests follow. `finish_terminal_report` completes the terminal's report.
                 more: true,
                 ..Default::default()
             };
@@ -137,8 +140,8 @@ impl StopReporter {
     }
 }
 
-/// Returns a single notice for all lost scan selections, or an empty string if there are none. Holding each container
-/// would stop ordinary cargo.
+/// Returns one notice about all containers whose selection for a scan may be lost, or an empty string if there are
+/// none. They are not reported individually, because a hold on each would stop ordinary cargo.
 fn lost_scans_notice(gateway: &Gateway<'_>, terminal: &str) -> String {
     let mut containers = BTreeSet::new();
     let outboxes = gateway.outboxes.iter().map(RefCell::borrow);
@@ -155,8 +158,8 @@ fn lost_scans_notice(gateway: &Gateway<'_>, terminal: &str) -> String {
     }
 }
 
-/// Marks a terminal's report as complete. Only warns if the state directory is new, because an empty report would
-/// mislead officers.
+/// Tells the cluster that a terminal's report is complete. If the state directory has no record from before the
+/// restore, prints a warning instead, because officers would take an empty report to mean that nothing was stopped.
 async fn finish_terminal_report(
     gateway: &Gateway<'_>,
     site: &Site,

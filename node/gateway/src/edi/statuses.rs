@@ -1,8 +1,9 @@
 //! Syncs holds and releases: compares each container's status with the last status sent to each partner, and sends the
 //! changes.
 //!
-//! Events only identify which containers to re-read. The status always comes from a linearizable read, so neither a
-//! lagging node nor a backlog after a restart can produce a release that a hold has revoked.
+//! Events only identify which containers to re-read. The status always comes from a linearizable read. A lagging node,
+//! or old events replayed after a restart, therefore cannot make the gateway send a release that a later hold has
+//! revoked.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -84,7 +85,7 @@ pub(super) struct StatusSyncer {
 }
 
 impl StatusSyncer {
-    /// Returns the current cluster after reporting its predecessor's stops to it.
+    /// Returns the current cluster, after telling it which containers the cluster that it replaced had stopped.
     pub(super) async fn connect(
         &mut self,
         gateway: &Gateway<'_>,
@@ -97,7 +98,8 @@ impl StatusSyncer {
 
     /// Sends every status that has changed.
     pub(super) async fn sync(&mut self, gateway: &Gateway<'_>) -> Result<(), Failure> {
-        // Taking the position forces a full comparison after any failure. A change in the frozen state forces one too.
+        // `self.position` stays `None` unless this sync succeeds, so a failure makes the next sync compare all
+        // containers. The start or end of a release freeze also forces a full comparison.
         let position = self.position.take();
         let (site, recovery) = Box::pin(self.connect(gateway)).await?;
         let (cluster, position) = (&site.cluster, position.filter(|_| self.frozen == recovery.frozen));
@@ -156,8 +158,8 @@ impl StatusSyncer {
         });
         match reads.buffer_unordered(CONCURRENT_READS).try_collect::<Vec<_>>().await {
             Ok(read) => latest.extend(read),
-            // A restored node takes many minutes to index closed inspections. Do not delay the open inspections for
-            // that.
+            // A restored node takes many minutes to index closed inspections. Send the statuses of the open inspections
+            // in the meantime.
             Err(error) if error.reason.as_deref() == Some("INDEX_NOT_READY") && !latest.is_empty() => {
                 failure = Some(error)
             }
@@ -372,7 +374,8 @@ fn status_of(inspection: &v1::Inspection) -> Status {
     match (inspection.stage(), inspection.channel()) {
         (Stage::Closed, _) if seized || inspection.on_hold => Status::Detained,
         (Stage::Withdrawn | Stage::Closed, _) => Status::Withdrawn,
-        // No exit followed the release. Withdraw it, or the terminal could apply it to the container's next load.
+        // The visit ended without an exit that used the release. Withdraw the release, or the terminal could apply it
+        // to the container's next load.
         (Stage::Departed, _) if superseded && !seized && !inspection.on_hold => Status::Withdrawn,
         (Stage::Departed, _) if !seized && !inspection.on_hold => Status::Released,
         (Stage::Seized | Stage::Departed, _) => Status::Detained,
@@ -396,7 +399,8 @@ struct Differences {
     /// The records to drop without a message.
     silent_changes: StatusChanges,
     stops: Stops,
-    /// The containers that the cluster has cleared despite a former cluster's stop.
+    /// The containers whose release is not sent: the current cluster has cleared them, but a former cluster had stopped
+    /// them.
     withheld: BTreeSet<String>,
 }
 
@@ -424,8 +428,8 @@ fn differences(
         // A partner that received a status for a visit also receives its final status. The exception is a terminal
         // whose container has moved to another terminal.
         let is_relevant = |case: &&v1::Inspection| {
-            let known = last_sent.is_some_and(|sent| sent.inspection == case.number);
-            let is_tracked = known && (partner.status_scope != StatusScope::Terminal || is_in_scope(case));
+            let was_sent_for_visit = last_sent.is_some_and(|sent| sent.inspection == case.number);
+            let is_tracked = was_sent_for_visit && (partner.status_scope != StatusScope::Terminal || is_in_scope(case));
             case.exercise.is_none()
                 && (is_tracked || (is_in_scope(case) && is_open(case) && !is_known_only_from_scan(case)))
         };
@@ -438,8 +442,9 @@ fn differences(
         // Only an officer's release overrides a radiation alarm.
         let released_by_officer =
             status == Status::Released && inspection.as_ref().is_some_and(|case| !case.adjudications.is_empty());
-        let release = partner.codes.code(Status::Released);
-        let is_alarmed = alarmed.contains(container) && !released_by_officer && partner.codes.code(status) == release;
+        let release_code = partner.codes.code(Status::Released);
+        let is_alarmed = alarmed.contains(container) && !released_by_officer && partner.codes.code(status) ==
+            release_code;
         let state = match inspection {
             Some(_) if is_alarmed && open => ContainerState::Stopped(StopKind::Review),
             Some(case) => ContainerState::from_inspection(case, status, open),
@@ -467,7 +472,8 @@ fn differences(
         // The status can be stricter than the cluster's instruction. Drop a "leave" instruction that would contradict
         // it.
         let instruction =
-            instruction.filter(|case| case.action() != v1::instruction::Action::Leave || status == Status::Released);
+            instruction.filter(|instruction| instruction.action() != v1::instruction::Action::Leave || status ==
+                Status::Released);
         let current = SentStatus {
             inspection: number,
             instruction: instruction.map(instruction_text).unwrap_or_default().to_uppercase(),
@@ -567,6 +573,7 @@ mod tests {
     }
 
     /// Steps the container through `states` and returns the code sent for each, or an empty string if nothing is sent.
+    /// Code "4" releases the container, "5" blocks it, and "7" means that it is detained.
     fn sent_codes(scope: StatusScope, states: Vec<Option<v1::Inspection>>) -> Vec<String> {
         let base = tempfile::tempdir().unwrap();
         let mut outbox = open_outbox(base.path());

@@ -31,7 +31,8 @@ struct Stop {
     unreported: bool,
     /// When the container was first observed without an open visit.
     absent_since_ms: Option<u64>,
-    /// A log size at which the current cluster had this stop. `None` if it has not been observed in this cluster.
+    /// The size of the current cluster's decision log when the stop was observed, so a log of this size contains the
+    /// stop. `None` if the stop has not been observed in this cluster.
     log_size: Option<u64>,
     /// The sensors required for the container's scan.
     sensors: BTreeSet<String>,
@@ -81,7 +82,8 @@ pub(super) enum ContainerState {
 pub(super) struct Stops {
     /// The current cluster's ID. Empty in new records and in records from before 0.5.0.
     pub(super) cluster: String,
-    /// Whether this record predates the current cluster, which makes a report based on it complete.
+    /// Whether the gateway already kept this record under a former cluster. Only then can it give a complete report of
+    /// that cluster's stops.
     pub(super) knows_former: bool,
     containers: BTreeMap<String, Stop>,
 }
@@ -132,8 +134,8 @@ impl Stops {
         }
     }
 
-    /// Records a container's state and returns whether it may be sent to the partner. If not, the previous stop remains
-    /// in force.
+    /// Records a container's state and returns whether that state may be sent to the partner. If it may not, the
+    /// container's previous stop remains in force.
     pub(super) fn observe(
         &mut self,
         container: &str,
@@ -146,16 +148,18 @@ impl Stops {
             ContainerState::Ended { detained: true } => Some(StopKind::Detained),
             _ => None,
         };
-        let is_absent = matches!(state, ContainerState::Unknown | ContainerState::Ended { .. });
+        let has_no_open_visit = matches!(state, ContainerState::Unknown | ContainerState::Ended { .. });
         if let Some(stop) = self.containers.get_mut(container) {
-            let is_satisfied = match state {
+            // The new state upholds the recorded stop if it is at least as strict. A selection for a scan is also
+            // upheld by a pending or completed scan with all the required sensors.
+            let upholds_stop = match state {
                 ContainerState::Stopped(StopKind::Scan) | ContainerState::Cleared { scanned: true } => {
                     stop.kind == StopKind::Scan && stop.sensors.is_subset(&sensors)
                 }
                 _ => kind >= Some(stop.kind),
             };
-            if !is_satisfied && (stop.unreported || read_point.frozen || state == ContainerState::Unknown) {
-                stop.absent_since_ms = is_absent.then(|| stop.absent_since_ms.unwrap_or(read_point.now_ms));
+            if !upholds_stop && (stop.unreported || read_point.frozen || state == ContainerState::Unknown) {
+                stop.absent_since_ms = has_no_open_visit.then(|| stop.absent_since_ms.unwrap_or(read_point.now_ms));
                 return false;
             }
         }
@@ -168,11 +172,11 @@ impl Stops {
                 };
                 self.containers.insert(container.to_owned(), stop);
             }
-            None if is_absent => {}
+            None if has_no_open_visit => {}
             None => drop(self.containers.remove(container)),
         }
         // Retain the stop after the visit ends, because a restore can roll the visit back to before the stop.
-        if let Some(stop) = self.containers.get_mut(container).filter(|_| is_absent) {
+        if let Some(stop) = self.containers.get_mut(container).filter(|_| has_no_open_visit) {
             stop.absent_since_ms.get_or_insert(read_point.now_ms);
         }
         true

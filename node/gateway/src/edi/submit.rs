@@ -22,7 +22,8 @@ use crate::state::{read_if_present, replace_file};
 
 /// Extends `--timeout` for large files: one extra second per this many bytes.
 const TIMEOUT_BYTES_PER_SECOND: u64 = 20_000;
-/// Total time per partner to wait for containers to pass selection before resubmitting their departures.
+/// Before resubmitting a departure, the gateway waits for the cluster to decide whether that container needs a control
+/// ("selection"). This limits the total wait per partner.
 const SELECTION_WAIT: Duration = Duration::from_secs(30);
 
 /// The cluster's response to a submitted file.
@@ -62,7 +63,7 @@ pub(super) async fn submit(
             Ok(SubmitOutcome::MappingMismatch(failure.what))
         }
         Err(mut failure) => {
-            failure.next.retain(|next| !next.contains("--request-id"));
+            failure.next.retain(|hint| !hint.contains("--request-id"));
             Err(failure)
         }
     }
@@ -105,8 +106,8 @@ async fn resubmit(
     lost: &Submission,
     wait_budget: &mut Duration,
 ) -> Result<Option<String>, Failure> {
-    let copy = |directory| read_if_present(&partner_dir.join(directory).join(&lost.copy));
-    let Some(bytes) = copy(PROCESSED_DIR)?.or(copy(REJECTED_DIR)?) else {
+    let read_copy = |directory| read_if_present(&partner_dir.join(directory).join(&lost.copy));
+    let Some(bytes) = read_copy(PROCESSED_DIR)?.or(read_copy(REJECTED_DIR)?) else {
         return Ok(None);
     };
     // Wait for selection, or a gate-out replayed right after its manifest would count as an exit without a release.
@@ -165,6 +166,7 @@ async fn report_lost(
     print_stderr(lost.clone());
     let request = v1::ReportStoppedRequest {
         terminal: partner.terminal.clone(),
+        // This request does not complete the terminal's report of stopped containers.
         more: true,
         lost,
         ..Default::default()

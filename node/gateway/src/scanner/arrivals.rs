@@ -28,20 +28,24 @@ pub(super) fn classify<'a>(
         .iter()
         .filter_map(|(name, arrived_ms)| Some((listing.get(name)?, *arrived_ms)));
     let (unknown, known): (Vec<_>, Vec<_>) = found.partition(|(entry, _)| journal.is_new(entry));
-    journal.add_aliases(known.into_iter().map(|(entry, _)| entry))?;
+    journal.add_move_keys(known.into_iter().map(|(entry, _)| entry))?;
 
     let (since_ms, is_fully_listed) = (journal.since_ms, journal.is_fully_listed(scanner));
     let (mut new, mut old, mut moved) = (Vec::new(), Vec::new(), Vec::new());
     for (entry, arrived_ms) in unknown {
-        // Once the journal covers the whole archive, an old timestamp may just mean a slow clock. Trust it only if the
-        // file arrived in an old directory whose recent move shows that the clock is correct.
+        // Decide whether an old timestamp really means an old file. It does until the folder has been fully listed
+        // once. After that, the journal knows all old files, so an unknown one may be a new scan stamped by a slow
+        // clock. The exception is a file in an old directory that was moved in recently: the recent time of the move
+        // shows that the clock is correct.
         let trusts_time =
             !is_fully_listed || (arrived_ms.is_some_and(|at| at >= since_ms) && is_in_old_directory(entry, since_ms));
-        match journal.watermark_by_alias(entry) {
-            // A device without a clock gives every file the same old timestamp, so an alias match proves nothing.
+        // A match means that the journal knows the file under another path. The watermark is 0 if the file was skipped
+        // as too old, and positive if it was submitted.
+        match journal.watermark_before_move(entry) {
+            // A device without a clock gives every file the same old timestamp, so a match does not prove a move.
             Some(1..) if entry.has_coarse_time() && entry.modified_ms < since_ms => new.push(entry),
             Some(watermark) => moved.push((entry, watermark)),
-            None if trusts_time && entry.changed_ms.max(entry.written_ms) < since_ms => old.push((entry, 0)),
+            None if trusts_time && entry.changed_ms.max(entry.corrected_mtime_ms) < since_ms => old.push((entry, 0)),
             None => new.push(entry),
         }
     }
@@ -62,7 +66,7 @@ fn is_in_old_directory(entry: &Entry, since_ms: u64) -> bool {
 }
 
 /// Removes and returns the files in `moved` that match a known file's name, size and mtime but differ in content. This
-/// can happen with uncompressed images.
+/// can happen with uncompressed images, whose size does not depend on what they show.
 fn take_false_matches<'a>(moved: &mut Vec<(&'a Entry, u64)>, listing: &Listing, journal: &Journal) -> Vec<&'a Entry> {
     let needs_content_check = |entry: &Entry, watermark: u64| watermark > 0 || entry.has_coarse_time();
     let to_check = moved
@@ -75,10 +79,10 @@ fn take_false_matches<'a>(moved: &mut Vec<(&'a Entry, u64)>, listing: &Listing, 
     let originals = listing
         .values()
         .filter(|entry| times.contains(&entry.modified_ms) && !journal.is_new(entry) && entry.path.exists());
-    let originals = BTreeMap::from_iter(originals.map(|entry| (entry.alias(), entry)));
+    let originals = BTreeMap::from_iter(originals.map(|entry| (entry.move_key(), entry)));
     let content = |entry: &Entry| entry.read_up_to(FILE_BYTES_MAX as u64).ok().flatten();
     let differs = |entry: &Entry| {
-        let original = originals.get(&entry.alias());
+        let original = originals.get(&entry.move_key());
         original.is_some_and(|original| content(original).is_none_or(|bytes| Some(bytes) != content(entry)))
     };
     moved

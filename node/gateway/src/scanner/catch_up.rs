@@ -54,7 +54,8 @@ mod tests {
         for (offset, cluster) in [(0, "former"), (100, "restored")] {
             let at = |seconds: u64| start + Duration::from_secs(offset + seconds);
             progress.set_cluster(cluster, at(1));
-            // Three steps: a listing from before the switch, a new listing, and a scan from that listing still pending.
+            // None of these completes the catch-up: a listing from before the switch, then the first new listing, then
+            // an update while a scan from that listing is still pending.
             for (until, now) in [(0, 2), (3, 5), (4, 20)] {
                 progress.record_delivered(at(until), at(now));
                 assert_eq!(progress.caught_up_cluster_id(), None);

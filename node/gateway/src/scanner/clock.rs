@@ -10,8 +10,9 @@ const MIN_CORRECTED_LAG_MS: u64 = 10 * 60_000;
 /// The largest difference between two time zones.
 const MAX_ZONE_DIFFERENCE_MS: u64 = 26 * 3_600_000;
 
-/// Returns whether a file in the first listing is recent enough for clock correction. This prevents an archive with
-/// future timestamps from being treated as today's scans.
+/// Returns whether a file in the first listing may have just been written, so that its time may be corrected.
+/// Correction dates a file to now, so without this check, old files with timestamps far in the future would be treated
+/// as today's scans.
 pub(super) fn may_be_fresh(ctime_s: i64, now_ms: u64) -> bool {
     ctime_s.saturating_mul(1000).abs_diff(now_ms.cast_signed()) <= MAX_ZONE_DIFFERENCE_MS
 }
@@ -25,8 +26,9 @@ pub(super) struct ServerClock {
 }
 
 impl ServerClock {
-    /// Measures the lag from a directory that changed within the last `interval`. File timestamps are unsuitable,
-    /// because copies preserve them.
+    /// Measures how far the server's clock is behind, given a directory that changed within the last `interval`.
+    /// `changed_ms` is the server's timestamp for that change. File timestamps are unsuitable, because a copied file
+    /// keeps those of its source.
     pub(super) fn observe(&mut self, changed_ms: u64, interval: Duration, now_ms: u64) {
         if interval <= Duration::from_millis(MAX_POLL_DELAY_MS) {
             self.lag_ms = now_ms.saturating_sub(changed_ms);

@@ -21,8 +21,9 @@ const NON_SCAN_PATTERNS: [&str; 9] = [
 
 /// A shorter record ID could occur by chance in an unrelated file name.
 const ID_LENGTH_MIN: usize = 8;
+/// A record ID needs this many digits to be matched against file names.
 const ID_DIGITS_MIN: usize = 4;
-/// An alarm in a log waits at most this long for the rest of its record.
+/// If an unfinished record in a log file contains an alarm, it is submitted after at most this long.
 const UNFINISHED_ALARM_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The files of one scan.
@@ -36,10 +37,11 @@ pub(super) struct ScanGroup {
     pub(super) has_record: bool,
     /// The name, kind and listing entry of each file, starting with `primary`. The entry is `None` for a missing file.
     pub(super) files: Vec<(String, FileKind, Option<Entry>)>,
-    /// The fallback for a portal record without its own background measurement. Not in `files`, because many scans
-    /// share it.
+    /// A measurement of background radiation, used if a radiation portal's record has none of its own. Not in `files`,
+    /// because many scans share it.
     pub(super) background: Option<Entry>,
-    /// The end of the date found in the path of `primary`, in milliseconds since 1970.
+    /// If the path of `primary` contains a date, the latest time at which that day ends in any time zone, in
+    /// milliseconds since 1970.
     pub(super) path_date_ms: Option<u64>,
     /// Set if the scan is one record within a log file. `files` is then empty.
     pub(super) log_part: Option<Arc<LogPart>>,
@@ -100,9 +102,9 @@ impl ScanGroup {
 
     /// Orders scans oldest first, and a corrected log row after its earlier version.
     pub(super) fn sort_key(&self) -> (u64, Option<(u64, u64)>) {
-        let written_ms = self.primary.written_ms;
-        let in_log = self.log_part.as_ref().map(|part| (written_ms, part.source.line));
-        (self.record.captured_at_ms.unwrap_or(written_ms), in_log)
+        let corrected_mtime_ms = self.primary.corrected_mtime_ms;
+        let in_log = self.log_part.as_ref().map(|part| (corrected_mtime_ms, part.source.line));
+        (self.record.captured_at_ms.unwrap_or(corrected_mtime_ms), in_log)
     }
 
     /// Returns how long to wait for an incomplete, unchanged scan before submitting it anyway.
@@ -121,6 +123,8 @@ impl ScanGroup {
         let in_paths = Vec::from_iter(self.entries().flat_map(|entry| container_numbers_in_path(&path(entry))));
         let in_directory = container_numbers_in_path(&format!("{path_prefix}{}", self.primary.split_path().0));
         let record = &mut self.record;
+        // `containers` identifies the scanned containers. `mentioned` holds numbers that merely appear in the text or a
+        // path, which can cause a hold but never a release.
         if record.is_damaged
             && record
                 .mentioned
@@ -136,8 +140,8 @@ impl ScanGroup {
         if record.has_missing_or_invalid_number() {
             record.add_mentioned_numbers([in_paths, in_directory, in_text].concat());
         }
-        // A lone, well-formed file of unknown layout may just be a container list. Marking it as damaged would stop
-        // those containers.
+        // A lone, well-formed file of unknown layout may just be a list of containers. Marking it as damaged would stop
+        // every container that it lists.
         record.is_damaged &= self.files.len() > 1 || record.problems != [RecordError::UnknownLayout.to_string()];
     }
 
@@ -146,6 +150,7 @@ impl ScanGroup {
         if let Some(part) = &self.log_part {
             return !part.is_finished;
         }
+        // "Interpreted" files are those that the cluster analyses, such as X-ray images, rather than only storing.
         let mut interpreted = self
             .files
             .iter()
@@ -188,8 +193,9 @@ fn stem(name: &str) -> &str {
     name.rsplit_once('.').map_or(name, |(stem, _)| stem)
 }
 
-/// Yields the substrings of a file name that start and end on a word or number boundary, longest first for each start
-/// position. Substrings of at least `ID_LENGTH_MIN` bytes may also end before a letter.
+/// Yields the parts of a file name that could be a record ID, longest first for each start position. A part starts at
+/// the beginning of the name or after a separator, and ends before a separator or at the end of a run of digits. A part
+/// of at least `ID_LENGTH_MIN` bytes may also end before a letter.
 fn id_candidates(name: &str) -> impl Iterator<Item = &str> {
     let ends = move |start: usize| {
         (start + 1..name.len()).filter(move |&at| {
@@ -312,8 +318,8 @@ impl<'a> GroupBuilder<'a> {
         // container number in its name may be a separate scan.
         let (group, numbers) = (&self.groups[index], container_numbers_in(file_name));
         let record = &group.record;
-        // Trust mentioned numbers only in a recognised record, which has an ID. Any other file may list a whole day's
-        // containers.
+        // A number that a damaged record only mentions counts only if the record has an ID, which shows that its layout
+        // was recognised. Any other file may list a whole day's containers.
         let belongs_to_record = |number| {
             record.containers.contains(number)
                 || (record.is_damaged && record.id.is_some() && record.mentioned.contains(number))
@@ -379,8 +385,8 @@ impl<'a> GroupBuilder<'a> {
         }
     }
 
-    /// Returns the background written closest in time to `pass`. Prefers backgrounds with the same container numbers,
-    /// and falls back to unnumbered ones.
+    /// Returns the background file written closest in time to the portal file `pass`. Prefers files whose names have
+    /// the same container numbers, and falls back to those without a number.
     fn background_of(&self, pass: &Entry) -> Option<Entry> {
         let ((directory, file_name), at) = (pass.split_path(), pass.modified_ms);
         let lookup = |numbers| self.backgrounds.get(&(directory, numbers));

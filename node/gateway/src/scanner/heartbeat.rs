@@ -28,9 +28,9 @@ pub(super) struct FolderHealth {
     pub(super) probe_failed: Cell<bool>,
     /// The duration of the last successful listing.
     listing_time: Cell<Duration>,
-    /// The number of unread data files not yet reported to the cluster.
+    /// The number of files that the gateway did not screen, and has not yet reported to the cluster.
     unread_files: Cell<usize>,
-    /// The watcher's latest backlog, and when it was computed.
+    /// How far delivery lags behind the folder, and when the watcher computed that lag.
     backlog: Cell<Option<(Duration, Instant)>>,
     catch_up: RefCell<CatchUp>,
 }

@@ -32,14 +32,14 @@ const APPENDABLE_PATTERNS: [&str; 4] = ["*.csv", "*.dat", "*.log", "*.txt"];
 const FILES_PER_POLL: usize = 500;
 const DIRECTORY_STATS_PER_POLL: usize = 250;
 const RETRIES_PER_POLL: usize = 50;
-/// The average number of directory entries read per poll. This budget applies to the sweep, and separately to each
-/// recent directory with an unchanged timestamp.
+/// The average number of directory entries read per poll. The sweep over all directories has this budget. Each recently
+/// changed directory has the same budget again, for re-reads while its timestamp stays unchanged.
 const DIRECTORY_ENTRIES_PER_POLL: usize = 2000;
 /// The cost of opening a directory, in directory entries.
 const OPEN_COST: usize = 40;
-/// A changed directory is re-read after this delay, because a second change may have the same timestamp. FAT rounds to
-/// 2 s.
-const TIME_RESOLUTION: Duration = Duration::from_secs(3);
+/// A changed directory is re-read after this delay, because a second change may have the same timestamp. The FAT file
+/// system rounds timestamps to 2 s.
+const REREAD_DELAY: Duration = Duration::from_secs(3);
 /// After an old file was overwritten, the scanner is assumed to reuse names for this long.
 const NAME_REUSE_PERIOD: Duration = Duration::from_secs(3600);
 
@@ -57,6 +57,7 @@ pub(super) struct Index {
     directories: BTreeMap<String, Directory>,
     /// Symlinks and unreadable entries, by relative path. Only directory keys end with a slash.
     failures: BTreeMap<String, (PathBuf, Failure)>,
+    /// The most recently changed files: first the ordinary ones, then those that match `APPENDABLE_PATTERNS`.
     recent_files: [VecDeque<String>; 2],
     recent_directories: VecDeque<String>,
     sweeps: Sweeps,
@@ -108,6 +109,7 @@ struct Coverage {
     names_complete_at: Option<Instant>,
     /// Start times of the most recent polls, covering one full sweep of the files.
     file_sweep_poll_starts: VecDeque<Instant>,
+    /// When the sweep last found that an old scan file had been overwritten.
     overwritten_at: Option<Instant>,
 }
 
@@ -120,7 +122,7 @@ fn directory_timestamps(directory: &Metadata) -> [i64; 4] {
     ]
 }
 
-/// Returns up to `count` keys after `cursor`, wrapping around, and advances it.
+/// Returns up to `count` keys after `cursor`, wrapping around, and moves the cursor to the last of them.
 fn next_keys<T>(map: &BTreeMap<String, T>, cursor: &mut String, count: usize) -> Vec<String> {
     let after = map.range::<str, _>((Excluded(cursor.as_str()), Unbounded));
     let keys = Vec::from_iter(after.chain(map).take(count.min(map.len())).map(|(key, _)| key.clone()));
@@ -128,7 +130,7 @@ fn next_keys<T>(map: &BTreeMap<String, T>, cursor: &mut String, count: usize) ->
     keys
 }
 
-fn keys_below<T>(map: &BTreeMap<String, T>, prefix: &str) -> Vec<String> {
+fn keys_with_prefix<T>(map: &BTreeMap<String, T>, prefix: &str) -> Vec<String> {
     let keys = map.range::<str, _>((Included(prefix), Unbounded)).map(|(key, _)| key);
     keys.take_while(|key| key.starts_with(prefix)).cloned().collect()
 }
@@ -158,7 +160,7 @@ impl Directory {
             checked_at: Instant::now(),
             read_at: Instant::now(),
             read_in_poll: 0,
-            read_again_at: Some(Instant::now() + TIME_RESOLUTION),
+            read_again_at: Some(Instant::now() + REREAD_DELAY),
         }
     }
 
@@ -223,8 +225,8 @@ impl Index {
         Ok(std::mem::take(&mut self.changes))
     }
 
-    /// Returns the instant before which all new files have been found. If the scanner is known to reuse names, this
-    /// also covers overwritten files.
+    /// Returns an instant such that every file created before it has been found. If the scanner is known to reuse
+    /// names, every file overwritten before it has been found too.
     pub(super) fn complete_until(&self) -> Option<Instant> {
         let coverage = &self.coverage;
         if coverage
@@ -245,7 +247,8 @@ impl Index {
             coverage.file_sweep_poll_starts.pop_front();
         }
         if (self.poll_count - 1).is_multiple_of(1 + self.directories.len() / DIRECTORY_ENTRIES_PER_POLL) {
-            let known_at = self.directories.values().map(|directory| {
+            let up_to_date_at = self.directories.values().map(|directory| {
+                // An mtime without nanoseconds may be rounded, and so hide a second change until the re-read.
                 let may_be_rounded = directory.read_again_at.is_some() && directory.timestamps[1] == 0;
                 if coverage.devices_with_reliable_mtime.contains(&directory.device) && !may_be_rounded {
                     directory.read_at.max(directory.checked_at)
@@ -253,7 +256,7 @@ impl Index {
                     directory.read_at
                 }
             });
-            coverage.names_complete_at = known_at.min();
+            coverage.names_complete_at = up_to_date_at.min();
         }
     }
 
@@ -376,7 +379,7 @@ impl Index {
             self.coverage.devices_with_reliable_mtime.insert(directory.device);
             self.clock
                 .observe(changed_ms(metadata), now - directory.checked_at, time::now());
-            directory.read_again_at = Some(now + TIME_RESOLUTION);
+            directory.read_again_at = Some(now + REREAD_DELAY);
         }
         (directory.timestamps, directory.checked_at) = (directory_timestamps(metadata), now);
         let is_due = directory.read_again_at.is_some_and(|at| at <= now)
@@ -435,7 +438,7 @@ impl Index {
                     self.remove_tree(name);
                     let mut entry = Entry::new(path, name.to_owned(), &file);
                     if !self.changes.is_first_listing || may_be_fresh(file.ctime(), time::now()) {
-                        entry.written_ms = self.clock.correct(entry.modified_ms, time::now());
+                        entry.corrected_mtime_ms = self.clock.correct(entry.modified_ms, time::now());
                     }
                     self.listing.insert(entry);
                     self.changes.files.push((name.to_owned(), arrived_ms));
@@ -448,9 +451,9 @@ impl Index {
             Ok(other) => {
                 self.remove(name, &path);
                 if other.is_symlink() {
-                    let link = files::failure(&path, "links are not followed")
+                    let failure = files::failure(&path, "links are not followed")
                         .with_hint("copy the file, or add it to `ignore`");
-                    self.failures.insert(name.to_owned(), (path, link));
+                    self.failures.insert(name.to_owned(), (path, failure));
                 }
             }
             Err(failure) => drop(self.failures.insert(name.to_owned(), (path, failure))),
@@ -470,15 +473,15 @@ impl Index {
         } else {
             self.directories
                 .insert(prefix.to_owned(), Directory::new(path, metadata));
-            let has_arrived = !self.changes.is_first_listing;
-            if has_arrived {
+            let is_new_directory = !self.changes.is_first_listing;
+            if is_new_directory {
                 promote(
                     &mut self.recent_directories,
                     [prefix].into_iter(),
                     MAX_RECENT_DIRECTORIES,
                 );
             }
-            self.read_directory(prefix, arrived_ms.or(has_arrived.then(|| changed_ms(metadata))));
+            self.read_directory(prefix, arrived_ms.or(is_new_directory.then(|| changed_ms(metadata))));
         }
     }
 
@@ -498,13 +501,13 @@ impl Index {
         if !self.directories.contains_key(&prefix) {
             return;
         }
-        for key in keys_below(&self.directories, &prefix) {
+        for key in keys_with_prefix(&self.directories, &prefix) {
             self.directories.remove(&key);
         }
-        for key in keys_below(&self.failures, &prefix) {
+        for key in keys_with_prefix(&self.failures, &prefix) {
             self.failures.remove(&key);
         }
-        for key in keys_below(self.listing.by_name(), &prefix) {
+        for key in keys_with_prefix(self.listing.by_name(), &prefix) {
             self.listing.remove(&key);
         }
     }

@@ -16,17 +16,18 @@ use super::sender::Registration;
 use super::settings::Scanner;
 use crate::state::{io_context, replace_file};
 
-/// The journal is compacted once it has this many entries beyond twice the number of live files and log records.
+/// The journal is compacted once it has `2 * live + COMPACTION_SLACK` entries, where `live` is the number of files and
+/// log records that still exist.
 const COMPACTION_SLACK: usize = 100_000;
 /// A new journal starts this long before a restored cluster's last scan, to cover files that were still pending.
 const RESTORE_MARGIN_MS: u64 = 24 * 3_600_000;
-/// Set in a row's timestamp if the row belongs to `aliases`.
-const ALIAS_FLAG: u64 = 1 << 63;
-/// A sentinel key in `aliases`, present until the journal sees its first file.
+/// Set in a row's timestamp if the row belongs to `move_keys`.
+const MOVE_KEY_FLAG: u64 = 1 << 63;
+/// A sentinel key in `move_keys`, present until the journal sees its first file.
 const NO_FILES_MARKER: Fingerprint = [0xff; 16];
 
 /// The journal of one scanner. Each row on disk is a 16-byte key and a timestamp. The first row holds `cluster` and
-/// `since_ms`; the rest are entries of `handled` and `aliases`.
+/// `since_ms`; the rest are entries of `handled` and `move_keys`.
 #[derive(Debug)]
 pub(super) struct Journal {
     path: PathBuf,
@@ -37,20 +38,22 @@ pub(super) struct Journal {
     /// Maps each handled file to the scanner's [`watermark`] just before submission, or to 0 if it was skipped as too
     /// old.
     handled: BTreeMap<Fingerprint, u64>,
-    /// Like `handled`, but with keys that survive a move. Also holds [`NO_FILES_MARKER`] and the [`listed_marker`].
-    aliases: BTreeMap<Fingerprint, u64>,
+    /// Like `handled`, but with keys that stay the same when a file is moved to another directory. Also holds
+    /// [`NO_FILES_MARKER`] and the [`listed_marker`].
+    move_keys: BTreeMap<Fingerprint, u64>,
     /// Incremented whenever the cluster is restored or replaced, even if no entry is removed.
     pub(super) rollbacks: u64,
 }
 
-/// Returns a scanner's watermark, which advances with each scan that the cluster records and moves back on a restore.
-/// Never 0.
+/// Returns a scanner's watermark: the time at which the cluster recorded its latest scan, or 1 if there is none. It
+/// advances with each scan and moves back on a restore, which shows which files the cluster may have lost. It is never
+/// 0, because 0 marks skipped files.
 fn watermark(last_scan_at_ms: Option<u64>) -> u64 {
     last_scan_at_ms.unwrap_or(1)
 }
 
-/// Returns the sentinel key in `aliases` that marks the folder as fully listed. It depends on the settings, since a
-/// change may reveal more old files.
+/// Returns the sentinel key in `move_keys` that marks the folder as fully listed. The key depends on the folder's path
+/// and the `ignore` patterns, because changing either setting may reveal more old files.
 fn listed_marker(scanner: &Scanner) -> Fingerprint {
     fingerprint_of(&format!(
         "listed\0{}\0{}",
@@ -82,7 +85,7 @@ impl Journal {
         let path = state_dir.join(format!("{:.16}.journal", Digest::of(scanner.as_bytes()).to_string()));
         let bytes = match fs::read(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => encode(
-                [(&Fingerprint::default(), &since_ms), (&NO_FILES_MARKER, &ALIAS_FLAG)],
+                [(&Fingerprint::default(), &since_ms), (&NO_FILES_MARKER, &MOVE_KEY_FLAG)],
                 0,
             ),
             read => io_context(&path, "read the file", read)?,
@@ -94,15 +97,15 @@ impl Journal {
                 files::failure(&path, "the journal is damaged").with_hint("delete it; no scan is recorded twice")
             );
         };
-        let (handled, aliases): (Vec<_>, Vec<_>) = rows.partition(|(_, value)| *value < ALIAS_FLAG);
+        let (handled, move_keys): (Vec<_>, Vec<_>) = rows.partition(|(_, value)| *value < MOVE_KEY_FLAG);
         let journal = Self {
             path,
             since_ms,
             cluster,
             handled: handled.into_iter().collect(),
-            aliases: aliases
+            move_keys: move_keys
                 .into_iter()
-                .map(|(key, value)| (key, value - ALIAS_FLAG))
+                .map(|(key, value)| (key, value - MOVE_KEY_FLAG))
                 .collect(),
             rollbacks: 0,
         };
@@ -111,7 +114,7 @@ impl Journal {
 
     fn rewrite(&self) -> Result<(), Failure> {
         let rows = encode([(&self.cluster, &self.since_ms)].into_iter().chain(&self.handled), 0);
-        replace_file(&self.path, &[rows, encode(&self.aliases, ALIAS_FLAG)].concat())
+        replace_file(&self.path, &[rows, encode(&self.move_keys, MOVE_KEY_FLAG)].concat())
     }
 
     /// Returns the path of the file that records where the folder is mounted.
@@ -121,13 +124,13 @@ impl Journal {
 
     /// Returns whether all entries were written by 0.5.0 or earlier, and none of their files has been listed since.
     pub(super) fn has_only_legacy_rows(&self) -> bool {
-        self.aliases.is_empty() && !self.handled.is_empty()
+        self.move_keys.is_empty() && !self.handled.is_empty()
     }
 
     /// Binds the journal to the registration's cluster. After a restore, removes the entries that the cluster may have
     /// lost and returns their number.
     pub(super) fn bind_to_cluster(&mut self, registration: &Registration) -> Result<usize, Failure> {
-        let (digest, before) = (Digest::of(registration.cluster_id.as_bytes()).0, self.handled.len());
+        let (digest, previous_len) = (Digest::of(registration.cluster_id.as_bytes()).0, self.handled.len());
         if !digest.starts_with(&self.cluster) {
             if self.cluster == Fingerprint::default() {
                 self.rewind_to_backup(registration);
@@ -136,12 +139,12 @@ impl Journal {
             self.cluster = from_fn(|at| digest[at]);
             self.handled
                 .retain(|_, at| *at < watermark(registration.restored_until_ms));
-            self.aliases
+            self.move_keys
                 .retain(|_, at| *at < watermark(registration.restored_until_ms));
-            self.rollbacks += u64::from(has_changed || self.handled.len() < before);
+            self.rollbacks += u64::from(has_changed || self.handled.len() < previous_len);
             self.rewrite()?;
         }
-        Ok(before - self.handled.len())
+        Ok(previous_len - self.handled.len())
     }
 
     /// Moves a new journal's start back to the restored cluster's last scan, however old the backup is. This handles a
@@ -152,7 +155,7 @@ impl Journal {
         if let Some(since_ms) = since_ms.filter(|at| *at < self.since_ms) {
             self.since_ms = since_ms;
             self.handled.clear();
-            self.aliases = BTreeMap::from([(NO_FILES_MARKER, 0)]);
+            self.move_keys = BTreeMap::from([(NO_FILES_MARKER, 0)]);
             self.rollbacks += 1;
         }
     }
@@ -161,7 +164,7 @@ impl Journal {
     /// permission changes then cannot make them look new.
     pub(super) fn skip_old_files(&mut self, listing: &Listing) -> Result<usize, Failure> {
         // An empty folder may be a mount point whose share is not mounted yet.
-        if listing.by_name().is_empty() || self.aliases.remove(&NO_FILES_MARKER).is_none() {
+        if listing.by_name().is_empty() || self.move_keys.remove(&NO_FILES_MARKER).is_none() {
             return Ok(0);
         }
         let old = listing.values().filter(|entry| entry.modified_ms < self.since_ms);
@@ -172,17 +175,17 @@ impl Journal {
 
     /// Returns whether the folder has never been listed, even as an empty folder.
     pub(super) fn is_unused(&self) -> bool {
-        self.aliases.len() == 1 && self.aliases.contains_key(&NO_FILES_MARKER)
+        self.move_keys.len() == 1 && self.move_keys.contains_key(&NO_FILES_MARKER)
     }
 
     pub(super) fn is_fully_listed(&self, scanner: &Scanner) -> bool {
-        self.aliases.contains_key(&listed_marker(scanner))
+        self.move_keys.contains_key(&listed_marker(scanner))
     }
 
     /// Records that every directory was readable and that all old files are in the journal.
     pub(super) fn mark_fully_listed(&mut self, scanner: &Scanner, has_files: bool) -> Result<(), Failure> {
-        let saw_first_files = has_files && self.aliases.remove(&NO_FILES_MARKER).is_some();
-        if self.aliases.insert(listed_marker(scanner), 0).is_none() || saw_first_files {
+        let saw_first_files = has_files && self.move_keys.remove(&NO_FILES_MARKER).is_some();
+        if self.move_keys.insert(listed_marker(scanner), 0).is_none() || saw_first_files {
             self.rewrite()?;
         }
         Ok(())
@@ -193,10 +196,10 @@ impl Journal {
     }
 
     /// Returns the [`watermark`] of a file that was recorded under another path.
-    pub(super) fn watermark_by_alias(&self, entry: &Entry) -> Option<u64> {
-        self.aliases
-            .get(&entry.alias())
-            .or_else(|| self.aliases.get(&entry.archive_alias()))
+    pub(super) fn watermark_before_move(&self, entry: &Entry) -> Option<u64> {
+        self.move_keys
+            .get(&entry.move_key())
+            .or_else(|| self.move_keys.get(&entry.skipped_file_move_key()))
             .copied()
     }
 
@@ -208,24 +211,24 @@ impl Journal {
                 .map(|(entry, file_watermark)| (entry.fingerprint, *file_watermark))
                 .collect(),
         )?;
-        self.add_aliases(files.iter().map(|(entry, _)| *entry))
+        self.add_move_keys(files.iter().map(|(entry, _)| *entry))
     }
 
-    /// Adds aliases for already recorded files, so that they are recognised after a move.
-    pub(super) fn add_aliases<'a>(&mut self, files: impl IntoIterator<Item = &'a Entry>) -> Result<(), Failure> {
+    /// Adds move keys for already recorded files, so that they are recognised after a move.
+    pub(super) fn add_move_keys<'a>(&mut self, files: impl IntoIterator<Item = &'a Entry>) -> Result<(), Failure> {
         let mut bytes = Vec::new();
         for entry in files {
             let Some(&file_watermark) = self.handled.get(&entry.fingerprint) else {
                 continue;
             };
-            let alias = if file_watermark == 0 {
-                entry.archive_alias()
+            let move_key = if file_watermark == 0 {
+                entry.skipped_file_move_key()
             } else {
-                entry.alias()
+                entry.move_key()
             };
-            if self.aliases.get(&alias).is_none_or(|known| *known < file_watermark) {
-                self.aliases.insert(alias, file_watermark);
-                bytes.extend(encode([(&alias, &file_watermark)], ALIAS_FLAG));
+            if self.move_keys.get(&move_key).is_none_or(|known| *known < file_watermark) {
+                self.move_keys.insert(move_key, file_watermark);
+                bytes.extend(encode([(&move_key, &file_watermark)], MOVE_KEY_FLAG));
             }
         }
         self.append_bytes(&bytes)
@@ -249,8 +252,8 @@ impl Journal {
         self.append(rows)
     }
 
-    /// Marks a log file as handled if all its records are. Uses their latest watermark, so that a restore that loses
-    /// any record also removes the log's entry.
+    /// Marks a log file as handled if all its records have been handled. The file gets the latest of their watermarks,
+    /// so a restore that loses any of the records also removes the file's entry.
     pub(super) fn add_log(
         &mut self,
         log: Fingerprint,
@@ -282,7 +285,7 @@ impl Journal {
     }
 
     /// Drops entries for deleted files once enough have accumulated. Retains the listed files, the records in `logs`,
-    /// and the aliases of skipped files, which may reappear.
+    /// and the move keys of skipped files, which may reappear.
     pub(super) fn compact(&mut self, listing: &Listing, logs: &[&[Fingerprint]]) -> Result<(), Failure> {
         let live = listing.by_name().len() + logs.iter().map(|records| records.len()).sum::<usize>();
         if listing.by_name().is_empty() || self.handled.len() < 2 * live + COMPACTION_SLACK {
@@ -292,8 +295,8 @@ impl Journal {
         self.handled = live_keys
             .filter_map(|key| Some((key, *self.handled.get(&key)?)))
             .collect();
-        self.aliases.retain(|_, at| *at == 0);
+        self.move_keys.retain(|_, at| *at == 0);
         self.rewrite()?;
-        self.add_aliases(listing.values())
+        self.add_move_keys(listing.values())
     }
 }

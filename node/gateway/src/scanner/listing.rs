@@ -13,8 +13,9 @@ use portcullis_domain::id::Digest;
 use portcullis_scans::record::{container_numbers_in, container_numbers_in_path, glob_matches};
 use rustix::fs::OFlags;
 
-/// Search windows for the other files of a scan, in files on each side when sorted by mtime or by name.
+/// To find the other files of a scan, this many files are examined on each side of a new file, in mtime order.
 const NEIGHBOURS_BY_TIME: usize = 128;
+/// The number of files examined on each side of a new file, in name order.
 const NEIGHBOURS_BY_NAME: usize = 32;
 
 /// Identifies one version of a file, or of a record in a log.
@@ -31,16 +32,17 @@ pub(super) struct Entry {
     /// The later of mtime and ctime. Copies often preserve the mtime of their source.
     pub(super) changed_ms: u64,
     /// The modification time, corrected for clock skew.
-    pub(super) written_ms: u64,
+    pub(super) corrected_mtime_ms: u64,
     pub(super) fingerprint: Fingerprint,
     /// The exact modification time, in seconds and nanoseconds.
-    modified: (i64, i64),
+    exact_mtime: (i64, i64),
     /// The modification time when this process first listed the file, before any rewrites.
     first_modified_ms: u64,
 }
 
 pub(super) type ByName = BTreeMap<String, Arc<Entry>>;
-/// A directory, plus the container numbers in the file name if the file is a portal background.
+/// Groups the files in `Listing::by_time`. An ordinary file has the key `(directory, None)`. A radiation portal's
+/// measurement of background radiation has `(directory, Some(container numbers in the file name))`.
 type TimeIndexKey = (String, Option<Vec<String>>);
 
 /// Files by relative path, with secondary indexes for finding the other files of a scan.
@@ -85,24 +87,25 @@ impl Entry {
             size: file.len(),
             modified_ms,
             changed_ms: changed_ms(file),
-            written_ms: modified_ms,
-            modified: (seconds, nanos),
+            corrected_mtime_ms: modified_ms,
+            exact_mtime: (seconds, nanos),
             first_modified_ms: modified_ms,
         }
     }
 
     pub(super) fn is_current(&self, file: &Metadata) -> bool {
-        self.size == file.len() && self.modified == (file.mtime(), file.mtime_nsec())
+        self.size == file.len() && self.exact_mtime == (file.mtime(), file.mtime_nsec())
     }
 
     /// Returns whether the mtime is a whole second, which makes collisions with other files likely.
     pub(super) fn has_coarse_time(&self) -> bool {
-        self.modified.1 == 0
+        self.exact_mtime.1 == 0
     }
 
-    /// Returns a key that survives a move, unless the move changes the container numbers in the path.
-    pub(super) fn alias(&self) -> Fingerprint {
-        let ((seconds, nanos), numbers) = (self.modified, container_numbers_in_path(&self.name).join(" "));
+    /// Returns a key that recognises the file after a move to another directory, unless the move changes the container
+    /// numbers in its path.
+    pub(super) fn move_key(&self) -> Fingerprint {
+        let ((seconds, nanos), numbers) = (self.exact_mtime, container_numbers_in_path(&self.name).join(" "));
         fingerprint_of(&format!(
             "/{numbers}/{} {} {seconds} {nanos}",
             self.split_path().1,
@@ -110,11 +113,11 @@ impl Entry {
         ))
     }
 
-    /// Returns the alias for a file skipped as too old. It also survives a rename if the mtime has sub-second
-    /// precision.
-    pub(super) fn archive_alias(&self) -> Fingerprint {
-        match self.modified {
-            (_, 0) => self.alias(),
+    /// Like `move_key`, for a file that was skipped as too old. If the mtime has sub-second precision, the key leaves
+    /// out the name, so it also survives a rename.
+    pub(super) fn skipped_file_move_key(&self) -> Fingerprint {
+        match self.exact_mtime {
+            (_, 0) => self.move_key(),
             (seconds, nanos) => fingerprint_of(&format!("/{} {seconds} {nanos}", self.size)),
         }
     }
@@ -226,7 +229,7 @@ impl Listing {
     }
 
     /// Returns `new` and the files that may belong to the same scans, sorted by name. These are the neighbours in the
-    /// same and parent directories, and the nearest backgrounds.
+    /// same and parent directories, and the background radiation files that are closest in time.
     pub(super) fn with_neighbours<'a>(&'a self, new: &[&'a Entry]) -> Vec<&'a Entry> {
         let new_fingerprints = BTreeSet::from_iter(new.iter().map(|entry| entry.fingerprint));
         let by_time = |index_key: TimeIndexKey, key: (u64, Fingerprint), count: usize| {

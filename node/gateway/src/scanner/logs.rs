@@ -1,4 +1,5 @@
-//! Tails the log files in a folder, to which devices append portal passes or table rows.
+//! Tails the log files in a folder. A radiation portal appends a record for each vehicle that passes, and other devices
+//! append table rows.
 //!
 //! Each poll reads only the appended bytes. Offsets are not persisted: after a restart, restore or rename, a log is
 //! re-read from the start and the journal filters out delivered records.
@@ -32,8 +33,8 @@ const EDGE_BYTES: u64 = 1024;
 /// A fully delivered log that has been idle this long is marked as done in the journal, so that a restart does not
 /// re-read it.
 const RETIRE_AFTER: Duration = Duration::from_secs(3600);
-/// If an appended pass's timestamp, read as UTC, is further than this from the write time, the portal is in another
-/// time zone.
+/// A newly appended record should be dated close to the time at which the file was written. If its timestamp, read as
+/// UTC, differs by more than this, the portal must be in another time zone.
 const UTC_DIFFERENCE_MAX_MS: u64 = 30 * 60_000;
 /// Never treated as logs, although documentation and scripts may contain log excerpts.
 const NON_LOG_PATTERNS: [&str; 3] = ["*.md", "*.py", "*.toml"];
@@ -57,6 +58,7 @@ struct Tail {
     /// The last file version that was read to the end.
     fingerprint: Fingerprint,
     offset: u64,
+    /// The first and last `EDGE_BYTES` of the data read so far.
     edges: [Vec<u8>; 2],
     changed_at: Instant,
     finished: Vec<Fingerprint>,
@@ -83,7 +85,7 @@ fn edges(file: &File, end: u64) -> io::Result<[Vec<u8>; 2]> {
 fn to_group(log: &Entry, source: LogRecord, is_finished: bool) -> (Fingerprint, ScanGroup) {
     let (digest, mut record) = (source.digest(), source.record.clone());
     let fingerprint = std::array::from_fn(|index| digest.0[index]);
-    record.captured_at_ms.get_or_insert(log.written_ms);
+    record.captured_at_ms.get_or_insert(log.corrected_mtime_ms);
     for problem in &mut record.problems {
         *problem = format!("line {}: {problem}", source.line);
     }
@@ -205,11 +207,11 @@ impl Logs {
                 failure = failure.or(io_context(&entry.path, "read the file", result).err());
             }
         }
-        let is_missing = |key: &Fingerprint| journal.is_none_or(|journal| !journal.contains(key));
-        self.undelivered.retain(|key, _| is_missing(key));
+        let is_undelivered = |key: &Fingerprint| journal.is_none_or(|journal| !journal.contains(key));
+        self.undelivered.retain(|key, _| is_undelivered(key));
         let mut groups = self.undelivered.clone();
         for group in self.tails.values().flat_map(|tail| &tail.unfinished) {
-            for key in group.fingerprints().into_iter().filter(is_missing) {
+            for key in group.fingerprints().into_iter().filter(is_undelivered) {
                 groups.entry(key).or_insert_with(|| group.clone());
             }
         }
@@ -253,16 +255,19 @@ impl Logs {
             )));
         }
         let latest_ms = records.last().and_then(|last| last.record.captured_at_ms);
-        let has_clock_offset = latest_ms.is_some_and(|at| at.abs_diff(entry.written_ms) > UTC_DIFFERENCE_MAX_MS);
-        // An unfinished pass queued by `remove_tail` must not overwrite its more complete version.
-        let newer = || {
+        let has_clock_offset = latest_ms.is_some_and(|at| at.abs_diff(entry.corrected_mtime_ms) >
+            UTC_DIFFERENCE_MAX_MS);
+        // `remove_tail` may have queued an unfinished version of a pass that has now been read again. Drop that
+        // version, so that it cannot overwrite the more complete one in the cluster.
+        let fresh_records = || {
             records
                 .iter()
                 .map(|item| &item.record)
                 .chain(tail.unfinished.iter().map(|item| &item.record))
         };
         self.undelivered
-            .retain(|_, queued| !queued.is_incomplete(false) || newer().all(|item| item.id != queued.record.id));
+            .retain(|_, queued| !queued.is_incomplete(false) ||
+                fresh_records().all(|item| item.id != queued.record.id));
         for record in records {
             let (key, mut group) = to_group(entry, record, true);
             if assumes_utc && has_grown && has_clock_offset {

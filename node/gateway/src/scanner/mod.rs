@@ -110,7 +110,7 @@ async fn serve(cluster: Cluster, output: &mut Output, settings: Settings) -> Res
     let _lock = lock_state_dir(&settings.state_dir)?;
     let fence = Fence::open(&cluster, Some(&settings.state_dir), FOLLOW_COMMAND).await?;
     let sender = Sender::new(fence, Some(sender::load_or_create_key(&settings.state_dir)?));
-    let counts = Vec::from_iter(
+    let scanner_metrics = Vec::from_iter(
         settings
             .scanners
             .iter()
@@ -121,12 +121,12 @@ async fn serve(cluster: Cluster, output: &mut Output, settings: Settings) -> Res
     let print = |name: &str, record: &_, response: &_| print_result(&mut output.borrow_mut(), name, record, response);
     let since_ms = time::now().saturating_sub(settings.backfill.as_millis() as u64);
     let mut watchers = Vec::new();
-    for (scanner, (name, counts)) in settings.scanners.into_iter().zip(&counts) {
+    for (scanner, (name, scanner_metrics)) in settings.scanners.into_iter().zip(&scanner_metrics) {
         print_stderr(format!("Watching {} for {name}.", scanner.folder.display()));
         let journal = Journal::open(&settings.state_dir, name, since_ms)?;
-        watchers.push(Watcher::new(scanner, journal, &sender, counts, &print).run());
+        watchers.push(Watcher::new(scanner, journal, &sender, scanner_metrics, &print).run());
     }
-    let metrics_server = crate::metrics::serve(listener, || metrics::render(&counts));
+    let metrics_server = crate::metrics::serve(listener, || metrics::render(&scanner_metrics));
     tokio::select! {
         result = sender.fence.run_with_probes(try_join_all(watchers)) => result.map(drop),
         () = metrics_server => Ok(()),

@@ -90,7 +90,8 @@ fn missing_mount(folder: &Path) -> Option<PathBuf> {
 
 /// Fails if the folder appears to have been unmounted since `state_file` was written. Otherwise updates that file.
 ///
-/// `had_files` is the fallback for state directories from releases that did not write `state_file`.
+/// `had_files` says whether the folder is known to have contained files. It is used only if there is no stored state,
+/// because earlier releases did not write `state_file`.
 pub(super) fn check(
     folder: &Path,
     ignore: &[String],

@@ -89,19 +89,21 @@ pub(super) fn captured_at_ms(group: &ScanGroup) -> u64 {
         .captured_at_ms
         .or_else(|| portal_start_ms(&portal_record(group)?));
     // Use the earliest file time, so that rewriting a record does not make its image appear newer.
-    let written = group.entries().map(|entry| entry.written_ms);
+    let written = group.entries().map(|entry| entry.corrected_mtime_ms);
     let at = stated.or_else(|| written.chain(group.path_date_ms).min());
-    // The API would assume that a smaller value is in seconds.
+    // Clamp to 1973, because the API takes a smaller timestamp to be in seconds rather than milliseconds.
     at.unwrap_or(0).max(100_000_000_000)
 }
 
+/// Returns whether the scan has a radiation portal record but no measurement of background radiation.
 fn lacks_background(group: &ScanGroup) -> bool {
     let pass = || Recording::read(&portal_record(group)?).ok();
     group.files.iter().all(|(_, kind, _)| *kind != FileKind::Background)
         && pass().is_some_and(|pass| pass.background.is_none())
 }
 
-/// Returns the files generated from the record itself. They fit in the headroom reserved in each request.
+/// Returns the files that are generated from the record's contents instead of being read from disk. They are not
+/// counted against the size limit, because they fit in the 1 MiB that `prepare` leaves free in each request.
 fn generated_files(group: &ScanGroup, level: UploadLevel) -> Vec<v1::ScanFile> {
     let log_files = group.log_part.iter().flat_map(|part| part.source.files());
     let files = group.record.measurements.iter().cloned().chain(log_files);
@@ -138,7 +140,7 @@ pub(super) fn prepare(group: &ScanGroup, scanner: &Scanner, level: UploadLevel) 
         )
     });
     let (mut bytes_left, mut has_io_error) = ((REQUEST_BYTES_MAX - (1 << 20)) as u64, false);
-    let mut has_unread_view = false;
+    let mut has_unanalysed_image = false;
     let mut scan_files = generated_files(group, level);
     let files_max = FILES_MAX - scan_files.len();
     for (mut name, mut kind, entry) in files.into_iter().take(files_max) {
@@ -154,7 +156,7 @@ pub(super) fn prepare(group: &ScanGroup, scanner: &Scanner, level: UploadLevel) 
             problems.push(format!(
                 "only the first {INTERPRETED_FILES_MAX} images or portal records were interpreted"
             ));
-            has_unread_view |= kind == FileKind::Image;
+            has_unanalysed_image |= kind == FileKind::Image;
             kind = FileKind::Raw;
         }
         let is_wanted = level.includes(kind);
@@ -207,22 +209,22 @@ pub(super) fn prepare(group: &ScanGroup, scanner: &Scanner, level: UploadLevel) 
     }
     problems.dedup();
     let record_id = scan_id(group)?;
-    let limited = |texts: &[String], limit| Vec::from_iter(texts.iter().take(limit).map(|text| truncate_name(text)));
-    let plates = limited(&record.plates, NAMES_MAX);
+    let truncate = |texts: &[String], limit| Vec::from_iter(texts.iter().take(limit).map(|text| truncate_name(text)));
+    let plates = truncate(&record.plates, NAMES_MAX);
     let record = v1::ScanRecord {
         scanner: scanner.name.clone(),
         record_id,
         captured_at_ms: captured_at_ms(group),
-        containers: limited(&record.containers, CONTAINERS_MAX),
-        staff: limited(&record.staff, NAMES_MAX - plates.len()),
+        containers: truncate(&record.containers, CONTAINERS_MAX),
+        staff: truncate(&record.staff, NAMES_MAX - plates.len()),
         plates,
         files: scan_files,
         setup: Some(encode_setup(scanner.setup)),
-        alarms: limited(&record.alarms, REMARKS_MAX),
-        failures: limited(&record.failures, REMARKS_MAX),
-        problems: limited(&problems, REMARKS_MAX),
+        alarms: truncate(&record.alarms, REMARKS_MAX),
+        failures: truncate(&record.failures, REMARKS_MAX),
+        problems: truncate(&problems, REMARKS_MAX),
         mentioned_containers: record.mentioned.clone(),
-        damaged: record.is_damaged || has_unread_view,
+        damaged: record.is_damaged || has_unanalysed_image,
     };
     Some(Prepared {
         record,

@@ -28,7 +28,8 @@ pub(super) struct Sender {
 #[derive(Debug)]
 pub(super) struct Registration {
     pub(super) needs_signature: bool,
-    /// Always true from cluster version 6.
+    /// Whether the scanner is assigned to a lane. This is always true from cluster version 6, so `false` identifies an
+    /// older cluster.
     pub(super) has_lane: bool,
     pub(super) cluster_id: String,
     /// When the scanner's latest scan was recorded, on the cluster's clock.
@@ -56,8 +57,9 @@ pub(super) fn load_or_create_key(state_dir: &Path) -> Result<SigningKey, Failure
     Ok(SigningKey::from_bytes(&secret))
 }
 
-/// Removes the fields that older nodes would drop, since that would invalidate the signature. Replaces the `damaged`
-/// flag with an alarm, so that a damaged record still cannot release its container.
+/// Removes the fields that version 5 nodes do not know. Those nodes would drop the fields on receipt, and the signature
+/// would then no longer match. Replaces the `damaged` flag with an alarm, so that a damaged record still cannot release
+/// its container.
 pub(super) fn downgrade_to_version_5(record: &mut v1::ScanRecord) {
     record.mentioned_containers.clear();
     if std::mem::take(&mut record.damaged) && !record.containers.is_empty() && record.alarms.is_empty() {
@@ -167,8 +169,8 @@ impl Sender {
             signature: signature.unwrap_or_default().into(),
         };
         let site = self.fence.current_site()?;
-        let uploads = site.cluster.with_timeout(site.cluster.timeout().max(SUBMIT_TIMEOUT));
-        uploads.call(&request).await.map_err(|mut failure| {
+        let upload_client = site.cluster.with_timeout(site.cluster.timeout().max(SUBMIT_TIMEOUT));
+        upload_client.call(&request).await.map_err(|mut failure| {
             failure.next.retain(|hint| !hint.contains("--request-id"));
             failure
         })

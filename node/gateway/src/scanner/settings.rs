@@ -32,11 +32,14 @@ pub(super) struct Scanner {
     /// Parent directories, each with a trailing slash, prepended to listed paths when extracting dates and container
     /// numbers.
     pub(super) path_prefix: String,
+    /// Describes where to find each field in records with a custom layout.
     pub(super) mapping: Option<Mapping>,
-    /// Set if `mapping` only carries the gateway's time zone, and so does not imply that images come with records.
+    /// Set if no mapping is configured, and `mapping` was created only to carry the gateway's time zone. A configured
+    /// mapping implies that images come with records, but this default one does not.
     pub(super) has_default_mapping: bool,
     pub(super) setup: ImageSetup,
-    /// The lowercase file stem suffix that identifies a low-energy image without a record.
+    /// Identifies the low-energy image of a dual-energy scan that has no record: its file stem ends with this suffix,
+    /// such as `_low`. Stored in lower case.
     pub(super) low_energy_suffix: Option<String>,
     pub(super) ignore: Vec<String>,
     /// A file is read once it has not changed for this long.

@@ -4,8 +4,8 @@ use portcullis_scans::record::glob_matches;
 
 /// Hidden files, lock files and partial transfers.
 const TEMPORARY_FILES: [&str; 7] = [".*", "~$*", "*.tmp", "*.temp", "*.part", "*.partial", "*.filepart"];
-/// Snapshots, recycle bins, thumbnails and other metadata of file servers and their clients. A wider pattern, such as `#*`, could hide
-/// a lane's directory.
+/// Snapshots, recycle bins, thumbnails and other metadata of file servers and their clients. The patterns are narrow on
+/// purpose: `#*`, for example, would also hide a lane's directory named `#1`.
 const SERVER_FILES: [&str; 30] = [
     "#recycle",
     "#snapshot",

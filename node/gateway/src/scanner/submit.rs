@@ -29,7 +29,8 @@ use super::{FOLLOW_COMMAND, print_result, unread};
 use crate::fence::Fence;
 use crate::state::io_context;
 
-/// Enough for YEAR/MONTH/DAY/NUMBER.
+/// The number of parent directories that are searched for a date and container number. Enough for a path such as
+/// YEAR/MONTH/DAY/NUMBER.
 const MAX_PREFIX_DIRECTORIES: usize = 4;
 
 /// `portcullis scanner submit`.
@@ -96,7 +97,7 @@ fn enclosing_directories(folder: &Path, scanner: &Scanner) -> String {
         .collect()
 }
 
-/// Returns the mapping's paths that match nothing in any record.
+/// Returns the XML or JSON field paths in the scanner's mapping that match nothing in any record.
 pub(super) fn unmatched_paths(scanner: &Scanner, groups: &[ScanGroup]) -> Vec<String> {
     let mut paths = scanner.mapping.as_ref().map(Mapping::paths).unwrap_or_default();
     for unmatched in groups.iter().filter_map(|group| group.record.unmatched_paths.as_ref()) {
@@ -193,11 +194,11 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Subm
     }
     let mut unreadable = 0;
     for group in &groups {
-        let changed = || {
+        let file_changed_error = || {
             files::failure(&group.primary.path, "a file changed while it was read").with_hint("run the command again")
         };
         let record = prepare(group, &scanner, UploadLevel::Everything)
-            .ok_or_else(changed)?
+            .ok_or_else(file_changed_error)?
             .record;
         let (problems, containers_in_image) = check_readability(&record)?;
         unreadable += usize::from(!problems.is_empty());

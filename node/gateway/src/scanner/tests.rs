@@ -134,7 +134,7 @@ fn groups_files_into_scans_and_flags_incomplete_scans() {
 #[test]
 fn rewritten_record_keeps_id_and_overwritten_image_gets_new_id() {
     let (_root, scanner) = scanner_with_files(&[("1.xml", record_xml(&[]).as_bytes()), ("MSKU1234565.jpg", JPEG)]);
-    let read = || {
+    let ids_and_revisions = || {
         let records = groups(&scanner)
             .into_iter()
             .map(|scan| prepare(&scan, &scanner, UploadLevel::Everything).unwrap().record);
@@ -144,11 +144,11 @@ fn rewritten_record_keeps_id_and_overwritten_image_gets_new_id() {
                 .map(|scan| (scan.id, scan.revision())),
         )
     };
-    let before = read();
-    assert_eq!(read(), before);
+    let before = ids_and_revisions();
+    assert_eq!(ids_and_revisions(), before);
     fs::write(scanner.folder.join("1.xml"), record_xml(&["late.jpg"])).unwrap();
     fs::write(scanner.folder.join("MSKU1234565.jpg"), [JPEG, b"\0"].concat()).unwrap();
-    let after = read();
+    let after = ids_and_revisions();
     assert_eq!(
         (
             after[0].0 == before[0].0,
@@ -191,15 +191,15 @@ fn restore_marks_scans_since_backup_as_new() {
     let (listing, _) = index::list(&scanner.folder, 0, &[]).unwrap();
     let open = || Journal::open(root.path(), "north", 0).unwrap();
     // The cluster records the three scans at times 10, 20 and 30.
-    for (entry, last) in listing.values().zip([None, Some(10), Some(20)]) {
-        assert_eq!(open().bind_to_cluster(&registration("first", last)).unwrap(), 0);
+    for (entry, last_scan_ms) in listing.values().zip([None, Some(10), Some(20)]) {
+        assert_eq!(open().bind_to_cluster(&registration("first", last_scan_ms)).unwrap(), 0);
         open()
-            .add_submitted(vec![entry.fingerprint], &registration("first", last))
+            .add_submitted(vec![entry.fingerprint], &registration("first", last_scan_ms))
             .unwrap();
     }
-    for (cluster, last, new) in [("restored", Some(20), [false, false, true]), ("blank", None, [true; 3])] {
+    for (cluster, last_scan_ms, new) in [("restored", Some(20), [false, false, true]), ("blank", None, [true; 3])] {
         let restored = sender::Registration {
-            restored_until_ms: last,
+            restored_until_ms: last_scan_ms,
             ..registration(cluster, Some(40))
         };
         open().bind_to_cluster(&restored).unwrap();

@@ -30,7 +30,8 @@ use crate::state::poll_loop;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Interval at which an idle gateway checks its registration and the cluster ID.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// Throttles polling: each round is padded to this multiple of its listing time, by sleeping for at most [`PAUSE_MAX`].
+/// Limits the load on the file server. After each round, the watcher sleeps until the round has lasted this many times
+/// as long as its listing took, but never sleeps longer than [`PAUSE_MAX`].
 const IDLE_FACTOR: u32 = 4;
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
@@ -38,7 +39,8 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(15);
 /// The maximum directory depth to list.
 pub(super) const DEPTH_MAX: usize = 16;
-/// After this many failed submissions to a healthy cluster, a scan drops to the next lower upload level.
+/// After this many failed submissions to a healthy cluster, a scan is retried with fewer of its files (the next
+/// [`UploadLevel`]).
 const FAILURES_PER_LEVEL: u32 = 2;
 /// Backoff for retrying the full upload of a partially submitted scan.
 const FULL_UPLOAD_BACKOFF: Backoff = Backoff::new(Duration::from_secs(600), Duration::from_secs(12 * 3600));
@@ -84,7 +86,7 @@ struct Pending {
 pub(super) struct Watcher<'a> {
     scanner: Arc<Scanner>,
     sender: &'a Sender,
-    counts: &'a ScannerMetrics,
+    metrics: &'a ScannerMetrics,
     report: ReportFn<'a>,
     /// `None` during a round, which moves the state to a blocking thread for the listing.
     folder: Option<Folder>,
@@ -99,7 +101,7 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) 
 }
 
 /// Detects and reports a hung share, which the blocked watcher cannot do itself. At most one probe is in flight.
-async fn probe_forever<T>(scanner: &Scanner, health: &FolderHealth, counts: &ScannerMetrics) -> T {
+async fn probe_forever<T>(scanner: &Scanner, health: &FolderHealth, metrics: &ScannerMetrics) -> T {
     loop {
         let folder = scanner.folder.clone();
         let mut probe = tokio::task::spawn_blocking(move || mount::probe(&folder));
@@ -111,13 +113,13 @@ async fn probe_forever<T>(scanner: &Scanner, health: &FolderHealth, counts: &Sca
                     "{name}: {folder} does not respond; check the file server and the mount."
                 ));
                 health.probe_failed.set(true);
-                counts.failing.set(1);
+                metrics.failing.set(1);
                 probe.await
             }
         };
         health.probe_failed.set(!matches!(result, Ok(Ok(()))));
         if health.is_unreadable(Instant::now()) {
-            counts.failing.set(1);
+            metrics.failing.set(1);
         }
         sleep(PROBE_INTERVAL).await;
     }
@@ -141,13 +143,14 @@ impl Folder {
 
     /// Returns the delivery lag: every record that was in the folder this long ago has been at least partly submitted.
     fn backlog(&self, now: Instant, now_ms: u64) -> Option<Duration> {
-        // Records lost in a restore only become pending after the next listing.
+        // The counters differ if the cluster was restored since the last listing. The lag is then unknown, because the
+        // lost records only become pending with the next listing.
         if self.logs.rollbacks != self.journal.rollbacks {
             return None;
         }
-        let missing = self.pending.values().filter(|pending| pending.partial_uploads == 0);
+        let unsent = self.pending.values().filter(|pending| pending.partial_uploads == 0);
         // A device's clock may be ahead, so also consider how long the scan has been pending.
-        let ages = missing
+        let ages = unsent
             .map(|scan| Duration::from_millis(now_ms.saturating_sub(scan.captured_at_ms)).max(now - scan.first_seen));
         Some(ages.fold(now - self.listed_at?, Duration::max))
     }
@@ -155,7 +158,7 @@ impl Folder {
     fn mark_delivered(&mut self, fingerprints: Vec<Fingerprint>, registration: &Registration) -> Result<(), Failure> {
         let files = self.pending.remove(&fingerprints).map(|pending| pending.files);
         self.journal.add_submitted(fingerprints, registration)?;
-        self.journal.add_aliases(files.iter().flatten())
+        self.journal.add_move_keys(files.iter().flatten())
     }
 
     /// Polls the folder and adds new files to `watched`. Returns the first non-fatal mount or listing error.
@@ -167,6 +170,7 @@ impl Folder {
         let (name, folder) = (&scanner.name, &scanner.folder);
         let changes = self.index.refresh(folder, DEPTH_MAX, &scanner.ignore, &self.watched)?;
         let (listing, is_first_start) = (&self.index.listing, self.journal.is_unused());
+        // `old` is the number of files that were skipped as too old.
         let (new, old) = match arrivals::classify(&changes, listing, &mut self.journal, scanner) {
             Ok(classified) => classified,
             Err(failure) => {
@@ -187,7 +191,8 @@ impl Folder {
             print_stderr(format!(
                 "{name}: {old} files in {folder} are from before {since} and are left out; `scanner submit` sends them."
             ));
-            // After the first start, skipped files may be new scans with a slow clock, so report them.
+            // Old files are expected on the first start. Later, they may be new scans stamped by a slow clock, so
+            // report them.
             self.unread_to_report += if is_first_start { 0 } else { old };
         }
         if let Some(failure) = self.index.depth_limit_error.take() {
@@ -278,13 +283,13 @@ impl<'a> Watcher<'a> {
         scanner: Scanner,
         journal: Journal,
         sender: &'a Sender,
-        counts: &'a ScannerMetrics,
+        metrics: &'a ScannerMetrics,
         report: ReportFn<'a>,
     ) -> Self {
         Self {
             scanner: Arc::new(scanner),
             sender,
-            counts,
+            metrics,
             report,
             folder: Some(Folder::new(journal)),
             next_check: Instant::now(),
@@ -295,13 +300,13 @@ impl<'a> Watcher<'a> {
     /// Runs until the output is closed.
     pub(super) async fn run(mut self) -> Result<(), Failure> {
         let (sender, scanner, health) = (self.sender, Arc::clone(&self.scanner), Rc::clone(&self.health));
-        let probes = Box::pin(probe_forever(&scanner, &health, self.counts));
+        let probes = Box::pin(probe_forever(&scanner, &health, self.metrics));
         let rounds = poll_loop(POLL_INTERVAL, async || {
             let result = self.run_round().await;
-            self.counts
+            self.metrics
                 .failing
                 .set((result.is_err() || self.health.probe_failed.get()).into());
-            self.counts.refused_nodes.set(self.sender.fence.refused_count() as u64);
+            self.metrics.refused_nodes.set(self.sender.fence.refused_count() as u64);
             result
         });
         tokio::select! {
@@ -319,7 +324,7 @@ impl<'a> Watcher<'a> {
         let is_listed = poll_result.is_ok() && !folder.is_unmounted;
         self.health.record_listing(is_listed, started_at.elapsed());
         if is_listed {
-            self.counts.last_listing_s.set(time::now() / 1000);
+            self.metrics.last_listing_s.set(time::now() / 1000);
         }
         self.health
             .record_unread_files(std::mem::take(&mut folder.unread_to_report));
@@ -327,7 +332,7 @@ impl<'a> Watcher<'a> {
         let min_round_time = started_at.elapsed() * IDLE_FACTOR;
         let result = async {
             let (groups, listing_error) = poll_result?;
-            self.counts.pending.set(groups.len() as u64);
+            self.metrics.pending.set(groups.len() as u64);
             if self.next_check <= started_at {
                 self.check_registration(&mut folder.journal).await?;
                 self.next_check = started_at + CHECK_INTERVAL;
@@ -403,7 +408,7 @@ impl<'a> Watcher<'a> {
         let response = match self.sender.submit(prepared.record.clone(), &registration).await {
             Ok(response) => response,
             Err(mut failure) => {
-                self.counts.errors.update(|count| count + 1);
+                self.metrics.errors.update(|count| count + 1);
                 // Sending fewer files would not fix a missing permission or a full lane inbox.
                 let fewer_files_may_help =
                     failure.exit != Exit::Denied && failure.reason.as_deref() != Some("LANE_BUSY");
@@ -413,10 +418,10 @@ impl<'a> Watcher<'a> {
                 return Err(failure);
             }
         };
-        self.counts.submitted.update(|count| count + 1);
-        self.counts.last_submitted_s.set(time::now() / 1000);
+        self.metrics.submitted.update(|count| count + 1);
+        self.metrics.last_submitted_s.set(time::now() / 1000);
         if level == UploadLevel::Everything && !prepared.has_io_error {
-            self.counts.pending.update(|count| count.saturating_sub(1));
+            self.metrics.pending.update(|count| count.saturating_sub(1));
             folder.mark_delivered(key, &registration)?;
         } else {
             pending.not_before = Instant::now() + FULL_UPLOAD_BACKOFF.delay(pending.partial_uploads);

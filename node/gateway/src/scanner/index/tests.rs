@@ -44,21 +44,21 @@ fn bounded_polls_find_all_changes_without_directory_timestamps() {
 #[test]
 fn tracks_path_changing_between_directory_symlink_and_file() {
     let (root, mut index) = (tempfile::tempdir().unwrap(), Index::default());
-    let mut state = || {
+    let mut poll_state = || {
         poll(&mut index, root.path());
         (
-            keys_below(index.listing.by_name(), "").join(" "),
+            keys_with_prefix(index.listing.by_name(), "").join(" "),
             index.first_failure().is_some(),
         )
     };
     let path = root.path().join("a");
     fs::create_dir(&path).unwrap();
     fs::write(path.join("b"), "").unwrap();
-    assert_eq!(state(), ("a/b".to_owned(), false));
+    assert_eq!(poll_state(), ("a/b".to_owned(), false));
     fs::rename(&path, root.path().join(".away")).unwrap();
     std::os::unix::fs::symlink(".away", &path).unwrap();
-    assert_eq!(state(), (String::new(), true));
+    assert_eq!(poll_state(), (String::new(), true));
     fs::remove_file(&path).unwrap();
     fs::write(&path, "").unwrap();
-    assert_eq!(state(), ("a".to_owned(), false));
+    assert_eq!(poll_state(), ("a".to_owned(), false));
 }

@@ -57,6 +57,7 @@ struct Picture {
 }
 
 impl Picture {
+    /// Loads a sample X-ray image: "honest" shows a compliant load, and "hidden" shows a load with a concealed threat.
     fn sample(name: &str) -> Self {
         Self::decode(&repository_file(&format!("docs/samples/{name}.png")))
     }
@@ -133,7 +134,8 @@ impl Picture {
         file
     }
 
-    /// Returns the extension and content in each format. All but the last are lossless.
+    /// Encodes the picture in each format, as pairs of file extension and content. Only the last format, JPEG, is
+    /// lossy.
     fn all_encodings(&self) -> Vec<(&'static str, Vec<u8>)> {
         let (width, height) = (self.width as u32, self.height as u32);
         let (mut png, mut jpeg) = (Vec::new(), Vec::new());
@@ -219,6 +221,7 @@ fn screen(files: &[(&str, &[u8])]) -> Outcome {
             evidence: &Vec::from_iter(&evidence),
             passes: 1,
             now: subject.at,
+            // No device is drifting.
             adrift: &[],
             findings: &[],
         };
@@ -364,6 +367,7 @@ fn image_defects_are_reported_and_make_evidence_inconclusive() {
         let outcome = screen_image("pgm", &picture.pgm());
         assert!(outcome.unreadable.contains(expected), "{expected}: {outcome:?}");
         for step in outcome.evidence.iter().flat_map(|item| &item.steps) {
+            // `Shielded` means inconclusive. Such evidence must never lower a threat score.
             assert!(step.ability == Ability::Shielded && step.weights.0.iter().all(|weight| *weight >= 0));
         }
     }

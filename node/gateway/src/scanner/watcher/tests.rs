@@ -84,6 +84,8 @@ impl Fixture {
     }
 }
 
+/// Returns the lines that a radiation portal logs for one vehicle: the background (`GB`), one sample and the end of the
+/// pass (`GX`). `tag` is `GS` for a normal sample, or `GA` for a gamma alarm.
 fn portal_pass(minute: u32, tag: &str) -> String {
     let at = format!("10-{minute:02}-00");
     format!("GB,400,400,400,400,{at}.000\r\n{tag},80,81,79,78,{at}.200\r\nGX,1,0,0,0,{at}.400\r\n")
@@ -95,13 +97,13 @@ fn kinds(record: &v1::ScanRecord) -> Vec<Kind> {
 
 #[test]
 fn submits_each_pass_once_across_appends_restarts_renames_and_copies() {
-    let (mut site, mut records) = (Fixture::new("time_zone = 'UTC'", 0), Vec::new());
+    let (mut fixture, mut records) = (Fixture::new("time_zone = 'UTC'", 0), Vec::new());
     let text = [portal_pass(1, "GS"), portal_pass(2, "GA"), portal_pass(3, "GS")].concat();
     for (index, chunk) in text.as_bytes().chunks(11).enumerate() {
-        site.append("20260301.dat", chunk);
-        records.extend(site.deliver());
+        fixture.append("20260301.dat", chunk);
+        records.extend(fixture.deliver());
         if index % 7 == 0 {
-            site.restart();
+            fixture.restart();
         }
     }
     assert_eq!(
@@ -109,9 +111,9 @@ fn submits_each_pass_once_across_appends_restarts_renames_and_copies() {
         [0, 1, 0]
     );
     assert_eq!(kinds(&records[1]), [Kind::Portal, Kind::Raw]);
-    site.rename("20260301.dat", "old.log");
-    site.append("copy.txt", &text);
-    assert!(site.poll().is_empty() && site.folder.unread_to_report == 0);
+    fixture.rename("20260301.dat", "old.log");
+    fixture.append("copy.txt", &text);
+    assert!(fixture.poll().is_empty() && fixture.folder.unread_to_report == 0);
 
     let mut single_write = Fixture::new("", 0);
     single_write.append("lane_2026-03-01.csv", &text);
@@ -120,74 +122,74 @@ fn submits_each_pass_once_across_appends_restarts_renames_and_copies() {
 
 #[test]
 fn reads_only_appended_bytes_up_to_listed_size() {
-    let mut site = Fixture::new("time_zone = 'UTC'", 0);
+    let mut fixture = Fixture::new("time_zone = 'UTC'", 0);
     let text = String::from_iter((0..50).map(|minute| portal_pass(minute, "GS")));
-    site.append("20260301.txt", &text);
-    assert_eq!(site.deliver().len(), 50);
+    fixture.append("20260301.txt", &text);
+    assert_eq!(fixture.deliver().len(), 50);
     // Insert an alarm mid-file. It is found only if old bytes are re-read.
     let changed = text.replace(&portal_pass(25, "GS"), &portal_pass(25, "GA")) + &portal_pass(50, "GS");
-    fs::write(site.scanner.folder.join("20260301.txt"), changed).unwrap();
-    let (listing, _) = list(&site.scanner.folder, 0, &[]).unwrap();
-    site.append("20260301.txt", portal_pass(51, "GS"));
-    let Folder { logs, journal, .. } = &mut site.folder;
-    let (groups, _) = logs.update(&listing, &site.scanner, &|_| true, Some(journal));
+    fs::write(fixture.scanner.folder.join("20260301.txt"), changed).unwrap();
+    let (listing, _) = list(&fixture.scanner.folder, 0, &[]).unwrap();
+    fixture.append("20260301.txt", portal_pass(51, "GS"));
+    let Folder { logs, journal, .. } = &mut fixture.folder;
+    let (groups, _) = logs.update(&listing, &fixture.scanner, &|_| true, Some(journal));
     assert_eq!(Vec::from_iter(groups.iter().map(ScanGroup::name)), ["20260301.txt:152"]);
 }
 
 #[test]
 fn restore_resubmits_lost_passes_from_active_and_retired_logs() {
     for is_retired in [false, true] {
-        let mut site = Fixture::new("time_zone = 'UTC'", 0);
-        site.append("20260301.txt", portal_pass(1, "GS") + &portal_pass(2, "GA"));
-        let records = site.deliver();
+        let mut fixture = Fixture::new("time_zone = 'UTC'", 0);
+        fixture.append("20260301.txt", portal_pass(1, "GS") + &portal_pass(2, "GA"));
+        let records = fixture.deliver();
         if is_retired {
             let tomorrow = Instant::now() + Duration::from_secs(24 * 3600);
-            site.folder.logs.retire(&mut site.folder.journal, tomorrow).unwrap();
-            site.restart();
-            assert!(site.poll().is_empty() && site.folder.logs.record_fingerprints().is_empty());
+            fixture.folder.logs.retire(&mut fixture.folder.journal, tomorrow).unwrap();
+            fixture.restart();
+            assert!(fixture.poll().is_empty() && fixture.folder.logs.record_fingerprints().is_empty());
         }
-        (site.registration.cluster_id, site.registration.restored_until_ms) = ("restored".to_owned(), Some(11));
-        site.folder.journal.bind_to_cluster(&site.registration).unwrap();
-        assert_eq!(site.deliver(), records[1..]);
+        (fixture.registration.cluster_id, fixture.registration.restored_until_ms) = ("restored".to_owned(), Some(11));
+        fixture.folder.journal.bind_to_cluster(&fixture.registration).unwrap();
+        assert_eq!(fixture.deliver(), records[1..]);
     }
 }
 
 #[test]
 fn partial_alarm_survives_file_removal_until_pass_completes() {
-    let (mut site, text) = (Fixture::new("time_zone = 'UTC'", 0), portal_pass(1, "GA"));
+    let (mut fixture, text) = (Fixture::new("time_zone = 'UTC'", 0), portal_pass(1, "GA"));
     let (start, end) = text.split_at(text.find("GX").unwrap());
-    site.append("a.txt", start);
-    site.poll();
-    site.rename("a.txt", ".hidden");
-    let queued = site.poll().remove(0);
+    fixture.append("a.txt", start);
+    fixture.poll();
+    fixture.rename("a.txt", ".hidden");
+    let queued = fixture.poll().remove(0);
     assert_eq!(
         queued.incomplete_timeout(Duration::from_secs(120)),
         Duration::from_secs(5)
     );
-    site.rename(".hidden", "b.txt");
-    site.append("b.txt", end);
-    assert_eq!(Some(site.deliver().remove(0).record_id), queued.record.id);
-    assert!(site.poll().is_empty());
+    fixture.rename(".hidden", "b.txt");
+    fixture.append("b.txt", end);
+    assert_eq!(Some(fixture.deliver().remove(0).record_id), queued.record.id);
+    assert!(fixture.poll().is_empty());
 }
 
 #[test]
 fn reports_missing_time_zone_for_growing_log() {
-    let mut site = Fixture::new("", 0);
-    site.append("20200301.txt", portal_pass(1, "GS"));
-    site.deliver();
-    site.append("20200301.txt", portal_pass(2, "GS"));
-    assert!(site.deliver()[0].problems[0].contains("set time_zone"));
+    let mut fixture = Fixture::new("", 0);
+    fixture.append("20200301.txt", portal_pass(1, "GS"));
+    fixture.deliver();
+    fixture.append("20200301.txt", portal_pass(2, "GS"));
+    assert!(fixture.deliver()[0].problems[0].contains("set time_zone"));
 }
 
 #[test]
 fn submits_tickets_and_reports_bad_rows_and_unmapped_tables() {
-    let mut site = Fixture::new(MAPPING, 0);
-    site.append(
+    let mut fixture = Fixture::new(MAPPING, 0);
+    fixture.append(
         "tickets.csv",
         format!("{WEIGHBRIDGE_TICKETS}1044;damaged\n1045;02.03.2026;10:09:00;;;31.000;1.400"),
     );
-    site.append("other.csv", "a,b\n1,2\n");
-    let mut records = site.deliver();
+    fixture.append("other.csv", "a,b\n1,2\n");
+    let mut records = fixture.deliver();
     records.sort_by_key(|record| record.problems.len());
     assert_eq!(
         Vec::from_iter(records.iter().map(|scan| scan.containers.len())),
@@ -203,74 +205,74 @@ fn submits_tickets_and_reports_bad_rows_and_unmapped_tables() {
         "2026-03-02 09:00:10Z"
     );
     assert!(records[3].problems[0].starts_with("line 5: the row has 2 values"));
-    assert_eq!(site.folder.unread_to_report, 1);
+    assert_eq!(fixture.folder.unread_to_report, 1);
 }
 
 #[test]
 fn skips_old_rows_unless_whole_log_is_old() {
     // 09:01 and 10:00 UTC on the day of the tickets.
     for (since_ms, count) in [(1_772_442_060_000, 2), (1_772_445_600_000, 3)] {
-        let mut site = Fixture::new(MAPPING, since_ms);
-        site.append("tickets.csv", WEIGHBRIDGE_TICKETS);
+        let mut fixture = Fixture::new(MAPPING, since_ms);
+        fixture.append("tickets.csv", WEIGHBRIDGE_TICKETS);
         let file = fs::File::options()
             .write(true)
-            .open(site.scanner.folder.join("tickets.csv"));
+            .open(fixture.scanner.folder.join("tickets.csv"));
         file.unwrap()
             .set_modified(std::time::UNIX_EPOCH + Duration::from_millis(since_ms))
             .unwrap();
-        assert_eq!(site.deliver().len(), count);
+        assert_eq!(fixture.deliver().len(), count);
     }
 }
 
 #[test]
 fn camera_record_is_complete_and_its_image_is_a_photo() {
-    let mut site = Fixture::new("camera = true\ncontainers = ['no']", 0);
-    site.append("7.json", r#"{"no": "MSKU1234565"}"#);
-    site.append("7.jpg", "picture");
+    let mut fixture = Fixture::new("camera = true\ncontainers = ['no']", 0);
+    fixture.append("7.json", r#"{"no": "MSKU1234565"}"#);
+    fixture.append("7.jpg", "picture");
     assert_eq!(
-        kinds(&site.deliver()[0]),
+        kinds(&fixture.deliver()[0]),
         [Kind::Recognition, Kind::Record, Kind::Photo]
     );
 }
 
 #[test]
 fn backlog_is_age_of_oldest_undelivered_record_or_last_listing() {
-    let mut site = Fixture::new("time_zone = 'UTC'", 0);
-    assert_eq!(site.folder.backlog(Instant::now(), 0), None);
-    site.append("20260301.txt", portal_pass(1, "GS") + &portal_pass(2, "GS"));
-    let groups = site.poll();
-    let now = site.folder.listed_at.unwrap() + Duration::from_secs(3);
+    let mut fixture = Fixture::new("time_zone = 'UTC'", 0);
+    assert_eq!(fixture.folder.backlog(Instant::now(), 0), None);
+    fixture.append("20260301.txt", portal_pass(1, "GS") + &portal_pass(2, "GS"));
+    let groups = fixture.poll();
+    let now = fixture.folder.listed_at.unwrap() + Duration::from_secs(3);
     let now_ms = groups[0].record.captured_at_ms.unwrap() + 100_000;
-    let seconds = |site: &Fixture| site.folder.backlog(now, now_ms).unwrap().as_secs();
-    assert_eq!(seconds(&site), 100);
-    site.folder
+    let seconds = |fixture: &Fixture| fixture.folder.backlog(now, now_ms).unwrap().as_secs();
+    assert_eq!(seconds(&fixture), 100);
+    fixture.folder
         .pending
         .get_mut(&groups[0].fingerprints())
         .unwrap()
         .partial_uploads = 1;
-    assert_eq!(seconds(&site), 40);
-    site.folder
-        .mark_delivered(groups[1].fingerprints(), &site.registration)
+    assert_eq!(seconds(&fixture), 40);
+    fixture.folder
+        .mark_delivered(groups[1].fingerprints(), &fixture.registration)
         .unwrap();
-    assert_eq!(seconds(&site), 3);
+    assert_eq!(seconds(&fixture), 3);
 }
 
 #[test]
 fn mapping_time_zone_overrides_gateway_time_zone() {
     let load = |zone: &str, mapping: &str| {
-        let mut site = Fixture::new("", 0);
-        let file = site.root.path().join("gateway.toml");
-        fs::write(site.root.path().join("utc.toml"), "time_zone = 'UTC'").unwrap();
+        let mut fixture = Fixture::new("", 0);
+        let file = fixture.root.path().join("gateway.toml");
+        fs::write(fixture.root.path().join("utc.toml"), "time_zone = 'UTC'").unwrap();
         let text = format!("state_dir = 'state'\ntime_zone = '{zone}'\n[scanners.north]\nfolder = 'scans'\n{mapping}");
         fs::write(&file, text).unwrap();
-        site.scanner = crate::scanner::settings::Settings::load(&file).ok()?.scanners.remove(0);
-        site.append("20260301.dat", portal_pass(1, "GA"));
-        Some((site.deliver().remove(0), site.scanner.expects_records()))
+        fixture.scanner = crate::scanner::settings::Settings::load(&file).ok()?.scanners.remove(0);
+        fixture.append("20260301.dat", portal_pass(1, "GA"));
+        Some((fixture.deliver().remove(0), fixture.scanner.expects_records()))
     };
     let read_in_zone = |zone: &str| {
-        let mut site = Fixture::new(&format!("time_zone = '{zone}'"), 0);
-        site.append("20260301.dat", portal_pass(1, "GA"));
-        site.deliver().remove(0)
+        let mut fixture = Fixture::new(&format!("time_zone = '{zone}'"), 0);
+        fixture.append("20260301.dat", portal_pass(1, "GA"));
+        fixture.deliver().remove(0)
     };
     assert_ne!(read_in_zone("Asia/Tokyo"), read_in_zone("UTC"));
     assert_eq!(load("Asia/Tokyo", ""), Some((read_in_zone("Asia/Tokyo"), false)));

@@ -46,143 +46,143 @@ impl Fixture {
 #[test]
 fn moved_file_is_resubmitted_only_after_restore() {
     for restarts in [false, true] {
-        let mut site = Fixture::new("", time::now() - DAY_MS);
-        site.write("in/old.png", "old", DAY_MS);
-        site.write("in/new.png", "new", time::now());
-        assert_eq!(site.deliver_all(), ["in/new.png"]);
-        site.rename("in/old.png", "renamed.png");
-        site.rename("in", "archive");
+        let mut fixture = Fixture::new("", time::now() - DAY_MS);
+        fixture.write("in/old.png", "old", DAY_MS);
+        fixture.write("in/new.png", "new", time::now());
+        assert_eq!(fixture.deliver_all(), ["in/new.png"]);
+        fixture.rename("in/old.png", "renamed.png");
+        fixture.rename("in", "archive");
         if restarts {
-            site.restart();
+            fixture.restart();
         }
-        assert_eq!(site.deliver_all(), NO_SCANS);
-        (site.registration.cluster_id, site.registration.restored_until_ms) = ("restored".to_owned(), Some(10));
-        site.folder.journal.bind_to_cluster(&site.registration).unwrap();
-        assert_eq!(site.deliver_all(), ["archive/new.png"]);
+        assert_eq!(fixture.deliver_all(), NO_SCANS);
+        (fixture.registration.cluster_id, fixture.registration.restored_until_ms) = ("restored".to_owned(), Some(10));
+        fixture.folder.journal.bind_to_cluster(&fixture.registration).unwrap();
+        assert_eq!(fixture.deliver_all(), ["archive/new.png"]);
     }
 }
 
 #[test]
 fn file_with_same_metadata_is_new_if_content_or_container_differs() {
-    let mut site = Fixture::new("", 0);
-    site.write("1/image.tif", "one", DAY_MS);
-    site.deliver_all();
-    site.write("copy/image.tif", "one", DAY_MS);
-    site.write("2/image.tif", "two", DAY_MS);
-    assert_eq!(site.deliver_all(), ["2/image.tif"]);
-    site.rename("1", "MSKU1234565");
-    assert_eq!(site.deliver_all(), ["MSKU1234565/image.tif"]);
+    let mut fixture = Fixture::new("", 0);
+    fixture.write("1/image.tif", "one", DAY_MS);
+    fixture.deliver_all();
+    fixture.write("copy/image.tif", "one", DAY_MS);
+    fixture.write("2/image.tif", "two", DAY_MS);
+    assert_eq!(fixture.deliver_all(), ["2/image.tif"]);
+    fixture.rename("1", "MSKU1234565");
+    assert_eq!(fixture.deliver_all(), ["MSKU1234565/image.tif"]);
 }
 
 #[test]
 fn upgraded_0_5_0_journal_keeps_entries_and_tracks_moves() {
-    let mut site = Fixture::new("", 0);
-    site.write("in/a.png", "a", 5000);
-    site.write("in/b.png", "b", 6000);
+    let mut fixture = Fixture::new("", 0);
+    fixture.write("in/a.png", "a", 5000);
+    fixture.write("in/b.png", "b", 6000);
     let fingerprint = portcullis_domain::id::Digest::of(b"in/a.png 1 5 1000").0;
     let rows: [&[u8]; 4] = [&[7; 16], &[0; 8], &fingerprint[..16], &9_u64.to_be_bytes()];
     fs::write(
-        site.folder.journal.mount_file().with_extension("journal"),
+        fixture.folder.journal.mount_file().with_extension("journal"),
         rows.concat(),
     )
     .unwrap();
-    site.unmount();
-    site.restart();
-    assert!(site.reports_unmounted());
-    site.mount();
-    assert_eq!(site.deliver_all(), ["in/b.png"]);
-    site.rename("in", "archive");
-    assert_eq!(site.deliver_all(), NO_SCANS);
+    fixture.unmount();
+    fixture.restart();
+    assert!(fixture.reports_unmounted());
+    fixture.mount();
+    assert_eq!(fixture.deliver_all(), ["in/b.png"]);
+    fixture.rename("in", "archive");
+    assert_eq!(fixture.deliver_all(), NO_SCANS);
 }
 
 #[test]
 fn reports_replaced_folder_across_restart_but_not_emptied_folder() {
-    let mut site = Fixture::new("", 0);
-    site.append("a.png", "a");
-    site.deliver_all();
-    site.unmount();
-    assert!(site.reports_unmounted());
-    site.restart();
-    assert!(site.reports_unmounted() && site.folder.listed_at.is_none());
-    site.mount();
-    assert_eq!(site.deliver_all(), NO_SCANS);
-    fs::remove_file(site.scanner.folder.join("a.png")).unwrap();
-    assert!(!site.reports_unmounted());
+    let mut fixture = Fixture::new("", 0);
+    fixture.append("a.png", "a");
+    fixture.deliver_all();
+    fixture.unmount();
+    assert!(fixture.reports_unmounted());
+    fixture.restart();
+    assert!(fixture.reports_unmounted() && fixture.folder.listed_at.is_none());
+    fixture.mount();
+    assert_eq!(fixture.deliver_all(), NO_SCANS);
+    fs::remove_file(fixture.scanner.folder.join("a.png")).unwrap();
+    assert!(!fixture.reports_unmounted());
 }
 
 #[test]
 fn skips_archive_mounted_after_first_start() {
-    let mut site = Fixture::new("", time::now() - DAY_MS);
-    site.write("old.png", "old", DAY_MS);
-    site.unmount();
-    site.poll();
-    site.restart();
-    site.poll();
-    site.mount();
-    assert_eq!(site.deliver_all(), NO_SCANS);
-    assert_eq!(site.folder.unread_to_report, 1);
+    let mut fixture = Fixture::new("", time::now() - DAY_MS);
+    fixture.write("old.png", "old", DAY_MS);
+    fixture.unmount();
+    fixture.poll();
+    fixture.restart();
+    fixture.poll();
+    fixture.mount();
+    assert_eq!(fixture.deliver_all(), NO_SCANS);
+    assert_eq!(fixture.folder.unread_to_report, 1);
 }
 
 #[test]
 fn scans_from_device_without_clock_are_not_mistaken_for_moves() {
-    let mut site = Fixture::new("", time::now() - DAY_MS);
-    let scan = |site: &mut Fixture, directory: &str| {
+    let mut fixture = Fixture::new("", time::now() - DAY_MS);
+    let scan = |fixture: &mut Fixture, directory: &str| {
         let name = format!("{directory}/image.tif");
-        site.write(&name, directory, 0);
-        fs::File::open(site.scanner.folder.join(name))
+        fixture.write(&name, directory, 0);
+        fs::File::open(fixture.scanner.folder.join(name))
             .unwrap()
             .set_modified(UNIX_EPOCH)
             .unwrap();
-        site.deliver_all()
+        fixture.deliver_all()
     };
-    assert_eq!(scan(&mut site, "1"), NO_SCANS);
-    assert_eq!(scan(&mut site, "2"), ["2/image.tif"]);
-    site.rename("1", ".1");
-    site.rename("2", ".2");
-    assert_eq!(scan(&mut site, "3"), ["3/image.tif"]);
+    assert_eq!(scan(&mut fixture, "1"), NO_SCANS);
+    assert_eq!(scan(&mut fixture, "2"), ["2/image.tif"]);
+    fixture.rename("1", ".1");
+    fixture.rename("2", ".2");
+    assert_eq!(scan(&mut fixture, "3"), ["3/image.tif"]);
 }
 
 #[test]
 fn scan_with_old_mtime_in_new_directory_is_new() {
     let since_ms = time::now() + DAY_MS;
-    let mut site = Fixture::new("", since_ms);
-    site.poll();
-    site.write("today/a.png", "a", DAY_MS);
-    let directory = fs::File::open(site.scanner.folder.join("today")).unwrap();
+    let mut fixture = Fixture::new("", since_ms);
+    fixture.poll();
+    fixture.write("today/a.png", "a", DAY_MS);
+    let directory = fs::File::open(fixture.scanner.folder.join("today")).unwrap();
     directory
         .set_modified(UNIX_EPOCH + Duration::from_millis(since_ms + DAY_MS))
         .unwrap();
-    assert_eq!(site.deliver_all(), ["today/a.png"]);
+    assert_eq!(fixture.deliver_all(), ["today/a.png"]);
 }
 
 #[test]
 fn lossless_restore_still_requires_new_listing() {
-    let mut site = Fixture::new("", 0);
-    site.poll();
-    site.registration.cluster_id = "restored".to_owned();
-    assert_eq!(site.folder.journal.bind_to_cluster(&site.registration).unwrap(), 0);
-    assert_eq!(site.folder.backlog(Instant::now(), 0), None);
-    site.poll();
-    assert!(site.folder.backlog(Instant::now(), 0).is_some());
+    let mut fixture = Fixture::new("", 0);
+    fixture.poll();
+    fixture.registration.cluster_id = "restored".to_owned();
+    assert_eq!(fixture.folder.journal.bind_to_cluster(&fixture.registration).unwrap(), 0);
+    assert_eq!(fixture.folder.backlog(Instant::now(), 0), None);
+    fixture.poll();
+    assert!(fixture.folder.backlog(Instant::now(), 0).is_some());
 }
 
 #[test]
 fn clock_skew_does_not_hide_or_postdate_scans() {
     // All server timestamps predate the gateway's first start.
-    let mut site = Fixture::new("", time::now() + 9 * DAY_MS);
-    site.poll();
-    site.append("behind.png", "a");
-    assert_eq!(site.deliver_all(), ["behind.png"]);
-    site.restart();
+    let mut fixture = Fixture::new("", time::now() + 9 * DAY_MS);
+    fixture.poll();
+    fixture.append("behind.png", "a");
+    assert_eq!(fixture.deliver_all(), ["behind.png"]);
+    fixture.restart();
     let before = time::now();
-    site.write("ahead.png", "b", before + DAY_MS);
-    let captured = captured_at_ms(&site.poll()[0]);
+    fixture.write("ahead.png", "b", before + DAY_MS);
+    let captured = captured_at_ms(&fixture.poll()[0]);
     assert!((before..=time::now()).contains(&captured));
 }
 
 #[test]
 fn skips_server_metadata_and_reports_too_deep_directory() {
-    let mut site = Fixture::new("", 0);
+    let mut fixture = Fixture::new("", 0);
     for directory in [
         "@eaDir",
         "#recycle",
@@ -192,31 +192,31 @@ fn skips_server_metadata_and_reports_too_deep_directory() {
         ".zfs",
         "#1",
     ] {
-        site.write(&format!("{directory}/a.png"), "a", DAY_MS);
+        fixture.write(&format!("{directory}/a.png"), "a", DAY_MS);
     }
-    assert_eq!(site.deliver_all(), ["#1/a.png"]);
-    assert_eq!(site.folder.unread_to_report, 0);
-    site.write(&("d/".repeat(DEPTH_MAX + 1) + "b.png"), "b", DAY_MS);
-    assert!(site.deliver_all().is_empty() && site.folder.unread_to_report == 1);
+    assert_eq!(fixture.deliver_all(), ["#1/a.png"]);
+    assert_eq!(fixture.folder.unread_to_report, 0);
+    fixture.write(&("d/".repeat(DEPTH_MAX + 1) + "b.png"), "b", DAY_MS);
+    assert!(fixture.deliver_all().is_empty() && fixture.folder.unread_to_report == 1);
 }
 
 #[test]
 fn finds_related_record_and_background_in_large_directory() {
-    let mut site = Fixture::new("", time::now() - DAY_MS);
-    site.write("background.n42", "", 0);
+    let mut fixture = Fixture::new("", time::now() - DAY_MS);
+    fixture.write("background.n42", "", 0);
     for nth in 100..300 {
         let record =
             format!("<manifest><accession>{nth}</accession><file type='XRAYJPEG'>X{nth}.JPG</file></manifest>");
-        site.write(&format!("{nth}.xml"), &record, nth * 1000);
-        site.write(&format!("x{nth}.jpg"), "image", nth * 1000);
+        fixture.write(&format!("{nth}.xml"), &record, nth * 1000);
+        fixture.write(&format!("x{nth}.jpg"), "image", nth * 1000);
     }
-    assert_eq!(site.deliver_all(), NO_SCANS);
-    site.append("x110.jpg", "more");
-    site.append("Thumbs.db", "unrelated");
-    assert_eq!(site.deliver_all(), ["110.xml x110.jpg"]);
-    assert!(site.deliver_all().is_empty() && site.folder.watched.by_name().is_empty());
-    site.append("z.n42", "pass");
-    assert_eq!(site.poll()[0].background.as_ref().unwrap().name, "background.n42");
-    let listing = &site.folder.index.listing;
+    assert_eq!(fixture.deliver_all(), NO_SCANS);
+    fixture.append("x110.jpg", "more");
+    fixture.append("Thumbs.db", "unrelated");
+    assert_eq!(fixture.deliver_all(), ["110.xml x110.jpg"]);
+    assert!(fixture.deliver_all().is_empty() && fixture.folder.watched.by_name().is_empty());
+    fixture.append("z.n42", "pass");
+    assert_eq!(fixture.poll()[0].background.as_ref().unwrap().name, "background.n42");
+    let listing = &fixture.folder.index.listing;
     assert!(listing.with_neighbours(&[&listing["z.n42"]]).len() < 200);
 }
