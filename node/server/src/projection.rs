@@ -16,7 +16,7 @@ const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration
 const MAX_BATCH_ENTRIES: usize = 2048;
 /// While the log is busy, an in-memory projection wakes at this interval instead of on every commit.
 const BUSY_PAUSE: Duration = Duration::from_millis(25);
-/// The time over which the load is measured.
+/// The interval over which the log's growth is measured to decide whether the log is busy.
 const LOAD_WINDOW: Duration = Duration::from_millis(100);
 
 /// Consecutive entries with their numbers.
@@ -46,7 +46,7 @@ pub(crate) trait Projection: Send {
     fn apply(&mut self, entry: EntryNo, leaf: &Leaf) -> impl Future<Output = ()> + Send;
 }
 
-/// Feeds decoded leaves to a projection.
+/// Decodes each log entry into a [`Leaf`] and passes it to a projection.
 struct ProjectionConsumer<P> {
     projection: P,
     cache: LeafCache,
@@ -186,11 +186,11 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn failed_reads_are_retried_and_a_panic_skips_only_one_entry() {
-        let (tasks, stop, (seen, mut received)) =
+        let (tasks, stop, (sender, mut received)) =
             (Tasks::default(), CancellationToken::new(), mpsc::unbounded_channel());
         // Every other read fails; the log ends at 12.
         let reads = Arc::new(AtomicU32::new(0));
-        let open = move |next: u64| {
+        let read_batch = move |next: u64| {
             std::future::ready(match reads.fetch_add(1, Ordering::Relaxed) % 2 {
                 _ if next == 12 => Err(ReadError::Stopped),
                 0 => Err(ReadError::NoQuorum {
@@ -199,11 +199,11 @@ mod tests {
                 _ => Ok((next..12).take(3).map(|entry| (entry, leaf())).collect()),
             })
         };
-        supervise!(tasks, "counts", stop, [seen, open], async move {
-            stop.run_until_cancelled(feed(ProjectionConsumer::new(seen, LeafCache::default(), 2), open, 2))
+        supervise!(tasks, "counts", stop, [sender, read_batch], async move {
+            stop.run_until_cancelled(feed(ProjectionConsumer::new(sender, LeafCache::default(), 2), read_batch, 2))
                 .await;
         });
-        drop(seen);
+        drop(sender);
         let mut entries = Vec::new();
         while received.recv_many(&mut entries, 100).await > 0 {}
         assert_eq!(entries, [2, 3, 4, 5, 6, 8, 9, 10, 11]);
@@ -232,16 +232,16 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn failing_consumer_is_reported_and_resumes_from_its_stored_cursor() {
-        let (tasks, stop, stored) = (
+        let (tasks, stop, persistent) = (
             Tasks::default(),
             CancellationToken::new(),
             PersistentConsumer::default(),
         );
-        stored.cursor.store(5, Ordering::Relaxed);
-        stored.broken.store(true, Ordering::Relaxed);
+        persistent.cursor.store(5, Ordering::Relaxed);
+        persistent.broken.store(true, Ordering::Relaxed);
         let read = |next: u64| std::future::ready((next < 9).then(|| vec![(next, leaf())]).ok_or(ReadError::Stopped));
-        supervise!(tasks, "rows", stop, [stored], async move {
-            stop.run_until_cancelled(feed(stored, read, 0)).await;
+        supervise!(tasks, "rows", stop, [persistent], async move {
+            stop.run_until_cancelled(feed(persistent, read, 0)).await;
         });
         tokio::time::sleep(RETRY_BACKOFF.max()).await;
         assert!(tasks.failing().is_empty());
@@ -250,7 +250,7 @@ mod tests {
             (tasks.failing(), tasks.stats()["rows"].cursor),
             (vec!["rows".to_owned()], Some(5))
         );
-        stored.broken.store(false, Ordering::Relaxed);
+        persistent.broken.store(false, Ordering::Relaxed);
         tokio::time::sleep(2 * RETRY_BACKOFF.max()).await;
         assert_eq!((tasks.failing().len(), tasks.stats()["rows"].cursor), (0, Some(9)));
     }

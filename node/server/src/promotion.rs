@@ -141,6 +141,7 @@ pub(crate) fn is_committed(data_dir: &Path) -> bool {
 /// Replaces the Raft state with that of the new cluster. Idempotent, so that it can be repeated after a crash.
 fn install(data_dir: &Path) -> io::Result<()> {
     let staged = data_dir.join(PROMOTED_DIR);
+    // `tlog` holds the decision log, and `looks` holds the access log.
     for directory in ["raft", "snap", "tlog", "looks", "meta"] {
         let (from, to) = (staged.join(directory), data_dir.join(directory));
         if !from.exists() {
@@ -161,7 +162,7 @@ fn install(data_dir: &Path) -> io::Result<()> {
         }
         StdDisk.sync_dir(&to)?;
     }
-    // A partly deleted directory must not look like a promotion.
+    // Rename before deleting, so that a crash cannot leave a partly deleted `promoted/` for the next start to install.
     let installed = data_dir.join(INSTALLED_DIR);
     let _ = fs::remove_dir_all(&installed);
     fs::rename(staged, &installed)?;

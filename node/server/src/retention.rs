@@ -33,7 +33,8 @@ const RECLAIM_BATCH_SIZE: usize = 100;
 /// Containers per deletion when archiving. Limited because their readings may be held in memory.
 const ARCHIVE_BATCH_SIZE: usize = 50;
 const MAX_CONCURRENT_UPLOADS: usize = 8;
-/// The minimum time between deletions for space, so that the affected node can apply one and report its new free space.
+/// The minimum time between deletions that reclaim disk space. It lets the affected node apply the previous deletion
+/// and report its new free space.
 const RECLAIM_COOLDOWN: Duration = Duration::from_secs(30);
 /// If this many deletions in a row free no space, other data is filling the disk and deleting more would not help.
 const MAX_INEFFECTIVE_RECLAIMS: u32 = 3;
@@ -89,7 +90,7 @@ struct Reclaim {
     /// The free space on the affected disk before the deletion.
     free_bytes: u64,
     /// The number of consecutive earlier deletions that freed no space.
-    ineffective: u32,
+    ineffective_count: u32,
 }
 
 /// Finds expired readings and proposes their deletion.
@@ -100,7 +101,8 @@ pub struct Sweep {
     archive: Option<Archive>,
     /// Used to avoid logging the same error repeatedly.
     last_archive_error: Option<String>,
-    /// Scan progress beyond the ledger's cursor: there was nothing to delete before these entries.
+    /// For each container outcome (released, held or seized), the log entry before which the scan found nothing to
+    /// delete. It can be ahead of the ledger's deletion cursor.
     scanned_until: BTreeMap<Fate, u64>,
     last_reclaim: Option<Reclaim>,
 }
@@ -145,8 +147,8 @@ impl Sweep {
             return None;
         }
         for fate in Fate::ALL {
-            if let Some((rule, before)) = rules.age_rule(fate, now) {
-                self.delete(rules.archive, fate, (rule, before), DELETION_BATCH_MAX)
+            if let Some((rule, cutoff)) = rules.age_rule(fate, now) {
+                self.delete(rules.archive, fate, (rule, cutoff), DELETION_BATCH_MAX)
                     .await;
             }
         }
@@ -160,40 +162,41 @@ impl Sweep {
             self.last_reclaim = None;
             return;
         };
-        let mut ineffective = 0;
+        let mut ineffective_count = 0;
         if let Some(previous) = &mut self.last_reclaim {
-            let copies = self
+            let progress = self
                 .consensus
                 .reading_replication_status_of(node, PROGRESS_TIMEOUT)
                 .await;
-            let applied = copies
+            // `deleted` is the log position up to which the node has applied deletions.
+            let applied = progress
                 .ok()
                 .flatten()
-                .is_some_and(|copies| copies.deleted > previous.entry.0);
+                .is_some_and(|progress| progress.deleted > previous.entry.0);
             if !applied || previous.at.elapsed() < RECLAIM_COOLDOWN {
                 return;
             }
-            ineffective = if free_bytes > previous.free_bytes {
+            ineffective_count = if free_bytes > previous.free_bytes {
                 0
             } else {
-                previous.ineffective + 1
+                previous.ineffective_count + 1
             };
-            if ineffective > MAX_INEFFECTIVE_RECLAIMS {
+            if ineffective_count > MAX_INEFFECTIVE_RECLAIMS {
                 return;
             }
-            if ineffective == MAX_INEFFECTIVE_RECLAIMS {
+            if ineffective_count == MAX_INEFFECTIVE_RECLAIMS {
                 tracing::warn!(%node, free = free_bytes, "deleting readings does not free the node's disk; other data is filling it");
-                previous.ineffective = ineffective;
+                previous.ineffective_count = ineffective_count;
                 return;
             }
         }
         let now = self.consensus.view().ledger.now();
         for fate in Fate::ALL {
-            let Some((rule, before)) = rules.low_space_rule(fate, now) else {
+            let Some((rule, cutoff)) = rules.low_space_rule(fate, now) else {
                 continue;
             };
             match self
-                .delete(rules.archive, fate, (rule, before), RECLAIM_BATCH_SIZE)
+                .delete(rules.archive, fate, (rule, cutoff), RECLAIM_BATCH_SIZE)
                 .await
             {
                 DeleteOutcome::NothingExpired => {}
@@ -204,7 +207,7 @@ impl Sweep {
                         at,
                         entry,
                         free_bytes,
-                        ineffective,
+                        ineffective_count,
                     });
                     return;
                 }

@@ -1,5 +1,5 @@
-//! Detects damaged and full stores in the background, before requests fail on them. The personal data store has a
-//! separate scrub, which erasures wait for.
+//! Detects damaged and full stores in the background, before requests fail on them. The personal data store is checked
+//! by a separate task, and erasures wait for that task.
 
 use std::io::{self, ErrorKind, Write as _};
 use std::os::unix::fs::MetadataExt as _;
@@ -18,7 +18,8 @@ use crate::store_health::{FIRST_SCRUB_DELAY, StoreHealth, scrub_interval};
 
 /// How often volumes are probed and known damage is rechecked.
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
-/// A store is writable again once no write has failed for this long, which is more than any task waits before a retry.
+/// A store counts as writable again once no write has failed for this long. The period is longer than the retry delay
+/// of any task.
 const WRITABLE_AFTER: Duration = Duration::from_secs(12);
 
 /// Checks a node's stores. Requires a real file system.
@@ -33,7 +34,7 @@ pub(crate) struct Scrubber {
 
 impl Scrubber {
     pub(crate) async fn run(self, stop: CancellationToken) {
-        let all = async {
+        let checks = async {
             sleep(FIRST_SCRUB_DELAY).await;
             futures::join!(
                 self.watch_volumes(),
@@ -46,7 +47,7 @@ impl Scrubber {
                 self.watch_store(StoreKind::AccessLog, || self.access_log.find_corruption()),
             )
         };
-        stop.run_until_cancelled(Box::pin(all)).await;
+        stop.run_until_cancelled(Box::pin(checks)).await;
     }
 
     /// Checks a store periodically, and more often while it is damaged so that a repair is noticed quickly.
@@ -70,12 +71,12 @@ impl Scrubber {
 
     /// Repairs missing readings periodically, and whenever a damaged reading is detected.
     async fn repair_readings(&self) {
-        let (mut last_damaged, mut due) = (0, Instant::now());
+        let (mut last_damaged_count, mut due) = (0, Instant::now());
         loop {
-            let (started, damaged) = (Instant::now(), self.consensus.damaged_reading_count());
-            if damaged != last_damaged || started >= due {
+            let (started, damaged_count) = (Instant::now(), self.consensus.damaged_reading_count());
+            if damaged_count != last_damaged_count || started >= due {
                 self.consensus.repair_readings().await;
-                (last_damaged, due) = (damaged, Instant::now() + scrub_interval(started.elapsed()));
+                (last_damaged_count, due) = (damaged_count, Instant::now() + scrub_interval(started.elapsed()));
             }
             sleep(PROBE_INTERVAL).await;
         }
@@ -83,14 +84,14 @@ impl Scrubber {
 
     async fn watch_known_damage(&self) {
         loop {
-            let readings = self
+            let readings_damage = self
                 .consensus
                 .readings_await_repair()
                 .then_some("readings fail their checksum or are gone");
-            self.health.set(StoreKind::Readings, StoreCondition::Damaged, readings);
-            let log = self.consensus.log_damage().await;
+            self.health.set(StoreKind::Readings, StoreCondition::Damaged, readings_damage);
+            let log_damage = self.consensus.log_damage().await;
             self.health
-                .set(StoreKind::DecisionLog, StoreCondition::Damaged, log.as_deref());
+                .set(StoreKind::DecisionLog, StoreCondition::Damaged, log_damage.as_deref());
             sleep(PROBE_INTERVAL).await;
         }
     }

@@ -27,13 +27,14 @@ const MAX_READERS: usize = 4;
 const MAX_REPORTS: usize = 2;
 /// How long a query waits for the index to catch up, and again for a reader permit.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(2);
-/// The pause between batches, which groups writes to the same inspection. Skipped while a query is waiting.
+/// The pause between batches, so that several updates of an inspection are written together. Skipped while a query is
+/// waiting.
 const BATCH_PAUSE: Duration = Duration::from_secs(1);
 /// While the log is busy, the pause is this multiple of the batch's duration, up to [`MAX_BATCH_PAUSE`], to give
 /// commits priority.
 const BUSY_PAUSE_FACTOR: u32 = 100;
 const MAX_BATCH_PAUSE: Duration = Duration::from_secs(5);
-/// If the index lags by more entries and the log is not busy, it catches up without pausing.
+/// If the index lags by more than this many entries and the log is not busy, it catches up without pausing.
 const SKIP_PAUSE_LAG: u64 = 1024;
 
 /// A failed search query.
@@ -112,7 +113,7 @@ impl SearchIndex {
         }
     }
 
-    /// Runs `query` on a blocking thread, once the index holds at least `size` entries.
+    /// Runs `query` on a blocking thread, once the index holds at least the first `size` log entries.
     pub(crate) async fn read<T: Send + 'static>(
         &self,
         size: u64,

@@ -48,7 +48,8 @@ impl StoreHealth {
         }
     }
 
-    /// Records the result of a complete check. Its cause replaces an earlier one, which may name a file that was repaired.
+    /// Records the result of checking the whole store, where `None` means no fault. Unlike `report`, this replaces an
+    /// earlier cause, which may name a file that has since been repaired.
     pub(crate) fn set(&self, store: StoreKind, condition: StoreCondition, cause: Option<&str>) {
         let Some(cause) = cause else {
             return self.clear(store, condition, Duration::ZERO);

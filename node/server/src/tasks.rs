@@ -41,7 +41,7 @@ pub(crate) struct TaskStats {
     pub(crate) errors: u64,
     /// Times of the first and last error since the task last made progress.
     error_streak: Option<(Instant, Instant)>,
-    /// The next log entry, if the task is a projection.
+    /// The next log entry, if the task follows the decision log.
     pub(crate) cursor: Option<u64>,
 }
 
@@ -168,15 +168,16 @@ pub(crate) async fn while_leader<F: Future<Output = ()>>(
             return;
         };
         let term_ended = stop.child_token();
-        let deposed = async {
+        // Resolves to `true` if the node is shutting down.
+        let wait_for_term_end = async {
             let is_term_over = |state: &Leadership| (state.leader, state.term) != (Some(node), term);
-            let closed = stop
+            let channel_closed = stop
                 .run_until_cancelled(async { leadership.wait_for(is_term_over).await.is_err() })
                 .await;
             term_ended.cancel();
-            closed.unwrap_or(true)
+            channel_closed.unwrap_or(true)
         };
-        if futures::future::join(deposed, work(term_ended.clone())).await.0 {
+        if futures::future::join(wait_for_term_end, work(term_ended.clone())).await.0 {
             return;
         }
     }

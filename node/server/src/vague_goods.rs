@@ -1,4 +1,5 @@
-//! Adds the finding about vague goods descriptions to announcements and amendments, so that rules can test it.
+//! Adds the finding about vague goods descriptions to announcements and amendments, so that targeting rules can match
+//! on it.
 
 use portcullis_detectors::manifest::VagueGoods;
 use portcullis_domain::command::{DocumentCommand, ExternalBody};
@@ -17,6 +18,7 @@ pub(crate) fn add_findings(vague_goods: &VagueGoods, body: &mut ExternalBody) {
         } => (&*declaration, findings),
         _ => return,
     };
+    // Skip plans, such as a vessel's stowage plan.
     if DocumentKind::of(manifest) == DocumentKind::Plan {
         return;
     }

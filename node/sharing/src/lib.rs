@@ -1,15 +1,17 @@
-//! Private matching of identifiers between agencies, with the verifiable OPRF of RFC 9497 (ristretto255-SHA512).
+//! Private matching of identifiers between agencies, with the verifiable oblivious pseudorandom function (OPRF) of RFC
+//! 9497 (ristretto255-SHA512).
 //!
-//! The owner of a list publishes an [`Edition`], which holds the OPRF outputs of the listed identifiers. A port blinds
-//! its own identifiers in a [`Query`], sends them to the owner for evaluation, and compares the outputs locally.
-//! Neither side sees the other's identifiers. Start with these two types.
+//! The owner of a list publishes an [`Edition`], which holds the OPRF outputs of the listed identifiers. A sea port
+//! blinds its own identifiers in a [`Query`], sends them to the owner for evaluation, and compares the outputs locally.
+//! Neither side sees the other's identifiers. Start reading at [`Edition`] and [`Query`].
 //!
 //! | module | side |
 //! |---|---|
 //! | `owner` | derives keys, signs editions and evaluates queries |
 //! | `port` | verifies editions and responses, and finds the hits |
 //!
-//! The key holder can recover an identifier from its output, so the port's outputs never leave this crate.
+//! The list owner holds the OPRF key, and could use it to recover an identifier from its OPRF output. So the outputs
+//! that the port computes never leave this crate.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod owner;
@@ -28,7 +30,7 @@ type Suite = voprf::Ristretto255;
 pub const BATCH_MAX: usize = 1024;
 /// Maximum number of identifiers in a shared list.
 pub const IDENTIFIERS_MAX: usize = 1 << 20;
-/// The size of a [`Tag`]. One query falsely matches a full list with probability 2^-108.
+/// The size of a [`Tag`]. An unlisted identifier falsely matches a list of the maximum size with probability 2^-108.
 pub const TAG_BYTES: usize = 16;
 /// An edition is padded to a power of two, and to at least this many tags.
 const TAGS_MIN: usize = 1024;
@@ -77,7 +79,7 @@ fn signed_message(public: &[u8], tags: &[u8]) -> Vec<u8> {
 }
 
 fn tag_of(output: &[u8]) -> Tag {
-    std::array::from_fn(|at| output[at])
+    std::array::from_fn(|index| output[index])
 }
 
 /// Parses concatenated group elements.

@@ -1,4 +1,5 @@
-//! The list owner's side of the protocol: derives keys, signs editions and evaluates queries.
+//! The list owner's side of the protocol: derives keys, signs editions and evaluates queries. An edition is one
+//! published version of a list, with a pseudorandom tag in place of each identifier.
 
 use ed25519_dalek::{Signer as _, SigningKey};
 use portcullis_domain::id::Digest;
@@ -84,9 +85,9 @@ impl EditionKey {
         if tags.len() > IDENTIFIERS_MAX {
             return Err(Error::ListSize);
         }
-        let missing = tags.len().max(TAGS_MIN).next_power_of_two() - tags.len();
-        let dummy = |index: u64| tag_of(&Digest::of(&[&self.padding_seed[..], &index.to_be_bytes()].concat()).0);
-        tags.extend((0..missing as u64).map(dummy));
+        let padding_count = tags.len().max(TAGS_MIN).next_power_of_two() - tags.len();
+        let padding_tag = |index: u64| tag_of(&Digest::of(&[&self.padding_seed[..], &index.to_be_bytes()].concat()).0);
+        tags.extend((0..padding_count as u64).map(padding_tag));
         tags.sort_unstable();
         let (public, tags) = (self.public_key(), tags.into_flattened());
         let signature = self.signing_key.sign(&signed_message(&public, &tags)).to_bytes();

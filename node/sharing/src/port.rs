@@ -6,9 +6,11 @@ use voprf::{EvaluationElement, Group, Proof, VoprfClient};
 
 use crate::{BATCH_MAX, ELEMENT_BYTES, Error, Suite, TAG_BYTES, Tag, parse_elements, signed_message, tag_of};
 
-/// An edition that the pinned key has signed.
+/// A published version of a list, whose signature was verified against the owner's pinned public key.
 pub struct VerifiedEdition {
+    /// The serialized form of `key`.
     public: [u8; 32],
+    /// The OPRF public key.
     key: <Suite as Group>::Elem,
     /// Sorted in ascending order.
     tags: Vec<Tag>,
@@ -26,13 +28,13 @@ impl VerifiedEdition {
     /// Checks the fields of an [`Edition`](crate::Edition).
     ///
     /// # Errors
-    /// Fails with [`Error::Signature`] if `pinned` did not sign the edition, or with [`Error::Malformed`] if a field is
-    /// invalid.
-    pub fn new(pinned: &[u8; 32], public: &[u8], tags: &[u8], signature: &[u8]) -> Result<Self, Error> {
+    /// Fails with [`Error::Signature`] if `pinned_key` did not sign the edition, or with [`Error::Malformed`] if a
+    /// field is invalid.
+    pub fn new(pinned_key: &[u8; 32], public: &[u8], tags: &[u8], signature: &[u8]) -> Result<Self, Error> {
         let public: [u8; 32] = public.try_into().map_err(|_| Error::Malformed("edition"))?;
         let signature = Signature::from_slice(signature).map_err(|_| Error::Malformed("signature"))?;
-        VerifyingKey::from_bytes(pinned)
-            .and_then(|pinned| pinned.verify_strict(&signed_message(&public, tags), &signature))
+        VerifyingKey::from_bytes(pinned_key)
+            .and_then(|pinned_key| pinned_key.verify_strict(&signed_message(&public, tags), &signature))
             .map_err(|_| Error::Signature)?;
         let key = Suite::deserialize_elem(&public).map_err(|_| Error::Malformed("edition"))?;
         match tags.as_chunks::<TAG_BYTES>() {
@@ -93,8 +95,8 @@ impl Query {
     /// Fails with [`Error::Proof`] or [`Error::Malformed`] if the response is invalid. There are no partial results.
     pub fn finish(&self, edition: &VerifiedEdition, evaluated: &[u8], proof: &[u8]) -> Result<Vec<bool>, Error> {
         let outputs = self.outputs(edition.key, evaluated, proof)?;
-        let listed = |output: &Vec<u8>| edition.tags.binary_search(&tag_of(output)).is_ok();
-        Ok(outputs.iter().map(listed).collect())
+        let is_listed = |output: &Vec<u8>| edition.tags.binary_search(&tag_of(output)).is_ok();
+        Ok(outputs.iter().map(is_listed).collect())
     }
 
     pub(crate) fn outputs(

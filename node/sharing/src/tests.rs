@@ -21,7 +21,8 @@ fn containers(numbers: std::ops::Range<u32>) -> Vec<String> {
     numbers.map(|number| format!("MSKU{number:07}")).collect()
 }
 
-/// Yields the given scalars, each followed by zeros, so that the wide reduction leaves them unchanged.
+/// Yields the given 32-byte scalars, each padded with zeros. The library reduces 64 random bytes modulo the group
+/// order, and the padding makes that reduction return the scalar unchanged.
 struct FixedScalarRng(Vec<&'static str>);
 
 impl RngCore for FixedScalarRng {
@@ -110,8 +111,8 @@ fn messages_match_rfc_test_vectors() {
 fn only_listed_identifiers_match_and_repeated_queries_differ() {
     let key = SECRET.edition_key(VERSION, 0);
     let edition = verified(&publish(&key, &containers(20..60))).unwrap();
-    let [query, again] = [(); 2].map(|()| Query::new(&containers(0..30)).unwrap());
-    assert_ne!(query.blinded()[..32], again.blinded()[..32]);
+    let [query, repeated_query] = [(); 2].map(|()| Query::new(&containers(0..30)).unwrap());
+    assert_ne!(query.blinded()[..32], repeated_query.blinded()[..32]);
     let response = key.evaluate(query.blinded()).unwrap();
     let hits = query.finish(&edition, &response.elements, &response.proof).unwrap();
     assert_eq!(hits, Vec::from_iter((0..30).map(|number| number >= 20)));

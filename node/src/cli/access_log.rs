@@ -28,11 +28,13 @@ pub struct AccessLogArgs {
 
 pub(super) async fn list(cluster: &Cluster, output: &mut Output, args: &AccessLogArgs) -> Result<Exit, Failure> {
     let [since] = resolve(cluster, [args.since]).await?;
+    // The API calls an access log record a look.
     let request = v1::ListLooksRequest {
         name: args.name.as_ref().map(ToString::to_string).unwrap_or_default(),
         inspection: args.inspection.map_or(0, |number| number.0),
         since_ms: since.unwrap_or(0),
         until_ms: 0,
+        // Query all nodes, not only the responding one.
         here: false,
     };
     let response = cluster.call(&request).await?;
@@ -40,10 +42,11 @@ pub(super) async fn list(cluster: &Cluster, output: &mut Output, args: &AccessLo
         || to_json("ListLooksResponse", &response),
         |layout| render(&response.looks, layout),
     )?;
-    if response.silent.is_empty() {
+    let unresponsive_nodes = &response.silent;
+    if unresponsive_nodes.is_empty() {
         return Ok(Exit::Ok);
     }
-    let unreachable: Vec<_> = response.silent.iter().map(|node| format!("node {node}")).collect();
+    let unreachable: Vec<_> = unresponsive_nodes.iter().map(|node| format!("node {node}")).collect();
     print_stderr(format!(
         "{} did not respond; its access records are missing from this list",
         unreachable.join(", ")

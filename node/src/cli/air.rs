@@ -56,6 +56,7 @@ fn format_result(gas: &v1::GasResult) -> String {
         Exposure::NoLimit => "not assessed: no limit set",
         Exposure::WithinLimit => "within limit",
     };
+    // Some gases also indicate a threat, as carbon dioxide does for hidden people.
     if gas.marker_of() == v1::ThreatFamily::Unspecified {
         return exposure.to_owned();
     }
@@ -74,6 +75,7 @@ fn detected_concentration(reading: &v1::GasReading) -> Option<f64> {
 }
 
 fn format_reading(reading: &v1::GasReading) -> String {
+    // %LEL is the percentage of the lower explosive limit.
     let unit = if reading.unit == "%LEL" { " %LEL" } else { "" };
     match detected_concentration(reading) {
         Some(value) if reading.over_range => format!(">{value}{unit}"),

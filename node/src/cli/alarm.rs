@@ -174,7 +174,7 @@ async fn resolve_alarm_name(cluster: &Cluster, text: String, subcommand: &str) -
 }
 
 fn sole_alarm_for_container(alarms: &[v1::Alarm], text: &str, subcommand: &str) -> Result<String, Failure> {
-    // Digits alone would also match nodes and lanes.
+    // Require a letter, because digits alone would also match alarms such as `node:3` and `lane:2`.
     let container = EquipmentId::new(text)
         .ok()
         .filter(|_| text.contains(char::is_alphabetic));
@@ -226,7 +226,8 @@ fn format_alarms(alarms: &[v1::Alarm], layout: Layout) -> String {
 }
 
 fn state_label(alarm: &v1::Alarm) -> &'static str {
-    match (&alarm.shelved, alarm.returned_at_ms, &alarm.acknowledged) {
+    let cleared_at_ms = alarm.returned_at_ms;
+    match (&alarm.shelved, cleared_at_ms, &alarm.acknowledged) {
         (Some(_), ..) => "shelved",
         (None, Some(_), _) => "cleared, unacknowledged",
         (None, None, Some(_)) => "acknowledged",

@@ -133,7 +133,8 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
         priority: args.priority.into(),
         simulated: args.simulated,
         equipment_id: args.equipment.clone().unwrap_or_default(),
-        // WCO declarations are deduplicated by request id alone, as on clusters before version 3.
+        // `containers` is non-empty for a WCO declaration. Setting `reapply` turns off deduplication by content, so
+        // that such a declaration is deduplicated by request id alone, as on clusters before version 3.
         reapply: args.reapply || !containers.is_empty(),
         ..Default::default()
     };
@@ -302,6 +303,7 @@ fn announce_response_for(
     let result = results.find(|result| result.equipment_id == equipment.as_str())?;
     Some(v1::AnnounceResponse {
         inspection: result.inspection?,
+        // Whether the inspection already existed.
         known: result.outcome() != v1::ContainerOutcome::Announced,
         applied: result.applied,
         stage: result.stage,
@@ -361,10 +363,10 @@ impl AnnounceResult {
             Column::main("DETAIL").wrapping(),
         ];
         let document = self.announcement.manifest.document.as_ref();
-        let known = if self.response.known { ", already open" } else { "" };
+        let already_open_suffix = if self.response.known { ", already open" } else { "" };
         let summary = layout.key_values(&[
             ("container", self.announcement.equipment.to_string()),
-            ("inspection", format!("insp-{}{known}", self.response.inspection)),
+            ("inspection", format!("insp-{}{already_open_suffix}", self.response.inspection)),
             (
                 "document",
                 document
@@ -491,8 +493,8 @@ pub(super) fn select_containers(
     Ok(containers)
 }
 
-/// Strips tags from document references before cluster version 3, where the ledger would treat `R-1@3f` and `R-1` as
-/// different declarations.
+/// Strips the declarant's tag, such as `@3f`, from document references if the cluster version is below 3. Such a ledger
+/// would treat `R-1@3f` and `R-1` as different declarations.
 pub(super) async fn strip_reference_tags_before_v3(cluster: &Cluster, containers: &mut [DeclaredContainer]) {
     let documents = containers
         .iter_mut()
@@ -559,10 +561,10 @@ pub(super) async fn resolve_time_option(
             .with_hint("use a time such as 2026-03-01T12:00Z or 2026-03-01T14:00+02:00, or +90m, +25h or +3d from now")
     };
     match text.strip_prefix('+') {
-        Some(span) => {
-            let span = crate::duration::parse_offset_ms(span).ok_or_else(invalid_time)?;
+        Some(offset) => {
+            let offset = crate::duration::parse_offset_ms(offset).ok_or_else(invalid_time)?;
             let now = Timestamp(cluster.status().await?.port_time_ms);
-            Ok(Some(now.plus_millis(span)))
+            Ok(Some(now.plus_millis(offset)))
         }
         None => time::parse(text).map(|ms| Some(Timestamp(ms))).ok_or_else(invalid_time),
     }

@@ -44,7 +44,8 @@ struct RespondArgs {
     options: RequestOptions,
 }
 
-/// An approval request, withdrawal or decision that is waiting for a second officer.
+/// Something that is waiting for a second officer: a request such as lifting a hold, the withdrawal of a cause that has
+/// stopped many containers, or a decision on a case.
 #[derive(Debug, Default)]
 struct PendingItem {
     /// Empty for a decision.
@@ -55,7 +56,7 @@ struct PendingItem {
     requested_by: String,
     expires_at_ms: u64,
     reason: String,
-    /// `None` for a decision, which the second officer makes without seeing the first officer's.
+    /// `None` for a decision, which the second officer makes without seeing the first officer's decision.
     request: Option<Request>,
 }
 
@@ -281,7 +282,7 @@ async fn approve(
 async fn fetch_pending(cluster: &Cluster) -> Result<(v1::ListApprovalsResponse, Vec<v1::Inspection>), Failure> {
     let consistency = v1::Consistency::Quorum.into();
     let requests = cluster.call(&v1::ListApprovalsRequest { consistency }).await?;
-    // Other agencies see only their own requests.
+    // Agencies other than customs cannot read cases, and see only their own requests.
     if !may_call(cluster, "CaseworkService/GetCasework").await? {
         return Ok((requests, Vec::new()));
     }

@@ -27,15 +27,15 @@ pub(super) fn watch(folder: PathBuf, platform: &Platform, stop: CancellationToke
             let mut warned = false;
             loop {
                 let DiskSpace { free, total } = *sender.borrow();
-                let full = is_disk_nearly_full(free, total);
-                if full && !warned {
+                let is_nearly_full = is_disk_nearly_full(free, total);
+                if is_nearly_full && !warned {
                     tracing::warn!(
                         folder = %folder.display(), free_mb = free / 1_000_000,
                         "the disk is almost full, and this node stops when it is full: free space (never by removing \
                          files from the data directory) or enlarge the disk"
                     );
                 }
-                warned = full;
+                warned = is_nearly_full;
                 if tokio::time::timeout(POLL_INTERVAL, stop.cancelled()).await.is_ok() {
                     return;
                 }

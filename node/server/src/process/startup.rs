@@ -44,8 +44,9 @@ use crate::telemetry::port::PortMetrics;
 use crate::telemetry::trace::InspectionTracer;
 use crate::telemetry::{logging, trace_export};
 
-/// The minimum tolerance for a reading's timestamp, in real time. On an accelerated port clock, minutes pass while a
-/// lane fails over and a device resends its readings.
+/// The lower bound, in real time, on how far a reading's timestamp may differ from the port clock. The port clock can
+/// run faster than real time. In that case minutes of port time pass while a lane fails over and a device resends its
+/// readings.
 const MIN_CAPTURE_TOLERANCE: Duration = Duration::from_secs(30);
 
 pub(super) type ServerTask = JoinHandle<Result<(), tonic::transport::Error>>;
@@ -89,8 +90,8 @@ pub(super) struct Metrics {
 }
 
 impl Startup {
-    /// Binds the listener, determines the node and cluster ids, and opens the data directory. Also returns the cluster's response if
-    /// the node had to join to get its id.
+    /// Binds the listener, determines the node and cluster ids, and opens the data directory. Also returns the
+    /// cluster's response if the node had to join to get its id.
     pub(super) async fn open(
         mut config: NodeConfig,
         bootstrap_id: Option<ClusterId>,
@@ -119,6 +120,7 @@ impl Startup {
         };
         let admission = resolve_identity(&mut config, &platform).await?;
         let cluster = cluster_id(&config, bootstrap_id, &platform)?;
+        // Production uses the random id. The fixed id is a deliberate bug for mutation testing.
         let boot = portcullis_domain::mutant!(BootIdKept, BootId(config.node.id.0), BootId(rand::random::<u64>() >> 1));
         let port_time = PortTime::with_wall_clock(config.clock, Arc::clone(&platform.wall));
         let clock_guard = GuardedClock::new(port_time.clone());
@@ -161,8 +163,8 @@ impl Startup {
             let applicant = applicant(config, consensus.incarnation());
             admission = Some(members::join(&applicant, &config.cluster.join, connector).await?);
         }
-        let initial = admission.map_or_else(|| configured_neighbours(config), |admission| admission.neighbours);
-        let neighbours = neighbours::watch_membership(config.node.id, initial, consensus, stop);
+        let initial_neighbours = admission.map_or_else(|| configured_neighbours(config), |admission| admission.neighbours);
+        let neighbours = neighbours::watch_membership(config.node.id, initial_neighbours, consensus, stop);
         let links = Links::start(self.link_identity(), neighbours.clone(), connector, stop);
         let attached_devices = Arc::new(AtomicU32::new(0));
         let archive = config.archive.clone();
@@ -176,6 +178,7 @@ impl Startup {
             capacity: config.node.capacity,
             timing: config.liveness.clone(),
             port_time: self.port_time.clone(),
+            // The clock that timestamps log entries.
             stamps: self.clock_guard.clone(),
             memory: platform.memory,
             space: space::watch(config.node.data_dir.clone(), platform, stop.clone()),
@@ -298,6 +301,7 @@ impl Startup {
         Ok(GrpcServices::new(ServiceDependencies {
             inference: inference.clone(),
             cluster: self.cluster,
+            // Publishes the cluster id to adopt when another node bootstraps a cluster that includes this node.
             tell: bootstrap_tx,
             address: self.address.clone(),
             connector: Arc::clone(&platform.connector),
@@ -312,8 +316,10 @@ impl Startup {
             archive: peers.archive.clone(),
             access: access.clone(),
             logins: LoginSettings::new(&config.login, config.clock)?,
+            // Records who has read which data.
             looks: AccessLogStore::new(&config.node.data_dir, platform.blocking),
             calls: metrics.call_durations.clone(),
+            // The counters that are derived from the decision log.
             counted: metrics.port.clone(),
             last_hour: metrics.lane_stats.clone(),
             identity: self.identity.clone(),
@@ -417,7 +423,7 @@ impl Startup {
             ..
         } = self;
         let adapter = ConsensusAdapter(consensus.clone());
-        let ports = HostServices {
+        let host_services = HostServices {
             proposer: Arc::new(adapter.clone()),
             ledger: Arc::new(adapter),
             link: Arc::new(peers.links.clone()),
@@ -437,15 +443,16 @@ impl Startup {
         host_config.suspect_after = config.liveness.suspect;
         host_config.mailbox = config.limits.mailbox;
         let tolerance_ms = MIN_CAPTURE_TOLERANCE.as_millis() as f64 * config.clock.speed;
+        // The maximum clock skew of a reading's capture time, in port time.
         host_config.capture_off_ms = host_config.capture_off_ms.max(tolerance_ms as u64);
-        let running = Host::start(host_config, ports).await.context("starting the actors")?;
-        self.host.store(Some(Arc::new(running.clone())));
+        let host = Host::start(host_config, host_services).await.context("starting the actors")?;
+        self.host.store(Some(Arc::new(host.clone())));
         supervise!(
             peers.heartbeats.tasks(),
             "leadership",
             stop,
-            [consensus, running],
-            follow_leadership(consensus, running, stop)
+            [consensus, host],
+            follow_leadership(consensus, host, stop)
         );
         Ok(())
     }
@@ -475,6 +482,7 @@ async fn open_consensus(
     settings.snapshot_every = config.raft.snapshot_every;
     settings.keep_entries = config.raft.snapshot_every.saturating_mul(5) / 4;
     settings.queue = config.limits.proposals;
+    // The default timeout for a proposal's outcome.
     settings.patience = config.limits.call;
     settings.disk = Arc::clone(&platform.disk);
     settings.log = platform.log.clone();

@@ -1,7 +1,9 @@
-//! Logs alarms and changes of state: leadership, the freeze, lanes, nodes, the policy and backups.
+//! Logs alarms and changes of state: leadership, the freeze on container releases after a restore, lanes, nodes, the
+//! policy and backups.
 //!
-//! It compares states instead of following events, because many alarms have no event of their own, and so that a node which
-//! catches up replays no history. Reasons and alarm details are left out, because they may name people.
+//! This task compares successive ledger states instead of following events. Many alarms have no event of their own, and
+//! a node that is catching up should not log old changes. Reasons and alarm details are left out, because they may name
+//! people.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -23,14 +25,14 @@ const BACKUP_POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Logs changes until `stop`.
 pub(super) async fn run(consensus: Consensus, platform: Platform, data_dir: PathBuf, stop: CancellationToken) {
-    let all = async {
+    let followers = async {
         tokio::join!(
             follow_leadership(&consensus),
             follow_ledger(&consensus),
             follow_backups(platform, data_dir)
         )
     };
-    stop.run_until_cancelled(all).await;
+    stop.run_until_cancelled(followers).await;
 }
 
 async fn follow_leadership(consensus: &Consensus) {
@@ -102,6 +104,7 @@ async fn follow_backups(platform: Platform, data_dir: PathBuf) {
 }
 
 fn log_summary(ledger: &Ledger) {
+    // An alarm is active until its condition has returned to normal.
     let active = ledger.alarms().iter().filter(|(_, alarm)| alarm.returned_at.is_none());
     let active_alarms = BTreeSet::from_iter(active.map(|(key, _)| key.kind()));
     info!(
@@ -149,6 +152,7 @@ fn alarm_name(key: &AlarmKey) -> String {
 
 fn alarm_changes(before: Option<&Alarm>, after: Option<&Alarm>) -> Vec<&'static str> {
     let Some(after) = after else { return vec!["closed"] };
+    // If the alarm was raised again in between, `before` is an earlier occurrence and is ignored.
     let before = before.filter(|old| (old.entry, old.times) == (after.entry, after.times));
     let became = |predicate: fn(&Alarm) -> bool| predicate(after) && !before.is_some_and(predicate);
     let changes = [
@@ -160,7 +164,7 @@ fn alarm_changes(before: Option<&Alarm>, after: Option<&Alarm>) -> Vec<&'static 
     changes.into_iter().flatten().collect()
 }
 
-/// The subjects whose state differs, with their new state.
+/// Returns the name and new state of everything whose state has changed, such as `lane-3` and `closed`.
 fn state_changes(before: &Ledger, after: &Ledger) -> BTreeMap<String, String> {
     let (mut earlier, mut changes) = (states(before), states(after));
     changes.retain(|subject, state| earlier.remove(subject).as_ref() != Some(&*state));

@@ -1,4 +1,5 @@
-//! Runs a canary: assesses its containers under the candidate policy before they are concluded.
+//! Runs a canary, in which a candidate policy applies to a subset of the containers. Assesses these containers under
+//! the candidate policy before their inspections are concluded.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,15 +13,16 @@ use tokio::time::sleep;
 
 use super::{POLL_INTERVAL, Runner};
 
-/// Bounds the memory for readings when many scanned containers become ready together. Live lanes hold one container each.
+/// The number of concurrent assessments allowed beyond one per lane. A live lane holds only one container, but many
+/// scanned containers can become ready together, and this limit bounds the memory for their readings.
 const EXTRA_ASSESSMENTS: usize = 16;
 
 /// Runs assessments concurrently, up to the number of lanes plus [`EXTRA_ASSESSMENTS`].
 pub(super) async fn assess_all(runner: &Runner<'_>, clock: &impl portcullis_actors::Clock) {
     let mut changes = runner.consensus.watch_log_size();
     let (mut in_flight, mut running) = (BTreeSet::new(), FuturesUnordered::new());
-    // Track all unconcluded containers, because one can become ready without changing, for example when an awaited
-    // scanner is removed.
+    // Track all unconcluded containers, because a container can become ready without any change to its inspection, for
+    // example when an awaited scanner is removed.
     let (mut unconcluded, mut last_seen_command) = (BTreeSet::new(), CommandNo(0));
     loop {
         changes.mark_unchanged();
@@ -61,7 +63,8 @@ fn awaits_conclusion(case: &Inspection) -> bool {
     case.conclusion.is_none() && (case.pass_complete || is_scanned)
 }
 
-/// After a failure the container is retried until its fusion shard gives up and concludes under the active policy.
+/// Assesses a container, and pauses if that fails. The caller retries until the fusion actor, which concludes the
+/// inspection, stops waiting and uses the active policy instead.
 async fn try_assess(runner: &Runner<'_>, case: Arc<Inspection>) -> InspectionNo {
     if let Err(error) = assess(runner, &case).await {
         tracing::info!(inspection = %case.no, error = format!("{error:#}"), "a canary assessment was not recorded");

@@ -1,5 +1,5 @@
 //! Runs a rollout's candidate policy on the leader. Reinterprets stored readings with the candidate's models and
-//! proposes the results, which the ledger tallies and acts on. No state carries over between terms.
+//! proposes the results, which the ledger tallies and acts on. No state carries over between leader terms.
 
 mod canary;
 mod shadow;
@@ -27,7 +27,8 @@ use crate::tasks::{self, Tasks, supervise, while_leader};
 /// How often the leader checks whether a run has started or ended.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Executes one shadow or canary run on the leader.
+/// Executes one run on the leader. A shadow run only compares the candidate policy's verdicts with the real ones. A
+/// canary run applies the candidate policy to a subset of the containers.
 struct Runner<'a> {
     consensus: &'a Consensus,
     inference: Inference,

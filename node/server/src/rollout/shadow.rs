@@ -1,5 +1,5 @@
-//! Runs a candidate policy in shadow: consumes the decision log and re-evaluates each concluded container. The cursor
-//! is stored in the ledger.
+//! Runs a candidate policy in shadow: consumes the decision log and re-evaluates each concluded container. The results
+//! affect no container. The cursor is stored in the ledger.
 
 use anyhow::Context as _;
 use portcullis_domain::codec;
@@ -54,7 +54,8 @@ impl Consumer for Shadow<'_> {
 }
 
 impl Shadow<'_> {
-    /// Compares the conclusion at `entry` with the candidate's verdict. Returns `None` for an exercise.
+    /// Compares the conclusion at `entry` with the candidate's verdict. Returns `None` for an exercise, which has no
+    /// real container.
     async fn compare(&self, entry: EntryNo, no: InspectionNo) -> anyhow::Result<Option<Comparison>> {
         let case = self.inspection_at(entry, no).await?;
         let conclusion = case.conclusion.as_deref().filter(|logged| logged.entry == entry);
@@ -62,15 +63,15 @@ impl Shadow<'_> {
         if case.is_exercise() {
             return Ok(None);
         }
-        let drifting = conclusion.verdict.reasons.iter().filter_map(|reason| match reason {
+        let drifting_charts = conclusion.verdict.reasons.iter().filter_map(|reason| match reason {
             Reason::Drifting { chart, .. } => Some(chart.clone()),
             _ => None,
         });
-        let drifting: Vec<_> = drifting.collect();
+        let drifting_charts: Vec<_> = drifting_charts.collect();
         let (at, rule) = (conclusion.at, self.0.consensus.with_ledger(Ledger::fusion_rule));
         let verdict = self.0.candidate_evidence(&case).await?.map(|evidence| {
             let case = case.with_evidence(&evidence, entry, at);
-            case.compute_verdict(rule, self.0.candidate.policy(), &case.evidence_set(), at, &drifting)
+            case.compute_verdict(rule, self.0.candidate.policy(), &case.evidence_set(), at, &drifting_charts)
         });
         let policy = self
             .0

@@ -1,5 +1,5 @@
 //! Periodic selector checks: raises alarms for stale or unusable watch lists and stalled selection, and activates
-//! scheduled rules.
+//! scheduled targeting rules.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use super::{ListState, Selector};
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How often to check for containers that are waiting for selection.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
-/// An alarm is raised if a selection or the indexing of a list takes longer.
+/// An alarm is raised if a selection or the indexing of a list takes longer than this.
 const STALLED_AFTER: Duration = Duration::from_secs(30);
 
 /// Tracks when each key started waiting.
@@ -29,11 +29,11 @@ struct WaitTracker<K>(BTreeMap<K, Instant>);
 impl<K: Ord> WaitTracker<K> {
     /// Replaces the tracked keys, preserving the start times of those already present.
     fn update(&mut self, keys: impl Iterator<Item = K>, now: Instant) {
-        let since = |key: K| {
+        let with_start_time = |key: K| {
             let since = self.0.get(&key).copied().unwrap_or(now);
             (key, since)
         };
-        self.0 = keys.map(since).collect();
+        self.0 = keys.map(with_start_time).collect();
     }
 
     fn overdue(&self, now: Instant) -> impl Iterator<Item = &K> {
@@ -51,6 +51,7 @@ pub(super) async fn watch_progress(selector: &Selector, delayed: Receiver<BTreeS
     );
     loop {
         tokio::time::sleep(PROGRESS_INTERVAL).await;
+        // The alarm needs cluster version 4. `Rule` is a cluster version gate, unrelated to targeting rules.
         if !selector
             .consensus
             .with_ledger(|ledger| ledger.is_rule_active(Rule::VisitsAreTracked))
@@ -149,8 +150,8 @@ fn alarm_change(
     }
 }
 
-/// Returns a no-op command if a rule is due to start. The ledger's clock only advances with commands, so the rule would
-/// start late in an idle port.
+/// Returns a no-op command if a targeting rule is due to start. The ledger's clock only advances with commands, so the
+/// rule would start late in an idle port.
 fn clock_tick(ledger: &Ledger, now: Timestamp) -> Option<ClusterCommand> {
     let mut rules = ledger.rules();
     let rule_due = rules.any(|(_, rule)| rule.is_active(now) && !rule.is_active(ledger.now()));

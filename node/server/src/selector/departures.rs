@@ -1,7 +1,8 @@
 //! Rescreens containers after departure, and screens reports that arrive after a visit has ended.
 //!
-//! A container can leave after a list is imported but before it is screened against the new version. A new hit or held
-//! bill raises an alarm. This task runs separately from selection, so it can wait for lists to be indexed.
+//! A container can leave after a list is imported but before it is screened against the new version. A new watch-list
+//! hit, or a bill of lading that is on hold, then raises an `AlarmKey::Late` alarm. This task runs separately from
+//! selection, so it can wait for lists to be indexed.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -38,6 +39,7 @@ const FAILURE_GRACE_PERIOD: Duration = Duration::from_secs(30);
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Subject<'a> {
     Cargo,
+    /// The haulier, driver and vehicle that picked up the container.
     Collector,
     Report(&'a Report),
 }
@@ -49,7 +51,8 @@ struct Sweep<'a> {
     /// reimported later.
     imported_lists: BTreeSet<ListName>,
     failing_since: Option<Instant>,
-    /// The digest of the latest document with moves outside a visit, and its values that already raised an alarm.
+    /// Prevents repeated alarms about containers that moved without an open visit. Holds the digest of the last
+    /// document that reported such a move, and the values in that document that have already raised an alarm.
     alarmed_values: (Option<Digest>, Vec<DeclaredValue>),
 }
 
@@ -258,9 +261,10 @@ impl Sweep<'_> {
                 .consensus
                 .with_ledger(|ledger| ledger.alarms().is_raised(&alarm))
         };
-        // An active collector alarm is enough, because the ledger raises it too. An active `late` alarm may have a
-        // different cause.
-        let covers_alarm = |event: &Event| match event {
+        // The ledger also raises collector alarms, so any active collector alarm means that this hit is already
+        // reported. An active `Late` alarm may have a different cause, so it counts only if the log has it with the
+        // same text.
+        let reports_same_alarm = |event: &Event| match event {
             Event::AlarmRaised {
                 alarm: key,
                 detail: text,
@@ -268,7 +272,7 @@ impl Sweep<'_> {
             Event::AlarmAcknowledged { alarm: key, .. } => is_collector && *key == alarm,
             _ => false,
         };
-        let already_reported = (is_collector && is_active()) || self.is_followed_by(covers_alarm).await?;
+        let already_reported = (is_collector && is_active()) || self.has_later_event(reports_same_alarm).await?;
         if !already_reported {
             let command = ClusterCommand::RaiseAlarm {
                 alarm: alarm.clone(),
@@ -367,7 +371,7 @@ impl Sweep<'_> {
     }
 
     /// Whether a matching event follows the current entry, for example one written by a previous leader.
-    async fn is_followed_by(&self, predicate: impl Fn(&Event) -> bool) -> anyhow::Result<bool> {
+    async fn has_later_event(&self, predicate: impl Fn(&Event) -> bool) -> anyhow::Result<bool> {
         let consensus = &self.selector.consensus;
         let (mut next, size) = (self.next_entry, *consensus.watch_log_size().borrow());
         while next < size {

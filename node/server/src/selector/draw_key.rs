@@ -1,4 +1,5 @@
-//! The secret key of the random draw. A new key changes every pending draw, so it is replaced only when it is certainly lost.
+//! Manages the secret key that determines which containers are drawn for a random check. A new key changes the result
+//! of every pending draw, so the key is replaced only when it is certainly lost.
 
 use std::time::Duration;
 
@@ -69,10 +70,10 @@ async fn load_secret(selector: &Selector, key: &DrawKey) -> KeyLookup {
         Ok(Lookup::Erased | Lookup::Missing) => None,
         Err(_) => return KeyLookup::Unknown,
     };
-    let up = |(node, _)| selector.heartbeats.is_up(portcullis_domain::id::NodeId(node));
+    let is_up = |(node, _)| selector.heartbeats.is_up(portcullis_domain::id::NodeId(node));
     match secret.filter(|secret| secret.public() == key.public) {
         Some(secret) => KeyLookup::Found(secret),
-        None if selector.consensus.members().into_iter().all(up) => KeyLookup::Missing,
+        None if selector.consensus.members().into_iter().all(is_up) => KeyLookup::Missing,
         None => KeyLookup::Unknown,
     }
 }

@@ -1,5 +1,6 @@
-//! Searches parties and remarks, which the ledger cannot read, for bills of lading that are on hold. Runs even without
-//! watch lists or a selective policy.
+//! Searches the parties and remarks of documents for the numbers of bills of lading that are on hold. The ledger cannot
+//! do this itself, because those texts are in the personal data store. Runs even if there are no watch lists and the
+//! policy does not select containers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,7 +28,7 @@ pub(super) fn has_held_bills(ledger: &Ledger) -> bool {
 
 /// Searches an inspection when its documents change, and all open inspections after a new hold.
 pub(super) async fn watch(selector: &Selector) {
-    let (mut cursor, mut holds) = (None, BTreeSet::new());
+    let (mut cursor, mut previous_holds) = (None, BTreeSet::new());
     let mut searched: BTreeMap<InspectionNo, Vec<PackedManifest>> = BTreeMap::new();
     let (mut failed, mut retry_at) = (BTreeSet::new(), Instant::now());
     loop {
@@ -37,9 +38,9 @@ pub(super) async fn watch(selector: &Selector) {
             continue;
         }
         let ledger = Arc::clone(&selector.consensus.view().ledger);
-        let current = BTreeSet::from_iter(ledger.held_bills().map(|(bill, at)| (bill.clone(), at)));
-        let mut due = match cursor.replace(ledger.last_command_no()) {
-            Some(cursor) if current.is_subset(&holds) => {
+        let current_holds = BTreeSet::from_iter(ledger.held_bills().map(|(bill, at)| (bill.clone(), at)));
+        let mut to_search = match cursor.replace(ledger.last_command_no()) {
+            Some(cursor) if current_holds.is_subset(&previous_holds) => {
                 BTreeSet::from_iter(ledger.changed_since(cursor).map(|case| case.no))
             }
             _ => {
@@ -47,16 +48,16 @@ pub(super) async fn watch(selector: &Selector) {
                 BTreeSet::from_iter(ledger.inspections_from(InspectionNo(0)).map(|case| case.no))
             }
         };
-        holds = current;
+        previous_holds = current_holds;
         if !failed.is_empty() && retry_at <= Instant::now() {
             tracing::warn!(
                 inspections = failed.len(),
                 "parties could not be searched for held bills; retrying"
             );
-            due.append(&mut failed);
+            to_search.append(&mut failed);
             retry_at = Instant::now() + RETRY_INTERVAL;
         }
-        let mut cases = Vec::from_iter(due.into_iter().filter_map(|no| ledger.inspection(no)));
+        let mut cases = Vec::from_iter(to_search.into_iter().filter_map(|no| ledger.inspection(no)));
         cases.retain(|case| searched.get(&case.no).is_none_or(|known| case.documents().ne(known)));
         for batch in cases.chunks(MAX_CONCURRENT_SEARCHES) {
             let searches = Vec::from_iter(batch.iter().map(|case| find_and_record(selector, case)));

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::lists::IndexedList;
 
-/// Applies separately to a hit's declared and listed identifiers.
+/// A hit record stores up to this many identifiers from the declaration, and as many from the list entry.
 const MAX_IDENTIFIERS: usize = 10;
 
 /// A declared value. Only a party has an address and a country.
@@ -148,8 +148,10 @@ pub(super) fn is_imo_number(id: &str) -> bool {
     id.bytes().filter(u8::is_ascii_digit).count() == 7
 }
 
-/// Returns the hits of a declared value, each with a dismissal key that is stable across list versions.
+/// Returns the hits of a declared value, each with its dismissal key. An officer's dismissal of a hit is stored under
+/// that key, which stays the same across list versions.
 pub(super) fn find(name: &ListName, list: &IndexedList, declared: &DeclaredValue) -> Vec<(String, HitRecord)> {
+    // A local list is one that the port maintains itself, in a plain spreadsheet.
     let is_local = |hit: &Hit<'_>| {
         matches!(
             list.index.lists()[hit.list].format,
@@ -194,8 +196,9 @@ pub(super) fn find(name: &ListName, list: &IndexedList, declared: &DeclaredValue
         hits.extend(by_name.into_iter().map(|hit| ("name", hit)));
         hits.extend(by_address.into_iter().map(|hit| ("address", hit)));
     } else if matches!(field, Field::VesselName | Field::Vessel) {
-        // A declared IMO number cannot rule out a vessel that the port has listed without one.
-        let lacks_number = |hit: &Hit<'_>| {
+        // Match by name even if an IMO number is declared, but then only against local entries that have no IMO number
+        // to compare it with.
+        let is_local_without_imo = |hit: &Hit<'_>| {
             is_local(hit)
                 && !hit
                     .entry
@@ -204,7 +207,7 @@ pub(super) fn find(name: &ListName, list: &IndexedList, declared: &DeclaredValue
                     .any(|identifier| is_imo_number(&identifier.value))
         };
         let mut named = list.vessel_hits(value);
-        named.retain(|hit| *field == Field::VesselName || lacks_number(hit));
+        named.retain(|hit| *field == Field::VesselName || is_local_without_imo(hit));
         hits.extend(named.into_iter().map(|hit| ("name", hit)));
     } else if *field == Field::Goods {
         hits.extend(list.prose_hits(value).into_iter().map(|hit| ("name", hit)));

@@ -23,7 +23,7 @@ use crate::personal::{HitStatus, Lookup, PersonalData};
 /// One inspection's selection inputs, and any problems reading them.
 #[derive(Debug, Default)]
 pub(super) struct GatheredInputs {
-    /// The draw proof and `unscreened` are not set yet.
+    /// The caller still has to set `proof` (of the random draw) and `unscreened`.
     pub(super) inputs: SelectionInputs,
     pub(super) problems: StoreProblems,
     /// The trader's history was requested but could not be read.
@@ -44,17 +44,18 @@ pub(super) async fn gather(
     let parties = problems.track(personal.parties(case)).await.unwrap_or_default();
     if with_history {
         gathered.lacks_history = problems.failed;
-        let declared = case
+        let declared_parties = case
             .individual_declarations()
             .iter()
             .flat_map(|manifest| &manifest.parties);
-        let declared = Vec::from_iter(declared.map(|party| party.identity.sealed()));
+        let declared_parties = Vec::from_iter(declared_parties.map(|party| party.identity.sealed()));
         let parties = Vec::from_iter(
             parties
                 .iter()
-                .filter(|party| declared.contains(&Personal::Sealed(party.id))),
+                .filter(|party| declared_parties.contains(&Personal::Sealed(party.id))),
         );
         let importer = parties.iter().find(|party| party.role == PartyRole::Importer);
+        // Version 3 has no consignee role and maps it to `Importer`, so this matches both roles.
         let is_receiver = |role: PartyRole| role.for_version(Version::V3) == PartyRole::Importer;
         let consignee = parties.iter().find(|party| is_receiver(party.role));
         // A carrier's history is unrelated to the goods, and `Other` holds remarks rather than a trader.
@@ -125,7 +126,8 @@ pub(super) fn collect_non_party_values<'a>(
     all
 }
 
-/// Groups values by field. `Mention` comes last, so that a hit is attributed to a more specific field if possible.
+/// Groups values by field. `Mention`, for an identifier anywhere in a document, comes last, so that a hit is attributed
+/// to a more specific field if possible.
 fn values_by_field<'a>(
     documents: impl Iterator<Item = &'a Manifest>,
     routing: &'a Routing,
@@ -153,12 +155,12 @@ fn values_by_field<'a>(
         routings.push(&manifest.routing);
     }
     // Many vessels share a name, so screen a name only if no document gives its IMO number.
-    let all_calls = || {
+    let vessel_calls = || {
         routings
             .iter()
             .flat_map(|source| source.inbound.iter().chain(&source.outbound))
     };
-    let with_imo = all_calls().filter(|call| hits::is_imo_number(&call.vessel_id));
+    let with_imo = vessel_calls().filter(|call| hits::is_imo_number(&call.vessel_id));
     let with_imo = BTreeSet::from_iter(with_imo.map(|call| search_key(&call.vessel_name)));
     // If "DAWN" has an IMO number, that covers "M/V DAWN 042W" but not "DAWN / DUSK", which names a second vessel.
     let has_imo = |text: &str| {
@@ -169,7 +171,7 @@ fn values_by_field<'a>(
             })
     };
     names.extend(
-        all_calls()
+        vessel_calls()
             .map(|call| call.vessel_name.as_str())
             .filter(|name| !has_imo(name)),
     );
@@ -216,17 +218,17 @@ pub(super) async fn store_new_hits(
     // A store that is behind the log may lack a dismissal.
     problems.slow |= !found.is_empty() && personal.is_lagging().await;
     found.sort_by_key(|(_, _, record)| Reverse((record.listed.exact, record.listed.score)));
-    let logged = case
+    let logged_count = case
         .targeting
         .selection
         .as_ref()
         .map_or(0, |selection| selection.hits().count());
-    let (mut new, mut seen) = (Vec::new(), BTreeSet::new());
+    let (mut new_hits, mut seen) = (Vec::new(), BTreeSet::new());
     for (list, key, record) in found {
-        if logged + new.len() >= HITS_MAX {
+        if logged_count + new_hits.len() >= HITS_MAX {
             break;
         }
-        // One party may have several roles.
+        // A party with several roles produces the same hit several times.
         if !seen.insert((record.declared.clone(), key.clone())) {
             continue;
         }
@@ -234,13 +236,13 @@ pub(super) async fn store_new_hits(
             .track(personal.known_hits(&record.declared, &key, case.no))
             .await
         {
-            Some(HitStatus::New) => new.push((list, key, record)),
+            Some(HitStatus::New) => new_hits.push((list, key, record)),
             Some(HitStatus::Logged | HitStatus::Dismissed) => {}
             None => return Vec::new(),
         }
     }
     let mut puts = Vec::new();
-    for (list, key, record) in &new {
+    for (list, key, record) in &new_hits {
         puts.push(store_hit(personal, list, key, record));
     }
     let stored = join_all(puts).await;

@@ -37,12 +37,12 @@ const TOO_LARGE_BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration
 const BYTES_PER_ENTRY: u64 = 1500;
 const MISS_CACHE_CAPACITY: usize = 50_000;
 
-/// The content of a watch-list record: the files as they were uploaded, and the threshold.
+/// The content of a watch-list record: the files as they were uploaded, and the minimum score for a name to match.
 #[derive(Clone, prost::Message)]
 pub(crate) struct WatchListFiles {
     #[prost(message, repeated, tag = "1")]
     pub(crate) files: Vec<pb::WatchlistFile>,
-    /// 0 in the records of releases before 0.5.0.
+    /// Records written before release 0.5.0 have 0 here, which selects the default threshold.
     #[prost(uint32, tag = "2")]
     pub(crate) threshold: u32,
 }
@@ -242,18 +242,18 @@ impl WatchListIndexes {
 
     /// Returns the lists that match any of these names or identifiers, and whether any list could not be checked.
     pub(crate) fn screen_names(&self, ledger: &Ledger, names: &[&str]) -> (Vec<ListName>, bool) {
-        let (mut with_hit, mut unchecked) = (Vec::new(), false);
+        let (mut lists_with_hit, mut any_unchecked) = (Vec::new(), false);
         for list in ledger.watch_lists().map(|entry| &entry.list) {
             let (_, ListState::Ready(indexed)) = self.version_in_use(list) else {
-                unchecked = true;
+                any_unchecked = true;
                 continue;
             };
             let mut values = names.iter().map(|name| DeclaredValue::party(PartyRole::Other, name));
             if values.any(|value| !hits::find(&list.name, &indexed, &value).is_empty()) {
-                with_hit.push(list.name.clone());
+                lists_with_hit.push(list.name.clone());
             }
         }
-        (with_hit, unchecked)
+        (lists_with_hit, any_unchecked)
     }
 
     /// Waits up to `time_limit` for a list to load, and returns its state.
@@ -458,19 +458,19 @@ mod tests {
         let list = IndexedList::new(vec![
             portcullis_watchlist::read_list(b"Name\nZarvenko Shipping LLC\n").unwrap(),
         ]);
-        for before in [0, 198, 400] {
+        for words_before in [0, 198, 400] {
             let text = format!(
                 "{}Zarvenko Shipping LLC{}",
-                "pump ".repeat(before),
-                " pump".repeat(400 - before)
+                "pump ".repeat(words_before),
+                " pump".repeat(400 - words_before)
             );
-            assert!(!list.name_hits(&text, &[]).is_empty(), "{before}");
+            assert!(!list.name_hits(&text, &[]).is_empty(), "{words_before}");
         }
     }
 
     #[test]
     fn stored_threshold_is_used_and_legacy_records_get_the_default() {
-        // Protobuf omits a 0, so that record is identical to one from an earlier release.
+        // Protobuf omits zero values, so a record with threshold 0 is identical to a record from an earlier release.
         for (threshold, used, hits) in [(0, DEFAULT_THRESHOLD, 1), (99, 99, 0)] {
             let files = vec![pb::WatchlistFile {
                 name: "local.csv".to_owned(),

@@ -1,5 +1,6 @@
-//! Computes the selection inputs that the ledger cannot compute itself: the proof of the random draw, watch-list hits
-//! and the trader's history. The leader proposes these inputs, and the ledger makes the selection.
+//! Selection decides which checks each container gets. This module computes the inputs that the ledger cannot compute
+//! itself: the proof of the random draw, watch-list hits and the trader's history. The leader proposes these inputs,
+//! and the ledger makes the selection.
 
 mod alarms;
 mod departures;
@@ -82,11 +83,11 @@ pub(crate) fn start(
 impl Selector {
     /// Runs for one leader term. No state carries over, so a new leader checks every open inspection.
     async fn run_as_leader(&self, term_stop: CancellationToken) {
-        let (publish, key) = watch::channel(None);
-        let (publish_delayed, delayed) = watch::channel(BTreeSet::new());
+        let (key_sender, key) = watch::channel(None);
+        let (delayed_sender, delayed) = watch::channel(BTreeSet::new());
         let work = futures::future::join5(
-            Box::pin(worker::run(self, key, publish_delayed)),
-            Box::pin(draw_key::maintain(self, publish)),
+            Box::pin(worker::run(self, key, delayed_sender)),
+            Box::pin(draw_key::maintain(self, key_sender)),
             Box::pin(alarms::watch_lists_and_rules(self)),
             Box::pin(alarms::watch_progress(self, delayed)),
             Box::pin(self.partners.run_as_leader(self)),

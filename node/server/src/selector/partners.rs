@@ -33,7 +33,7 @@ use crate::personal::{Lookup, PersonalData};
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A failure raises the alarm once it has lasted this long, which is longer than the partner's leader failover.
 const ALARM_AFTER: Duration = Duration::from_secs(5);
-/// How long a container that is already selected waits for a partner.
+/// How long to wait for a partner's response when rechecking a container that already has a selection.
 const RECHECK_WAIT: Duration = Duration::from_secs(10);
 /// The longest trader id. An EORI number has up to 17 characters, an LEI 20.
 const TRADER_ID_MAX: usize = 35;
@@ -92,12 +92,13 @@ impl Partners {
             let wait = if awaits_selection { link.max_wait } else { RECHECK_WAIT };
             link.query(&normalised, wait)
         });
-        let failing: Vec<bool> = links.iter().map(|link| link.problem().is_some()).collect();
+        let was_failing: Vec<bool> = links.iter().map(|link| link.problem().is_some()).collect();
         let responses = join_all(queries).await;
-        for ((link, response), failing) in links.iter().zip(responses).zip(failing) {
+        for ((link, response), was_failing) in links.iter().zip(responses).zip(was_failing) {
             // While the partner is unavailable, cached hits remain valid, but its list may have gained entries.
-            let stale = failing && link.problem().is_some();
+            let stale = was_failing && link.problem().is_some();
             let name = ListName::new(format!("{PARTNER_LIST_PREFIX}{}", link.name));
+            // An edition is one version of the partner's list.
             let (Some((edition, listed)), Ok(name)) = (response, name) else {
                 link.mark_unchecked(inputs);
                 continue;
@@ -196,8 +197,9 @@ async fn identifiers(personal: &PersonalData, case: &Inspection) -> (Vec<(Field,
     (values, problems)
 }
 
-/// Guesses whether a party value is an identifier rather than a name. Querying several words without a digit would
-/// waste quota, and a short number could match an unrelated numbering scheme.
+/// Guesses whether a party value is an identifier rather than a name. Several words without a digit are taken as a
+/// name, and querying them would waste quota. A short number is also rejected, because it could match an unrelated
+/// numbering scheme.
 fn may_be_identifier(value: &str) -> bool {
     let is_name = value.split_whitespace().count() > 1 && !value.chars().any(char::is_numeric);
     let length = normalize_identifier(value).len();
@@ -209,6 +211,7 @@ fn may_be_identifier(value: &str) -> bool {
 /// update its text.
 fn alarm_changes(ledger: &Ledger, link: &PartnerLink) -> Vec<ClusterCommand> {
     let alarm = AlarmKey::Partner(link.name.clone());
+    // An alarm is active until its condition has returned to normal.
     let active = ledger.alarms().get(&alarm).filter(|state| state.returned_at.is_none());
     let clear = active.map(|_| ClusterCommand::ClearAlarm { alarm: alarm.clone() });
     let Some((since, problem)) = link.problem() else {

@@ -17,13 +17,15 @@ pub(super) enum Class {
     Recheck,
 }
 
-/// An inspection is never processed twice concurrently. If pushed while in progress, it is requeued on completion.
+/// The inspections that the selector has to process. An inspection is never processed twice concurrently. If pushed
+/// while in progress, it is requeued on completion.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
     /// Indexed by class.
     waiting: [BTreeSet<InspectionNo>; 2],
     in_progress_counts: [usize; 2],
-    /// The class each inspection was taken from, and the class to requeue it in, if it has been pushed since.
+    /// For each inspection in progress, the class that it was taken from. If the inspection has been pushed again
+    /// since, the second value is the class to requeue it in.
     in_progress: BTreeMap<InspectionNo, (Class, Option<Class>)>,
     retries: BTreeSet<(Instant, InspectionNo)>,
     retry_times: BTreeMap<InspectionNo, Instant>,

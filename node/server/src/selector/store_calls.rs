@@ -1,4 +1,5 @@
-//! Calls to the personal data store with a timeout. A slow store delays a selection; only a failed call can lead to a review.
+//! Calls to the personal data store with a timeout. A slow store delays a selection; only a failed call can send the
+//! container to an officer for review.
 
 use std::time::Duration;
 

@@ -30,7 +30,8 @@ use crate::tasks;
 const TICK_INTERVAL: Duration = Duration::from_millis(250);
 /// Maximum number of selections per proposal.
 const MAX_BATCH_SIZE: usize = 64;
-/// Batches of at least this size run in `block_in_place`, because each proof takes a fraction of a millisecond.
+/// Batches of at least this size run in `block_in_place`, because the proof of each container's random draw takes a
+/// fraction of a millisecond.
 const BLOCKING_BATCH_THRESHOLD: usize = 8;
 /// Grace period after the first failure for a container awaiting selection. If an attempt started after this period
 /// also fails, the container goes to review.
@@ -39,8 +40,8 @@ const AWAITING_GRACE: Duration = Duration::from_secs(5);
 const RECHECK_GRACE: Duration = Duration::from_secs(30);
 /// Retry interval for a reselection after its grace period has expired.
 const OVERDUE_RETRY_INTERVAL: Duration = Duration::from_secs(60);
-/// Period after a list's import during which containers may be selected for controls without waiting for the list's
-/// index.
+/// Period after a list's import during which containers may be selected for checks, but not released, without waiting
+/// for the list's index.
 const NEW_LIST_GRACE_MS: u64 = 5 * 60 * 1000;
 
 /// The selection inputs shared by all inspections. Any change triggers a recheck of every open inspection.
@@ -61,9 +62,11 @@ struct Job {
 
 struct Worker<'a> {
     selector: &'a Selector,
+    /// The key pair of the random draw.
     key: watch::Receiver<LoadedKey>,
     /// The last ledger command processed. `None` until the ledger is first read.
     cursor: Option<CommandNo>,
+    /// Whether anything can select containers: the policy, a targeting rule, a watch list or a partner agency.
     selective: bool,
     criteria: Criteria,
     /// The watch lists in use. Excludes lists that are still being indexed and have no previous version.
@@ -244,7 +247,8 @@ impl Worker<'_> {
                 if !lists.is_empty() || needs_history {
                     job.gathered = gather(personal, &job.case, &lists, needs_history).await;
                 }
-                // Recording a held bill makes this job stale, so the selection is committed after the hold.
+                // Recording a held bill changes the inspection, so this job is discarded and repeated. The selection is
+                // therefore committed after the hold.
                 if needs_bill_search {
                     let problems = Box::pin(held_bills::find_and_record(selector, &job.case)).await;
                     job.gathered.problems.slow |= problems.slow;
@@ -253,7 +257,8 @@ impl Worker<'_> {
                 if let Some(partners) = partners {
                     Box::pin(partners.check(personal, &job.case, awaiting, &mut job.gathered)).await;
                 }
-                // Waiting does not repair a faulty store, and a trader with earlier finds must not look like one without.
+                // If the store has a known fault, waiting will not help, so treat incomplete inputs as a failure.
+                // Otherwise a trader whose earlier examinations found something could pass as one with a clean history.
                 let is_incomplete = job.gathered.lacks_history || job.gathered.problems.slow;
                 job.gathered.problems.failed |= is_incomplete && personal.fault().is_some();
                 job
@@ -300,7 +305,7 @@ impl Worker<'_> {
             ..
         } = job.gathered;
         self.set_delayed(no, problems.slow);
-        let overdue = if problems.failed || lacks_history && !problems.slow {
+        let grace_expired = if problems.failed || lacks_history && !problems.slow {
             // Measured from the end of the first failed attempt to the start of this one, so a single stall cannot use
             // up the grace period.
             let since = *self.failing_since.entry(no).or_insert_with(Instant::now);
@@ -310,22 +315,23 @@ impl Worker<'_> {
             false
         };
         if problems.any() || lacks_history {
-            let pause = if overdue && !awaiting {
+            let pause = if grace_expired && !awaiting {
                 OVERDUE_RETRY_INTERVAL
             } else {
                 4 * TICK_INTERVAL
             };
             self.queue.retry(no, Instant::now() + pause);
-            if awaiting && !overdue {
+            if awaiting && !grace_expired {
                 self.queue.done(no);
                 return None;
             }
         }
-        inputs.unscreened = problems.failed && overdue;
+        inputs.unscreened = problems.failed && grace_expired;
         if let Some(input) = ledger.draw_input(case) {
             inputs.proof = self.key.borrow().as_ref().map(|(_, secret)| secret.prove(&input));
         }
-        // A release on documents must wait until every list is indexed. All inspections are requeued at that point.
+        // A container may be released on its documents alone only once every list is indexed. All inspections are
+        // requeued at that point.
         let is_release = |event| {
             matches!(
                 event,

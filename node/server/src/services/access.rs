@@ -79,6 +79,7 @@ impl AccessService for GrpcServices {
         Ok(Response::new(pb::ListGrantsResponse { grants, accounts }))
     }
 
+    /// Lists the access log, which records who has read which data.
     async fn list_looks(
         &self,
         request: Request<pb::ListLooksRequest>,
@@ -107,17 +108,18 @@ impl AccessService for GrpcServices {
             }
         };
         let allowed_callers = match query.method.is_empty() {
+            // `Everybody` is any authenticated caller, whereas `Anybody` also includes unauthenticated callers.
             true => Callers::Everybody,
             false => methods::allowed_callers(&format!("/portcullis.v1.{}", query.method)).ok_or_else(|| {
                 let detail = "there is no such method; write it as InspectionService/Announce";
                 invalid(InvalidField::new("method", detail))
             })?,
         };
-        let for_nodes = methods::is_allowed_for_nodes(&format!("/portcullis.v1.{}", query.method));
+        let is_allowed_for_nodes = methods::is_allowed_for_nodes(&format!("/portcullis.v1.{}", query.method));
         let response = self
             .core
             .consensus
-            .with_ledger(|ledger| explain(ledger, name.as_ref(), allowed_callers, for_nodes, scope.as_ref()));
+            .with_ledger(|ledger| explain(ledger, name.as_ref(), allowed_callers, is_allowed_for_nodes, scope.as_ref()));
         Ok(Response::new(response))
     }
 }
@@ -126,7 +128,7 @@ fn explain(
     ledger: &Ledger,
     name: Option<&Name>,
     allowed_callers: Callers,
-    for_nodes: bool,
+    is_allowed_for_nodes: bool,
     scope: Option<&Scope>,
 ) -> pb::ExplainAccessResponse {
     let roles: &[Role] = match allowed_callers {
@@ -140,7 +142,7 @@ fn explain(
             "this node does not authenticate callers; every call is allowed".to_owned(),
         ),
         Some(name) if name.kind == NameKind::Node => (
-            for_nodes,
+            is_allowed_for_nodes,
             format!("{name} is a node: it may read, and forward cluster operations"),
         ),
         Some(name) if allowed_callers == Callers::Devices && name.kind == NameKind::Device => {

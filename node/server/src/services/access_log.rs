@@ -47,8 +47,8 @@ impl AccessRecorder {
         let Some(name) = caller.authenticated_name() else {
             return Ok(());
         };
-        // Expected reads do not count towards the bulk-read alarm: terminal systems read every case, and an open queue
-        // page polls the approvals.
+        // Expected reads do not count towards the bulk-read alarm: a terminal's software reads every case, and the
+        // console's queue page polls the pending approvals while it is open.
         let is_polled = resource == "list" && detail == APPROVALS;
         // Jobs read in bulk by design and are recorded in the decision log.
         let is_job = || {
@@ -117,6 +117,8 @@ impl AccessRecorder {
         })
     }
 
+    /// Lists the matching access log records, which the API calls looks, newest first. The response's `silent` field
+    /// lists the nodes that did not respond.
     pub(super) async fn list(&self, request: pb::ListLooksRequest) -> Result<pb::ListLooksResponse, Status> {
         let local_node = self.core.config.node.id.0;
         let query = AccessLogFilter {
@@ -139,7 +141,8 @@ impl AccessRecorder {
             looks: local_records.collect(),
             silent: Vec::new(),
         };
-        if request.here {
+        let is_local_only = request.here;
+        if is_local_only {
             return Ok(response);
         }
         let others = self

@@ -14,9 +14,10 @@ use tonic::{Code, Request, Response, Status};
 use super::{Core, GrpcServices, LedgerRead, RpcContext};
 
 impl Core {
-    /// Returns whether `reader` may see an alarm. An alarm about a container is visible only if the container was at
-    /// one of the reader's terminals when the alarm was raised.
+    /// Returns whether the caller described by `reader` may see an alarm. An alarm about a container is visible only if
+    /// the container was at one of the reader's terminals when the alarm was raised.
     async fn is_alarm_visible(&self, reader: &Reader, key: &AlarmKey, alarm: &Alarm) -> Result<bool, Status> {
+        // Build a stand-in event for the alarm, so that the visibility rules for log events can be reused.
         let event = Event::AlarmCleared { alarm: key.clone() };
         if reader.terminals().is_none() || container_of(&event).is_none() {
             return Ok(true);
@@ -41,10 +42,10 @@ impl AlarmService for GrpcServices {
         let request = request.into_inner();
         let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let (reader, now) = (self.core.reader(&rpc.caller), view.ledger.now());
-        let wanted = |(_, alarm): &(&AlarmKey, &Alarm)| request.with_shelved || !alarm.is_shelved(now);
-        let wanted = Vec::from_iter(view.ledger.alarms().iter().filter(wanted));
+        let is_requested = |(_, alarm): &(&AlarmKey, &Alarm)| request.with_shelved || !alarm.is_shelved(now);
+        let requested = Vec::from_iter(view.ledger.alarms().iter().filter(is_requested));
         let mut alarms = Vec::new();
-        for (key, alarm) in wanted {
+        for (key, alarm) in requested {
             if self.core.is_alarm_visible(&reader, key, alarm).await? {
                 alarms.extend(reader.redact_alarm(key, encode_alarm(key, alarm, now, reader.audience())));
             }
@@ -62,15 +63,15 @@ impl AlarmService for GrpcServices {
         let rpc = RpcContext::from_request(&self.core, &request);
         let mut command = decode_acknowledge_alarm(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        if let Some(root) = rpc.caller.node_principal("root") {
-            let is_guarded = match &command.body {
+        if let Some(node_principal) = rpc.caller.node_principal("root") {
+            let needs_uninvolved_person = match &command.body {
                 ExternalBody::AcknowledgeAlarm { alarm, .. } => self
                     .core
                     .consensus
                     .with_ledger(|ledger| ledger.needs_independent_acknowledgement(alarm)),
                 _ => false,
             };
-            if !is_guarded {
+            if !needs_uninvolved_person {
                 let detail = "a node certificate acknowledges only alarms that need an uninvolved person";
                 return Err(portcullis_wire::status::denied(
                     Code::PermissionDenied,
@@ -78,7 +79,7 @@ impl AlarmService for GrpcServices {
                     detail,
                 ));
             }
-            command.principal = root;
+            command.principal = node_principal;
         }
         let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::AcknowledgeAlarmResponse {

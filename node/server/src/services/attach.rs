@@ -51,17 +51,17 @@ enum Route {
 impl Route {
     async fn deliver(&self, message: FromDevice) -> bool {
         match self {
-            Self::Local(port) => port.deliver(message, String::new()).await.is_ok(),
-            Self::Remote(port) => port.deliver(message).await.is_ok(),
+            Self::Local(connection) => connection.deliver(message, String::new()).await.is_ok(),
+            Self::Remote(connection) => connection.deliver(message).await.is_ok(),
         }
     }
 
     /// Resolves with the reason once the lane's node drops the device.
     async fn closed(&self) -> DeviceReason {
         match self {
-            // The lane closes the channel to the device instead.
+            // A local lane signals this by closing its channel to the device, so there is nothing to wait for here.
             Self::Local(_) => std::future::pending().await,
-            Self::Remote(port) => port.wait_detached().await,
+            Self::Remote(connection) => connection.wait_detached().await,
         }
     }
 }
@@ -137,7 +137,7 @@ impl Devices {
                 detail,
             ));
         }
-        let retry = |detail: String| {
+        let lane_unavailable = |detail: String| {
             portcullis_wire::status::unavailable(
                 DeviceReason::LaneNotRunning.as_str(),
                 &detail,
@@ -145,7 +145,7 @@ impl Devices {
             )
         };
         if !*self.core.heartbeats.watch_connected().borrow() {
-            return Err(retry(format!(
+            return Err(lane_unavailable(format!(
                 "this node is partitioned and cannot determine where {} runs; try another node",
                 hello.lane
             )));
@@ -154,27 +154,28 @@ impl Devices {
             .ledger
             .placement(&ActorKey::Lane(hello.lane))
             .filter(|placement| placement.live)
-            .ok_or_else(|| retry(format!("{} is not running on any node right now", hello.lane)))?;
+            .ok_or_else(|| lane_unavailable(format!("{} is not running on any node right now", hello.lane)))?;
         if placement.node == self.core.config.node.id && placement.boot == self.boot {
             let host = self
                 .host
                 .load_full()
-                .ok_or_else(|| retry("this node is starting".to_owned()))?;
-            let port = attach_locally(&host, hello.lane, hello.device.clone(), hello.boot, to_device)?;
-            return Ok((Route::Local(Box::new(port)), placement));
+                .ok_or_else(|| lane_unavailable("this node is starting".to_owned()))?;
+            let connection = attach_locally(&host, hello.lane, hello.device.clone(), hello.boot, to_device)?;
+            return Ok((Route::Local(Box::new(connection)), placement));
         }
+        // With `home_only`, the device asks to be redirected to the lane's node instead of being relayed.
         if hello.home_only && placement.node != self.core.config.node.id {
             let mut members = self.core.consensus.members();
-            let home = members
+            let owner = members
                 .remove(&placement.node.0)
-                .ok_or_else(|| retry(format!("{} runs on {}, which is leaving", hello.lane, placement.node)))?;
-            let home = LaneOwner {
+                .ok_or_else(|| lane_unavailable(format!("{} runs on {}, which is leaving", hello.lane, placement.node)))?;
+            let owner = LaneOwner {
                 node: placement.node,
-                address: home.address,
+                address: owner.address,
             };
-            return Err(portcullis_wire::status::lane_elsewhere(hello.lane, &home));
+            return Err(portcullis_wire::status::lane_elsewhere(hello.lane, &owner));
         }
-        let port = self
+        let connection = self
             .links
             .open_device(
                 placement.node,
@@ -184,8 +185,8 @@ impl Devices {
                 hello.boot,
                 to_device,
             )
-            .map_err(|error| retry(format!("{} runs on {}: {error}", hello.lane, placement.node)))?;
-        Ok((Route::Remote(port), placement))
+            .map_err(|error| lane_unavailable(format!("{} runs on {}: {error}", hello.lane, placement.node)))?;
+        Ok((Route::Remote(connection), placement))
     }
 }
 
@@ -284,6 +285,7 @@ impl DeviceSession {
                     {
                         core.access.monitor().record_forgery(self.hello.device.as_str(), reason.as_str());
                     }
+                    // Only devices that asked for them receive the reports on a container's pass through the lane.
                     if matches!(message, ToDevice::PassReport(_)) && !self.hello.pass_reports {
                         continue;
                     }
@@ -357,14 +359,14 @@ impl DeviceSession {
             .await;
     }
 
-    /// Delivers a message to the lane, waiting for capacity until the attachment ends or `idle` elapses.
-    async fn deliver(&self, message: FromDevice, idle: Duration) -> Result<(), DeviceReason> {
+    /// Delivers a message to the lane, waiting for capacity until the attachment ends or `idle_timeout` elapses.
+    async fn deliver(&self, message: FromDevice, idle_timeout: Duration) -> Result<(), DeviceReason> {
         tokio::select! {
             delivered = self.route.deliver(message) => if delivered { Ok(()) } else { Err(DeviceReason::LaneGaveUp) },
             reason = self.route.closed() => Err(reason),
             () = self.devices.core.stop.cancelled() => Err(DeviceReason::NodeStopping),
             () = self.out.closed() => Err(DeviceReason::DeviceGone),
-            () = tokio::time::sleep(idle) => Err(DeviceReason::LaneOverloaded),
+            () = tokio::time::sleep(idle_timeout) => Err(DeviceReason::LaneOverloaded),
         }
     }
 

@@ -1,4 +1,5 @@
-//! The audit service: provides the data for an audit export other than the log, readings and models.
+//! The audit service: provides data for an audit export. The export gets the log, readings and models from other
+//! services.
 
 use portcullis_domain::event::Event;
 use portcullis_domain::id::{Digest, InspectionNo};
@@ -12,8 +13,9 @@ use super::examinations::find_inspection;
 use super::{Core, GrpcServices, READ_RETRY_DELAY, RpcContext, read_error_status};
 use crate::personal::{Kind, Lookup};
 
-/// Limits per call. The response size limit is approximate.
+/// The maximum number of log entries that one call scans.
 const MAX_SCANNED_ENTRIES: u64 = 65_536;
+/// The approximate size limit of one response.
 const MAX_RESPONSE_BYTES: usize = 2 << 20;
 
 #[tonic::async_trait]
@@ -79,6 +81,7 @@ impl AuditService for GrpcServices {
         }))
     }
 
+    /// Returns the content and salt behind a commitment, the salted hash that the log stores in place of personal data.
     async fn open_commitment(
         &self,
         request: Request<pb::OpenCommitmentRequest>,

@@ -24,6 +24,7 @@ pub(super) fn with_backpressure<T: Send + 'static>(
             };
             let Some(next) = next else { return };
             let is_last = next.is_err();
+            // A deliberate bug for mutation testing. Production builds omit it.
             portcullis_domain::mutant!(
                 WatchSkips,
                 if sender.capacity() < buffer_size {
@@ -56,9 +57,9 @@ mod tests {
             Ok(item)
         });
         let received = with_backpressure(items, 1, Duration::from_millis(20));
-        let free = tokio::time::timeout(Duration::from_secs(10), permits.acquire()).await;
-        assert!(free.is_ok(), "an idle client still holds the permit");
-        let left: Vec<i32> = received.map(Result::unwrap).collect().await;
-        assert!(left.len() < 3, "{left:?}");
+        let acquired = tokio::time::timeout(Duration::from_secs(10), permits.acquire()).await;
+        assert!(acquired.is_ok(), "an idle client still holds the permit");
+        let delivered: Vec<i32> = received.map(Result::unwrap).collect().await;
+        assert!(delivered.len() < 3, "{delivered:?}");
     }
 }

@@ -23,7 +23,8 @@ use super::{Core, LedgerRead, RpcContext};
 /// Number of cases per response if the request sets no limit.
 const DEFAULT_LIMIT: u32 = 100;
 const MAX_LIMIT: u32 = 500;
-/// Maximum number of groups of each kind in a response.
+/// A response counts the cases by vessel call, by release blocker and by reason. Each of these breakdowns has at most
+/// this many groups.
 const GROUPS_MAX: usize = 50;
 
 impl Core {
@@ -42,7 +43,7 @@ impl Core {
         let reader = self.reader(&rpc.caller);
         let filter = Filter::from_request(&request).map_err(|invalid| status::invalid(&invalid))?;
         if filter.reserved_by.is_some()
-            || filter.gate.is_some()
+            || filter.blocker.is_some()
             || request.awaiting_approval
             || !request.reason.is_empty()
         {
@@ -85,13 +86,13 @@ impl Core {
                 .into_iter()
                 .filter(|tier_count| tier_count.count > 0 || tier_count.tier() != pb::Tier::Unspecified);
             let all = || waiting.iter().map(|(_, case)| *case);
-            let disclosed = || all().filter(|_| reader.audience() == Audience::Customs);
+            let all_if_customs = || all().filter(|_| reader.audience() == Audience::Customs);
             let vessel_calls = count_by_name(all().map(|case| call_name(case)));
-            let gates = Vec::from_iter(disclosed().map(|case| (case, ledger.release_blockers(case))));
-            let reasons = count_by_name(gates.iter().flat_map(|(case, gate)| backlog_reasons(case, gate)));
-            let gates = gates.into_iter().flat_map(|(_, gate)| gate);
-            let gates = count_by_name(gates.map(|entry| entry.as_str().to_owned()));
-            let awaiting_ruling = disclosed().filter(|case| case.pending_ruling(now).is_some()).count();
+            let blocked_cases = Vec::from_iter(all_if_customs().map(|case| (case, ledger.release_blockers(case))));
+            let reasons = count_by_name(blocked_cases.iter().flat_map(|(case, blockers)| backlog_reasons(case, blockers)));
+            let blockers = blocked_cases.into_iter().flat_map(|(_, blockers)| blockers);
+            let blocker_counts = count_by_name(blockers.map(|blocker| blocker.as_str().to_owned()));
+            let awaiting_ruling = all_if_customs().filter(|case| case.pending_ruling(now).is_some()).count();
             let first_due_ms = waiting
                 .iter()
                 .filter_map(|(deadline, _)| *deadline)
@@ -114,7 +115,7 @@ impl Core {
                 port_time_ms: now.0,
                 matching,
                 calls: vessel_calls,
-                gates,
+                gates: blocker_counts,
                 reasons,
                 first_due_ms,
                 awaiting_ruling: u32::try_from(awaiting_ruling).unwrap_or(u32::MAX),
@@ -128,7 +129,7 @@ struct Filter<'a> {
     request: &'a pb::ListCasesRequest,
     reserved_by: Option<Principal>,
     approver: Option<Principal>,
-    gate: Option<Blocker>,
+    blocker: Option<Blocker>,
 }
 
 impl<'a> Filter<'a> {
@@ -142,11 +143,12 @@ impl<'a> Filter<'a> {
         if !request.approver.is_empty() && !request.awaiting_approval {
             return Err(InvalidField::new("approver", "it needs awaiting_approval"));
         }
-        let gate = Blocker::ALL
+        // `request.gate` names a condition that blocks the container's release.
+        let blocker = Blocker::ALL
             .iter()
             .copied()
             .find(|blocker| blocker.as_str() == request.gate);
-        if gate.is_none() && !request.gate.is_empty() {
+        if blocker.is_none() && !request.gate.is_empty() {
             let known = Vec::from_iter(Blocker::ALL.iter().map(|blocker| blocker.as_str())).join(", ");
             return Err(InvalidField::new("gate", format!("expected one of {known}")));
         }
@@ -160,16 +162,16 @@ impl<'a> Filter<'a> {
             request,
             reserved_by: officer("reserved_by", &request.reserved_by)?,
             approver: officer("approver", &request.approver)?,
-            gate,
+            blocker,
         })
     }
 
     fn matches(&self, ledger: &Ledger, now: Timestamp, due: Option<Timestamp>, case: &Inspection) -> bool {
         let request = self.request;
-        let is_reserved_by = |officer: &Principal| case.active_reservation(now).is_some_and(|one| one.by == *officer);
+        let is_reserved_by = |officer: &Principal| case.active_reservation(now).is_some_and(|reservation| reservation.by == *officer);
         let awaits_approver = || {
-            let awaited = case.pending_ruling(now);
-            awaited.is_some_and(|awaited| self.approver.as_ref().is_none_or(|one| !awaited.has_ruling_by(one)))
+            let pending = case.pending_ruling(now);
+            pending.is_some_and(|pending| self.approver.as_ref().is_none_or(|approver| !pending.has_ruling_by(approver)))
         };
         self.reserved_by.as_ref().is_none_or(is_reserved_by)
             && (!request.overdue || due.is_some_and(|due| due < now))
@@ -178,8 +180,8 @@ impl<'a> Filter<'a> {
             && (request.reason.is_empty()
                 || backlog_reasons(case, &ledger.release_blockers(case)).contains(&request.reason))
             && self
-                .gate
-                .is_none_or(|entry| ledger.release_blockers(case).contains(&entry))
+                .blocker
+                .is_none_or(|blocker| ledger.release_blockers(case).contains(&blocker))
     }
 }
 

@@ -144,6 +144,7 @@ impl Checkpoints {
             failed_rounds = if problem.is_some() { failed_rounds + 1 } else { 0 };
             let alarm = AlarmKey::Witness(witness.config.name.clone());
             let active_detail = consensus.with_ledger(|ledger| {
+                // An alarm is active until its condition has returned to normal.
                 let active = ledger
                     .alarms()
                     .get(&alarm)
@@ -152,19 +153,20 @@ impl Checkpoints {
             });
             let stalled = active_detail.is_none() && failed_rounds >= STALL_THRESHOLD_ROUNDS;
             let cosigned = problem.is_none();
-            // A new refusal replaces the active alarm, so that an acknowledged outage cannot hide a fork.
-            let raise = problem.and_then(|(problem, mut detail)| {
+            // A new refusal replaces the active alarm. A refusal can mean that the log was forked, which must not stay
+            // hidden behind an outage alarm that someone has already acknowledged.
+            let new_alarm_detail = problem.and_then(|(problem, mut detail)| {
                 while detail.len() > TEXT_MAX {
                     detail.pop();
                 }
-                let refused = matches!(problem, CosignError::Refused(_)) && active_detail.as_ref() != Some(&detail);
-                (refused || stalled).then_some(detail)
+                let is_new_refusal = matches!(problem, CosignError::Refused(_)) && active_detail.as_ref() != Some(&detail);
+                (is_new_refusal || stalled).then_some(detail)
             });
-            if active_detail.is_some() && (cosigned || raise.is_some()) {
+            if active_detail.is_some() && (cosigned || new_alarm_detail.is_some()) {
                 let alarm = alarm.clone();
                 self.core.try_propose(ClusterCommand::ClearAlarm { alarm }).await;
             }
-            if let Some(detail) = raise {
+            if let Some(detail) = new_alarm_detail {
                 self.core
                     .try_propose(ClusterCommand::RaiseAlarm { alarm, detail })
                     .await;
@@ -176,10 +178,13 @@ impl Checkpoints {
     async fn clear_obsolete_alarms(&self) {
         loop {
             sleep(ALARM_CLEANUP_INTERVAL).await;
-            let removed = |key: &AlarmKey| matches!(key, AlarmKey::Witness(name) if self.witnesses.iter().all(|witness| witness.config.name != *name));
+            let is_for_removed_witness = |key: &AlarmKey| {
+                matches!(key, AlarmKey::Witness(name)
+                    if self.witnesses.iter().all(|witness| witness.config.name != *name))
+            };
             let obsolete = self.core.consensus.with_ledger(|ledger| {
                 let mut keys = ledger.alarms().iter().map(|(key, _)| key);
-                keys.find(|key| removed(key) && ledger.alarms().is_raised(key)).cloned()
+                keys.find(|key| is_for_removed_witness(key) && ledger.alarms().is_raised(key)).cloned()
             });
             if let Some(alarm) = obsolete {
                 self.core.try_propose(ClusterCommand::ClearAlarm { alarm }).await;

@@ -37,7 +37,8 @@ impl Core {
         closed.map_err(|error| history_error_status(&error))
     }
 
-    /// Returns a container's last closed visit at one of the reader's terminals. Visits at other terminals are ignored.
+    /// Returns a container's last closed visit at one of the terminals that the caller (`reader`) may see. Visits at
+    /// other terminals are ignored.
     pub(super) async fn last_closed_visit(
         &self,
         view: &View,
@@ -73,7 +74,7 @@ impl Core {
         reader: &Reader,
     ) -> Result<(Vec<Inspection>, Option<InspectionNo>), Status> {
         let mut found = Vec::new();
-        let mut rebuilt = 0;
+        let mut rebuilt_count = 0;
         let mut from = query.after.map_or(0, |after| after.0.saturating_add(1));
         loop {
             let consensus = &self.consensus;
@@ -98,11 +99,11 @@ impl Core {
                     // This inspection and all later ones were announced after the view was taken.
                     return Ok((found, None));
                 };
-                rebuilt += 1;
+                rebuilt_count += 1;
                 if query.matches(&inspection) && reader.covers_terminal(&inspection.terminal) {
                     found.push(inspection);
                 }
-                if found.len() == query.page_size || rebuilt == MAX_REBUILDS {
+                if found.len() == query.page_size || rebuilt_count == MAX_REBUILDS {
                     return Ok((found, Some(no)));
                 }
             }

@@ -24,6 +24,7 @@ use crate::telemetry::{metric, recent};
 
 #[tonic::async_trait]
 impl ClusterService for GrpcServices {
+    /// Writes a snapshot of this node's state to disk, so that its data directory can be backed up while it runs.
     async fn write_state(
         &self,
         request: Request<pb::WriteStateRequest>,
@@ -101,7 +102,7 @@ impl ClusterService for GrpcServices {
             .iter()
             .map(|(node, address)| self.node.describe_node(*node, address, &status));
         let has_quorum = *core.heartbeats.quorum().borrow();
-        // The ledger keeps the epoch of a removed lane, which needs no actor.
+        // A removed lane needs no actor, but its placement stays in the ledger to preserve its epoch.
         let is_needed = |key: &ActorKey| !matches!(key, ActorKey::Lane(lane) if ledger.lane(*lane).is_none());
         let needed = ledger.placements().filter(|(key, _)| is_needed(key));
         let placements = needed.map(|(key, placement)| {
@@ -133,6 +134,7 @@ impl ClusterService for GrpcServices {
             awaiting_analyst,
             frozen: ledger.is_frozen(),
             observe_only_lanes: ledger.rollout().observing.keys().map(|lane| lane.0).collect(),
+            // The drift monitoring charts that are in alarm.
             adrift: portcullis_wire::drift::encode_drifting_charts(ledger),
             upgrade: Some(encode_upgrade(ledger, members.into_keys())),
             time_zone: core.config.time_zone.clone(),
@@ -157,6 +159,7 @@ impl ClusterService for GrpcServices {
         Ok(Response::new(pb::GetDiagnosticsResponse {
             status: Some(self.node.node_status()),
             configuration: recent::redact_person_names(&configuration),
+            // The node's metrics.
             figures: block_in_place(|| metric::render_openmetrics(&self.metrics.collect())),
             log: recent::lines(),
         }))
@@ -222,7 +225,7 @@ impl ClusterService for GrpcServices {
     }
 }
 
-fn encode_stages(stages: &CommitStages) -> pb::CommitStages {
+fn encode_commit_stages(stages: &CommitStages) -> pb::CommitStages {
     let time = |stage: StageTime| {
         Some(pb::StageTime {
             count: stage.count,
@@ -231,6 +234,7 @@ fn encode_stages(stages: &CommitStages) -> pb::CommitStages {
     };
     pb::CommitStages {
         queue: time(stages.queue),
+        // Replication to a quorum.
         agree: time(stages.agree),
         apply: time(stages.apply),
         answer: time(stages.answer),
@@ -270,7 +274,7 @@ impl LocalNode {
             program_version: env!("CARGO_PKG_VERSION").to_owned(),
             uptime_ms: u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX),
             has_quorum: *core.heartbeats.quorum().borrow(),
-            commit_stages: Some(encode_stages(&core.consensus.commit_stages())),
+            commit_stages: Some(encode_commit_stages(&core.consensus.commit_stages())),
             indexed: status.indexed,
             missing_bundle: status.missing_bundle,
         }
@@ -298,7 +302,8 @@ impl LocalNode {
         let mut node = portcullis_wire::cluster::encode_node(id, &record, heartbeat.as_ref());
         node.address = address.to_owned();
         let current_address = core.consensus.resolve_address(id.0, address.to_owned());
-        // Do not report a previously discovered address for a member that is down.
+        // `found_at` is the address at which the member is actually reached, if that differs from its registered
+        // address. It is omitted for a member that is down.
         if !is_local && current_address != address && record.up {
             node.found_at = current_address;
         }

@@ -105,6 +105,7 @@ fn model_card(bytes: &[u8]) -> Option<ModelCard> {
             LearnedModel::Manifest(_) => model.name().to_owned(),
         },
         inputs,
+        // Whether the model stores the range of its training data, so that it can detect out-of-range inputs.
         records_range: model.min_version() >= Version::V3,
     })
 }

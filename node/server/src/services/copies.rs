@@ -26,8 +26,8 @@ use crate::closed::{self, load_events, logged_scans, readings_deletion};
 const PEER_TIMEOUT: Duration = Duration::from_secs(1);
 /// Interval between checks on nodes that are still copying.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// A node with at most this many unchecked log entries counts as up to date, because new readings are fully replicated
-/// before they are logged.
+/// Each node scans the log for readings that it should store. A node whose scan lags by at most this many entries
+/// counts as up to date, because new readings are fully replicated before they are logged.
 const MAX_CHECK_LAG: u64 = 2_048;
 /// Page size for listing missing personal records.
 const MISSING_RECORDS_PAGE_SIZE: u32 = 1_024;
@@ -38,8 +38,8 @@ impl Core {
     /// Checks that removing `node` cannot lose readings.
     ///
     /// Refuses to remove a down node while any reading may have no replica on a live node. A live node transfers its
-    /// readings before it leaves. Only one node may leave at a time, because shutting down two of them early could lose
-    /// both copies.
+    /// readings before it leaves. Only one node may leave at a time, because shutting down two nodes before their
+    /// transfers finish could lose both copies of a reading.
     pub(super) async fn check_removal_preserves_readings(&self, node: NodeId, deadline: Instant) -> Result<(), Status> {
         let (consensus, heartbeats) = (&self.consensus, &self.heartbeats);
         let refuse = |detail: String| {
@@ -85,18 +85,19 @@ impl Core {
                     .map(|node| consensus.reading_replication_status_of(*node, PEER_TIMEOUT)),
             )
             .await;
-            let (mut missing, mut settled) = (0, true);
+            let (mut missing, mut all_up_to_date) = (0, true);
             for report in reports {
                 match report {
+                    // `keepers` are the nodes that store readings, according to the reporting node.
                     Ok(Some(copies)) if copies.keepers == layout.nodes() && copies.checked >= min_checked => {
                         missing += copies.missing
                     }
                     // That node's binary does not store replicas.
                     Ok(None) => {}
-                    _ => settled = false,
+                    _ => all_up_to_date = false,
                 }
             }
-            if settled && missing == 0 {
+            if all_up_to_date && missing == 0 {
                 break;
             }
             if Instant::now() + PEER_TIMEOUT + POLL_INTERVAL >= deadline {
@@ -269,7 +270,8 @@ impl Core {
         if !is_referenced && !self.is_logged(no, digest).await? {
             return Err(invalid("data", format!("no evidence of {no} has the digest {digest}")));
         }
-        // A recipe's digest is self-declared, so verify it by expanding the recipe.
+        // The blob may be a recipe: instructions for regenerating the readings. A recipe only claims the digest of its
+        // output, so expand it to verify the claim.
         expander.expand(content.clone()).await?;
         let stored = self.consensus.store_readings(no, vec![(digest, content)]).await;
         stored.map_err(|error| read_error_status(&error))?;

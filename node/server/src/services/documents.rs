@@ -38,9 +38,9 @@ use super::{Core, GrpcServices, LedgerRead, RpcContext};
 use crate::personal::{Lookup, read_error_to_write_error};
 use crate::selector::WatchListIndexes;
 
-/// Maximum size of the chunk of an original returned in one response.
+/// The maximum number of bytes of a stored file that one response returns.
 const PAGE_BYTES: usize = 2 << 20;
-/// Minimum memory charge per file, which bounds the number of documents in progress.
+/// Every file takes at least this much of the memory budget, which bounds the number of documents in progress.
 const MIN_CHARGE_BYTES: usize = 64 << 10;
 
 /// Admission control for the documents that this node is processing.
@@ -69,7 +69,7 @@ impl DocumentIntake {
             document_lock
         };
         let document_lock = document_lock.acquire_owned().await.ok()?;
-        // A workbook unpacks to many times its size.
+        // An XLSX workbook is a ZIP file, which starts with `PK` and unpacks to many times its size.
         let factor = if original.bytes().starts_with(b"PK") { 1_000 } else { 1 };
         let bytes = original
             .bytes()
@@ -217,7 +217,7 @@ async fn read_and_apply(
             return Err(status::invalid(&invalid));
         }
     };
-    block_in_place(|| core.record_document_gas_hazards(&mut document));
+    block_in_place(|| core.add_gas_hazards_to_document(&mut document));
     Box::pin(routine_text::screen(core, lists, &mut document)).await?;
     let names = block_in_place(|| Record::document_names(&original, document.names.iter().map(String::as_str)));
     let begin_applied = core.write(begin, rpc).await?;

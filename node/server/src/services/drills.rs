@@ -111,6 +111,7 @@ impl DrillService for GrpcServices {
             let approval_error = || ledger.drill_approver(drill_leader.as_ref()?, &plan, now).err();
             pb::GetDrillResponse {
                 drill: ledger.drill(now).map(encode_drill),
+                // The reason why a drill cannot start now, or empty if it can.
                 not_now: ledger.drill_blocker(now).or_else(approval_error).unwrap_or_default(),
                 faults: faults.iter().map(encode_fault).collect(),
                 supervised: is_supervised(),
@@ -119,6 +120,7 @@ impl DrillService for GrpcServices {
                     .drill(now)
                     .is_some_and(|drill| self.drills.faults.is_stopped(drill.entry)),
                 certified: self.drills.has_certificate,
+                // Whether drills need a second person's approval.
                 second_person: ledger.drills().second_person,
                 approvals: ledger.drills().unexpired_approvals(now).map(encode_approval).collect(),
             }
@@ -140,6 +142,7 @@ impl DrillService for GrpcServices {
             return Err(invalid(&InvalidField::new("lasts_ms", detail)));
         }
         let refuse = |detail: &str| refused(&Refusal::new(RefusalReason::DrillNotNow, "", detail.to_owned()));
+        // These faults make the process exit. `End` kills it, and `Stop` shuts it down gracefully.
         if matches!(
             fault_kind,
             FaultEffect::End | FaultEffect::Stop | FaultEffect::FailingDisk | FaultEffect::LoseStore
@@ -160,11 +163,12 @@ impl DrillService for GrpcServices {
         let planned = drill_from_toml(&running.plan)
             .map(|plan| plan.faults)
             .unwrap_or_default();
-        if !planned.iter().any(|fault| fault_kind.is_part_of(fault.does)) {
+        if !planned.iter().map(|fault| fault.does).any(|action| fault_kind.is_part_of(action)) {
             return Err(refuse("the plan of this drill has no such fault"));
         }
         let (faults, personal) = (self.drills.faults.clone(), self.core.personal.clone());
         let inject = async move {
+            // Number 0 requests a new fault. Any other number renews an existing fault.
             if fault_kind == FaultEffect::LoseStore && request.number == 0 {
                 personal.wipe(wipe_timeout).await?;
             }
@@ -230,6 +234,7 @@ fn decode_fault(fault: Option<pb::Fault>) -> Result<FaultEffect, InvalidField> {
         Kind::Stop(_) => FaultEffect::Stop,
         Kind::FailingDisk(_) => FaultEffect::FailingDisk,
         Kind::LoseStore(_) => FaultEffect::LoseStore,
+        // Treats the peers' certificates as expired.
         Kind::CertificateOver(peers) => FaultEffect::CertificateOver(peers.from.into_iter().map(NodeId).collect()),
     })
 }
@@ -240,7 +245,8 @@ fn encode_fault(fault: &Fault) -> pb::NodeFault {
     let nodes = |nodes: &[NodeId]| pb::CutOff {
         from: nodes.iter().map(|node| node.0).collect(),
     };
-    let kind = match &fault.harm {
+    let effect = &fault.harm;
+    let kind = match effect {
         FaultEffect::CutOff(from) => Kind::CutOff(nodes(from)),
         FaultEffect::CertificateOver(peers) => Kind::CertificateOver(nodes(peers)),
         FaultEffect::SlowLink(latency) => Kind::SlowLinkMs(ms(latency)),
@@ -258,6 +264,7 @@ fn encode_fault(fault: &Fault) -> pb::NodeFault {
         drill: fault.drill.0,
         fault: Some(pb::Fault { kind: Some(kind) }),
         left_ms: ms(&fault.ends.saturating_duration_since(Instant::now())),
+        // The number of operations that the fault has affected.
         touched: fault.touched,
     }
 }

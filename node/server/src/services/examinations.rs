@@ -1,4 +1,5 @@
-//! Referrals, examination records and their photos, and the reversal of seizures.
+//! The examination service: refers containers for checks, stores examination records and their photos, and reverses
+//! seizures.
 
 mod outcomes;
 mod work_list;
@@ -56,6 +57,7 @@ impl ExaminationService for GrpcServices {
         Ok(Response::new(pb::ReferInspectionResponse { applied }))
     }
 
+    /// Orders a nuclear quadrupole resonance (NQR) check of unloaded goods, or reports its result.
     async fn report_nqr(
         &self,
         request: Request<pb::ReportNqrRequest>,
@@ -65,6 +67,7 @@ impl ExaminationService for GrpcServices {
         Ok(Response::new(pb::ReportNqrResponse { applied }))
     }
 
+    /// Records a measurement of the air inside a container.
     async fn record_air(
         &self,
         request: Request<pb::RecordAirRequest>,
@@ -85,14 +88,14 @@ impl ExaminationService for GrpcServices {
         if let Some(reason) = &correction {
             check_reason("correction", reason)?;
         }
-        let corrected = change
+        let record_to_correct = change
             .case
             .targeting
             .examinations
             .last()
             .filter(|_| correction.is_some());
         let (mut examination, notes) =
-            decode_result(request.result, corrected.map(AsRef::as_ref)).map_err(|invalid| status::invalid(&invalid))?;
+            decode_result(request.result, record_to_correct.map(AsRef::as_ref)).map_err(|invalid| status::invalid(&invalid))?;
         examination.check().map_err(|refusal| status::refused(&refusal))?;
         let warning = change
             .redact_and_store_notes(&mut examination, correction.as_mut(), notes)
@@ -315,6 +318,7 @@ impl<'a> CaseUpdate<'a> {
         self.core.personal.redact(&self.case, text).await
     }
 
+    /// Redacts party names from `texts`. If the names cannot be read, withholds the texts and returns a warning.
     async fn redact_or_withhold(&self, texts: Vec<&mut String>) -> Option<pb::WriteWarning> {
         self.core
             .personal
@@ -322,8 +326,8 @@ impl<'a> CaseUpdate<'a> {
             .await
     }
 
-    /// Redacts party names from all text that enters the log, and stores the notes. An examination with a find is
-    /// recorded even if the store is unavailable.
+    /// Redacts party names from all text that enters the log, and stores the notes. An examination that found something
+    /// is recorded even if the personal data store is unavailable.
     async fn redact_and_store_notes(
         &self,
         examination: &mut Examination,
@@ -334,11 +338,11 @@ impl<'a> CaseUpdate<'a> {
         let notes = (!notes.trim().is_empty()).then(|| notes.into_bytes());
         let texts = crate::personal::examination_texts(examination, correction);
         if has_finds {
-            let withheld = self.redact_or_withhold(texts).await;
-            let Some(notes) = notes else { return Ok(withheld) };
-            let (id, deferred) = personal.put_or_defer(notes, self.rpc.timeout).await?;
+            let withheld_warning = self.redact_or_withhold(texts).await;
+            let Some(notes) = notes else { return Ok(withheld_warning) };
+            let (id, deferred_warning) = personal.put_or_defer(notes, self.rpc.timeout).await?;
             examination.notes = Some(id);
-            return Ok(withheld.or(deferred));
+            return Ok(withheld_warning.or(deferred_warning));
         }
         for text in texts {
             if !text.is_empty() {

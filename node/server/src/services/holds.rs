@@ -1,5 +1,6 @@
-//! Places, lists and lifts holds by customs and other agencies on containers and bills of lading. Also rejects pending
-//! approvals, which leaves the control in force.
+//! Places, lists and lifts the holds that customs and other agencies put on containers and bills of lading. Also
+//! rejects requests that await a second officer's approval, such as lifting a hold. The restriction then stays in
+//! force.
 
 use portcullis_domain::approval::RequestKey;
 use portcullis_domain::command::{ExternalBody, TargetingCommand, VisitCommand};
@@ -99,8 +100,8 @@ impl Core {
             .agency_holds()
             .map(|entry| (entry.stop.key.clone(), AnyHold::Stop(entry)));
         let mut matching = Vec::from_iter(customs.chain(stops).filter(|(key, _)| {
-            let on_bill = bill.as_ref().is_none_or(|bill| *bill == key.target);
-            on_bill && Some(&key.target) > after.as_ref() && agencies.contains(&key.agency)
+            let matches_bill = bill.as_ref().is_none_or(|bill| *bill == key.target);
+            matches_bill && Some(&key.target) > after.as_ref() && agencies.contains(&key.agency)
         }));
         matching.sort_by(|(entry, _), (other, _)| entry.cmp(other));
         let page = &matching[..page_length(&Vec::from_iter(matching.iter().map(|(key, _)| &key.target)))];
@@ -126,7 +127,8 @@ impl Core {
         let last = page.last().filter(|_| page.len() < matching.len());
         Ok(pb::ListHoldsResponse {
             holds,
-            // Version 0.3.0 clients paginate by the last container, so a page ending on a bill would make them restart.
+            // Version 0.3.0 clients request the next page by the last container number. After a page that ends on a
+            // bill they would start over, so `more` is false for such a page.
             more: last.is_some_and(|(key, _)| matches!(key.target, StopTarget::Container(_))),
             next_after: last.map(|(key, _)| encode_cursor(&key.target)).unwrap_or_default(),
             read_point: Some(read_point),
@@ -264,8 +266,9 @@ impl Core {
     }
 }
 
-/// Returns how many of the sorted holds belong on the page. Holds on the same target are never split. A page is cut at
-/// a bill only after a full page of bills, because older clients paginate by the last container.
+/// Returns how many of the sorted holds belong on the page. Holds on the same target are never split. Containers sort
+/// before bills. Older clients can only resume after a container, so the page with the last containers also includes up
+/// to a full page of bills.
 fn page_length(targets: &[&StopTarget]) -> usize {
     let containers = targets.partition_point(|target| matches!(target, StopTarget::Container(_)));
     let last = if containers > PAGE_SIZE {

@@ -132,21 +132,22 @@ impl InspectionService for GrpcServices {
         let request = request.into_inner();
         let consistency = request.consistency;
         let query = portcullis_wire::watch::decode_list(request, self.core.cluster)
-            .map_err(|unusable| portcullis_wire::status::invalid_query("page_token", &unusable))?;
+            .map_err(|error| portcullis_wire::status::invalid_query("page_token", &error))?;
         let LedgerRead { view, read_point } = self.core.read_ledger(consistency, &rpc).await?;
         let ledger = &view.ledger;
         let now = self.core.now(ledger);
-        let (mut inspections, more_after): (Vec<pb::Inspection>, _) = if query.closed {
-            let (found, more_after) = self.core.closed_page(&view, &query, &reader).await?;
+        let (mut inspections, next_page_after): (Vec<pb::Inspection>, _) = if query.closed {
+            let (found, next_page_after) = self.core.closed_page(&view, &query, &reader).await?;
             let found = found
                 .iter()
                 .map(|inspection| reader.encode_inspection(ledger, now, inspection, query.view));
-            (found.collect(), more_after)
+            (found.collect(), next_page_after)
         } else {
             let first = InspectionNo(query.after.map_or(0, |after| after.0.saturating_add(1)));
             // Fetch one extra item to detect whether there is a next page.
             block_in_place(|| {
-                // Fast path for a single container, which every open case page in the web console polls.
+                // Fast path for a single container, because the web console polls this query for each case page that is
+                // being viewed.
                 let (first, scan_limit) = match query
                     .container
                     .as_ref()
@@ -166,20 +167,20 @@ impl InspectionService for GrpcServices {
                     .collect();
                 let more = found.len() > query.page_size;
                 found.truncate(query.page_size);
-                let more_after = found.last().filter(|_| more).map(|last| last.no);
+                let next_page_after = found.last().filter(|_| more).map(|last| last.no);
                 let found = found
                     .into_iter()
                     .map(|inspection| reader.encode_inspection(ledger, now, inspection, query.view));
-                (found.collect(), more_after)
+                (found.collect(), next_page_after)
             })
         };
-        let more_after = truncate_to_fit(&mut inspections).or(more_after);
+        let next_page_after = truncate_to_fit(&mut inspections).or(next_page_after);
         if query.view == InspectionView::Full {
             self.access_log
                 .record_access(&rpc.caller, "list", 0, String::new())
                 .await?;
         }
-        let next_page_token = more_after.map_or_else(String::new, |last| {
+        let next_page_token = next_page_after.map_or_else(String::new, |last| {
             portcullis_wire::token::encode_page_token(self.core.cluster, last, query.filter_hash())
         });
         Ok(Response::new(pb::ListInspectionsResponse {
@@ -255,6 +256,7 @@ impl InspectionService for GrpcServices {
         }))
     }
 
+    /// Returns statistics on the calling officer's recent rulings.
     async fn get_own_figures(
         &self,
         request: Request<pb::GetOwnFiguresRequest>,
@@ -370,24 +372,24 @@ impl FoundInspection {
 }
 
 /// Returns how many leading items of `page` fit into one response.
-pub(super) fn count_fitting(page: &[impl Message]) -> usize {
+pub(super) fn count_within_response_limit(page: &[impl Message]) -> usize {
     let mut bytes = 0;
-    let fit = page.iter().take_while(|item| {
+    let within_limit = page.iter().take_while(|item| {
         bytes += item.encoded_len() + 16;
         bytes <= PAGE_BYTES
     });
     // A single item is always below the limit.
-    fit.count().max(1)
+    within_limit.count().max(1)
 }
 
 /// Truncates `page` to the response size limit. If items were dropped, returns the number of the last remaining
 /// inspection.
 fn truncate_to_fit(page: &mut Vec<pb::Inspection>) -> Option<InspectionNo> {
-    let fit = count_fitting(page);
-    if fit >= page.len() {
+    let keep_count = count_within_response_limit(page);
+    if keep_count >= page.len() {
         return None;
     }
-    page.truncate(fit);
+    page.truncate(keep_count);
     page.last().map(|last| InspectionNo(last.number))
 }
 

@@ -71,7 +71,7 @@ impl JobService for GrpcServices {
         // Derive the salt from the request id, so that a retry produces the same command.
         let salt = webhook::derive_secret_salt(request.context.as_ref());
         let mut report: Option<Record> = None;
-        // A report shows cargo, so it has the same storage and retention as a photo.
+        // A training report shows cargo, so it is stored and retained in the same way as a photo.
         let command = job::decode_update_job(request, |html| report.insert(Record::new(Kind::Photo, salt, html)).id());
         if let Some(report) = report.filter(|_| command.is_ok()) {
             Box::pin(self.core.personal.put_record(report)).await?;

@@ -1,5 +1,5 @@
-//! Lane routing: which node runs each lane's actor. All device streams of this node share it, so the ledger is read once per
-//! change, not once per stream.
+//! Lane routing: which node runs each lane's actor. All device streams of this node share one routing table, so the
+//! ledger is read once per change, not once per stream.
 
 use std::collections::BTreeMap;
 

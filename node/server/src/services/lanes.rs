@@ -126,13 +126,13 @@ impl LaneService for GrpcServices {
             .map(|(id, lane)| {
                 let queued = waiting.get(&lane.spec.terminal).map_or(0, |(count, _)| *count);
                 let placement = ledger.placement(&ActorKey::Lane(id));
-                let mut listed = portcullis_wire::lane::encode_lane(lane, placement, queued, ledger.drift_charts());
-                listed.next_inspection = listed.next_inspection.filter(is_visible);
-                listed.current_inspection = listed.current_inspection.filter(is_visible);
-                listed.scanned = self.lane_stats.scanned_count(id, now);
-                listed.observe_only = ledger.is_observe_only(id);
-                listed.scanners = portcullis_wire::scan::encode_lane_scanners(ledger, id, now);
-                listed
+                let mut encoded = portcullis_wire::lane::encode_lane(lane, placement, queued, ledger.drift_charts());
+                encoded.next_inspection = encoded.next_inspection.filter(is_visible);
+                encoded.current_inspection = encoded.current_inspection.filter(is_visible);
+                encoded.scanned = self.lane_stats.scanned_count(id, now);
+                encoded.observe_only = ledger.is_observe_only(id);
+                encoded.scanners = portcullis_wire::scan::encode_lane_scanners(ledger, id, now);
+                encoded
             })
             .collect();
         let local_heartbeat = self.core.heartbeats.local_heartbeat();
@@ -142,20 +142,21 @@ impl LaneService for GrpcServices {
                 Some(node) if node == local_heartbeat.node => Some(local_heartbeat.absent.clone()),
                 node => node
                     .and_then(|node| self.core.heartbeats.latest(node))
-                    .map(|beat| beat.absent),
+                    .map(|heartbeat| heartbeat.absent),
             };
             let devices = lane.definition.iter().flat_map(|definition| &definition.devices);
             let reported_absent = reported_absent.unwrap_or_default();
             let absent = devices.filter(|device| reported_absent.iter().any(|absent| absent.as_str() == device.id));
             lane.absent = absent.map(|device| device.id.clone()).collect();
-            if let Some(changed) = self.core.read_leaf(lane.entry).await? {
-                lane.changed_at_ms = changed.at.0;
+            if let Some(last_change) = self.core.read_leaf(lane.entry).await? {
+                lane.changed_at_ms = last_change.at.0;
             }
             let number = lane.definition.as_ref().map_or(0, |definition| definition.lane);
-            let Some(switched) = ledger.lane_switch_entry(LaneId(number)) else {
+            // The log entry that last opened or closed the lane has the reason and its author.
+            let Some(switch_entry) = ledger.lane_switch_entry(LaneId(number)) else {
                 continue;
             };
-            let Some(leaf) = self.core.read_leaf(switched.0).await? else {
+            let Some(leaf) = self.core.read_leaf(switch_entry.0).await? else {
                 continue;
             };
             if let (Event::LaneSwitched { reason, .. }, Actor::External { principal, .. }) = (leaf.event, leaf.actor) {
@@ -165,13 +166,13 @@ impl LaneService for GrpcServices {
         }
         let earliest_ready = waiting.iter().filter(|(terminal, _)| includes_terminal(terminal));
         let earliest_ready = earliest_ready.map(|(_, (_, since))| *since).min();
-        let listed: Vec<_> = lanes.iter().filter_map(|lane| lane.definition.as_ref()).collect();
-        let listed: Vec<_> = listed.iter().map(|definition| LaneId(definition.lane)).collect();
+        let definitions: Vec<_> = lanes.iter().filter_map(|lane| lane.definition.as_ref()).collect();
+        let lane_ids: Vec<_> = definitions.iter().map(|definition| LaneId(definition.lane)).collect();
         Ok(Response::new(pb::ListLanesResponse {
             lanes,
             read_point: Some(read_point),
             longest_wait_ms: earliest_ready.map_or(0, |since| now.millis_since(since)),
-            usual_wait_ms: self.lane_stats.median_wait_ms(&listed, now),
+            usual_wait_ms: self.lane_stats.median_wait_ms(&lane_ids, now),
         }))
     }
 }

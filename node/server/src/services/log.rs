@@ -14,7 +14,7 @@ use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Code, Request, Response, Status};
 
-use super::reading_room::permissions::HiddenFirstReadings;
+use super::reading_room::permissions::HiddenAnalystVerdicts;
 use super::{Core, GrpcServices, LedgerRead, RpcContext};
 use crate::access::Caller;
 use crate::closed::InspectionEvents;
@@ -22,8 +22,9 @@ use crate::custody::CustodyTracker;
 
 /// Maximum number of timeline events per response.
 const TIMELINE_MAX: usize = 500;
-/// Limits on a `GetEntries` response. The entry that exceeds the byte limit is still included.
+/// The maximum number of entries in a `GetEntries` response.
 const ENTRIES_MAX: usize = 16_384;
+/// The size limit of a `GetEntries` response. The entry that exceeds it is still included.
 const MAX_RESPONSE_BYTES: usize = 2 << 20;
 
 #[tonic::async_trait]
@@ -59,7 +60,7 @@ impl LogService for GrpcServices {
         };
         let leaf = decode_leaf(entry, &bytes)?;
         let mut event = self.core.encode_event_for(&reader, entry, &leaf).await?;
-        if HiddenFirstReadings::for_caller(&self.core, &caller)
+        if HiddenAnalystVerdicts::for_caller(&self.core, &caller)
             .check_entry(entry, &leaf.event)
             .is_err()
         {
@@ -100,7 +101,7 @@ impl LogService for GrpcServices {
             );
             return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &detail));
         }
-        HiddenFirstReadings::for_caller(&self.core, &rpc.caller).check_entry(entry, &leaf.event)?;
+        HiddenAnalystVerdicts::for_caller(&self.core, &rpc.caller).check_entry(entry, &leaf.event)?;
         let step = |(left, hash): (bool, Digest)| pb::ProofStep {
             left,
             hash: hash.0.to_vec().into(),
@@ -148,7 +149,7 @@ impl LogService for GrpcServices {
                 }
             }
         }
-        let hidden = HiddenFirstReadings::for_caller(&self.core, &rpc.caller);
+        let hidden = HiddenAnalystVerdicts::for_caller(&self.core, &rpc.caller);
         if !hidden.is_empty() {
             for (leaf, entry) in leaves.iter().zip(from..) {
                 hidden.check_entry(entry, &decode_leaf(entry, leaf)?.event)?;
@@ -197,9 +198,9 @@ impl LogService for GrpcServices {
     ) -> Result<Response<pb::RotateLogKeyResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let lost = request.lost;
+        let is_old_key_lost = request.lost;
         let command = decode_rotate_log_key(request).map_err(|invalid| status::invalid(&invalid))?;
-        if !lost {
+        if !is_old_key_lost {
             // Fail before anything is logged if the old key cannot endorse its successor.
             self.checkpoints.sign().await?;
         }
@@ -263,17 +264,17 @@ fn decode_leaf(entry: u64, bytes: &[u8]) -> Result<Leaf, Status> {
     codec::from_bytes(bytes).map_err(|error| status::internal(&format!("entry {entry} cannot be read: {error}")))
 }
 
-/// Returns the events that `reader` may see of an inspection at one of its terminals, and whether the list was
-/// truncated.
+/// Returns the events of an inspection that `permissions` allow the caller to see, and whether the list was truncated.
+/// The inspection must be at one of the caller's terminals.
 pub(super) fn timeline(
     history: &InspectionEvents,
     no: InspectionNo,
-    reader: &Reader,
+    permissions: &Reader,
 ) -> Result<(Vec<pb::Event>, bool), Status> {
     let mut events = Vec::new();
     for (entry, bytes) in history {
         let leaf = decode_leaf(*entry, bytes)?;
-        let event = reader.encode_event(EntryNo(*entry), &leaf, &[(no, Custody::Own)]);
+        let event = permissions.encode_event(EntryNo(*entry), &leaf, &[(no, Custody::Own)]);
         if event.kind == WITHHELD {
             continue;
         }

@@ -8,8 +8,8 @@ use portcullis_domain::id::{Digest, Principal, RequestId, SourceId};
 use portcullis_domain::session::Login;
 use portcullis_domain::version::Rule;
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::begin_login_request::Way;
-use portcullis_proto::v1::finish_login_request::Login as Proved;
+use portcullis_proto::v1::begin_login_request::Way as LoginFlow;
+use portcullis_proto::v1::finish_login_request::Login as Credential;
 use portcullis_proto::v1::login_service_server::LoginService;
 use portcullis_wire::access::encode_grant;
 use portcullis_wire::login::{decode_create_login_link, decode_end_sessions, digest_of_secret, encode_session};
@@ -22,15 +22,17 @@ use crate::access::{Authentication, Caller, LOGIN_SOURCE, Peer};
 use crate::login::LoginSettings;
 use crate::login::{Account, LoginError, LoginStatus, Provider};
 
-/// Administrators may list and end other users' sessions. Auditors may only list them.
-const ADMINISTRATORS: &[Role] = &[Role::Administrator];
-const AUDITORS: &[Role] = &[Role::Administrator, Role::Auditor];
+/// The roles that may end other users' sessions.
+const END_SESSIONS_ROLES: &[Role] = &[Role::Administrator];
+/// The roles that may list other users' sessions.
+const LIST_SESSIONS_ROLES: &[Role] = &[Role::Administrator, Role::Auditor];
 
 #[tonic::async_trait]
 impl LoginService for GrpcServices {
     async fn get_login(&self, request: Request<pb::GetLoginRequest>) -> Result<Response<pb::GetLoginResponse>, Status> {
         let caller = Caller::from_request(&request);
         let mut response = pb::GetLoginResponse {
+            // Whether authentication is off, so that the node trusts any name that a caller claims.
             claimed: caller.proof == Authentication::Claimed,
             ..Default::default()
         };
@@ -75,8 +77,8 @@ impl LoginService for GrpcServices {
     ) -> Result<Response<pb::BeginLoginResponse>, Status> {
         let provider = self.sessions.provider()?;
         let started = match request.into_inner().way {
-            Some(Way::RedirectUri(uri)) => provider.begin_in_browser(&uri).await,
-            Some(Way::Device(_)) => provider.begin_device_flow().await,
+            Some(LoginFlow::RedirectUri(uri)) => provider.begin_in_browser(&uri).await,
+            Some(LoginFlow::Device(_)) => provider.begin_device_flow().await,
             None => return Err(status::invalid(&InvalidField::missing("redirect_uri"))),
         };
         let started = started.map_err(login_error_status)?;
@@ -113,12 +115,12 @@ impl LoginService for GrpcServices {
         let consensus = &self.core.consensus;
         let (login, name) = match request.login {
             None => return Err(invalid(InvalidField::missing("link"))),
-            Some(Proved::Link(secret)) => {
+            Some(Credential::Link(secret)) => {
                 let link = digest_of_secret("link", &secret).map_err(invalid)?;
                 let name = consensus.with_ledger(|ledger| ledger.sessions().link(&link).map(|link| link.name.clone()));
                 (Login::Link(link), name)
             }
-            Some(Proved::Provider(pb::ProviderLogin { pending, code, state })) => {
+            Some(Credential::Provider(pb::ProviderLogin { pending, code, state })) => {
                 let now_s = self.core.port_time.unix_ms() / 1000;
                 let finished = self.sessions.provider()?.finish(&pending, &code, &state, now_s).await;
                 match finished.map_err(login_error_status).inspect_err(record_failure)? {
@@ -155,14 +157,14 @@ impl LoginService for GrpcServices {
             .inspect_err(record_failure)?;
         // The leader has committed the session, but this node may not have applied it yet.
         self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?;
-        let ended = || {
+        let session_ended_error = || {
             status::denied(
                 Code::Unauthenticated,
                 "SESSION_ENDED",
                 "the session has ended; log in again",
             )
         };
-        self.sessions.login_response(&session).ok_or_else(ended)
+        self.sessions.login_response(&session).ok_or_else(session_ended_error)
     }
 
     async fn create_login_link(
@@ -206,7 +208,7 @@ impl LoginService for GrpcServices {
         let caller = Caller::from_request(&request);
         let name_filter = request.into_inner().name;
         let caller_name = caller.authenticated_name().map(ToString::to_string).unwrap_or_default();
-        let may_see_all = self.core.access.has_role(&caller, AUDITORS);
+        let may_see_all = self.core.access.has_role(&caller, LIST_SESSIONS_ROLES);
         let now = self.core.port_time.now();
         let mut sessions: Vec<pb::SessionRecord> = self.core.consensus.with_ledger(|ledger| {
             let now = now.max(ledger.now());
@@ -229,7 +231,7 @@ impl LoginService for GrpcServices {
         let caller_name = rpc.caller.authenticated_name();
         let (command, name) =
             decode_end_sessions(request.into_inner(), caller_name).map_err(|invalid| status::invalid(&invalid))?;
-        if caller_name != Some(&name) && !self.core.access.has_role(&rpc.caller, ADMINISTRATORS) {
+        if caller_name != Some(&name) && !self.core.access.has_role(&rpc.caller, END_SESSIONS_ROLES) {
             let detail = "only administrators may log out other users";
             return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", detail));
         }

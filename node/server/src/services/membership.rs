@@ -55,6 +55,7 @@ impl MembershipService for GrpcServices {
                 view.ledger.version(),
             )));
         }
+        // The incarnation identifies the joining node's data directory.
         let incarnation = <[u8; 16]>::try_from(&join.incarnation[..]).map(Incarnation);
         let incarnation = incarnation.map_err(|_| invalid("incarnation", "expected 16 bytes"))?;
         let members = core.consensus.membership().borrow().clone();
@@ -68,7 +69,8 @@ impl MembershipService for GrpcServices {
                 "this node is not a member of the cluster yet; retry, or join through another node",
             ));
         }
-        // An initial member is not in the ledger until it has enrolled.
+        // The ledger does not know a member from the bootstrap configuration until that member has registered. So check
+        // the Raft membership for whether the requested id is taken.
         if let Some(requested_id) = requested_id
             && view.ledger.node_by_incarnation(incarnation).is_none()
             && members.get(requested_id.0).is_some()
@@ -77,6 +79,7 @@ impl MembershipService for GrpcServices {
                 requested_id,
             )));
         }
+        // If the ledger allocates the id, it picks one above `highest_id`.
         let (highest_id, address) = (
             NodeId(members.all().map(|(node, _)| node).max().unwrap_or(0)),
             join.address,
@@ -181,7 +184,7 @@ impl MembershipManager {
         for (index, member) in request.members.into_iter().enumerate() {
             let field_path = |field: &str| format!("members[{index}].{field}");
             let node = positive(&field_path("node"), member.node).map_err(|invalid| status::invalid(&invalid))?;
-            if !member.address.contains(':') || members.values().any(|known| known.address == member.address) {
+            if !member.address.contains(':') || members.values().any(|existing| existing.address == member.address) {
                 let detail = "expected host:port, without duplicates";
                 return Err(status::invalid(&InvalidField::new(field_path("address"), detail)));
             }
@@ -195,8 +198,8 @@ impl MembershipManager {
                 format!("{local_node} received the request but is not among the members; send it to one of them");
             return Err(status::invalid(&InvalidField::new("members", detail)));
         }
-        let known = core.consensus.members();
-        if !known.is_empty() && known != members {
+        let existing = core.consensus.members();
+        if !existing.is_empty() && existing != members {
             let detail = format!("{local_node} is already part of a cluster; see `cluster status`");
             return Err(status::refused(&Refusal::new(
                 RefusalReason::AlreadyFounded,
@@ -357,13 +360,14 @@ impl MembershipManager {
             // The leader cannot remove itself, so the next leader performs the removal.
             self.hand_over_leadership(None, deadline).await?;
         }
+        // `passed_on` means that another node has already forwarded this request.
         if let LeaderRoute::Remote(channel) = self.route_to_leader(rpc.caller.passed_on)? {
             let request = forwarded_request(message, deadline);
             return ClusterServiceClient::new(channel).remove_node(request).await;
         }
         let ledger = core.consensus.view().ledger.clone();
         let members = core.consensus.membership();
-        let already_removed = ledger.enrolment(node).is_some_and(|known| known.removed);
+        let already_removed = ledger.enrolment(node).is_some_and(|enrolment| enrolment.removed);
         if !already_removed {
             if members.borrow().get(node.0).is_none() && ledger.enrolment(node).is_none() {
                 let detail = format!("there is no {node}; see `cluster status`");
@@ -383,10 +387,10 @@ impl MembershipManager {
             .write(context.command(ExternalBody::RemoveNode { node }), &rpc)
             .await?;
         let mut members = members;
-        let left = timeout_at(deadline, members.wait_for(|members| members.get(node.0).is_none())).await;
+        let departure = timeout_at(deadline, members.wait_for(|members| members.get(node.0).is_none())).await;
         Ok(Response::new(pb::RemoveNodeResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
-            left: matches!(left, Ok(Ok(_))),
+            left: matches!(departure, Ok(Ok(_))),
         }))
     }
 
@@ -402,8 +406,8 @@ impl MembershipManager {
         let context = rpc.resolve_context(&mut message.context)?;
         let node = NodeId(positive("node", message.node).map_err(|invalid| status::invalid(&invalid))?);
         let view = core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?.view;
-        let member = view.ledger.enrolment(node).filter(|known| !known.removed);
-        let Some((incarnation, address)) = member.and_then(|known| Some((known.incarnation?, known.address.clone())))
+        let member = view.ledger.enrolment(node).filter(|enrolment| !enrolment.removed);
+        let Some((incarnation, address)) = member.and_then(|enrolment| Some((enrolment.incarnation?, enrolment.address.clone())))
         else {
             let detail = format!("there is no {node}; see `cluster status`");
             return Err(super::refusal_status(RefusalReason::UnknownNode, "node", detail));
@@ -415,10 +419,10 @@ impl MembershipManager {
             address,
         };
         let command = context.clone().command(body);
-        let admitted = view
+        let supported = view
             .ledger
             .check_command_supported(&CommandBody::External(command.clone()));
-        admitted.map_err(|refusal| status::refused(&refusal))?;
+        supported.map_err(|refusal| status::refused(&refusal))?;
         if !view.ledger.is_standby(node) {
             self.check_quorum_without(node)?;
             self.check_log_survives_without(node, deadline).await?;

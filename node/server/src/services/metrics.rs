@@ -80,7 +80,7 @@ impl MetricSources {
         let load = &heartbeat.load;
         // A partitioned node still remembers its last leader.
         let has_leader = status.leader.is_some() && *core.heartbeats.quorum().borrow();
-        let (copies, personal) = (
+        let (replication, personal) = (
             core.consensus.reading_replication_status(),
             core.personal.missing_counts(),
         );
@@ -161,14 +161,14 @@ impl MetricSources {
                 "portcullis_readings_missing",
                 "Raw readings assigned to this node that it does not hold yet.",
             )
-            .with_value(copies.missing),
+            .with_value(replication.missing),
             MetricFamily::gauge("portcullis_readings_alone", "Raw readings stored only on this node.")
-                .with_value(copies.alone),
+                .with_value(replication.alone),
             MetricFamily::gauge(
                 "portcullis_readings_lost",
                 "Raw readings that are on no node any more. Each is counted by one node, so sum over the nodes.",
             )
-            .with_value(copies.lost),
+            .with_value(replication.lost),
             MetricFamily::gauge(
                 "portcullis_personal_records_missing",
                 "Personal records that this node still has to fetch from other nodes.",
@@ -207,7 +207,7 @@ impl MetricSources {
         };
         let seconds = |time: SystemTime| time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
         let gauge = |name, help| MetricFamily::gauge(name, help).with_unit("seconds");
-        let (own, clients) = (identity.validity(), identity.client_validities());
+        let (node_validity, clients) = (identity.validity(), identity.client_validities());
         let per_client = |time: fn(&Validity) -> SystemTime| {
             clients
                 .iter()
@@ -218,12 +218,12 @@ impl MetricSources {
                 "portcullis_certificate_end_seconds",
                 "Earliest expiry in this node's certificate chain, as Unix time.",
             )
-            .with_point(Vec::new(), seconds(own.ends)),
+            .with_point(Vec::new(), seconds(node_validity.ends)),
             gauge(
                 "portcullis_certificate_start_seconds",
                 "Start of validity of the earliest-expiring certificate in this node's chain, as Unix time.",
             )
-            .with_point(Vec::new(), seconds(own.starts)),
+            .with_point(Vec::new(), seconds(node_validity.starts)),
             gauge(
                 "portcullis_client_certificate_end_seconds",
                 "Expiry of the certificate that a client presented, as Unix time.",
@@ -328,7 +328,7 @@ impl MetricSources {
             .partition(|node| view.ledger.is_standby(*node));
         for node in standbys {
             let (label, lag) = (("standby", node.0.to_string()), core.heartbeats.standby_lag(node));
-            // A standby that has not reported has lagged at least since it last came up or went down.
+            // If a standby has not reported its lag, use the time since it last came up or went down as a lower bound.
             let min_lag = view.ledger.node(node).map_or(self.started.elapsed(), |record| {
                 core.port_time
                     .rate
@@ -412,10 +412,10 @@ impl MetricSources {
         }
         let mut lanes = BTreeMap::from([("open", 0), ("closed", 0), ("unserved", 0)]);
         for (id, lane) in ledger.lanes() {
-            let served = ledger
+            let is_running = ledger
                 .placement(&ActorKey::Lane(id))
                 .is_some_and(|placement| placement.live);
-            let state = match (lane.open, served) {
+            let state = match (lane.open, is_running) {
                 (false, _) => "closed",
                 (true, true) => "open",
                 (true, false) => "unserved",
@@ -466,6 +466,7 @@ MetricFamily::gauge("portcullis_releases_frozen", "1 while releases are frozen a
 fn reading_room_metrics(ledger: &Ledger, now: Timestamp) -> [MetricFamily; 3] {
     let backlog = ledger.review_backlog();
     let longest_wait_ms = backlog.oldest.map_or(0, |at| now.millis_since(at));
+    // `first` and `second` count the images that wait for their first or second analyst.
     let open = backlog.first + backlog.second + backlog.allocated + backlog.disputed;
     [
         MetricFamily::gauge(

@@ -97,6 +97,7 @@ pub struct GrpcServices {
     devices: Arc<attach::Devices>,
     documents: Arc<documents::DocumentIntake>,
     drills: Arc<drills::Drills>,
+    /// The versions of watch lists that are published to partner agencies.
     editions: sharing::EditionCache,
     lane_stats: LastHourStats,
     watch_lists: crate::selector::WatchListIndexes,
@@ -166,47 +167,48 @@ pub struct ServiceDependencies {
 impl GrpcServices {
     /// Creates the services and starts the personal data store and the selector. Also starts the search index if the
     /// data directory is on a real file system.
-    pub fn new(parts: ServiceDependencies) -> Self {
+    pub fn new(deps: ServiceDependencies) -> Self {
         let started = tokio::time::Instant::now();
         let personal = PersonalData::start(
-            parts.cluster,
-            &parts.config,
-            Arc::clone(&parts.disk),
-            &parts.consensus,
-            &parts.connector,
-            &parts.heartbeats,
-            &parts.stop,
+            deps.cluster,
+            &deps.config,
+            Arc::clone(&deps.disk),
+            &deps.consensus,
+            &deps.connector,
+            &deps.heartbeats,
+            &deps.stop,
         );
         let watch_lists = crate::selector::start(
-            &parts.consensus,
+            &deps.consensus,
             &personal,
-            &parts.heartbeats,
-            &parts.port_time,
-            &parts.config,
-            &parts.stop,
+            &deps.heartbeats,
+            &deps.port_time,
+            &deps.config,
+            &deps.stop,
         );
-        let screening = watch_lists.clone();
-        personal.screen_collectors_with(Box::new(move |ledger, names| screening.screen_names(ledger, names)));
+        let lists = watch_lists.clone();
+        // Collectors are the hauliers, drivers and vehicles that pick up containers.
+        personal.screen_collectors_with(Box::new(move |ledger, names| lists.screen_names(ledger, names)));
         let webhooks = crate::webhooks::Webhooks::start(
-            parts.cluster,
-            &parts.config,
-            &parts.consensus,
+            deps.cluster,
+            &deps.config,
+            &deps.consensus,
             &personal,
-            &parts.port_time,
-            parts.heartbeats.tasks(),
-            &parts.stop,
+            &deps.port_time,
+            deps.heartbeats.tasks(),
+            &deps.stop,
         );
         let shared = Arc::new(Core {
-            cluster: parts.cluster,
-            config: parts.config,
-            consensus: parts.consensus,
-            connector: parts.connector,
-            heartbeats: parts.heartbeats,
-            access: parts.access,
-            port_time: parts.port_time,
+            cluster: deps.cluster,
+            config: deps.config,
+            consensus: deps.consensus,
+            connector: deps.connector,
+            heartbeats: deps.heartbeats,
+            access: deps.access,
+            port_time: deps.port_time,
             personal,
             trace_export: OnceLock::new(),
-            stop: parts.stop,
+            stop: deps.stop,
         });
         let Core {
             config,
@@ -217,7 +219,7 @@ impl GrpcServices {
             ..
         } = &*shared;
         let index = SearchIndex::new(&config.node.data_dir, heartbeats.store_health().clone());
-        if parts.disk.is_real() {
+        if deps.disk.is_real() {
             supervise!(
                 heartbeats.tasks(),
                 "search-index",
@@ -229,7 +231,7 @@ impl GrpcServices {
                 data_dir: config.node.data_dir.clone(),
                 consensus: consensus.clone(),
                 search: index.clone(),
-                access_log: parts.looks.clone(),
+                access_log: deps.looks.clone(),
                 health: heartbeats.store_health().clone(),
             };
             supervise!(heartbeats.tasks(), "scrub", stop, [scrubber], scrubber.run(stop));
@@ -251,63 +253,63 @@ impl GrpcServices {
         let core = || Arc::clone(&shared);
         let readings = Arc::new(readings::Readings {
             core: core(),
-            archive: parts.archive.clone(),
+            archive: deps.archive.clone(),
             reader_permits: Arc::new(Semaphore::new(readings::MAX_READERS)),
         });
         Self {
             access_log: Arc::new(access_log::AccessRecorder {
                 core: core(),
-                store: parts.looks,
+                store: deps.looks,
             }),
-            authenticator: Arc::new(users::Authenticator::new(core(), parts.logins.clone())),
+            authenticator: Arc::new(users::Authenticator::new(core(), deps.logins.clone())),
             checkpoints: checkpoints::Checkpoints::start(core()),
             devices: Arc::new(attach::Devices {
                 core: core(),
-                boot: parts.boot,
-                host: parts.host.clone(),
-                links: parts.links,
+                boot: deps.boot,
+                host: deps.host.clone(),
+                links: deps.links,
                 placements: lane_routing::follow(consensus.clone(), stop.clone()),
                 slots: Arc::new(Semaphore::new(config.limits.attached_devices)),
-                attached_count: parts.attached,
+                attached_count: deps.attached,
                 next_ping_nonce: AtomicU64::new(1),
             }),
             documents: Arc::new(documents::DocumentIntake::new()),
             drills: Arc::new(drills::Drills {
                 core: core(),
-                faults: parts.faults,
-                has_certificate: parts.identity.is_some(),
+                faults: deps.faults,
+                has_certificate: deps.identity.is_some(),
             }),
             editions: sharing::EditionCache::default(),
-            lane_stats: parts.last_hour,
+            lane_stats: deps.last_hour,
             watch_lists,
             members: Arc::new(membership::MembershipManager {
                 core: core(),
-                address: parts.address.clone(),
-                cluster_id_tx: parts.tell,
+                address: deps.address.clone(),
+                cluster_id_tx: deps.tell,
             }),
             metrics: Arc::new(metrics::MetricSources {
                 core: core(),
-                call_durations: parts.calls,
-                port: parts.counted,
+                call_durations: deps.calls,
+                port: deps.counted,
                 webhooks: webhooks.clone(),
-                inference: parts.inference.clone(),
-                archive: parts.archive.clone(),
-                identity: parts.identity,
-                disk: parts.disk,
+                inference: deps.inference.clone(),
+                archive: deps.archive.clone(),
+                identity: deps.identity,
+                disk: deps.disk,
                 started,
             }),
             node: Arc::new(cluster::LocalNode {
                 core: core(),
-                address: parts.address,
-                host: parts.host,
+                address: deps.address,
+                host: deps.host,
                 started,
             }),
             queries: Arc::new(search::IndexQueries { core: core(), index }),
-            scans: scans::Scans::start(core(), Arc::clone(&readings), parts.inference),
+            scans: scans::Scans::start(core(), Arc::clone(&readings), deps.inference),
             readings,
             sessions: Arc::new(login::Sessions {
                 core: core(),
-                logins: parts.logins,
+                logins: deps.logins,
             }),
             webhooks,
             watchers: Arc::new(watch::Watchers {

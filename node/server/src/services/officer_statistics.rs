@@ -30,7 +30,8 @@ impl IndexQueries {
         );
         let (mut stats, mut durations_ms): (pb::GetOwnFiguresResponse, Vec<u64>) = counted.await?;
         durations_ms.sort_unstable();
-        stats.usual_ms = durations_ms.get(durations_ms.len().saturating_sub(1) / 2).copied();
+        let median_ms = durations_ms.get(durations_ms.len().saturating_sub(1) / 2).copied();
+        stats.usual_ms = median_ms;
         Ok(stats)
     }
 }
@@ -61,6 +62,7 @@ fn count_rulings(
             Ruling::Seize => stats.seized += 1,
             Ruling::Hold => {
                 stats.held += 1;
+                // Counts the held containers that were later seized.
                 stats.found += u32::from(seized);
             }
         }
@@ -76,10 +78,10 @@ fn count_exercise(
     adjudications: &[Adjudication],
     officer: &Principal,
 ) {
-    let own = adjudications.iter().find(|adjudication| adjudication.by == *officer);
-    if let Some((own, threat)) = own.zip(exercise.threat) {
+    let own_decision = adjudications.iter().find(|adjudication| adjudication.by == *officer);
+    if let Some((own_decision, has_threat)) = own_decision.zip(exercise.threat) {
         stats.exercises += 1;
-        stats.exercises_right += u32::from((own.ruling == Ruling::Release) != threat);
+        stats.exercises_right += u32::from((own_decision.ruling == Ruling::Release) != has_threat);
     }
 }
 

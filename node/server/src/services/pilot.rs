@@ -1,5 +1,5 @@
-//! The pilot service: records reference results from the port's existing inspection process and reports the pilot's
-//! progress.
+//! The pilot service: during a pilot, the port's existing inspection process runs alongside this system. This service
+//! records the results of that process as a reference, and reports the pilot's progress.
 
 use jiff::tz::TimeZone;
 use portcullis_documents::container_list::results;
@@ -21,7 +21,8 @@ use super::search::query_error_status;
 use super::{GrpcServices, RpcContext};
 
 const QUORUM: i32 = pb::Consistency::Quorum as i32;
-/// The search matches substrings, so without this limit a short container number could scan the whole index.
+/// The maximum number of search results read for one row of an uploaded results file. The search matches substrings, so
+/// without this limit a short container number could scan the whole index.
 const MAX_MATCHES_PER_ROW: usize = 200;
 /// Number of recently concluded cases examined when counting shipments.
 const SHIPMENT_CASES_MAX: usize = 1000;
@@ -93,11 +94,11 @@ impl PilotService for GrpcServices {
                 );
             }
             let encoded = rows.into_iter().zip(&matches).map(|(row, matched)| {
-                let conflicts = matched.is_ok_and(|own| {
+                let conflicts = matched.is_ok_and(|(no, outcome)| {
                     matches
                         .iter()
                         .flatten()
-                        .any(|other| other.0 == own.0 && other.1 != own.1)
+                        .any(|(other_no, other_outcome)| *other_no == no && *other_outcome != outcome)
                 });
                 encode_row(
                     row.line,
@@ -172,6 +173,7 @@ impl PilotService for GrpcServices {
 /// Returns the local wall-clock time of a visit's first scan, falling back to its announcement, in milliseconds
 /// since 1970.
 fn local_scan_time_ms(case: &Inspection, zone: &TimeZone) -> u64 {
+    // A detached scan turned out to show another container.
     let captured = case
         .scans
         .iter()

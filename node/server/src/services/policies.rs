@@ -1,4 +1,5 @@
-//! The policy service: manages policies, the trained models that they reference, and the active policy's drift charts.
+//! The policy service: manages policies, the trained models that they reference, and the active policy's drift charts,
+//! which detect when results move away from their baseline.
 
 use std::cmp::Reverse;
 
@@ -116,8 +117,8 @@ impl PolicyService for GrpcServices {
                 Ok(parsed) => {
                     // Use a quorum read, because a lagging replica may not have seen the upgrade finish.
                     let LedgerRead { view, .. } = self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?;
-                    let admitted = view.ledger.check_version_active(parsed.min_version());
-                    admitted.map_err(|refusal| portcullis_wire::status::refused(&refusal))?;
+                    let supported = view.ledger.check_version_active(parsed.min_version());
+                    supported.map_err(|refusal| portcullis_wire::status::refused(&refusal))?;
                     model.digest().0.to_vec()
                 }
                 Err(error) => {

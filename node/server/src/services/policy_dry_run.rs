@@ -16,7 +16,8 @@ use super::search::IndexQueries;
 
 /// The maximum number of containers evaluated.
 const CONTAINERS_MAX: usize = 1_000;
-/// The maximum number of containers listed whose tier differs.
+/// The response lists at most this many containers to which the two policies give different tiers (release, review or
+/// examination).
 const DIFFERENCES_MAX: usize = 200;
 
 impl IndexQueries {
@@ -35,9 +36,9 @@ impl IndexQueries {
             return Ok(response);
         };
         let (rule, active) = (view.ledger.fusion_rule(), Arc::clone(active));
-        let start = (response, BTreeMap::new());
+        let initial_state = (response, BTreeMap::new());
         let (mut response, counts) = self
-            .fold_concluded(view, limit, start, move |(response, counts), inspection, conclusion| {
+            .fold_concluded(view, limit, initial_state, move |(response, counts), inspection, conclusion| {
                 if inspection.is_exercise() {
                     return;
                 }

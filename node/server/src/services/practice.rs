@@ -60,7 +60,8 @@ impl PracticeService for GrpcServices {
                         return Ok(Response::new(pb::DrawPracticeResponse { exercise }));
                     }
                 }
-                // Retention deletes the oldest images first.
+                // The image has probably expired, and so have older ones. The pool is sorted newest first, so drop the
+                // candidates after this one, but at most half of the pool.
                 Err(status) if status.code() == Code::NotFound => pool.truncate(index.max(pool.len() / 2)),
                 Err(status) => return Err(status),
             }
@@ -112,9 +113,9 @@ impl PracticeService for GrpcServices {
         let marks = decode_submitted_marks(&request.marks).map_err(|invalid| status::invalid(&invalid))?;
         let scan = self.cleared_scan(&caller, no).await?;
         let exercise = scan.into_exercise(seed).await?.ok_or_else(scan_unavailable)?;
-        let on_object = marks.iter().map(|mark| exercise.is_hit_by(mark)).collect();
+        let marks_on_object = marks.iter().map(|mark| exercise.is_hit_by(mark)).collect();
         let object = exercise.object.map(|(shape, location)| (shape.name(), location));
-        Ok(Response::new(encode_feedback(object, on_object)))
+        Ok(Response::new(encode_feedback(object, marks_on_object)))
     }
 }
 
@@ -138,8 +139,8 @@ impl GrpcServices {
         let name = caller.authenticated_name()?;
         self.core.consensus.with_ledger(|ledger| {
             let grants = ledger.grants().map(|(grant, _)| grant);
-            let own = grants.filter(|grant| grant.name == *name && TRAINEES.contains(&grant.role));
-            own.map(|grant| grant.terminal.clone()).collect()
+            let caller_grants = grants.filter(|grant| grant.name == *name && TRAINEES.contains(&grant.role));
+            caller_grants.map(|grant| grant.terminal.clone()).collect()
         })
     }
 
@@ -153,14 +154,14 @@ impl GrpcServices {
                 ..Query::default()
             };
             let (mut cleared, mut seen) = (Vec::new(), 0);
-            let visit = |case: Inspection| {
+            let collect_cleared = |case: Inspection| {
                 cleared.extend(cleared_image(&case).map(|_| case.no));
                 seen += 1;
                 seen < MAX_CANDIDATES
             };
             match &terminals {
-                Some(terminals) => reader.search_at_terminals(terminals, &query, visit)?,
-                None => reader.search(&query, visit)?,
+                Some(terminals) => reader.search_at_terminals(terminals, &query, collect_cleared)?,
+                None => reader.search(&query, collect_cleared)?,
             };
             Ok(cleared)
         });
@@ -172,7 +173,7 @@ impl GrpcServices {
     async fn cleared_scan(&self, caller: &Caller, no: InspectionNo) -> Result<ClearedScan, Status> {
         let (view, terminals) = (self.core.consensus.view(), self.practice_terminals(caller));
         let describe = |case: &Inspection| {
-            let covered = terminals.as_ref().is_none_or(|own| own.contains(&case.terminal));
+            let covered = terminals.as_ref().is_none_or(|allowed| allowed.contains(&case.terminal));
             let digest = cleared_image(case).filter(|_| covered)?;
             Some((digest, Manifest::clone(&case.manifest), goods_summary(case)))
         };
@@ -202,14 +203,15 @@ impl GrpcServices {
     }
 }
 
-/// Returns the latest side view if the container was released, was never held, and every image review was clear.
+/// Returns the digest of the latest side-view X-ray image if the container was released, was never held, and every
+/// image review was clear.
 fn cleared_image(case: &Inspection) -> Option<Digest> {
     let cleared = matches!(case.stage, Stage::Released | Stage::Departed)
         && Disposition::of(case) == Disposition::Released
         && !case.is_exercise()
         && Fate::of(case) == Fate::Released
         && case.image_reviews.iter().all(|item| item.outcome == Some(ImageVerdict::Clear))
-        // Otherwise the image may show another container that has not been cleared.
+        // A scan of several containers, or one that was reassigned, may show a container that has not been cleared.
         && case.scans.iter().all(|item| item.scan.containers <= 1 && !item.detached);
     let mut evidence = case.evidence.iter().rev().map(|recorded| &recorded.evidence);
     let image = evidence.find(|item| item.modality == Modality::Radiography && item.readings.is_some())?;

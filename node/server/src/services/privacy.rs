@@ -30,8 +30,9 @@ use crate::personal::{Lookup, NamedParty, read_error_to_write_error};
 /// Maximum number of visits per response that include a goods summary. Each is read from the decision log.
 const MAX_VISITS_WITH_GOODS: usize = 200;
 
-/// `(default, maximum)` limits for traders per search and visits per trader.
+/// The default and maximum number of traders per search.
 const TRADER_LIMITS: (u32, u32) = (20, 100);
+/// The default and maximum number of visits per trader.
 const VISIT_LIMITS: (u32, u32) = (10, 200);
 
 #[tonic::async_trait]
@@ -95,7 +96,7 @@ impl PrivacyService for GrpcServices {
                 .flat_map(|encoded| &mut encoded.visits)
                 .take(MAX_VISITS_WITH_GOODS)
             {
-                // The store may be ahead of the view.
+                // The personal data store may already know an inspection that this ledger view does not have yet.
                 let Ok(case) = super::examinations::find_inspection(core, &view, visit.inspection).await else {
                     continue;
                 };
@@ -201,6 +202,7 @@ impl PrivacyService for GrpcServices {
     ) -> Result<Response<pb::GetPrivacySettingsResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let LedgerRead { view, read_point } = self.core.read_ledger(request.into_inner().consistency, &rpc).await?;
+        // `found_days` applies instead of `days` if an examination found something or the container was seized.
         let PrivacyRetention { days, found_days } = view.ledger.privacy_retention();
         let holds = view.ledger.legal_holds().map(|(no, entry)| pb::LegalHold {
             inspection: no.0,
@@ -276,7 +278,8 @@ fn resolve_limit(field: &str, value: u32, (default, max): (u32, u32)) -> Result<
     }
 }
 
-/// Describes traders for the access log by one inspection each, because names cannot be erased from that log.
+/// Builds the access log text for a read of traders' data. Names cannot be erased from that log, so the text identifies
+/// each trader by the number of one of its inspections.
 fn access_log_detail(inspections: impl IntoIterator<Item = InspectionNo>) -> String {
     let inspections: Vec<String> = inspections.into_iter().map(|no| no.to_string()).collect();
     match inspections.is_empty() {

@@ -91,11 +91,12 @@ impl ReadingRoomService for GrpcServices {
         let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
         let context = rpc.resolve_context(&mut request.context)?;
-        let report = self.seal_report(request.report).await?;
+        let report = self.decode_report_and_store_note(request.report).await?;
         Box::pin(self.check_image_exists(EntryNo(request.review), &report, &rpc)).await?;
         let command = ImageReviewCommand::Read {
             review: EntryNo(request.review),
             report,
+            // Decides whether the image is sampled for review by a second analyst.
             lot: rand::random(),
         };
         let (applied, work) = self.write_and_allocate(context, command, &rpc).await?;
@@ -112,7 +113,7 @@ impl ReadingRoomService for GrpcServices {
         let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
         let context = rpc.resolve_context(&mut request.context)?;
-        let (review, report) = (EntryNo(request.review), self.seal_report(request.report).await?);
+        let (review, report) = (EntryNo(request.review), self.decode_report_and_store_note(request.report).await?);
         Box::pin(self.check_image_exists(review, &report, &rpc)).await?;
         // Catch up first: authorizing the caller's terminal requires the review to be in the local ledger.
         self.core.read_ledger(pb::Consistency::Lease.into(), &rpc).await?;
@@ -210,7 +211,7 @@ impl ReadingRoomService for GrpcServices {
 }
 
 impl GrpcServices {
-    /// Refuses a clear verdict if the image is lost. The ledger cannot check this, because it has no access to blob
+    /// Refuses the verdict `Clear` if the image is lost. The ledger cannot check this, because it has no access to blob
     /// storage.
     async fn check_image_exists(&self, review: EntryNo, report: &ImageReport, rpc: &RpcContext) -> Result<(), Status> {
         if report.verdict != ImageVerdict::Clear {
@@ -222,15 +223,15 @@ impl GrpcServices {
             return Ok(());
         };
         let case = find_inspection(&self.core, &view, open.inspection.0).await?;
-        let mut views = Vec::from_iter(
+        let mut image_digests = Vec::from_iter(
             case.review_evidence(&open.review)
                 .iter()
                 .map(|record| record.evidence.digest),
         );
-        if views.is_empty() {
-            views.extend(open.review.task.views.iter().map(|(_, digest)| *digest));
+        if image_digests.is_empty() {
+            image_digests.extend(open.review.task.views.iter().map(|(_, digest)| *digest));
         }
-        for digest in views {
+        for digest in image_digests {
             if !self.scans.are_readings_available(digest).await? {
                 let detail = format!(
                     "the image of review {review} is lost, so it cannot be cleared; have its files submitted again, or mark it \
@@ -247,7 +248,7 @@ impl GrpcServices {
     }
 
     /// Decodes a report, and puts its texts into the personal data store.
-    async fn seal_report(&self, report: Option<pb::ImageReport>) -> Result<ImageReport, Status> {
+    async fn decode_report_and_store_note(&self, report: Option<pb::ImageReport>) -> Result<ImageReport, Status> {
         let (mut report, note) = decode_image_report(report).map_err(|invalid| status::invalid(&invalid))?;
         if let Some(note) = note {
             report.note = Some(self.core.personal.put(Kind::Note, note.into()).await?);
@@ -278,8 +279,9 @@ impl GrpcServices {
         Ok((encode_applied(&applied), work))
     }
 
-    /// Returns the note of each reading. An inherited reading's note is stored with the inspection where the reading
-    /// was made.
+    /// Returns the note of each reading, which here means one analyst's verdict on the image. If a scan was reassigned
+    /// or shows several containers, a review can inherit readings from another inspection. Their notes stay with that
+    /// inspection.
     async fn reading_notes(&self, view: &View, review: &ImageReview) -> Result<Vec<Option<Digest>>, Status> {
         let mut readings = Vec::from_iter(review.all_readings().cloned());
         let mut current = review.clone();
@@ -291,7 +293,7 @@ impl GrpcServices {
             let Some(origin) = earlier.rfind(|candidate| {
                 candidate
                     .all_readings()
-                    .any(|candidate| candidate.at == first.at && candidate.by == first.by)
+                    .any(|reading| reading.at == first.at && reading.by == first.by)
             }) else {
                 break;
             };
@@ -307,7 +309,7 @@ impl GrpcServices {
             }
             current = origin.clone();
         }
-        Ok(readings.iter().map(|candidate| candidate.report.note).collect())
+        Ok(readings.iter().map(|reading| reading.report.note).collect())
     }
 
     async fn image_work(&self, view: &View, analyst: &Principal, rpc: &RpcContext) -> Result<pb::ImageWork, Status> {

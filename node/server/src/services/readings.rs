@@ -37,8 +37,8 @@ pub(super) const MAX_READERS: usize = 16;
 /// Timeout for another node to report its replication progress.
 const PEER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Request metadata key that makes `GetReading` return the much smaller recipe for recomputing derived readings,
-/// instead of the readings. Used by backups.
+/// A request metadata key that backups use. Some readings are stored as a much smaller recipe for recomputing them.
+/// With this key, `GetReading` returns that recipe instead of the readings.
 pub const AS_STORED_HEADER: &str = "portcullis-as-stored";
 
 /// Where to look for a blob.
@@ -105,13 +105,14 @@ impl ReadingService for GrpcServices {
             }
             None => return Err(status::invalid(&InvalidField::missing("digest"))),
         };
-        let scope = if request.here {
+        let is_local_only = request.here;
+        let scope = if is_local_only {
             LookupScope::ThisNode
         } else {
             LookupScope::Anywhere
         };
         let Some(mut blob) = self.readings.load_blob_in(digest, scope).await? else {
-            let reason = match request.here {
+            let reason = match is_local_only {
                 true => format!("readings {digest} are not on this node"),
                 false => {
                     format!(
@@ -156,8 +157,8 @@ impl ReadingService for GrpcServices {
         let log_size = consensus.with_ledger(|ledger| ledger.log().size());
         let replicas = consensus.reading_replicas();
         let requests = replicas.iter().map(|node| async {
-            // Ignore a node that has not started checking or uses a different replica set, because it has not yet
-            // determined which readings it is missing.
+            // Ignore a node that has not started checking or uses a different replica set (`keepers`), because it has
+            // not yet determined which readings it is missing.
             let copies = consensus
                 .reading_replication_status_of(*node, PEER_TIMEOUT)
                 .await
@@ -179,6 +180,7 @@ impl ReadingService for GrpcServices {
                 (node_status.answered, node_status.checked, node_status.missing) =
                     (true, copies.checked, copies.missing);
                 response.missing += copies.missing;
+                // Readings that are stored on only one node.
                 response.alone += copies.alone;
                 response.lost += copies.lost;
             }

@@ -1,4 +1,5 @@
-//! The disaster recovery service: reports possible data loss after a restore and manages the release freeze.
+//! The disaster recovery service: reports possible data loss after a restore and manages the freeze that keeps all
+//! containers in the port until two officers confirm the recovery.
 
 use portcullis_domain::outcome::{Answer, RefusalReason};
 use portcullis_proto::v1 as pb;
@@ -35,6 +36,7 @@ impl RecoveryService for GrpcServices {
         }))
     }
 
+    /// Records which containers the cluster had stopped before it was restored.
     async fn report_stopped(
         &self,
         request: Request<pb::ReportStoppedRequest>,

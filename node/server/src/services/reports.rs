@@ -24,10 +24,12 @@ use super::{GrpcServices, LedgerRead, RpcContext};
 /// Roles for reports that reveal random sampling rates, false negatives or risky routes, which could help to evade
 /// targeting.
 const CUSTOMS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor];
+/// Roles that may see the fairness report.
 const OVERSIGHT: &[Role] = &[SeniorOfficer, Analyst, Auditor];
 /// Roles that may see per-officer statistics.
 const SUPERVISORS: &[Role] = &[SeniorOfficer, Auditor];
-/// Limited because each candidate in the fairness report requires a pass over its shadow run.
+/// The maximum number of candidate policies in the fairness report. Each requires a pass over the results of its shadow
+/// run, in which it was evaluated without affecting containers.
 const MAX_CANDIDATES: usize = 4;
 
 #[tonic::async_trait]
@@ -46,7 +48,7 @@ impl ReportService for GrpcServices {
             }
             pb::ReportKind::Fairness => Some(OVERSIGHT),
             pb::ReportKind::Analysts => Some(SUPERVISORS),
-            // The compliance report lists both grants and targeting rules.
+            // The compliance report lists both role grants and targeting rules.
             pb::ReportKind::Compliance => Some(&[Auditor][..]),
             pb::ReportKind::Transparency | pb::ReportKind::Unspecified => None,
         };
@@ -155,8 +157,8 @@ fn cost_rates(costs: &CostsSection) -> Option<CostRates> {
     })
 }
 
-/// Returns the candidates that ran in shadow mode. The running candidate comes first, then those that failed the
-/// fairness check, with the newest first in each group.
+/// Returns the candidate policies that ran in shadow mode. The running candidate comes first, then those that failed
+/// the fairness check, with the newest first in each group.
 fn shadow_candidates(ledger: &Ledger) -> Vec<(Digest, String)> {
     let rollout = ledger.rollout();
     let running = rollout.running().map(|run| run.policy);

@@ -56,8 +56,8 @@ impl Core {
         self.write_with_warning(command, rpc).map_ok(|(applied, _)| applied)
     }
 
-    /// Like `write`, but also returns a warning if text was withheld. A command that stops a container may take effect
-    /// without its reason text.
+    /// Like `write`, but also returns a warning if text was withheld from the log. That happens when a command stops a
+    /// container and its reason cannot be redacted: the command then takes effect without the reason.
     pub(super) async fn write_with_warning(
         &self,
         mut command: ExternalCommand,
@@ -66,7 +66,8 @@ impl Core {
         self.access.authorize_command(&rpc.caller, &mut command)?;
         let start_ms = self.port_time.unix_ms();
         let started = tokio::time::Instant::now();
-        self.record_command_gas_hazards(std::slice::from_mut(&mut command));
+        self.add_gas_hazards_to_commands(std::slice::from_mut(&mut command));
+        // Sealing moves party names to the personal data store, and leaves their salted hashes in the command.
         let mut sealed = self.personal.seal(&mut [&mut command], rpc.timeout).await;
         sealed.refusal(0).map_or(Ok(()), Err)?;
         let (mut warning, other_form) = (sealed.warning(0), AlternateCommandForm::for_command(&mut command));
@@ -78,11 +79,11 @@ impl Core {
             .as_ref()
             .is_err_and(|status| status.code() == tonic::Code::AlreadyExists);
         match other_form.filter(|_| id_is_taken) {
-            // The first attempt may have had its text withheld. The request id is already used, so proposing that form
-            // can only fetch the cached response.
-            Some(AlternateCommandForm::Withheld(first)) => {
+            // This may be a retry of a command that was logged with its text withheld, so propose that form too. The
+            // request id is already used, so this changes nothing and can only fetch the cached response.
+            Some(AlternateCommandForm::Withheld(withheld_command)) => {
                 let remaining = rpc.timeout.saturating_sub(started.elapsed());
-                applied = Box::pin(self.propose_within(CommandBody::External(*first), rpc, remaining)).await;
+                applied = Box::pin(self.propose_within(CommandBody::External(*withheld_command), rpc, remaining)).await;
                 warning = Some(pb::WriteWarning::TextWithheld);
             }
             Some(AlternateCommandForm::Unknown) => {
@@ -92,6 +93,7 @@ impl Core {
             }
             None => {}
         }
+        // Before cluster version 3, names are not sealed. Store them now if the cluster has just reached that version.
         sealed.store_if_upgraded().await;
         if !applied
             .as_ref()
@@ -109,18 +111,18 @@ impl Core {
     /// of the caller's terminals.
     pub(super) async fn redact_exit_response(&self, caller: &Caller, applied: &mut Applied) {
         let recorded = applied.entry.is_some();
-        let Answer::Exit { inspection, free } = &mut applied.answer else {
+        let Answer::Exit { inspection, free: was_cleared } = &mut applied.answer else {
             return;
         };
         // If this report closed the inspection, there is nothing to hide: only the inspection's own terminal can close
         // it.
-        let Some(no) = inspection.filter(|_| !(*free && recorded)) else {
+        let Some(no) = inspection.filter(|_| !(*was_cleared && recorded)) else {
             return;
         };
         let (reader, end) = (self.access.read_permissions(caller), EntryNo(u64::MAX));
         if reader.terminals().is_some() {
-            let found = Box::pin(whereabouts_before(&self.consensus, no, end)).await;
-            let is_visible = found.is_ok_and(|found| found.custody(&reader, end) == Custody::Own);
+            let whereabouts = Box::pin(whereabouts_before(&self.consensus, no, end)).await;
+            let is_visible = whereabouts.is_ok_and(|whereabouts| whereabouts.custody(&reader, end) == Custody::Own);
             *inspection = is_visible.then_some(no);
         }
     }

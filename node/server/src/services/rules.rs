@@ -25,8 +25,9 @@ use super::search::{IndexQueries, query_error_status};
 use super::targeting::{PAGE_SIZE, invalid};
 use super::{Core, LedgerRead, RpcContext, refusal_status};
 
-/// Limits per back-test page. The time limit is needed because a rule can be slow on large manifests.
+/// The maximum number of inspections that one page of a back-test evaluates.
 const MAX_TESTED_PER_PAGE: usize = 10_000;
+/// Also limits a back-test page, because a rule can be slow on large manifests.
 const PAGE_TIME_LIMIT: Duration = Duration::from_millis(500);
 /// Maximum number of example matches that a back-test returns.
 const MAX_EXAMPLES: usize = 10;
@@ -160,7 +161,7 @@ impl IndexQueries {
         };
         let cluster = self.core.cluster;
         let search =
-            decode_search(period, cluster).map_err(|unusable| status::invalid_query("page_token", &unusable))?;
+            decode_search(period, cluster).map_err(|error| status::invalid_query("page_token", &error))?;
         let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, rpc).await?;
         let now = self.core.now(&view.ledger);
         let page = self.index.read(view.log_size, move |reader| {
@@ -180,7 +181,8 @@ impl IndexQueries {
 }
 
 fn tally_case(response: &mut pb::TestRuleResponse, rule: &Condition, case: &Inspection, now: Timestamp) {
-    // Count covert exercises until they are revealed, because omitting them would expose them.
+    // Skip only the exercises that officers know about. A covert exercise is counted like a real container, because its
+    // absence would give it away.
     if case.is_disclosed_exercise() {
         return;
     }
@@ -236,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn defaults_to_caller_as_owner_and_review_on_unknown() {
+    fn by_default_the_caller_owns_the_rule_and_unknown_results_go_to_review() {
         let spec = decode_modified_rule(|rule| rule.sensors = vec![3, 2, 3]).unwrap();
         assert_eq!((spec.owner.as_str(), spec.review_unknown), ("person/ana", true));
         assert_eq!(spec.sensors, [Modality::Radiography, Modality::Radiation]);

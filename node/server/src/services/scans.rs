@@ -45,8 +45,8 @@ pub(super) struct Scans {
     inference: Inference,
     models: ModelCache,
     decode_slots: Semaphore,
-    /// Caches the revision and decoded files of the last record with another container still to process, so that a
-    /// multi-container trailer is decoded only once.
+    /// A record of a trailer with several containers is interpreted once per container. This caches the record's
+    /// revision and decoded files between those calls, so that the files are decoded only once.
     last_trailer: Mutex<Option<(Digest, Originals)>>,
 }
 

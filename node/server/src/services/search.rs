@@ -14,7 +14,7 @@ use portcullis_wire::status;
 use portcullis_wire::token::encode_page_token;
 use tonic::{Code, Request, Response, Status};
 
-use super::inspections::count_fitting;
+use super::inspections::count_within_response_limit;
 use super::{Core, GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext};
 use crate::search::{QueryError, SearchIndex};
 
@@ -48,11 +48,13 @@ impl IndexQueries {
     ) -> Result<pb::SearchInspectionsResponse, Status> {
         let (cluster, consistency) = (self.core.cluster, request.consistency);
         let mut search =
-            decode_search(request, cluster).map_err(|unusable| status::invalid_query("page_token", &unusable))?;
+            decode_search(request, cluster).map_err(|error| status::invalid_query("page_token", &error))?;
         let LedgerRead { view, read_point } = self.core.read_ledger(consistency, rpc).await?;
         let now = self.core.now(&view.ledger);
         let caller = self.core.reader(&rpc.caller);
+        // Only customs can search for the seals that examiners have applied.
         search.query.examiners_seals = caller.audience() == Audience::Customs;
+        // Both filters match on what an examination has found.
         if search.query.found || !search.query.find.is_empty() {
             require_customs(&caller, "a search for finds")?;
         }
@@ -61,8 +63,9 @@ impl IndexQueries {
         }
         let page = self.index.read(view.log_size, move |reader| {
             let (mut results, mut numbers) = (Vec::new(), Vec::new());
-            let visit = |case: Inspection| {
-                // The index does not reflect a release freeze, so filter again on the effective disposition.
+            let collect_result = |case: Inspection| {
+                // While releases are frozen after a restore, the index still lists containers as released. So filter
+                // again on the disposition that clients see.
                 let (case, wanted) = (view.ledger.inspection_for_clients(&case), &search.query.dispositions);
                 if !wanted.is_empty() && !wanted.contains(&Disposition::of(&case)) {
                     return true;
@@ -79,13 +82,13 @@ impl IndexQueries {
                 results.len() < search.page_size
             };
             let mut last = match caller.terminals() {
-                Some(terminals) => reader.search_at_terminals(terminals, &search.query, visit)?,
-                None => reader.search(&search.query, visit)?,
+                Some(terminals) => reader.search_at_terminals(terminals, &search.query, collect_result)?,
+                None => reader.search(&search.query, collect_result)?,
             };
-            let fit = count_fitting(&results);
-            if fit < results.len() {
-                results.truncate(fit);
-                last = Some(numbers[fit - 1]);
+            let keep_count = count_within_response_limit(&results);
+            if keep_count < results.len() {
+                results.truncate(keep_count);
+                last = Some(numbers[keep_count - 1]);
             }
             Ok(pb::SearchInspectionsResponse {
                 results,

@@ -1,4 +1,5 @@
-//! Handlers for selection grounds, waivers, scan budget usage and pending four-eyes approvals.
+//! Handlers that show why a container was selected for checks, waive those checks, report how much of the scan budget
+//! is used, and list the requests that await a second officer's approval.
 
 use std::sync::Arc;
 
@@ -48,7 +49,8 @@ impl Core {
                 false,
             ),
         };
-        // A hold placed before the announcement is attached to the inspection only when it is selected.
+        // A hold placed before the announcement is attached to the inspection only when the container goes through
+        // selection.
         let unattached = ledger.hold_on(&case.equipment).filter(|_| open);
         let hold = match case.targeting.hold.as_ref().or(unattached) {
             Some(hold) => Some(self.hold_with_note(&case.equipment, hold, Some(&case)).await?),
@@ -131,6 +133,8 @@ impl Core {
         })
     }
 
+    /// Withdraws a mistaken cause that has stopped many containers at once, such as a watch list or something found in
+    /// a related container.
     pub(super) async fn withdraw_cause(
         &self,
         rpc: &RpcContext,

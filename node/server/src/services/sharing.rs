@@ -1,5 +1,6 @@
 //! Watch-list sharing between agencies: manages shares and partners, and serves the two RPCs that a partner calls on
-//! the list owner.
+//! the list owner. A *share* allows one partner to query one list. An *edition* is one version of that list, published
+//! in a form that does not reveal its entries.
 
 mod editions;
 
@@ -172,6 +173,7 @@ impl SharingService for GrpcServices {
         Ok(Response::new(response))
     }
 
+    /// Answers a partner's query. The identifiers in it are blinded, so this node does not learn them.
     async fn evaluate_blinded(
         &self,
         request: Request<pb::EvaluateBlindedRequest>,

@@ -42,6 +42,8 @@ impl CaseFeatures {
             .explained_policy()
             .and_then(|digest| view.ledger.policy_by_digest(digest));
         let explained = policy.and_then(|policy| explain(policy, case));
+        // `sums` has each threat family's score, most suspicious first. A term's `adds` is its contribution to the
+        // score.
         let top_threat = explained.as_ref().and_then(|explained| explained.sums.first());
         let strongest = top_threat.and_then(|top_threat| top_threat.terms.iter().max_by_key(|term| term.adds));
         Self {
@@ -98,12 +100,12 @@ impl IndexQueries {
         };
         let now = self.core.now(&view.ledger);
         let shared_view = Arc::clone(view);
-        let start = (pb::ListSimilarCasesResponse::default(), Vec::new(), scans);
+        let initial_state = (pb::ListSimilarCasesResponse::default(), Vec::new(), scans);
         let (mut response, mut found, scans) = self
             .fold_concluded(
                 view,
                 SEARCH_WINDOW,
-                start,
+                initial_state,
                 move |(response, found, scans), case, conclusion| {
                     if case.is_exercise() {
                         return;
@@ -152,9 +154,9 @@ mod tests {
         };
         let own = case(ThreatFamily::Narcotics, Some(Modality::Radiography), &["18", "09"]);
         let weight = |other| own.shared_with(&other).weight();
-        let suspicion = weight(case(ThreatFamily::Narcotics, Some(Modality::Trace), &["84"]));
-        let goods = weight(case(ThreatFamily::People, Some(Modality::Trace), &["09"]));
-        assert!(suspicion > goods && goods > 0);
+        let same_threat = weight(case(ThreatFamily::Narcotics, Some(Modality::Trace), &["84"]));
+        let same_goods = weight(case(ThreatFamily::People, Some(Modality::Trace), &["09"]));
+        assert!(same_threat > same_goods && same_goods > 0);
         assert_eq!(weight(case(ThreatFamily::People, Some(Modality::Trace), &["84"])), 0);
         // Missing features do not count as shared.
         assert_eq!(

@@ -107,8 +107,8 @@ impl Core {
                 let mut count = first.batch.submissions.len();
                 let mut reservations = vec![capacity];
                 let mut group = vec![first];
-                // Coalesce small batches that have arrived: they would share a Raft entry anyway, and a task and a
-                // wake-up for each cost more than the commands in them.
+                // Add small batches that have already arrived to this group. They would share a Raft entry anyway, and
+                // spawning and waking a task per batch would cost more than processing its commands.
                 while count < COALESCE_WRITES {
                     let Ok(permit) = responses.clone().try_reserve_owned() else {
                         break;
@@ -165,7 +165,8 @@ impl Core {
                 (batch.batch, kinds, permit)
             })
             .collect();
-        self.record_command_gas_hazards(&mut commands);
+        self.add_gas_hazards_to_commands(&mut commands);
+        // Sealing moves party names to the personal data store, and leaves their salted hashes in the commands.
         let mut sealed = self
             .personal
             .seal(&mut Vec::from_iter(&mut commands), rpc.timeout)
@@ -185,6 +186,7 @@ impl Core {
         drop(ticket.done);
         let remaining = rpc.timeout.saturating_sub(started.elapsed());
         let mut outcomes = self.consensus.propose_within(commands, remaining).await;
+        // Before cluster version 3, names are not sealed. Store them now if the cluster has just reached that version.
         sealed.store_if_upgraded().await;
         if !outcomes
             .iter()

@@ -1,5 +1,5 @@
-//! The targeting service. Reads that expose notes or selection grounds are recorded in the access log before the
-//! response is sent.
+//! The targeting service: rules, holds and approvals that determine which containers are checked. Reads that expose
+//! notes or the reasons for a selection are recorded in the access log before the response is sent.
 
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::targeting_service_server::TargetingService;
@@ -117,6 +117,7 @@ impl TargetingService for GrpcServices {
             .map(Response::new)
     }
 
+    /// Withdraws a mistaken cause that has stopped many containers at once, such as a watch list.
     async fn withdraw_cause(
         &self,
         request: Request<pb::WithdrawCauseRequest>,

@@ -1,5 +1,5 @@
 //! Emits the spans of an inspection's trace that cannot be derived from the decision log: the announce request and the
-//! barrier order.
+//! order that opens or shuts the lane's barrier.
 
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_domain::inspection::Inspection;
@@ -12,7 +12,7 @@ impl Core {
     /// Returns the inspection's trace id, or an empty string if it is not traced.
     pub(super) fn trace_id(&self, inspection: &Inspection) -> String {
         match self.trace_export.get() {
-            Some((traces, _)) if traces.has_trace(inspection) => traces.trace_id_hex(inspection.no),
+            Some((tracer, _)) if tracer.has_trace(inspection) => tracer.trace_id_hex(inspection.no),
             _ => String::new(),
         }
     }
@@ -20,41 +20,42 @@ impl Core {
     /// Adds a span to the announcing client's trace that links to the inspection's trace. `start_ms` is real Unix time
     /// in milliseconds.
     pub(super) fn trace_announcement(&self, traceparent: &str, start_ms: u64, applied: &Applied) {
-        let Some((traces, collector)) = self.trace_export.get() else {
+        let Some((tracer, collector)) = self.trace_export.get() else {
             return;
         };
         let (Some((trace, parent)), Some((no, _))) = (parse_traceparent(traceparent), applied.answer.announced())
         else {
             return;
         };
-        let mut span = traces.child_span(no, "announce", applied.entry.unwrap_or(EntryNo(applied.number.0)));
+        let mut span = tracer.child_span(no, "announce", applied.entry.unwrap_or(EntryNo(applied.number.0)));
         (span.id.0, span.parent) = (trace, Some(parent));
         (span.begin, span.end) = (start_ms * 1_000_000, collector.now_ns());
         span.node = Some(self.config.node.id);
-        span.links.push(traces.root_span_id(no));
+        span.links.push(tracer.root_span_id(no));
         collector.send_span(span);
     }
 
     /// Emits the span for the last step of a screening: sending the order to the barrier.
     pub(super) fn trace_barrier(&self, no: InspectionNo, entry: EntryNo, open: bool) {
-        let Some((traces, collector)) = self.trace_export.get() else {
+        let Some((tracer, collector)) = self.trace_export.get() else {
             return;
         };
-        if !traces.is_sampled(no, open)
+        if !tracer.is_sampled(no, open)
             && !self
                 .consensus
-                .with_ledger(|ledger| ledger.inspection(no).is_some_and(|case| traces.has_trace(case)))
+                .with_ledger(|ledger| ledger.inspection(no).is_some_and(|case| tracer.has_trace(case)))
         {
             return;
         }
-        let mut span = traces.child_span(no, "order the barrier", entry);
+        let mut span = tracer.child_span(no, "order the barrier", entry);
         let concluded_ns = self.consensus.with_ledger(|ledger| {
             let conclusion = ledger.inspection(no)?.conclusion.clone()?;
-            Some(traces.to_unix_nanos(conclusion.at))
+            Some(tracer.to_unix_nanos(conclusion.at))
         });
         span.end = collector.now_ns();
         span.begin = concluded_ns.unwrap_or(span.end).min(span.end);
         span.node = Some(self.config.node.id);
+        // Add a span attribute.
         span.about
             .push(("portcullis.barrier", if open { "open" } else { "shut" }.to_owned()));
         collector.send_span(span);

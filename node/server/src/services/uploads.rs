@@ -1,4 +1,5 @@
-//! The upload service: manually uploaded documents, scans and gate-out lists.
+//! The upload service: manually uploaded documents, scans and gate-out lists (lists of containers that have left the
+//! terminal).
 
 use futures::future::try_join_all;
 use portcullis_actors::block_in_place;

@@ -58,8 +58,8 @@ impl UserService for GrpcServices {
         let name = parse_user_name(&request.get_ref().name).ok();
         let ttl_ms = self.sessions.logins.to_port_time_ms(INVITATION_TTL);
         let mut command = decode_reset_user(request.into_inner(), ttl_ms).map_err(invalid)?;
-        // Do not use `root`: this principal is recorded as an origin of the account, and `root` must remain uninvolved
-        // to acknowledge alarms about it.
+        // Do not use the node's `root` principal here. Whoever resets an account is recorded as involved in it, and
+        // cannot acknowledge alarms about it. `root` must stay able to acknowledge them.
         if let Some(node_principal) = rpc.caller.node_principal("access.administrator") {
             let is_administrator = name.is_some_and(|name| {
                 self.core

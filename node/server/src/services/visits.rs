@@ -1,5 +1,5 @@
-//! The visit service: arrivals, permits to move, visit closure, vessel calls, bills of lading and status delivery
-//! confirmations.
+//! The visit service. A visit is one stay of a container in the port. Covers arrivals, permits to move, closing a
+//! visit, vessel calls, bills of lading, and a terminal's confirmation that status messages were delivered.
 
 use portcullis_actors::block_in_place;
 use portcullis_domain::calls::{Call, vessel_calls};
@@ -22,7 +22,7 @@ use portcullis_wire::write::{encode_applied, encode_applied_with_warning};
 use portcullis_wire::{InvalidField, reconciliation, status};
 use tonic::{Request, Response, Status};
 
-use super::inspections::count_fitting;
+use super::inspections::count_within_response_limit;
 use super::targeting::invalid;
 use super::{Core, GrpcServices, LedgerRead, RpcContext, refusal_status};
 use crate::access::methods::CUSTOMS_ROLES;
@@ -150,7 +150,8 @@ impl VisitService for GrpcServices {
         let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let log_size = request.get_ref().log_size;
         let command = reconciliation::decode_confirm_delivery(request.into_inner()).map_err(invalid)?;
-        // Authorize first: only that terminal may learn that no delivery is pending.
+        // Authorize first: only the terminal named in the command may learn that no status message is waiting for
+        // delivery to it.
         core.access.authorize_command(&rpc.caller, &mut command.clone())?;
         let LedgerRead { view, .. } = core.read_ledger(pb::Consistency::Lease.into(), &rpc).await?;
         if !view.ledger.is_rule_active(Rule::ReportsAreReconciled) {
@@ -215,7 +216,7 @@ impl VisitService for GrpcServices {
         let (all, start) = block_in_place(|| page.select(ledger, call));
         let rows = all[start..].iter().take(page.size);
         let mut containers = Vec::from_iter(rows.map(|(entry, case)| encode_row(&reader, ledger, now, entry, case)));
-        containers.truncate(count_fitting(&containers));
+        containers.truncate(count_within_response_limit(&containers));
         let end = start + containers.len();
         let next = page.next_cursor(&all[..end]).filter(|_| end < all.len());
         let next = next.map(|after| encode_page_token(core.cluster, after, page.conditions));
@@ -258,6 +259,7 @@ impl VisitService for GrpcServices {
                 }
                 // The container has just moved to another terminal.
                 Some(_) => {}
+                // The container has left the port.
                 None => response.left.push(result),
             }
         }
@@ -285,10 +287,10 @@ impl Core {
     }
 }
 
-/// Builds vessel calls from only the reader's own containers, so that counts and times reveal nothing about other
-/// terminals.
+/// Builds vessel calls from only the containers that the caller (`reader`) may see, so that counts and times reveal
+/// nothing about other terminals.
 fn visible_calls(ledger: &Ledger, reader: &Reader, filter: &CallFilter) -> Vec<Call> {
-    let matches_terminal = |case: &Inspection| filter.terminal.as_ref().is_none_or(|only| *only == case.terminal);
+    let matches_terminal = |case: &Inspection| filter.terminal.as_ref().is_none_or(|terminal| *terminal == case.terminal);
     block_in_place(|| {
         filter.select(vessel_calls(ledger, |case| {
             reader.covers_terminal(&case.terminal) && matches_terminal(case)

@@ -45,7 +45,7 @@ impl Watchers {
     ) -> Result<impl Stream<Item = Result<pb::WatchResponse, Status>> + Send + use<>, Status> {
         let cluster = self.core.cluster;
         let (filter, from) = portcullis_wire::watch::decode_watch(request, cluster)
-            .map_err(|unusable| portcullis_wire::status::invalid_query("resume_token", &unusable))?;
+            .map_err(|error| portcullis_wire::status::invalid_query("resume_token", &error))?;
         let permit = self.slots.clone().try_acquire_owned().map_err(|_| {
             let detail = format!("this node serves at most {} watchers", self.core.config.limits.watchers);
             super::at_capacity("TOO_MANY_WATCHERS", &detail)
@@ -56,6 +56,7 @@ impl Watchers {
             WatchFrom::Entry(entry) if entry.0 > size => {
                 return Err(portcullis_wire::status::beyond_head(entry.0, size));
             }
+            // Production uses `entry.0`. Skipping an entry is a deliberate bug for mutation testing.
             WatchFrom::Entry(entry) => portcullis_domain::mutant!(WatchResumesLate, (entry.0 + 1).min(size), entry.0),
             WatchFrom::Time(at) => {
                 let first = self.core.consensus.first_entry_since(at).await;
@@ -67,7 +68,7 @@ impl Watchers {
         let watcher = Watcher {
             core: Arc::clone(&self.core),
             caller,
-            conditions: filter.filter_hash(),
+            filter_hash: filter.filter_hash(),
             visits: self.watched_visits(&view, &filter, from).await?,
             filter,
             custody: CustodyTracker::new(&self.core.consensus),
@@ -135,8 +136,9 @@ struct Watcher {
     core: Arc<Core>,
     caller: Caller,
     filter: WatchFilter,
-    conditions: FilterHash,
+    filter_hash: FilterHash,
     visits: BTreeMap<InspectionNo, EquipmentId>,
+    /// Tracks which terminal has each container, because that determines which events the caller may see.
     custody: CustodyTracker,
     next_entry: u64,
     _permit: OwnedSemaphorePermit,
@@ -155,13 +157,14 @@ impl Watcher {
                 event.map(pb::watch_response::Item::Event)
             }
             Item::Tick => Some(pb::watch_response::Item::Bookmark(pb::Bookmark {
-                // Report this stream's position, because the client can rely only on entries that have been processed.
+                // Report how far this stream has read instead of the real log size. The bookmark can only vouch for
+                // entries that the stream has processed.
                 log_size: self.next_entry,
                 port_time_ms: self.core.port_time.now().0,
             })),
         };
         Ok(item.map(|item| pb::WatchResponse {
-            resume_token: encode_resume_token(self.core.cluster, EntryNo(self.next_entry), self.conditions),
+            resume_token: encode_resume_token(self.core.cluster, EntryNo(self.next_entry), self.filter_hash),
             item: Some(item),
         }))
     }
@@ -190,7 +193,8 @@ impl Watcher {
         let event = self.custody.encode(&reader, entry, leaf).await;
         let mut event = event.map_err(|error| super::closed::history_error_status(&error))?;
         if self.core.consensus.with_ledger(Ledger::is_frozen) {
-            // Wait for the ledger to apply this entry, which may come after the confirmation that lifts the freeze.
+            // Releases are frozen after a restore, but the ledger may be behind this entry, and the freeze may have
+            // been lifted in between. Wait for the ledger to catch up before masking the event.
             let _ = self
                 .core
                 .consensus

@@ -26,7 +26,8 @@ fn invalid(field: InvalidField) -> Status {
     status::invalid(&field)
 }
 
-/// Converts a failed quorum read into the write's `NO_QUORUM` error. Nothing has been proposed at that point.
+/// Converts the failure of a quorum read that precedes a write into a `NO_QUORUM` error. The error reports the write as
+/// not applied, because nothing has been proposed yet.
 fn no_quorum(read_error: Status) -> Status {
     let reason = read_error.message().trim_start_matches("NO_QUORUM: ");
     status::not_applied("NO_QUORUM", reason, READ_RETRY_DELAY)
@@ -55,7 +56,7 @@ impl GrpcServices {
     /// Stores the secret whose hash the command contains, if any, and then proposes the command.
     async fn write_webhook(
         &self,
-        call: &RpcContext,
+        rpc: &RpcContext,
         (context, name): (Option<pb::RequestContext>, &str),
         command: WebhookCommand,
         secret: Option<Record>,
@@ -64,7 +65,7 @@ impl GrpcServices {
         if let Some(secret) = secret {
             Box::pin(self.core.personal.put_record(secret)).await?;
         }
-        Ok(Some(encode_applied(&self.core.write(command, call).await?)))
+        Ok(Some(encode_applied(&self.core.write(command, rpc).await?)))
     }
 
     /// Forwards the listing to the leader. Returns `None` if no other node leads, the request was already forwarded, or
@@ -72,18 +73,19 @@ impl GrpcServices {
     async fn list_webhooks_on_leader(
         &self,
         request: pb::ListWebhooksRequest,
-        call: &RpcContext,
+        rpc: &RpcContext,
     ) -> Option<pb::ListWebhooksResponse> {
         let consensus = &self.core.consensus;
         let leader = consensus.leadership().borrow().leader;
-        let leader = leader.filter(|leader| *leader != consensus.node() && !call.caller.passed_on)?;
+        let is_forwarded = rpc.caller.passed_on;
+        let leader = leader.filter(|leader| *leader != consensus.node() && !is_forwarded)?;
         let channel = (self.core.connector)(&consensus.members().remove(&leader)?.address, Some(leader));
         let mut request = Request::new(request);
         request
             .metadata_mut()
             .insert(FORWARDED_HEADER, MetadataValue::from_static("1"));
         let mut client = WebhookServiceClient::new(channel);
-        let response = tokio::time::timeout(LEADER_TIMEOUT.min(call.timeout / 2), client.list_webhooks(request)).await;
+        let response = tokio::time::timeout(LEADER_TIMEOUT.min(rpc.timeout / 2), client.list_webhooks(request)).await;
         response.ok()?.ok().map(Response::into_inner)
     }
 }
@@ -94,7 +96,7 @@ impl WebhookService for GrpcServices {
         &self,
         request: Request<pb::AddWebhookRequest>,
     ) -> Result<Response<pb::AddWebhookResponse>, Status> {
-        let (call, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
         let mut target = webhook::decode_target(request.target).map_err(invalid)?;
         let record = secret_record(&request.secret, request.context.as_ref())?;
         let refused = |reason| {
@@ -111,17 +113,17 @@ impl WebhookService for GrpcServices {
             .validate_destination(&target.url)
             .map_err(refused)?
             .into();
-        let view = self.core.read_ledger(QUORUM, &call).await.map_err(no_quorum)?.view;
-        let reader = self
+        let view = self.core.read_ledger(QUORUM, &rpc).await.map_err(no_quorum)?.view;
+        let authorization = self
             .webhooks
             .authorize_subscriber(&view.ledger, target.subscriber.as_ref());
-        reader.map_err(|reason| invalid(InvalidField::new("target.subscriber", reason)))?;
+        authorization.map_err(|reason| invalid(InvalidField::new("target.subscriber", reason)))?;
         let command = WebhookCommand::Add {
             target,
             secret: record.id(),
             from: check_from_entry(request.from_entry, view.log_size)?,
         };
-        let write = self.write_webhook(&call, (request.context, &request.name), command, Some(record));
+        let write = self.write_webhook(&rpc, (request.context, &request.name), command, Some(record));
         Ok(Response::new(pb::AddWebhookResponse { applied: write.await? }))
     }
 
@@ -129,14 +131,15 @@ impl WebhookService for GrpcServices {
         &self,
         request: Request<pb::ListWebhooksRequest>,
     ) -> Result<Response<pb::ListWebhooksResponse>, Status> {
-        let (call, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
-        if let Some(response) = self.list_webhooks_on_leader(request, &call).await {
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        if let Some(response) = self.list_webhooks_on_leader(request, &rpc).await {
             return Ok(Response::new(response));
         }
-        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &call).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let (ledger, mut webhooks) = (&view.ledger, Vec::new());
         for (name, registered) in ledger.webhooks().iter() {
             let alarm = ledger.alarms().get(&AlarmKey::Webhook(name.clone()));
+            // An alarm is active until its condition has returned to normal.
             let alarm = alarm.filter(|alarm| alarm.returned_at.is_none());
             let run = self.webhooks.current_run(name, registered);
             let failing = run.as_ref().and_then(|run| run.failing.as_ref());
@@ -158,6 +161,7 @@ impl WebhookService for GrpcServices {
         }
         Ok(Response::new(pb::ListWebhooksResponse {
             webhooks,
+            // Only the leader knows the current delivery progress. Other nodes report the last committed progress.
             live: self.core.consensus.is_leader(),
             read_point: Some(read_point),
         }))
@@ -167,8 +171,8 @@ impl WebhookService for GrpcServices {
         &self,
         request: Request<pb::RemoveWebhookRequest>,
     ) -> Result<Response<pb::RemoveWebhookResponse>, Status> {
-        let (call, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
-        let write = self.write_webhook(&call, (request.context, &request.name), WebhookCommand::Remove, None);
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        let write = self.write_webhook(&rpc, (request.context, &request.name), WebhookCommand::Remove, None);
         Ok(Response::new(pb::RemoveWebhookResponse { applied: write.await? }))
     }
 
@@ -176,17 +180,17 @@ impl WebhookService for GrpcServices {
         &self,
         request: Request<pb::ReplayWebhookRequest>,
     ) -> Result<Response<pb::ReplayWebhookResponse>, Status> {
-        let (call, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
         let log_size = self
             .core
-            .read_ledger(QUORUM, &call)
+            .read_ledger(QUORUM, &rpc)
             .await
             .map_err(no_quorum)?
             .view
             .log_size;
         let from = check_from_entry(request.from_entry, log_size)?;
         let write = self.write_webhook(
-            &call,
+            &rpc,
             (request.context, &request.name),
             WebhookCommand::Replay { from },
             None,
@@ -198,13 +202,13 @@ impl WebhookService for GrpcServices {
         &self,
         request: Request<pb::RotateWebhookSecretRequest>,
     ) -> Result<Response<pb::RotateWebhookSecretResponse>, Status> {
-        let (call, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
         let record = secret_record(&request.secret, request.context.as_ref())?;
         let command = WebhookCommand::RotateSecret {
             secret: record.id(),
             overlap_ms: request.overlap_ms,
         };
-        let write = self.write_webhook(&call, (request.context, &request.name), command, Some(record));
+        let write = self.write_webhook(&rpc, (request.context, &request.name), command, Some(record));
         Ok(Response::new(pb::RotateWebhookSecretResponse { applied: write.await? }))
     }
 
@@ -212,17 +216,17 @@ impl WebhookService for GrpcServices {
         &self,
         request: Request<pb::TestWebhookRequest>,
     ) -> Result<Response<pb::TestWebhookResponse>, Status> {
-        let (call, started) = (
+        let (rpc, started) = (
             RpcContext::from_request(&self.core, &request),
             tokio::time::Instant::now(),
         );
         let name = webhook::decode_name(&request.get_ref().name).map_err(invalid)?;
-        let view = self.core.read_ledger(QUORUM, &call).await?.view;
+        let view = self.core.read_ledger(QUORUM, &rpc).await?.view;
         let registered = view
             .ledger
             .require_webhook(&name)
             .map_err(|refusal| status::refused(&refusal))?;
-        let time_left = call.timeout.saturating_sub(started.elapsed());
+        let time_left = rpc.timeout.saturating_sub(started.elapsed());
         Ok(Response::new(
             self.webhooks
                 .send_test(&view.ledger, &name, registered, time_left)

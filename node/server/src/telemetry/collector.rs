@@ -20,7 +20,7 @@ use super::trace::Span;
 use crate::clock::WallClock;
 use crate::log_throttle::LogThrottle;
 
-/// Applies separately to spans and to log lines.
+/// The capacity of the span queue, and also of the log line queue.
 const QUEUE_CAPACITY: usize = 8192;
 /// A batch with fewer items waits `BATCH_DELAY` for more before it is sent.
 const MAX_BATCH_SIZE: usize = 512;
@@ -33,8 +33,9 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(600);
 /// A handle for sending spans and log lines to the telemetry collector. Clones share the queues.
 #[derive(Clone)]
 pub struct Collector {
-    /// `None` if the signal is disabled.
+    /// `None` if trace export is disabled.
     spans: Option<mpsc::Sender<Span>>,
+    /// `None` if log export is disabled.
     lines: Option<mpsc::Sender<TimestampedLine>>,
     shared: Shared,
     wall_clock: WallClock,
@@ -167,6 +168,7 @@ impl Shared {
     }
 
     fn warn(&self, why: &str) {
+        // `more` is the number of warnings that were suppressed since the last one.
         if let Some(more) = self.warning_throttle.try_acquire() {
             tracing::warn!(%why, more, "cannot export to the telemetry collector; the node is otherwise unaffected");
         }
@@ -222,11 +224,11 @@ impl Shared {
     ) {
         let shared = self.clone();
         self.spawn(async move {
-            let started = wall_clock() * 1_000_000;
+            let started_ns = wall_clock() * 1_000_000;
             let mut is_final = false;
             while !is_final {
                 is_final = timeout(interval, shared.flushing.cancelled()).await.is_ok();
-                let request = encoder.metrics(gather_metrics(), started, wall_clock() * 1_000_000);
+                let request = encoder.metrics(gather_metrics(), started_ns, wall_clock() * 1_000_000);
                 shared.export(&exporter, request, 0).await;
             }
         });

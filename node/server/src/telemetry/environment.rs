@@ -216,7 +216,7 @@ impl Environment {
 
     fn endpoint(&mut self, signal: Signal, section: &TelemetrySection) -> Option<(Url, Protocol)> {
         let signal_endpoint = self.first_defined(&signal.variables("ENDPOINT")[..1]);
-        let is_shared = signal_endpoint.is_none();
+        let is_shared_endpoint = signal_endpoint.is_none();
         let (name, mut text) = signal_endpoint.unwrap_or_else(|| {
             let is_from_environment = self.variables.get(ENDPOINT_VAR) == Some(&section.collector);
             let name = if is_from_environment {
@@ -246,7 +246,7 @@ impl Environment {
         let configured = section
             .protocol
             .as_deref()
-            .filter(|_| is_shared)
+            .filter(|_| is_shared_endpoint)
             .and_then(parse_protocol);
         let protocol = match configured.or_else(|| self.protocol(signal)) {
             Some(protocol) => protocol,
@@ -259,7 +259,7 @@ impl Environment {
         ) {
             self.warnings.insert(format!("{name}: the port does not match the protocol; grpc usually uses {GRPC_PORT}, and http/protobuf {HTTP_PORT}"));
         }
-        if protocol == Protocol::Http && is_shared {
+        if protocol == Protocol::Http && is_shared_endpoint {
             let path = format!("{}{path}", url.path().trim_end_matches('/'));
             url.set_path(&path);
         }

@@ -72,7 +72,8 @@ impl Exporters {
         }
     }
 
-    /// Sends an empty request for each exported signal. Returns each signal's name, collector origin and result.
+    /// Sends an empty request for each exported signal (traces, logs or metrics). Returns each signal's name, collector
+    /// origin and result.
     pub async fn probe(&self, timeout: Duration) -> Vec<(&'static str, String, Result<(), String>)> {
         let probes = self.exporters.values().map(|exporter| async move {
             let result = exporter.attempt((), Instant::now() + timeout).await;

@@ -73,8 +73,8 @@ fn append_json_field(line: &mut String, name: &str, value: &str) {
 }
 
 /// Starts exporting log lines to `collector`, in addition to standard error.
-pub(crate) fn export_to(traces: InspectionTracer, collector: Collector) {
-    LOG_EXPORT.store(Some((traces, collector).into()));
+pub(crate) fn export_to(tracer: InspectionTracer, collector: Collector) {
+    LOG_EXPORT.store(Some((tracer, collector).into()));
 }
 
 /// An event formatter that suppresses repeated warnings and appends two fields: the inspection's `trace_id`, and the
@@ -103,7 +103,7 @@ where
 {
     fn format_event(&self, context: &FmtContext<'_, S, N>, mut writer: Writer<'_>, event: &Event<'_>) -> fmt::Result {
         let line = LogLine::from_event(event);
-        let Some(repeated) = self.repeats.admit(&line) else {
+        let Some(suppressed_count) = self.repeats.admit(&line) else {
             return Ok(());
         };
         let trace = LOG_EXPORT
@@ -111,10 +111,10 @@ where
             .as_ref()
             .zip(line.inspection())
             .map(|(export, no)| export.0.trace_id_hex(no));
-        let repeated = (repeated > 0).then(|| repeated.to_string());
+        let suppressed_count = (suppressed_count > 0).then(|| suppressed_count.to_string());
         let mut text = String::new();
         self.format.format_event(context, Writer::new(&mut text), event)?;
-        for (name, value) in [("trace_id", trace), ("repeated", repeated)] {
+        for (name, value) in [("trace_id", trace), ("repeated", suppressed_count)] {
             if let Some(value) = value {
                 (self.append_field)(&mut text, name, &value);
             }
@@ -135,13 +135,14 @@ impl<S: Subscriber> Layer<S> for ExportLayer {
             return;
         }
         let Some(export) = LOG_EXPORT.load_full() else { return };
-        let (traces, collector) = &*export;
+        let (tracer, collector) = &*export;
         let mut line = LogLine::from_event(event);
-        let Some(repeated) = self.0.admit(&line) else { return };
-        if repeated > 0 {
-            line.about.push(("repeated", repeated.to_string()));
+        let Some(suppressed_count) = self.0.admit(&line) else { return };
+        if suppressed_count > 0 {
+            let fields = &mut line.about;
+            fields.push(("repeated", suppressed_count.to_string()));
         }
-        let trace = line.inspection().map(|no| traces.root_span_id(no).0);
+        let trace = line.inspection().map(|no| tracer.root_span_id(no).0);
         collector.send_log(line, trace);
     }
 }

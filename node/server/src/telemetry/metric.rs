@@ -176,12 +176,12 @@ fn write_metric(text: &mut String, metric: &MetricFamily) -> std::fmt::Result {
     for Point { labels, value } in &metric.points {
         match value {
             Value::Number(number) => {
-                let total = if metric.kind == MetricKind::Counter {
+                let suffix = if metric.kind == MetricKind::Counter {
                     "_total"
                 } else {
                     ""
                 };
-                write!(text, "{name}{total}")?;
+                write!(text, "{name}{suffix}")?;
                 write_labels(text, labels, None)?;
                 writeln!(text, " {number}")?;
             }

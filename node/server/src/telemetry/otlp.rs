@@ -151,7 +151,7 @@ impl OtlpEncoder {
     }
 
     /// Encodes the current metrics. Times are in nanoseconds since the Unix epoch.
-    pub(super) fn metrics(&self, families: Vec<MetricFamily>, started: u64, now: u64) -> ExportMetricsServiceRequest {
+    pub(super) fn metrics(&self, families: Vec<MetricFamily>, started_ns: u64, now_ns: u64) -> ExportMetricsServiceRequest {
         let metrics = families.into_iter().filter(|family| !family.points.is_empty());
         let resource = self.resource(None);
         let attributes = resource
@@ -168,7 +168,7 @@ impl OtlpEncoder {
                         name: SERVICE_NAME.to_owned(),
                         ..Default::default()
                     }),
-                    metrics: metrics.map(|family| encode_metric(family, started, now)).collect(),
+                    metrics: metrics.map(|family| encode_metric(family, started_ns, now_ns)).collect(),
                     ..ScopeMetrics::default()
                 }],
                 ..ResourceMetrics::default()
@@ -195,21 +195,21 @@ fn key_value((key, value): (&str, String)) -> common::KeyValue {
     }
 }
 
-fn encode_metric(family: MetricFamily, started: u64, now: u64) -> Metric {
+fn encode_metric(family: MetricFamily, started_ns: u64, now_ns: u64) -> Metric {
     let cumulative = AggregationTemporality::Cumulative.into();
     let data = match family.kind {
         MetricKind::Gauge => Data::Gauge(Gauge {
             data_points: family
                 .points
                 .into_iter()
-                .filter_map(|point| number_point(point, 0, now))
+                .filter_map(|point| number_point(point, 0, now_ns))
                 .collect(),
         }),
         MetricKind::Counter => Data::Sum(Sum {
             data_points: family
                 .points
                 .into_iter()
-                .filter_map(|point| number_point(point, started, now))
+                .filter_map(|point| number_point(point, started_ns, now_ns))
                 .collect(),
             aggregation_temporality: cumulative,
             is_monotonic: true,
@@ -218,7 +218,7 @@ fn encode_metric(family: MetricFamily, started: u64, now: u64) -> Metric {
             data_points: family
                 .points
                 .into_iter()
-                .filter_map(|point| histogram_point(point, started, now))
+                .filter_map(|point| histogram_point(point, started_ns, now_ns))
                 .collect(),
             aggregation_temporality: cumulative,
         }),
@@ -238,26 +238,26 @@ fn encode_metric(family: MetricFamily, started: u64, now: u64) -> Metric {
     }
 }
 
-fn number_point(point: Point, started: u64, now: u64) -> Option<NumberDataPoint> {
+fn number_point(point: Point, started_ns: u64, now_ns: u64) -> Option<NumberDataPoint> {
     let Value::Number(value) = point.value else { return None };
     Some(NumberDataPoint {
         attributes: point.labels.into_iter().map(key_value).collect(),
-        start_time_unix_nano: started,
-        time_unix_nano: now,
+        start_time_unix_nano: started_ns,
+        time_unix_nano: now_ns,
         value: Some(NumberValue::AsDouble(value)),
         ..NumberDataPoint::default()
     })
 }
 
-fn histogram_point(point: Point, started: u64, now: u64) -> Option<HistogramDataPoint> {
+fn histogram_point(point: Point, started_ns: u64, now_ns: u64) -> Option<HistogramDataPoint> {
     let Value::Spread(histogram) = point.value else {
         return None;
     };
     let (bounds, counts, sum) = histogram.parts();
     Some(HistogramDataPoint {
         attributes: point.labels.into_iter().map(key_value).collect(),
-        start_time_unix_nano: started,
-        time_unix_nano: now,
+        start_time_unix_nano: started_ns,
+        time_unix_nano: now_ns,
         count: counts.iter().sum(),
         sum: Some(sum),
         bucket_counts: counts.to_vec(),

@@ -32,6 +32,7 @@ struct OpenVisit {
     queued_at: Option<Timestamp>,
     pass_started_at: Option<Timestamp>,
     tier: Option<&'static str>,
+    /// The strictest check that the container was selected for.
     channel: Option<Channel>,
 }
 
@@ -53,7 +54,7 @@ pub struct PortMetrics(Arc<Mutex<Counters>>);
 #[derive(Debug)]
 struct Counters {
     /// Determines which inspections have an exported trace that can serve as an exemplar.
-    traces: Option<InspectionTracer>,
+    tracer: Option<InspectionTracer>,
     events: BTreeMap<&'static str, u64>,
     conclusions: BTreeMap<&'static str, u64>,
     /// Keyed by the engine's tier and the officer's ruling.
@@ -62,12 +63,12 @@ struct Counters {
     selections: BTreeMap<&'static str, u64>,
     examinations: BTreeMap<&'static str, u64>,
     open_visits: HashMap<InspectionNo, OpenVisit>,
-    /// Open exercises. Absence from `open_visits` does not identify an exercise, because an examination can be recorded
-    /// after departure.
+    /// Open inspections of simulated containers, which are excluded from statistics. They need their own set, because a
+    /// real container is also absent from `open_visits` if its examination is recorded after departure.
     exercises: HashSet<InspectionNo>,
     wait_time: HistogramData,
     screening_time: HistogramData,
-    turn_time: HistogramData,
+    turnaround_time: HistogramData,
 }
 
 impl Projection for PortMetrics {
@@ -77,10 +78,10 @@ impl Projection for PortMetrics {
 }
 
 impl PortMetrics {
-    /// Creates zeroed metrics. `traces` supplies exemplars if traces are exported.
-    pub fn new(traces: Option<InspectionTracer>) -> Self {
+    /// Creates zeroed metrics. `tracer` supplies exemplars if traces are exported.
+    pub fn new(tracer: Option<InspectionTracer>) -> Self {
         Self(Arc::new(Mutex::new(Counters {
-            traces,
+            tracer,
             events: BTreeMap::new(),
             // Start each series at 0, or Prometheus would miss the first increase to 1.
             conclusions: TIERS.into_iter().map(|tier| (tier.as_str(), 0)).collect(),
@@ -95,7 +96,7 @@ impl PortMetrics {
             exercises: HashSet::new(),
             wait_time: HistogramData::with_bounds(BUCKET_BOUNDS_SECS),
             screening_time: HistogramData::with_bounds(BUCKET_BOUNDS_SECS),
-            turn_time: HistogramData::with_bounds(BUCKET_BOUNDS_SECS),
+            turnaround_time: HistogramData::with_bounds(BUCKET_BOUNDS_SECS),
         })))
     }
 
@@ -181,7 +182,7 @@ impl PortMetrics {
             duration_metric(
                 "portcullis_turn_seconds",
                 "Time from announcement to departure, on the port's clock.",
-                &counters.turn_time,
+                &counters.turnaround_time,
             ),
         ]
     }
@@ -265,7 +266,8 @@ impl Counters {
                     .get_mut(inspection)
                     .and_then(|visit| visit.queued_at.take());
                 if let Some(queued) = queued {
-                    // The tier is not known yet, so use only traces that are sampled even after an immediate release.
+                    // An exemplar must point to an exported trace. The verdict is not known yet, so assume a release,
+                    // which is the case that is sampled least.
                     let trace = self.exemplar_trace_id(*inspection, Tier::Release.as_str());
                     self.wait_time.add(seconds_since(queued), trace);
                 }
@@ -278,6 +280,7 @@ impl Counters {
                     *self.findings.entry(finding.finding.code.as_str()).or_default() += 1;
                 }
             }
+            // `Observed` is a conclusion on a lane that only observes and does not enforce.
             Event::Concluded {
                 inspection, verdict, ..
             }
@@ -289,10 +292,10 @@ impl Counters {
                 }
                 let tier = verdict.tier.as_str();
                 *self.conclusions.entry(tier).or_default() += 1;
-                let began = self.open_visits.get(inspection).and_then(|visit| visit.pass_started_at);
-                if let Some(began) = began {
+                let pass_started_at = self.open_visits.get(inspection).and_then(|visit| visit.pass_started_at);
+                if let Some(pass_started_at) = pass_started_at {
                     self.screening_time
-                        .add(seconds_since(began), self.exemplar_trace_id(*inspection, tier));
+                        .add(seconds_since(pass_started_at), self.exemplar_trace_id(*inspection, tier));
                 }
                 self.update_visit(*inspection, |visit| visit.tier = Some(tier));
             }
@@ -305,10 +308,10 @@ impl Counters {
                 self.exercises.remove(inspection);
                 if let Some(visit) = self.open_visits.remove(inspection) {
                     let trace = visit.tier.and_then(|tier| self.exemplar_trace_id(*inspection, tier));
-                    self.turn_time.add(seconds_since(visit.announced_at), trace);
+                    self.turnaround_time.add(seconds_since(visit.announced_at), trace);
                 }
             }
-            // An unreported departure has no known time, so no turn time is recorded.
+            // An unreported departure has no known time, so no turnaround time is recorded.
             Event::Withdrawn { inspection, .. } | Event::VisitClosed { inspection, .. } => {
                 self.exercises.remove(inspection);
                 self.open_visits.remove(inspection);
@@ -318,9 +321,9 @@ impl Counters {
     }
 
     fn exemplar_trace_id(&self, inspection: InspectionNo, tier: &str) -> Option<String> {
-        let traces = self.traces.as_ref()?;
-        let is_sampled = traces.is_sampled(inspection, tier == Tier::Release.as_str());
-        is_sampled.then(|| traces.trace_id_hex(inspection))
+        let tracer = self.tracer.as_ref()?;
+        let is_sampled = tracer.is_sampled(inspection, tier == Tier::Release.as_str());
+        is_sampled.then(|| tracer.trace_id_hex(inspection))
     }
 
     fn update_visit(&mut self, inspection: InspectionNo, change: impl FnOnce(&mut OpenVisit)) {

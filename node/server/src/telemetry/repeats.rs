@@ -26,7 +26,8 @@ impl RepeatFilter {
             return Some(0);
         }
         let mut hasher = DefaultHasher::new();
-        (line.target, &line.message, &line.about).hash(&mut hasher);
+        let fields = &line.about;
+        (line.target, &line.message, fields).hash(&mut hasher);
         let key = hasher.finish();
         let mut recent = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((logged_at, suppressed)) = recent.get_mut(&key) {

@@ -52,7 +52,7 @@ pub struct InspectionTracer {
     pub releases_percent: u8,
 }
 
-/// Maps each placement epoch to the node that ran the actor. Epochs are unique across actors.
+/// Maps an epoch, the number of one placement of an actor on a node, to that node. Epochs are unique across actors.
 pub type NodesByEpoch = BTreeMap<Epoch, NodeId>;
 
 impl InspectionTracer {
@@ -71,8 +71,8 @@ impl InspectionTracer {
             .collect()
     }
 
-    /// Returns whether an inspection is traced: always, unless it was `released` immediately, in which case
-    /// `releases_percent` applies. All nodes reach the same decision.
+    /// Returns whether an inspection is traced. Of the containers that were `released` immediately, `releases_percent`
+    /// are traced. All other containers are always traced. All nodes reach the same decision.
     pub fn is_sampled(&self, no: InspectionNo, released: bool) -> bool {
         let hash_prefix = u32::from(self.root_span_id(no).0[0]) << 8 | u32::from(self.root_span_id(no).0[1]);
         !released || hash_prefix * 100 < u32::from(self.releases_percent) << 16
@@ -121,8 +121,8 @@ impl InspectionTracer {
         span
     }
 
-    /// Returns the spans for an inspection's documents, live passes and conclusions, followed by the root span, which
-    /// ends at the last of `entries`.
+    /// Returns the spans for an inspection's documents, passes through a lane and conclusions, followed by the root
+    /// span, which ends at the last of `entries`.
     pub fn screening_spans(&self, no: InspectionNo, entries: &[(EntryNo, Leaf)], nodes: &NodesByEpoch) -> Vec<Span> {
         let mut spans = Vec::new();
         let (mut announced, mut previous_at, mut tier) = (None, None, None);
@@ -140,7 +140,8 @@ impl InspectionTracer {
                 Event::EvidenceRecorded { .. } | Event::Aborted { .. } => "scan",
                 Event::ScanRecorded { result, .. } => {
                     tier = Some(result.verdict.tier);
-                    // A record that arrives during a live pass does not shorten the span of that pass.
+                    // A scanner's record that arrives while the container is passing through a lane does not shorten
+                    // the span of that pass.
                     if !in_pass {
                         previous_at = Some(leaf.at);
                     }
@@ -239,11 +240,11 @@ pub fn parse_traceparent(traceparent: &str) -> Option<SpanId> {
 }
 
 fn trace_id_from(digest: &Digest) -> [u8; 16] {
-    std::array::from_fn(|at| digest.0[at])
+    std::array::from_fn(|index| digest.0[index])
 }
 
 fn span_id_from(digest: &Digest) -> [u8; 8] {
-    std::array::from_fn(|at| digest.0[16 + at])
+    std::array::from_fn(|index| digest.0[16 + index])
 }
 
 // Former names, kept for compatibility with earlier releases.
@@ -304,24 +305,24 @@ mod tests {
 
     #[test]
     fn samples_configured_share_of_releases_and_all_other_inspections() {
-        let traces = InspectionTracer {
+        let tracer = InspectionTracer {
             cluster: ClusterId([7; 16]),
             clock: PortClock::REAL,
             releases_percent: 10,
         };
         let sampled = (0..10_000)
-            .filter(|no| traces.is_sampled(InspectionNo(*no), true))
+            .filter(|no| tracer.is_sampled(InspectionNo(*no), true))
             .count();
         assert!((900..1100).contains(&sampled), "{sampled}");
-        assert!((0..100).all(|no| traces.is_sampled(InspectionNo(no), false)));
+        assert!((0..100).all(|no| tracer.is_sampled(InspectionNo(no), false)));
         let (none, all) = (
             InspectionTracer {
                 releases_percent: 0,
-                ..traces
+                ..tracer
             },
             InspectionTracer {
                 releases_percent: 100,
-                ..traces
+                ..tracer
             },
         );
         assert!(
@@ -329,12 +330,12 @@ mod tests {
         );
         let other = InspectionTracer {
             cluster: ClusterId([8; 16]),
-            ..traces
+            ..tracer
         };
         assert_ne!(
-            traces.trace_id_hex(InspectionNo(1)),
+            tracer.trace_id_hex(InspectionNo(1)),
             other.trace_id_hex(InspectionNo(1))
         );
-        assert_eq!(traces.trace_id_hex(InspectionNo(1)).len(), 32);
+        assert_eq!(tracer.trace_id_hex(InspectionNo(1)).len(), 32);
     }
 }

@@ -1,7 +1,8 @@
 //! Follows the decision log and exports traces.
 //!
-//! Each node exports the spans of the results recorded by its own actors. The leader exports all other results, and
-//! decisions made by people. Every node also adds a span that shows when it received a conclusion.
+//! Each node exports the spans of the results (verdicts, and changes to their consequences) recorded by its own actors.
+//! The leader exports all other results, and decisions made by people. Every node also adds a span that shows when it
+//! received a conclusion.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,11 +19,11 @@ use super::trace::{InspectionTracer, NodesByEpoch, ScanOrigins, result_inspectio
 use crate::closed::{self, LoadEventsError};
 use crate::projection::{self, Projection};
 
-/// Past placements are evicted when the map reaches this size.
+/// When the map of actor placements reaches this size, all but the current placements are evicted.
 const PLACEMENTS_MAX: usize = 10_000;
 
 /// Exports traces until `stop` is cancelled.
-pub async fn follow(traces: InspectionTracer, collector: Collector, consensus: Consensus, stop: CancellationToken) {
+pub async fn follow(tracer: InspectionTracer, collector: Collector, consensus: Consensus, stop: CancellationToken) {
     let (placements, from) = consensus.with_ledger(|ledger| {
         let placements: NodesByEpoch = ledger
             .placements()
@@ -31,7 +32,7 @@ pub async fn follow(traces: InspectionTracer, collector: Collector, consensus: C
         (placements, ledger.log().size())
     });
     let export = TraceExport {
-        traces,
+        tracer,
         collector,
         consensus: consensus.clone(),
         placements,
@@ -40,7 +41,7 @@ pub async fn follow(traces: InspectionTracer, collector: Collector, consensus: C
 }
 
 struct TraceExport {
-    traces: InspectionTracer,
+    tracer: InspectionTracer,
     collector: Collector,
     consensus: Consensus,
     placements: NodesByEpoch,
@@ -49,7 +50,7 @@ struct TraceExport {
 impl Projection for TraceExport {
     async fn apply(&mut self, entry: EntryNo, leaf: &Leaf) {
         let Self {
-            traces,
+            tracer,
             collector,
             consensus,
             placements,
@@ -72,8 +73,8 @@ impl Projection for TraceExport {
             }
             | Event::Observed {
                 inspection, verdict, ..
-            } if traces.is_sampled(*inspection, verdict.tier == Tier::Release) => {
-                collector.send_span(traces.commit_span(*inspection, entry, leaf.at, this_node, collector.now_ns()));
+            } if tracer.is_sampled(*inspection, verdict.tier == Tier::Release) => {
+                collector.send_span(tracer.commit_span(*inspection, entry, leaf.at, this_node, collector.now_ns()));
             }
             Event::Adjudicated { inspection, .. }
             | Event::Ruled { inspection, .. }
@@ -81,13 +82,13 @@ impl Projection for TraceExport {
             | Event::VisitClosed { inspection, .. }
                 if consensus.is_leader() =>
             {
-                if traces.is_sampled(
+                if tracer.is_sampled(
                     *inspection,
                     matches!(
                         leaf.event,
                         Event::Departed { .. } | Event::VisitClosed { cleared: true, .. }
                     ),
-                ) && let Some(span) = traces.follow_up_span(*inspection, entry, leaf)
+                ) && let Some(span) = tracer.follow_up_span(*inspection, entry, leaf)
                 {
                     collector.send_span(span);
                 }
@@ -107,7 +108,7 @@ impl Projection for TraceExport {
                 || consensus.with_ledger(|ledger| {
                     ledger
                         .inspection(no)
-                        .is_none_or(|case| !case.scans.is_empty() || traces.has_trace(case))
+                        .is_none_or(|case| !case.scans.is_empty() || tracer.has_trace(case))
                 })
         };
         if is_exporter
@@ -132,7 +133,7 @@ impl TraceExport {
         let origins = self.find_scan_origins(no, &entries).await?;
         let view = self.consensus.view();
         for span in self
-            .traces
+            .tracer
             .new_spans(&entries, &origins, &self.placements, &view.ledger)
         {
             self.collector.send_span(span);
@@ -149,7 +150,7 @@ impl TraceExport {
             .collect())
     }
 
-    /// Finds the original receipt of each scan record that a lane or an officer joined to this inspection.
+    /// Finds the original receipt of each scan record that a lane or an officer later matched to this inspection.
     async fn find_scan_origins(
         &self,
         no: InspectionNo,

@@ -25,8 +25,8 @@ pub(super) struct Message {
 impl Message {
     /// Builds the message for a log entry. The id is stable across leader changes, replays and restores.
     ///
-    /// A `superseded` release omits `mayLeave`, so that even a receiver that ignores the attribute does not act on the
-    /// release.
+    /// `superseded` marks a release or permit that is no longer valid at delivery. Such an event omits `mayLeave`, so
+    /// that even a receiver that ignores the `superseded` attribute does not let the container leave.
     pub(super) fn from_event(origin: EntryOrigin, mut event: pb::Event, superseded: bool) -> Result<Self, JsonError> {
         event.may_leave = event.may_leave.filter(|_| !superseded);
         let id = format!("{}-{}", origin.cluster, event.entry);

@@ -50,7 +50,7 @@ struct Shared {
 /// The delivery progress of one webhook's worker on the leader.
 #[derive(Debug, Clone)]
 pub(crate) struct DeliveryRun {
-    /// The id of the webhook's current run when the worker started.
+    /// The value of `Webhook::run` when the worker started. A replay changes that value, which ends this run.
     pub(crate) id: EntryNo,
     /// The first entry that is neither delivered nor filtered out.
     pub(crate) next: u64,

@@ -20,8 +20,9 @@ use super::message::{self, Message};
 
 /// Caps `Retry-After`, because later events, including holds, are queued behind the retry.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(300);
-/// A response body is read within these limits, only so that the connection can be reused.
+/// The maximum number of response bytes to read. The body is read only so that the connection can be reused.
 const DRAIN_BYTES: usize = 64 << 10;
+/// The time limit for reading that body.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(250);
 /// Shorter than the keep-alive timeout of common servers, which could otherwise close a connection just as it is
 /// reused.
@@ -235,9 +236,9 @@ mod tests {
     #[tokio::test]
     async fn only_2xx_succeeds_and_a_redirect_is_not_followed() {
         let hits = Arc::new(AtomicU32::new(0));
-        let counted = Arc::clone(&hits);
+        let handler_hits = Arc::clone(&hits);
         let accept = move || {
-            counted.fetch_add(1, Ordering::Relaxed);
+            handler_hits.fetch_add(1, Ordering::Relaxed);
             std::future::ready(StatusCode::NO_CONTENT)
         };
         let routes = axum::Router::new()

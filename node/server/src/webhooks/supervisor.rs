@@ -79,8 +79,8 @@ fn reconcile(
             commands.push(ClusterCommand::ClearAlarm { alarm });
         }
         // A worker that panicked is restarted from the committed cursor.
-        let is_intact = run.receiver_gone || workers.get(name).is_some_and(|worker| !worker.is_finished());
-        is_intact && webhook.is_some_and(|webhook| webhook.run == run.id && webhook.suspended.is_none())
+        let needs_no_restart = run.receiver_gone || workers.get(name).is_some_and(|worker| !worker.is_finished());
+        needs_no_restart && webhook.is_some_and(|webhook| webhook.run == run.id && webhook.suspended.is_none())
     });
     workers.retain(|name, _| runs.contains_key(name));
     for (name, webhook) in ledger.webhooks().iter() {
@@ -108,7 +108,9 @@ impl DeliveryRun {
     }
 }
 
-/// A cursor commit's own log entry is filtered out and triggers no further commit, so an idle port writes nothing.
+/// Whether an event was delivered since the committed `cursor`, or many entries were skipped. Committing a cursor
+/// itself adds a log entry, but that entry is never delivered. It triggers no further commit, so an idle port writes
+/// nothing.
 fn is_worth_committing(run: &DeliveryRun, cursor: EntryNo) -> bool {
     run.delivered_until > cursor.0 || run.next.saturating_sub(cursor.0) >= MAX_UNCOMMITTED_ENTRIES
 }

@@ -1,7 +1,7 @@
 //! Delivers the events of one webhook in order.
 //!
-//! An event is sent only after the receiver has acknowledged all earlier events, and none is skipped. A delayed
-//! request, from any leader, therefore has an id that the receiver has already seen.
+//! An event is sent only after the receiver has acknowledged all earlier events, and none is skipped. If a request
+//! arrives out of order, even from a former leader, it is therefore a duplicate whose id the receiver has already seen.
 
 use std::time::Duration;
 
@@ -31,12 +31,13 @@ const IDLE_DELAY: Duration = Duration::from_millis(20);
 const MAX_BATCH_ENTRIES: usize = 256;
 const HTTP_GONE: u16 = 410;
 
-/// Delivers events for one run of a webhook.
+/// Delivers a webhook's events for one run, which lasts until the webhook is removed, replayed or suspended.
 pub(super) struct Worker {
     webhooks: Webhooks,
     name: WebhookName,
     run_id: EntryNo,
     filter: WatchFilter,
+    /// Tracks which terminal has each container, because that determines which events the subscriber may see.
     custody: CustodyTracker,
     sender: Sender,
     next_entry: u64,
@@ -83,6 +84,7 @@ impl Worker {
                 Err(DeliveryError::RunEnded) => return,
                 Err(DeliveryError::Failed(failure)) => {
                     let gone = failure.status == Some(HTTP_GONE);
+                    // `more` is the number of warnings that were suppressed since the last one.
                     if let Some(more) = self.warning_throttle.try_acquire() {
                         tracing::warn!(webhook = %self.name, entry = self.next_entry, why = failure.reason, more, "a webhook delivery failed");
                     }
@@ -173,13 +175,13 @@ impl Worker {
             }
             _ => false,
         };
-        let instruction = match leaf.event.subjects().inspections[..] {
+        let visible_case = match leaf.event.subjects().inspections[..] {
             [no] => ledger
                 .inspection(no)
                 .filter(|case| reader.covers_terminal(&case.terminal)),
             _ => None,
         };
-        let instruction = instruction.and_then(|case| ledger.instruction(case, ledger.now()));
+        let instruction = visible_case.and_then(|case| ledger.instruction(case, ledger.now()));
         drop(view);
         let event = self.custody.encode(&reader, entry, leaf).await;
         let mut event = event.map_err(|error| format!("the terminal of entry {entry} cannot be read: {error}"))?;
@@ -190,7 +192,8 @@ impl Worker {
         if !matches && !matches!(leaf.event, Event::Restored { .. }) {
             return Ok(false);
         }
-        // A move event can carry a release. Omit the release if the receiver's filter would miss a later hold.
+        // An event about a container's move can also say that the container may leave. Omit that if the receiver has
+        // not subscribed to the events that would report a later hold.
         event.may_leave = event
             .may_leave
             .filter(|released| !released || self.filter.includes_clearance_changes());

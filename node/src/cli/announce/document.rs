@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use portcullis_proto::v1;
-use portcullis_proto::v1::ContainerOutcome as Effect;
+use portcullis_proto::v1::ContainerOutcome;
 use portcullis_wire::context::Context;
 use serde_json::{Value, json};
 
@@ -105,9 +105,9 @@ fn render_json(response: &v1::SubmitDocumentResponse, context: &Context) -> Valu
             json["findings"] = findings_json(&result.findings);
             if matches!(
                 result.outcome(),
-                Effect::Announced | Effect::Amended | Effect::Unchanged
+                ContainerOutcome::Announced | ContainerOutcome::Amended | ContainerOutcome::Unchanged
             ) {
-                json["known"] = json!(result.duplicate || result.outcome() != Effect::Announced);
+                json["known"] = json!(result.duplicate || result.outcome() != ContainerOutcome::Announced);
                 json["stage"] = json!(result.inspection.map(|_| words::stage(result.stage)));
                 json["unchanged_fields"] = json!(result.unchanged_fields);
                 json["document_sha256"] = json!(digest);
@@ -181,7 +181,7 @@ fn render_text(response: &v1::SubmitDocumentResponse, layout: Layout) -> String 
         .collect();
     let total = results.len();
     if total > ROWS_MAX {
-        results.retain(|result| matches!(result.outcome(), Effect::Refused | Effect::LeftUnreleased));
+        results.retain(|result| matches!(result.outcome(), ContainerOutcome::Refused | ContainerOutcome::LeftUnreleased));
         results.truncate(ROWS_MAX);
     }
     if !results.is_empty() {
@@ -190,12 +190,12 @@ fn render_text(response: &v1::SubmitDocumentResponse, layout: Layout) -> String 
     if total > results.len() {
         parts.push(layout.paragraph(&format!("Use -o json for the results of all {total} containers.")));
     }
-    let opens_without_goods = |message: &v1::DocumentMessage| {
+    let announces_without_goods = |message: &v1::DocumentMessage| {
         let is_plan = matches!(message.r#type.as_str(), "BAPLIE" | "COPRAR" | "COARRI");
         let mut results = message.containers.iter();
-        results.any(|item| item.outcome() == Effect::Announced && !item.duplicate && (is_plan || item.goods == 0))
+        results.any(|item| item.outcome() == ContainerOutcome::Announced && !item.duplicate && (is_plan || item.goods == 0))
     };
-    if response.messages.iter().any(opens_without_goods) {
+    if response.messages.iter().any(announces_without_goods) {
         parts.push(layout.paragraph(
             "Under a selective policy, a laden container is neither selected nor released until a manifest declares its goods.",
         ));

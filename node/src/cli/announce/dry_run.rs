@@ -183,10 +183,10 @@ fn preview_interchange(parsed: edifact::Interchange) -> Preview {
     for message in parsed.messages {
         preview.findings.extend(message.findings);
         for item in message.items {
-            let manifest_of_move = |moved: edifact::GateMove| {
-                let mut manifest = moved.plan.map(|plan| *plan).unwrap_or_default();
-                manifest.empty |= moved.empty;
-                manifest.parties.extend(moved.collector.parties);
+            let manifest_of_move = |gate_move: edifact::GateMove| {
+                let mut manifest = gate_move.plan.map(|plan| *plan).unwrap_or_default();
+                manifest.empty |= gate_move.empty;
+                manifest.parties.extend(gate_move.collector.parties);
                 manifest
             };
             let (action, manifest) = match item.action {
@@ -194,9 +194,9 @@ fn preview_interchange(parsed: edifact::Interchange) -> Preview {
                 Action::Plan(manifest) => ("plan", manifest),
                 Action::StatusChanged(manifest) => ("status_change", manifest),
                 Action::Discharged(manifest) => ("discharge", manifest),
-                Action::GateIn(moved) => ("gate_in", manifest_of_move(moved)),
-                Action::GateOut(moved) => ("gate_out", manifest_of_move(moved)),
-                Action::Loaded(moved) => ("load", manifest_of_move(moved)),
+                Action::GateIn(gate_move) => ("gate_in", manifest_of_move(gate_move)),
+                Action::GateOut(gate_move) => ("gate_out", manifest_of_move(gate_move)),
+                Action::Loaded(gate_move) => ("load", manifest_of_move(gate_move)),
                 Action::Cancel => ("cancel", Manifest::default()),
             };
             let container = DeclaredContainer {
@@ -225,6 +225,7 @@ fn preview_interchange(parsed: edifact::Interchange) -> Preview {
             preview.containers.push(Entry::not_applied(
                 action,
                 skipped.segment as u64,
+                // The container number as it appears in the file.
                 skipped.written,
                 skipped.reason.to_string(),
             ));
@@ -434,9 +435,9 @@ mod tests {
     #[test]
     fn a_consolidated_bill_shows_that_it_needs_house_bills() {
         let xml = include_str!("../../../../actors/edifact/src/read/tests/asycuda.xml");
-        for (code, waits) in [("710", false), ("711", true)] {
+        for (code, needs_house_bills) in [("710", false), ("711", true)] {
             let text = preview(xml.replace("710", code).as_bytes()).text(Layout::unbounded(), "T1");
-            assert_eq!(text.contains("all house bills of SSZ260412"), waits, "{text}");
+            assert_eq!(text.contains("all house bills of SSZ260412"), needs_house_bills, "{text}");
         }
     }
 

@@ -37,9 +37,10 @@ pub(super) struct PartnerLink {
 
 #[derive(Default)]
 struct State {
+    /// The current version of the partner's list.
     edition: Option<Digest>,
-    /// Whether each identifier is listed in this edition, keyed by digest. Caching means that a trader uses quota only
-    /// once per edition.
+    /// Whether each identifier is listed in this edition, keyed by the identifier's digest. With this cache, each
+    /// trader counts against the partner's query quota only once per edition.
     results: BTreeMap<Digest, bool>,
     /// Inspections whose hits in this edition are all logged, with the documents that were checked.
     checked: BTreeMap<InspectionNo, Vec<PackedManifest>>,
@@ -162,7 +163,8 @@ impl PartnerLink {
         self.state.send_modify(|state| {
             let since = state.problem.as_ref().map_or_else(Instant::now, |(since, _)| *since);
             (state.problem, state.breaker_open) = (Some((since, problem)), true);
-            // Retain one identifier as a probe. The others would spend quota on containers that may have left by then.
+            // Retain one identifier to test whether the partner has recovered. Querying the others would spend quota on
+            // containers that may have left by then.
             state.queue = state.queue.pop_first().into_iter().collect();
         });
     }

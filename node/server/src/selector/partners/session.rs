@@ -1,4 +1,5 @@
-//! The session task for one partner. Fetches new editions of the partner's list and queries the queued identifiers.
+//! The session task for one partner. Fetches new editions (versions) of the partner's list and queries the queued
+//! identifiers.
 
 use std::convert::Infallible;
 use std::path::PathBuf;
@@ -55,7 +56,7 @@ pub(super) async fn run(
         edition: None,
         failures: 0,
     };
-    let (nodes, mut backoff) = (section.addresses.len(), RETRY_BACKOFF);
+    let (address_count, mut backoff) = (section.addresses.len(), RETRY_BACKOFF);
     for address in section.addresses.iter().cycle() {
         let Err(mut problem) = match remote::connect(&section, address, &data_dir).await {
             Ok(client) => session.serve(client).await,
@@ -72,10 +73,10 @@ pub(super) async fn run(
         }
         // Report "unreachable" only after trying every address, so that one failed node does not mask the others'
         // errors.
-        let tried_all = session.failures.is_multiple_of(nodes);
+        let tried_all = session.failures.is_multiple_of(address_count);
         if problem.cause != UNREACHABLE || tried_all {
             session.link.record_failure(problem);
-            session.failures = session.failures.next_multiple_of(nodes);
+            session.failures = session.failures.next_multiple_of(address_count);
             sleep(backoff.next_delay()).await;
         }
     }
@@ -112,19 +113,20 @@ impl Session {
 
     /// Gets a new edition if there is one, and returns the remaining quota.
     async fn refresh_edition(&mut self, client: &mut Client) -> Result<usize, Problem> {
-        let known = self.edition.as_ref().map(|current| current.public_key().to_vec());
+        let known_edition_key = self.edition.as_ref().map(|current| current.public_key().to_vec());
         let request = pb::GetEditionRequest {
+            // The name under which the partner shares its list with this port.
             share: self.link.partner.share.to_string(),
-            known_edition: known.clone().unwrap_or_default().into(),
+            known_edition: known_edition_key.clone().unwrap_or_default().into(),
         };
         let activity = Activity::default();
         let request = activity.track(tonic::Request::new(request));
         let response = remote::call(&activity, client.get_edition(request))
             .await
             .map_err(problem_from_status)?;
-        if known.as_deref() != Some(&response.edition[..]) {
-            let pinned = &self.link.partner.key;
-            let verify = || VerifiedEdition::new(pinned, &response.edition, &response.tags, &response.signature);
+        if known_edition_key.as_deref() != Some(&response.edition[..]) {
+            let pinned_key = &self.link.partner.key;
+            let verify = || VerifiedEdition::new(pinned_key, &response.edition, &response.tags, &response.signature);
             let edition = block_in_place(verify).map_err(verification_problem)?;
             self.link.begin_edition(Digest(edition.public_key()));
             self.edition = Some(edition);
@@ -138,13 +140,13 @@ impl Session {
         let Some(edition) = self.edition.as_ref().filter(|_| !batch.is_empty()) else {
             return Ok(Some(Vec::new()));
         };
-        let (query, public) = (
+        let (query, edition_key) = (
             block_in_place(|| Query::new(batch)).map_err(verification_problem)?,
             edition.public_key(),
         );
         let request = pb::EvaluateBlindedRequest {
             share: self.link.partner.share.to_string(),
-            edition: public.to_vec().into(),
+            edition: edition_key.to_vec().into(),
             blinded: query.blinded().to_vec().into(),
         };
         let activity = Activity::default();
@@ -153,9 +155,10 @@ impl Session {
             Ok(response) => block_in_place(|| query.finish(edition, &response.evaluated, &response.proof))
                 .map(Some)
                 .map_err(verification_problem),
+            // Here `StalePlan` means that the query was for an outdated edition.
             Err(status) if has_reason(&status, RefusalReason::StalePlan) => {
                 self.refresh_edition(client).await?;
-                let replaced = self.edition.as_ref().is_some_and(|new| new.public_key() != public);
+                let replaced = self.edition.as_ref().is_some_and(|new| new.public_key() != edition_key);
                 replaced.then_some(None).ok_or_else(|| problem_from_status(status))
             }
             Err(status) => Err(problem_from_status(status)),

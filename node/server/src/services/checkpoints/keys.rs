@@ -17,7 +17,7 @@ const MAX_ATTEMPTS: usize = 4;
 
 /// Returns a quorum-confirmed view and the signing key valid in that view, creating a key if needed.
 pub(super) async fn signer(core: &Core) -> Result<(Arc<View>, Signer), Status> {
-    let mut missing = None;
+    let mut key_without_secret = None;
     for _ in 0..MAX_ATTEMPTS {
         let view = core.quorum_view().await?;
         if view.ledger.cluster().is_none() {
@@ -34,7 +34,7 @@ pub(super) async fn signer(core: &Core) -> Result<(Arc<View>, Signer), Status> {
             (_, Some(signer)) if view.ledger.signing_key().is_some() => return Ok((Arc::clone(&view), signer)),
             // Retry once: another node may have just replaced the key and erased its secret.
             (Some(key), None) if !key.lost => {
-                if missing.replace(key.public) == Some(key.public) {
+                if key_without_secret.replace(key.public) == Some(key.public) {
                     let detail = "no node has the secret of the log's signing key; an administrator can replace it with \
                                `portcullis log rotate-key --lost`";
                     return Err(status::denied(Code::FailedPrecondition, "LOG_KEY_LOST", detail));
@@ -64,14 +64,15 @@ async fn create(core: &Core, previous: Option<&LogKey>, endorser: Option<Signer>
         replaces: previous.map(|old| old.public),
     };
     if let (true, Some(old)) = (core.try_propose(command).await, previous) {
-        // If this fails, the record expires like a replaced watch list.
+        // If this proposal fails, the old secret still expires later, in the same way as the record of a replaced watch
+        // list.
         let records = vec![(None, old.secret)];
         core.try_propose(ClusterCommand::ExpirePersonalData { records }).await;
     }
     Ok(())
 }
 
-/// Returns the chain of all key endorsements in the ledger.
+/// Returns the chain of all key endorsements in the ledger. An endorsement is a key's signature on its successor.
 pub(super) fn chain(ledger: &Ledger) -> KeyChain {
     let verifier = |key: &LogKey| VerifierKey::new(origin(key.cluster), KeyKind::Log, key.public);
     let pairs = ledger.log_keys().zip(ledger.log_keys().skip(1));

@@ -77,20 +77,20 @@ impl Witness {
         let local_error =
             |status: tonic::Status| CosignError::Unreachable(format!("this node failed: {}", status.message()));
         let size = checkpoint.checkpoint().size;
-        let mut old = self.last_cosigned_size.load(Ordering::Relaxed);
+        let mut old_size = self.last_cosigned_size.load(Ordering::Relaxed);
         for _ in 0..MAX_ATTEMPTS {
-            if old > size {
+            if old_size > size {
                 let local_size = core.quorum_view().await.map_err(local_error)?.log_size;
-                return Err(match old > local_size {
+                return Err(match old_size > local_size {
                     true => CosignError::Refused(format!(
-                        "it has cosigned {old} entries, more than this log has; the log was rolled back or forked"
+                        "it has cosigned {old_size} entries, more than this log has; the log was rolled back or forked"
                     )),
                     false => CosignError::Superseded,
                 });
             }
             let request = ConsistencyProof {
-                old,
-                proof: core.consistency_proof(old, size).await.map_err(local_error)?,
+                old: old_size,
+                proof: core.consistency_proof(old_size, size).await.map_err(local_error)?,
                 checkpoint: checkpoint.clone(),
             };
             let (status, body) = self.post(request.to_string()).await?;
@@ -100,8 +100,8 @@ impl Witness {
                     return Ok(signature);
                 }
                 // In protocol version 1.0, this means a different root hash at the same size.
-                Response::Conflict(witness_size) if witness_size == old => return Err(inconsistent_log_error()),
-                Response::Conflict(witness_size) => old = witness_size,
+                Response::Conflict(witness_size) if witness_size == old_size => return Err(inconsistent_log_error()),
+                Response::Conflict(witness_size) => old_size = witness_size,
             }
         }
         Err(CosignError::Unreachable("its size keeps changing".to_owned()))

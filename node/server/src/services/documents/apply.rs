@@ -37,7 +37,9 @@ pub(super) struct ApplyAttempt<'a> {
     /// The ledger state after the request's first command, whose number is `begin_command`.
     pub(super) ledger: &'a Ledger,
     pub(super) begin_command: CommandNo,
+    /// The submitted file.
     pub(super) original: Arc<Record>,
+    /// The names that occur in the file, so that an erasure request can find the file.
     pub(super) names: Option<Arc<Record>>,
     /// Whether the document could be parsed. If not, the original is not stored, because an erasure could not find the
     /// names in it.
@@ -46,6 +48,7 @@ pub(super) struct ApplyAttempt<'a> {
     pub(super) is_original_stored: bool,
 }
 
+/// One container of a document, with the request id that makes its command idempotent.
 type Step<'a> = (RequestId, &'a mut Item);
 
 impl ApplyAttempt<'_> {
@@ -53,20 +56,21 @@ impl ApplyAttempt<'_> {
     /// applied.
     pub(super) async fn apply(&mut self, messages: &mut [Message]) -> Result<(), Status> {
         let container_filter = self.submission.only.as_ref().map_or("", EquipmentId::as_str);
-        let end = self.step_request_id(&format!("end {container_filter}"))?;
-        let already_completed = self.ledger.document_outcome(&end).is_some();
-        let listed: Vec<usize> = messages.iter().map(|message| message.items.len()).collect();
+        let end_marker_id = self.step_request_id(&format!("end {container_filter}"))?;
+        let already_completed = self.ledger.document_outcome(&end_marker_id).is_some();
+        let listed_counts: Vec<usize> = messages.iter().map(|message| message.items.len()).collect();
         block_in_place(|| cancel_omitted(messages, self.original.id(), self.ledger));
-        for (number, (message, listed)) in messages.iter_mut().zip(listed).enumerate() {
-            // A resubmitted document reports the first submission's refusals, but must not cancel containers announced
-            // since then.
+        for (number, (message, listed_count)) in messages.iter_mut().zip(listed_counts).enumerate() {
+            // `cancel_omitted` has appended cancellations after the listed items. For a resubmitted document, keep only
+            // those that the first submission also attempted. Their refusals are then reported again, but containers
+            // announced since then are not cancelled.
             if already_completed {
-                for item in message.items.split_off(listed) {
+                for item in message.items.split_off(listed_count) {
                     let id = self.step_request_id(&format!("{number} {} 1", item.result.equipment_id))?;
                     message.items.extend(self.ledger.document_outcome(&id).map(|_| item));
                 }
             }
-            if listed == 0
+            if listed_count == 0
                 && message.supersedes.is_some()
                 && message.header.function() == pb::MessageFunction::Cancellation
             {
@@ -77,10 +81,10 @@ impl ApplyAttempt<'_> {
         for (number, message) in messages.iter_mut().enumerate() {
             let mut seen: BTreeMap<String, u32> = BTreeMap::new();
             for item in message.items.iter_mut().filter(|item| item.command.is_some()) {
-                let nth = seen.entry(item.result.equipment_id.clone()).or_default();
-                *nth += 1;
+                let occurrence = seen.entry(item.result.equipment_id.clone()).or_default();
+                *occurrence += 1;
                 steps.push((
-                    self.step_request_id(&format!("{number} {} {nth}", item.result.equipment_id))?,
+                    self.step_request_id(&format!("{number} {} {occurrence}", item.result.equipment_id))?,
                     item,
                 ));
             }
@@ -90,7 +94,7 @@ impl ApplyAttempt<'_> {
             .await?;
         match already_completed {
             true => Ok(()),
-            false => self.write(end, DocumentCommand::End).await,
+            false => self.write(end_marker_id, DocumentCommand::End).await,
         }
     }
 
@@ -100,6 +104,7 @@ impl ApplyAttempt<'_> {
         mut refusals: Refusals,
         already_completed: bool,
     ) -> Result<(), Status> {
+        // Older cluster versions cannot record refusals.
         let should_record = self.ledger.is_rule_active(Rule::ReportsAreReconciled) && !self.submission.simulated;
         let Some(summary) = refusals.summary().filter(|_| should_record) else {
             return Ok(());
@@ -145,8 +150,8 @@ impl ApplyAttempt<'_> {
         Ok(())
     }
 
-    /// Refuses a cancellation that matches no container. Otherwise writes a marker, so that a retry can detect that the
-    /// first attempt matched.
+    /// Refuses a cancellation that matches no container. Otherwise writes a marker to the ledger. A retry finds the
+    /// containers already cancelled, and the marker prevents it from being refused.
     async fn check_cancellation_matches(&self, number: usize, message: &mut Message) -> Result<(), Status> {
         let marker = self.step_request_id(&format!("matched {number}"))?;
         if self.ledger.document_outcome(&marker).is_some() {

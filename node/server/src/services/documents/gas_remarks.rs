@@ -1,4 +1,4 @@
-//! Extracts gas hazards from remarks and handling instructions before that text is sealed or dropped.
+//! Extracts gas hazards from remarks and handling instructions before that text is replaced by its hash or dropped.
 
 use std::collections::BTreeSet;
 
@@ -10,6 +10,7 @@ use portcullis_edifact::ScreeningText;
 use super::read::Document;
 use crate::services::Core;
 
+/// Returns the UN numbers of the gas hazards that the texts mention.
 fn hazards_in(texts: &[ScreeningText]) -> BTreeSet<u16> {
     texts.iter().flat_map(|text| gas_hazards_in(&text.value)).collect()
 }
@@ -22,25 +23,25 @@ impl Core {
 
     /// Records the gas hazards in each container's manifest. Text in a message header applies to all containers of the
     /// message.
-    pub(super) fn record_document_gas_hazards(&self, document: &mut Document) {
+    pub(super) fn add_gas_hazards_to_document(&self, document: &mut Document) {
         if !self.gas_remarks_enabled() {
             return;
         }
         for message in &mut document.messages {
-            let shared = hazards_in(&message.routine_texts);
+            let header_hazards = hazards_in(&message.routine_texts);
             for item in &mut message.items {
                 let content = match &mut item.command {
                     Some(DocumentCommand::Declare { announcement, .. }) => &mut announcement.manifest,
                     Some(DocumentCommand::Report(command)) => &mut command.report.content,
                     _ => continue,
                 };
-                add_gas_hazard_references(content, &hazards_in(&item.routine_texts) | &shared);
+                add_gas_hazard_references(content, &hazards_in(&item.routine_texts) | &header_hazards);
             }
         }
     }
 
     /// Records the gas hazards of documents that the client parsed itself and submitted as commands.
-    pub(in crate::services) fn record_command_gas_hazards(&self, commands: &mut [ExternalCommand]) {
+    pub(in crate::services) fn add_gas_hazards_to_commands(&self, commands: &mut [ExternalCommand]) {
         if !self.gas_remarks_enabled() {
             return;
         }

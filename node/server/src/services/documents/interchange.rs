@@ -25,11 +25,13 @@ const DAY_MS: u64 = 24 * 3600 * 1000;
 const BEHIND_UTC_MAX_MS: u64 = DAY_MS / 2;
 /// An arrival further in the future is treated as a mistake.
 const ARRIVAL_DAYS_MAX: u64 = 90;
-/// The first cluster version that supports arrivals and collectors.
+/// The first cluster version that supports arrivals and collectors (those who pick up a container).
 const VISITS_VERSION: u32 = 4;
 
 impl PortContext<'_> {
-    fn reconciles_reports(&self) -> bool {
+    /// Whether the cluster version stores each terminal report with the container's visit and compares it with the
+    /// other documents.
+    fn supports_reports(&self) -> bool {
         self.cluster_version >= Rule::ReportsAreReconciled.since().number()
     }
 
@@ -45,17 +47,18 @@ impl PortContext<'_> {
     /// Converts an EDIFACT time to a timestamp. A time without an offset is in the port's time zone.
     fn to_timestamp(&self, at: edifact::DateTime) -> Timestamp {
         let in_zone = || {
-            let written = jiff::Timestamp::from_millisecond(at.local_ms.try_into().ok()?).ok()?;
+            let local_as_utc = jiff::Timestamp::from_millisecond(at.local_ms.try_into().ok()?).ok()?;
             let instant = self
                 .time_zone
-                .to_timestamp(jiff::tz::TimeZone::UTC.to_datetime(written));
+                .to_timestamp(jiff::tz::TimeZone::UTC.to_datetime(local_as_utc));
             u64::try_from(instant.ok()?.as_millisecond()).ok()
         };
         Timestamp(at.utc_ms().or_else(in_zone).unwrap_or(at.local_ms))
     }
 
-    /// Returns the time of a move, or `None` for a date without a time or a time too far in the future to be a time
-    /// zone error. Neither identifies the visit that the move belongs to.
+    /// Returns the time of a container move. Returns `None` for a date without a time of day, and for a time so far in
+    /// the future that a wrong time zone cannot explain it. Such values cannot identify the visit that the move belongs
+    /// to.
     fn time_of_move(&self, at: edifact::DateTime) -> Option<Timestamp> {
         Some(self.to_timestamp(at))
             .filter(|instant| !at.local_ms.is_multiple_of(DAY_MS) && instant.millis_since(self.now) <= DAY_MS)
@@ -88,7 +91,8 @@ pub(super) fn convert_interchange(
     })
 }
 
-/// Derives the ready time from a vessel's arrival time. Returns `None` if the arrival is in the past.
+/// Derives the ready time, from which a container can be called to a lane, from the vessel's arrival time. Returns
+/// `None` if the arrival is in the past.
 fn ready_time(at: Timestamp, due_at: Option<Timestamp>, now: Timestamp) -> Result<Option<Timestamp>, Finding> {
     let problem = if at <= now {
         return Ok(None);
@@ -126,7 +130,7 @@ fn convert_message(
         message.findings.insert(0, finding);
         None
     });
-    let (function, revision) = function_and_revision(message.function, port.reconciles_reports());
+    let (function, revision) = function_and_revision(message.function, port.supports_reports());
     let header = message_header(&message, function);
     let (earlier_reference, own_reference) = references(submission, &message, revision);
     let context = MessageContext {
@@ -152,16 +156,17 @@ fn convert_message(
     Message {
         header,
         supersedes: supersedes_earlier.then_some(context.earlier_reference),
+        // Text that is checked against watch lists but is not part of any manifest.
         routine_texts: message.asides,
         items,
     }
 }
 
-fn function_and_revision(function: MessageFunction, reconciles: bool) -> (pb::MessageFunction, Revision) {
+fn function_and_revision(function: MessageFunction, supports_reports: bool) -> (pb::MessageFunction, Revision) {
     match function {
         MessageFunction::Original => (pb::MessageFunction::Original, Revision::Original),
         MessageFunction::Replace => (pb::MessageFunction::Replacement, Revision::Replacement),
-        MessageFunction::Change if reconciles => (pb::MessageFunction::Change, Revision::Change),
+        MessageFunction::Change if supports_reports => (pb::MessageFunction::Change, Revision::Change),
         MessageFunction::Change | MessageFunction::Delete => (pb::MessageFunction::Change, Revision::Replacement),
         MessageFunction::Add => (pb::MessageFunction::Change, Revision::Addition),
         MessageFunction::Cancel => (pb::MessageFunction::Cancellation, Revision::Replacement),
@@ -176,7 +181,8 @@ fn references(submission: &Submission, message: &edifact::Message, revision: Rev
         sender => format!("{} {kind}", sender.to_uppercase()),
     };
     let reference = |numbers: &[&str]| MessageReference::format(numbers, &issuer, message.voyage.as_deref());
-    // An original that cites another document does not become a version of it.
+    // An original message uses only its own number, so that citing another document does not make it a revision of that
+    // document.
     let own = if revision == Revision::Original {
         reference(&[&message.document_number])
     } else {
@@ -225,10 +231,10 @@ fn message_header(message: &edifact::Message, function: pb::MessageFunction) -> 
 }
 
 fn skipped_item(submission: &Submission, port: &PortContext<'_>, skipped: edifact::SkippedEquipment) -> Item {
-    let (reconciles, has_visits) = (port.reconciles_reports(), port.supports_visits());
+    let (supports_reports, supports_visits) = (port.supports_reports(), port.supports_visits());
     let (outcome, reason) = match skipped.reason {
         // This cluster version cannot record the report, so refuse it to alert the sender.
-        SkipReason::Elsewhere(_) if !reconciles => (Refused, "INVALID_ARGUMENT"),
+        SkipReason::Elsewhere(_) if !supports_reports => (Refused, "INVALID_ARGUMENT"),
         SkipReason::OtherPort(_) | SkipReason::Elsewhere(_) => (Skipped, "OTHER_PORT"),
         SkipReason::NotAContainer(_) => (Skipped, "NOT_A_CONTAINER"),
         SkipReason::Restow => (Skipped, "RESTOW"),
@@ -236,17 +242,18 @@ fn skipped_item(submission: &Submission, port: &PortContext<'_>, skipped: edifac
         SkipReason::Test => (Refused, TEST_MESSAGE),
         SkipReason::Invalid(_) => (Refused, "INVALID_ARGUMENT"),
     };
+    // `written` is the container number as it appears in the message.
     let equipment = EquipmentId::new(&skipped.written)
         .ok()
         .filter(|_| !submission.simulated);
     let command = equipment.and_then(|equipment| {
         let (kind, remark) = match &skipped.reason {
-            SkipReason::Restow => return has_visits.then_some(DocumentCommand::Restow(equipment)),
+            SkipReason::Restow => return supports_visits.then_some(DocumentCommand::Restow(equipment)),
             SkipReason::Elsewhere(port) => (ReportKind::Elsewhere, port.as_str()),
             SkipReason::Shortlanded => (ReportKind::Shortlanded, ""),
             _ => return None,
         };
-        reconciles.then(|| DocumentCommand::Report(empty_report(submission, equipment, kind, remark)))
+        supports_reports.then(|| DocumentCommand::Report(empty_report(submission, equipment, kind, remark)))
     });
     Item {
         command,
@@ -284,24 +291,24 @@ impl MessageContext<'_> {
             findings: item.findings,
             routine_texts: item.asides,
         };
-        let has_visits = self.port.supports_visits();
+        let supports_visits = self.port.supports_visits();
         match item.action {
-            Action::Discharged(_) if !has_visits => {
+            Action::Discharged(_) if !supports_visits => {
                 let detail = format!("a discharge report needs cluster version {VISITS_VERSION}; finish the upgrade");
                 builder.declined(Refused, "VERSION_NOT_ACTIVE", &detail)
             }
             Action::Declare(manifest) | Action::Plan(manifest) | Action::Discharged(manifest) => {
                 builder.announce(manifest)
             }
-            Action::GateIn(edifact::GateMove { plan: Some(plan), .. }) if has_visits => builder.announce(*plan),
+            Action::GateIn(edifact::GateMove { plan: Some(plan), .. }) if supports_visits => builder.announce(*plan),
             Action::GateIn(_) => builder.declined(
                 Skipped,
                 "GATE_IN",
                 &format!("gate-ins are recorded from cluster version {VISITS_VERSION} on"),
             ),
             Action::StatusChanged(manifest) => builder.status_change(manifest),
-            Action::GateOut(moved) => builder.exit(ReportKind::GateOut, self.submission.terminal.to_string(), moved),
-            Action::Loaded(moved) => builder.exit(ReportKind::Loading, self.vessel.clone(), moved),
+            Action::GateOut(gate_move) => builder.exit(ReportKind::GateOut, self.submission.terminal.to_string(), gate_move),
+            Action::Loaded(gate_move) => builder.exit(ReportKind::Loading, self.vessel.clone(), gate_move),
             Action::Cancel => builder.cancel(item.bills),
         }
     }
@@ -371,20 +378,20 @@ impl ItemBuilder<'_> {
         item
     }
 
-    fn exit(&self, kind: ReportKind, gate: String, moved: edifact::GateMove) -> Item {
-        if !self.message.port.reconciles_reports() {
-            return self.legacy_exit(gate, moved);
+    fn exit(&self, kind: ReportKind, gate: String, gate_move: edifact::GateMove) -> Item {
+        if !self.message.port.supports_reports() {
+            return self.legacy_exit(gate, gate_move);
         }
         let report = Report {
             kind,
             terminal: self.message.submission.terminal.clone(),
-            content: self.complete_manifest(*moved.plan.unwrap_or_default()).into(),
+            content: self.complete_manifest(*gate_move.plan.unwrap_or_default()).into(),
             remark: gate,
         };
         let command = ReportCommand {
             equipment: self.equipment.clone(),
             report,
-            collector: moved.collector,
+            collector: gate_move.collector,
             findings: self.report_findings(),
         };
         Item {
@@ -393,10 +400,11 @@ impl ItemBuilder<'_> {
         }
     }
 
-    /// Builds an exit for cluster versions that do not reconcile reports.
-    fn legacy_exit(&self, gate: String, moved: edifact::GateMove) -> Item {
-        let (equipment, empty, collector) = (self.equipment.clone(), moved.empty, moved.collector);
-        let latest = moved
+    /// Builds an exit for cluster versions that do not store terminal reports.
+    fn legacy_exit(&self, gate: String, gate_move: edifact::GateMove) -> Item {
+        let (equipment, empty, collector) = (self.equipment.clone(), gate_move.empty, gate_move.collector);
+        // The latest possible time of the move, given that its UTC offset may be unknown.
+        let latest = gate_move
             .at
             .map(|at| Timestamp(at.utc_ms().unwrap_or(at.local_ms + BEHIND_UTC_MAX_MS)));
         let has_collector = collector != Collector::default();
@@ -436,10 +444,10 @@ impl ItemBuilder<'_> {
         );
         command.report.content = self.complete_manifest(manifest).into();
         command.findings = self.report_findings();
-        let reconciles = self.message.port.reconciles_reports();
-        let outcome = if reconciles { Skipped } else { Refused };
+        let supports_reports = self.message.port.supports_reports();
+        let outcome = if supports_reports { Skipped } else { Refused };
         Item {
-            command: reconciles.then_some(DocumentCommand::Report(command)),
+            command: supports_reports.then_some(DocumentCommand::Report(command)),
             routine_texts: self.routine_texts.clone(),
             ..self.declined(outcome, "NO_MOVE", "the report is a change of status, not a gate move")
         }
@@ -449,7 +457,7 @@ impl ItemBuilder<'_> {
         let message = self.message;
         match message.cancellation_refusal {
             Some(reason) => self.declined(Refused, "WRONG_STAGE", reason),
-            None if message.port.reconciles_reports() && !bills.is_empty() => {
+            None if message.port.supports_reports() && !bills.is_empty() => {
                 self.with_command(DocumentCommand::CancelBills {
                     equipment: self.equipment.clone(),
                     reference: message.earlier_reference.as_str().into(),

@@ -78,19 +78,19 @@ pub(super) fn cancel_omitted(messages: &mut [Message], document: Digest, ledger:
             .extend(listed.filter_map(|item| Some((message.supersedes.clone()?, item.result.equipment_id.clone()))));
     }
     for message in messages {
-        let Some(earlier) = message.supersedes.clone() else {
+        let Some(superseded_reference) = message.supersedes.clone() else {
             add_declared(&mut announced, message);
             continue;
         };
         let with_command = message.items.iter().filter(|item| item.command.is_some());
         let listed: BTreeSet<String> = with_command.map(|item| item.result.equipment_id.clone()).collect();
-        for equipment in MessageReference::parse(&earlier)
+        for equipment in MessageReference::parse(&superseded_reference)
             .map(|target| announced.take(target))
             .unwrap_or_default()
         {
-            let stays = is_replacement(message) && still_listed.contains(&(earlier.clone(), equipment.to_string()));
-            if !stays && !listed.contains(equipment.as_str()) {
-                let (reference, id) = (earlier.as_str().into(), equipment.clone());
+            let is_still_listed = is_replacement(message) && still_listed.contains(&(superseded_reference.clone(), equipment.to_string()));
+            if !is_still_listed && !listed.contains(equipment.as_str()) {
+                let (reference, id) = (superseded_reference.as_str().into(), equipment.clone());
                 let cancel = DocumentCommand::Cancel { equipment, reference };
                 message.items.push(Item {
                     listed: false,

@@ -12,12 +12,13 @@ use portcullis_proto::v1 as pb;
 use portcullis_wire::InvalidField;
 use portcullis_wire::document::{CONTAINERS_MAX, Submission, add_findings, mark_declined};
 
-/// Maximum number of file-level and message-level findings copied to each inspection. Findings about unread text come
-/// first.
+/// Maximum number of file-level and message-level findings copied to each inspection. Findings about text that the
+/// parser did not read come first.
 const SHARED_FINDINGS_MAX: usize = 5;
-/// Reserves space for the exercise marker, the finding about routine text, and two findings added by the ledger, which
-/// would otherwise drop the last findings.
-const OWN_FINDINGS_MAX: usize = FINDINGS_MAX - 4;
+/// The maximum number of findings that parsing gives a container. It leaves room for four more: the exercise marker,
+/// the finding about routine text, and two that the ledger adds. Without that room, the ledger would drop the last
+/// findings.
+const PARSED_FINDINGS_MAX: usize = FINDINGS_MAX - 4;
 
 /// The port settings and state that parsing depends on.
 pub(super) struct PortContext<'a> {
@@ -42,6 +43,7 @@ pub(super) struct Message {
     /// The reference of an earlier message. Its containers are cancelled unless this message lists them.
     pub(super) supersedes: Option<String>,
     pub(super) items: Vec<Item>,
+    /// Text that is checked against watch lists but is not part of a manifest, such as handling instructions.
     pub(super) routine_texts: Vec<ScreeningText>,
 }
 
@@ -124,26 +126,26 @@ pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Do
         Format::Structured => super::structured::read(submission, port)?,
         _ => read_wco(submission)?,
     };
-    let count = |document: &Document| {
+    let container_count = |document: &Document| {
         document
             .messages
             .iter()
             .map(|message| message.items.len())
             .sum::<usize>()
     };
-    if count(&document).max(document.messages.len()) > CONTAINERS_MAX {
+    if container_count(&document).max(document.messages.len()) > CONTAINERS_MAX {
         let detail = format!("the document has more than {CONTAINERS_MAX} containers or messages; split it");
         return Err(InvalidField::new("content", detail));
     }
-    if let Some(only) = &submission.only {
+    if let Some(requested_container) = &submission.only {
         for message in &mut document.messages {
-            message.items.retain(|item| item.result.equipment_id == only.as_str());
+            message.items.retain(|item| item.result.equipment_id == requested_container.as_str());
             message.supersedes = None;
         }
-        if count(&document) == 0 {
+        if container_count(&document) == 0 {
             return Err(InvalidField::new(
                 "equipment_id",
-                format!("the document does not name {only}"),
+                format!("the document does not name {requested_container}"),
             ));
         }
     }
@@ -193,9 +195,9 @@ pub(super) fn declaration_item(
     let number_findings = equipment.findings();
     findings.retain(|finding| !number_findings.contains(finding));
     findings.extend(top_findings(shared));
-    if findings.len() > OWN_FINDINGS_MAX {
+    if findings.len() > PARSED_FINDINGS_MAX {
         findings.sort_by_key(|finding| finding.code != FindingCode::TextUnread);
-        findings.truncate(OWN_FINDINGS_MAX);
+        findings.truncate(PARSED_FINDINGS_MAX);
     }
     findings.extend(submission.simulated.then(Finding::exercise));
     let announcement = Announcement {
@@ -252,8 +254,8 @@ fn read_wco(submission: &Submission) -> Result<Document, InvalidField> {
         parsed => (parsed, Revision::Original, pb::MessageFunction::Original),
     };
     let mut parsed = parsed.map_err(unreadable_content)?;
-    if let Some(only) = &submission.only {
-        parsed.assign_to_container(only);
+    if let Some(requested_container) = &submission.only {
+        parsed.assign_to_container(requested_container);
     }
     let containers = parsed.containers(rand::random);
     if containers.is_empty() {
@@ -263,6 +265,7 @@ fn read_wco(submission: &Submission) -> Result<Document, InvalidField> {
     let items = containers
         .into_iter()
         .map(|entry| declaration_item(submission, entry, 0, &[], revision));
+    // `particulars` holds the data that applies to only some of the containers.
     let parties = parsed
         .parties
         .iter()

@@ -16,33 +16,33 @@ use crate::services::{Core, RpcContext};
 /// Removes the results that the caller may not read. The document has already been applied, so errors are reported as
 /// an unknown outcome.
 pub(super) async fn redact_results(core: &Core, rpc: &RpcContext, messages: &mut [Message]) -> Result<(), Status> {
-    let reader = core.access.read_permissions(&rpc.caller);
-    if reader.terminals().is_none() {
+    let permissions = core.access.read_permissions(&rpc.caller);
+    if permissions.terminals().is_none() {
         return Ok(());
     }
-    let unknown = |error: Status| {
+    let to_unknown_outcome = |error: Status| {
         status::outcome_unknown(&format!("the document's results cannot be read ({})", error.message()))
     };
     let view = core
         .read_ledger(pb::Consistency::Lease.into(), rpc)
         .await
-        .map_err(unknown)?
+        .map_err(to_unknown_outcome)?
         .view;
     for message in messages {
         for mut item in std::mem::take(&mut message.items) {
             let result = &mut item.result;
             let is_visible = match result.inspection.map(InspectionNo) {
                 Some(no) => match view.ledger.inspection(no) {
-                    Some(case) => reader.covers_terminal(&case.terminal),
+                    Some(case) => permissions.covers_terminal(&case.terminal),
                     None => {
-                        let closed = core.closed_inspection(&view, no).await.map_err(unknown)?;
-                        closed.is_some_and(|(case, _)| reader.covers_terminal(&case.terminal))
+                        let closed = core.closed_inspection(&view, no).await.map_err(to_unknown_outcome)?;
+                        closed.is_some_and(|(case, _)| permissions.covers_terminal(&case.terminal))
                     }
                 },
                 None if result.outcome() == pb::ContainerOutcome::Refused && item.proposed => {
                     let equipment = EquipmentId::new(&result.equipment_id).ok();
                     let open = equipment.and_then(|id| view.ledger.open_inspection(&id));
-                    open.is_none_or(|case| reader.covers_terminal(&case.terminal))
+                    open.is_none_or(|case| permissions.covers_terminal(&case.terminal))
                 }
                 None => true,
             };

@@ -1,4 +1,4 @@
-//! Reports fully or partly refused documents to customs (invariant P22).
+//! Reports fully or partly refused documents to customs, so that no submitted information is dropped unnoticed.
 
 use std::collections::BTreeSet;
 
@@ -43,7 +43,7 @@ impl Refusals {
                     .refusal
                     .iter()
                     .filter(is_reportable)
-                    .map(|one| one.reason.clone()),
+                    .map(|refusal| refusal.reason.clone()),
             );
             let refused = message
                 .items
@@ -53,7 +53,9 @@ impl Refusals {
                 let Some(refusal) = item.result.refusal.as_ref().filter(is_reportable) else {
                     continue;
                 };
-                // A replacement also matches containers that have since moved to another terminal.
+                // An unlisted item is a cancellation that a replacement message implies. It may be refused just because
+                // the container has since moved to another terminal, so report it only if the container's stage was the
+                // cause.
                 if !item.listed && refusal.reason != "WRONG_STAGE" {
                     continue;
                 }

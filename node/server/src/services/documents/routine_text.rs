@@ -26,7 +26,7 @@ pub(super) async fn screen(core: &Core, lists: &WatchListIndexes, document: &mut
     for message in document
         .messages
         .iter()
-        .filter(|candidate| candidate.items.iter().any(has_content))
+        .filter(|message| message.items.iter().any(has_content))
     {
         texts.extend(
             message
@@ -49,7 +49,7 @@ pub(super) async fn screen(core: &Core, lists: &WatchListIndexes, document: &mut
     if !texts.is_empty() {
         let versions = core
             .consensus
-            .with_ledger(|ledger| Vec::from_iter(ledger.watch_lists().map(|candidate| candidate.list.clone())));
+            .with_ledger(|ledger| Vec::from_iter(ledger.watch_lists().map(|entry| entry.list.clone())));
         retained.hits = routine_text_hits(lists, &core.personal, &versions, &texts).await?;
     }
     for message in &mut document.messages {
@@ -67,7 +67,8 @@ pub(super) async fn screen(core: &Core, lists: &WatchListIndexes, document: &mut
 /// The routine text of one document that is stored as parties.
 #[derive(Default)]
 struct RetainedText {
-    /// One salt per text, so that all containers share one record, just as they share the original.
+    /// Each text is salted only once, so that all containers of the document share one personal data record for it,
+    /// just as they share the stored file.
     parties: BTreeMap<ScreeningText, Party>,
     /// Other text with a watch-list hit, retained so that officers can review and dismiss the hit.
     hits: BTreeSet<ScreeningText>,
@@ -107,8 +108,8 @@ impl RetainedText {
     }
 }
 
-/// Packs several numbers into each party, because a groupage container can have more phone and tax numbers than a
-/// manifest's party limit.
+/// Packs several numbers into each party, because a container with many shippers' consignments can have more phone and
+/// tax numbers than a manifest's party limit.
 fn pack_into_parties<'a>(texts: impl Iterator<Item = &'a ScreeningText>) -> Vec<Party> {
     let mut packed: Vec<ScreeningText> = Vec::new();
     let is_number = |text: &ScreeningText| {
@@ -150,9 +151,9 @@ mod tests {
 
     #[test]
     fn packs_numbers_into_few_parties_without_loss() {
-        let phones = Vec::from_iter((0..60).map(|at| ScreeningText {
+        let phones = Vec::from_iter((0..60).map(|index| ScreeningText {
             role: None,
-            value: format!("+3110555{at:04}"),
+            value: format!("+3110555{index:04}"),
         }));
         let parties = pack_into_parties(phones.iter());
         assert_eq!(parties.len(), 4);

@@ -1,4 +1,5 @@
-//! Parses an XML or JSON document into a single message, using a layout.
+//! Parses an XML or JSON document into a single message, using a layout that specifies where each value is in the
+//! document.
 
 use portcullis_domain::document::DocumentKind;
 use portcullis_edifact::{Layout, read_structured};

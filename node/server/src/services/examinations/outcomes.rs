@@ -27,7 +27,7 @@ pub(super) async fn list(
         ..Default::default()
     };
     let cluster = queries.core.cluster;
-    let search = decode_search(period, cluster).map_err(|unusable| status::invalid_query("page_token", &unusable))?;
+    let search = decode_search(period, cluster).map_err(|error| status::invalid_query("page_token", &error))?;
     let LedgerRead { view, read_point } = queries.core.read_ledger(request.consistency, rpc).await?;
     let now = queries.core.now(&view.ledger);
     let page = queries.index.read(view.log_size, move |reader| {

@@ -56,16 +56,16 @@ pub(super) async fn list(
 
 /// Returns the time of the latest conclusion, suspicious scan, selection, hold or ruling.
 fn held_since(case: &Inspection) -> Timestamp {
-    let concluded = case.conclusion.as_ref().map(|conclusion| conclusion.at);
-    let selected = case.targeting.selected.map(|(_, at)| at);
-    let ruled = case.adjudications.last().map(|ruling| ruling.at);
-    let scanned = case
+    let concluded_at = case.conclusion.as_ref().map(|conclusion| conclusion.at);
+    let selected_at = case.targeting.selected.map(|(_, at)| at);
+    let ruled_at = case.adjudications.last().map(|ruling| ruling.at);
+    let suspicious_scan_at = case
         .leading_scan()
         .filter(|scan| scan.suspicion == Tier::Exam)
         .map(|scan| scan.at);
-    concluded
-        .max(scanned)
-        .max(selected)
-        .max(ruled)
+    concluded_at
+        .max(suspicious_scan_at)
+        .max(selected_at)
+        .max(ruled_at)
         .unwrap_or(case.announced_at)
 }

@@ -20,8 +20,9 @@ use tonic::Status;
 use super::{Core, RpcContext, check_text, legacy, parse_context, quorum_view};
 use crate::personal::{Kind, check_enabled, erasure_batches, read_error_to_write_error};
 
-/// Limits per export page. The record that exceeds the byte limit is still included.
+/// The maximum number of records per export page.
 const PAGE_RECORDS: usize = 5_000;
+/// The size limit of an export page. The record that exceeds it is still included.
 const PAGE_BYTES: usize = 2 << 20;
 /// Timeout for the nodes to confirm an erasure.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
@@ -66,7 +67,8 @@ impl ProtectedInspections {
         })
     }
 
-    /// One inspection is enough to protect a shared record, such as a vessel's manifest.
+    /// Whether `record` belongs to a protected inspection. A record that several inspections share, such as a vessel's
+    /// manifest, is protected if any of them is.
     fn covers(&self, record: &LinkedRecord) -> bool {
         let mut inspections = record.inspections.iter();
         inspections.any(|no| self.open.contains(no) || self.seized.contains(no))
@@ -179,12 +181,13 @@ pub(super) async fn erase(
         .chain([&request.name])
         .map(|name| (name.as_str(), "[name]"));
     let reason = redact(&request.reason, &names.collect::<Vec<_>>());
-    let (on_hold, unheld): (Vec<LinkedRecord>, Vec<LinkedRecord>) =
+    let (on_hold, not_on_hold): (Vec<LinkedRecord>, Vec<LinkedRecord>) =
         records.into_iter().partition(|record| has_legal_hold(&view, record));
-    let protected = ProtectedInspections::find(core, &view, &unheld)
+    let protected = ProtectedInspections::find(core, &view, &not_on_hold)
         .await
         .map_err(read_error_to_write_error)?;
-    let (spared, mut erased): (Vec<LinkedRecord>, Vec<LinkedRecord>) = unheld
+    // Spared records stay because they belong to an open inspection or a seizure.
+    let (spared, mut erased): (Vec<LinkedRecord>, Vec<LinkedRecord>) = not_on_hold
         .into_iter()
         .partition(|record| !request.force && protected.covers(record));
     let (spared_open, spared_seized, forced) = match request.force {
@@ -200,7 +203,8 @@ pub(super) async fn erase(
         ),
     };
     // Old watch-list versions are always erased, because they may contain the name in any encoding. If nothing else is
-    // erased, the name's aliases are unknown and cannot be redacted, so a fixed reason is used.
+    // erased, the name's aliases are unknown and cannot be redacted from the caller's reason, so a fixed reason is
+    // logged instead.
     let reason = if erased.is_empty() {
         "old watch-list versions, on a request for erasure".to_owned()
     } else if forced.is_empty() {
@@ -235,8 +239,8 @@ pub(super) async fn erase(
         core.write(context.command(ExternalBody::Targeting(command)), &rpc)
             .await
     };
-    // Propose nothing if there are no records: the aliases of an erased or misspelt name are unknown, so the reason
-    // could leak one.
+    // Propose nothing if there are no records. The aliases of an erased or misspelt name are unknown, so an alias in
+    // the reason would reach the log unredacted.
     let mut applied = pb::Applied {
         command_number: view.ledger.last_command_no().0,
         entry: None,
@@ -246,8 +250,8 @@ pub(super) async fn erase(
     let mut batches_done = 0;
     if let Some(first) = commands.first() {
         applied = encode_applied(&write(context.clone(), first.clone()).await?);
-        // A retry returns the cached response without erasing anything, so its first batch must also be sent with a new
-        // request id.
+        // If this call is a retry, the ledger has returned the cached response for its request id and erased nothing.
+        // The first batch then does not count as done, and is sent again below with a new request id.
         batches_done = usize::from(applied.command_number > view.ledger.last_command_no().0);
     }
     for records in commands.into_iter().skip(batches_done) {

@@ -1,5 +1,5 @@
 //! Access rules for image analysts, in addition to the per-method role check. Analysts may see only their own images,
-//! and no verdict that awaits a blind second reading.
+//! and may not see another analyst's verdict while its image awaits an independent second opinion.
 
 use portcullis_domain::access::Role;
 use portcullis_domain::event::Event;
@@ -14,10 +14,11 @@ use crate::access::{Caller, missing_role_message};
 use crate::image_allocator::has_role_for_duty;
 use crate::services::Core;
 
-/// First readings whose raw log entries must be hidden from a caller, who may be assigned the second reading.
-pub(in crate::services) struct HiddenFirstReadings(Vec<ImageReading>);
+/// Verdicts on images that await a second analyst. Their raw log entries must be hidden from a caller who could become
+/// that analyst.
+pub(in crate::services) struct HiddenAnalystVerdicts(Vec<ImageReading>);
 
-impl HiddenFirstReadings {
+impl HiddenAnalystVerdicts {
     pub(in crate::services) fn for_caller(core: &Core, caller: &Caller) -> Self {
         core.consensus.with_ledger(|ledger| {
             if caller
@@ -37,14 +38,15 @@ impl HiddenFirstReadings {
         self.0.is_empty()
     }
 
-    /// Fails if the log entry contains one of the hidden readings.
+    /// Fails if the log entry contains one of the hidden verdicts.
     pub(in crate::services) fn check_entry(&self, entry: u64, event: &Event) -> Result<(), Status> {
         let first = match event {
             Event::ImageRead { reading, .. } => Some(reading),
             Event::ImageReviewOpened { task, .. } => task.inherited.first(),
             _ => None,
         };
-        // Compare only time and author, because an inherited reading may differ from its original in other fields.
+        // Compare only time and author, because a verdict that was copied from another inspection may differ from its
+        // original in other fields.
         match first.is_some_and(|first| {
             self.0
                 .iter()
@@ -66,9 +68,9 @@ fn denied(detail: &str) -> Status {
 /// Returns the terminals at which the caller is an image analyst. Empty means all terminals.
 pub(super) fn analyst_terminals(ledger: &Ledger, caller: &Caller) -> Vec<TerminalId> {
     let grants = ledger.grants().map(|(grant, _)| grant);
-    let own =
+    let analyst_grants =
         grants.filter(|grant| grant.role == Role::ImageAnalyst && Some(&grant.name) == caller.authenticated_name());
-    own.map(|grant| grant.terminal.clone())
+    analyst_grants.map(|grant| grant.terminal.clone())
         .collect::<Option<_>>()
         .unwrap_or_default()
 }
@@ -95,12 +97,12 @@ pub(in crate::services) fn allocated_inspection(
     image: Digest,
 ) -> Option<InspectionNo> {
     let contains_image = |open: &&OpenReview| {
-        let current = ledger
+        let current_evidence = ledger
             .inspection(open.inspection)
             .map(|case| case.review_evidence(&open.review));
-        let current = current.into_iter().flatten().map(|record| record.evidence.digest);
-        let first = open.review.task.views.iter().map(|(_, digest)| *digest);
-        first.chain(current).any(|digest| digest == image)
+        let current_digests = current_evidence.into_iter().flatten().map(|record| record.evidence.digest);
+        let original_digests = open.review.task.views.iter().map(|(_, digest)| *digest);
+        original_digests.chain(current_digests).any(|digest| digest == image)
     };
     caller_reviews(ledger, caller)
         .into_iter()
@@ -165,8 +167,8 @@ pub(super) fn reference_terminals(
     }
 }
 
-/// Checks that the caller may end another analyst's duty, which requires the senior officer role at all terminals of
-/// that duty.
+/// Checks that the caller may take another analyst off duty. This requires the senior officer role at every terminal
+/// for which that analyst is on duty.
 pub(super) fn check_supervisor(core: &Core, caller: &Caller, analyst: &Principal) -> Result<(), Status> {
     let Some(name) = caller.authenticated_name() else {
         return Ok(());

@@ -14,7 +14,7 @@ use portcullis_proto::v1::reference_image::Relation;
 use portcullis_wire::reading_room::encode_analyst_view;
 use tonic::Status;
 
-use crate::services::inspections::count_fitting;
+use crate::services::inspections::count_within_response_limit;
 use crate::services::search::{IndexQueries, query_error_status};
 
 const MAX_IMAGES_PER_RELATION: usize = 4;
@@ -31,14 +31,14 @@ pub(super) async fn list(
 ) -> Result<Vec<pb::ReferenceImage>, Status> {
     // Do not wait for the index to catch up: older references are still useful, and the analyst is waiting.
     let found = queries.index.read(0, move |reader| {
-        let earlier = views_by_pass(&case)
+        let earlier_passes = views_by_pass(&case)
             .into_values()
             .rev()
             .skip(1)
             .take(MAX_IMAGES_PER_RELATION);
-        let earlier = Vec::from_iter(earlier.map(|views| encode_analyst_view(&case, &views)));
+        let earlier_passes = Vec::from_iter(earlier_passes.map(|views| encode_analyst_view(&case, &views)));
         let (mut found, mut seen) = (
-            BTreeMap::from([(Relation::SameContainer, earlier)]),
+            BTreeMap::from([(Relation::SameContainer, earlier_passes)]),
             BTreeSet::from([case.no]),
         );
         let searches = [Relation::SameContainer, Relation::SameBill, Relation::SameGoods]
@@ -73,7 +73,7 @@ pub(super) async fn list(
             inspection: Some(inspection),
         }));
     }
-    all.truncate(count_fitting(&all));
+    all.truncate(count_within_response_limit(&all));
     Ok(all)
 }
 
@@ -95,13 +95,13 @@ fn reference_queries(case: &Inspection) -> [Vec<Query>; 3] {
     ]
 }
 
-/// Builds a query for released containers with the same main goods. Empty containers are not indexed as such, so
-/// [`is_comparable`] filters them from the latest releases.
+/// Builds a query for released containers with the same main goods. The index cannot search for empty containers. For
+/// an empty container the query therefore matches all releases, and [`is_comparable`] then keeps only the empty ones.
 fn same_goods_query(manifest: &Manifest) -> Option<Query> {
     let mut hs_codes = Vec::new();
     if !manifest.empty {
-        let main = manifest.goods.iter().rev().max_by_key(|item| item.gross_mass_g)?;
-        hs_codes.push(main.commodity_code.get(..4)?.to_owned());
+        let heaviest_item = manifest.goods.iter().rev().max_by_key(|item| item.gross_mass_g)?;
+        hs_codes.push(heaviest_item.commodity_code.get(..4)?.to_owned());
     }
     Some(Query {
         hs_codes,

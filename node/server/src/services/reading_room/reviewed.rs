@@ -28,7 +28,7 @@ pub(super) async fn list(
         ..Default::default()
     };
     let (cluster, now) = (queries.core.cluster, queries.core.now(&view.ledger));
-    let search = decode_search(period, cluster).map_err(|unusable| status::invalid_query("page_token", &unusable))?;
+    let search = decode_search(period, cluster).map_err(|error| status::invalid_query("page_token", &error))?;
     let page = queries.index.read(view.log_size, move |reader| {
         let (mut inspections, mut bytes) = (Vec::new(), 0);
         let last = reader.search_reviewed(&search.query, |case| {

@@ -1,4 +1,4 @@
-//! Derives evidence about one container from a scan by running the lane interpreters and then the policy's external
+//! Derives evidence about one container from a scan by running the built-in detectors and then the policy's external
 //! algorithms.
 
 use bytes::Bytes;
@@ -17,7 +17,7 @@ use tonic::Status;
 use super::Scans;
 use super::stored::{OriginalFile, ReadingOrigin, copy_files};
 
-/// Decodes the files that the interpreters read.
+/// Decodes the files that the detectors read.
 pub(super) fn decode_originals(files: &[OriginalFile], setup: ImageSetup) -> Originals {
     let files = Vec::from_iter(
         files
@@ -77,7 +77,7 @@ impl Scans {
     /// evidence is recorded.
     ///
     /// `neighbour` is the other container on the trailer. `scan.files` must reference this inspection's copies of the
-    /// originals, because recipes refer to them.
+    /// originals, because an image may be stored as a recipe for recomputing it from those copies.
     pub(super) async fn analyse(
         &self,
         ledger: &Ledger,
@@ -115,6 +115,7 @@ impl Scans {
                 captured_at: scan.captured_at,
             };
             let (digest, bytes) = block_in_place(|| origin.pack(&readings));
+            // Recipes need cluster version 6, which this rule stands for.
             let recipe = derivation
                 .filter(|_| ledger.is_rule_active(Rule::ScannersBelongToLanes))
                 .and_then(|derivation| origin.pack_recipe(digest, derivation, scan));

@@ -44,15 +44,17 @@ impl ScannerGatewayService for GrpcServices {
             }
         }
         let (now, clock) = (self.core.now(ledger), self.core.port_time.rate);
-        // Until a gateway has noticed a restore, its backlog omits the lost records.
-        let is_awaited = ledger.awaits_gateway(&id);
+        // After a restore, the gateway must resend the records that the cluster lost. Its reported backlog omits them
+        // until it has noticed the restore, so ignore the backlog until then.
+        let recovery_awaits_gateway = ledger.awaits_gateway(&id);
         let has_caught_up =
-            is_awaited && request.caught_up_cluster_id == ledger.cluster().map(|cluster_id| cluster_id.to_string());
+            recovery_awaits_gateway && request.caught_up_cluster_id == ledger.cluster().map(|cluster_id| cluster_id.to_string());
         let backlog = request
             .backlog_ms
-            .filter(|_| has_caught_up || !is_awaited)
+            .filter(|_| has_caught_up || !recovery_awaits_gateway)
             .map(Duration::from_millis);
         let delivered_until = backlog.map(|backlog| Timestamp(now.0.saturating_sub(clock.port_ms(backlog))));
+        // Whether a record without a container number is still waiting to be matched to a container on this lane.
         let has_pending_join = scanner
             .lane()
             .zip(delivered_until)

@@ -33,14 +33,14 @@ impl Scans {
             crate::services::examinations::find_inspection(&self.core, &view, request.inspection).await?,
         );
         check_terminal(ledger, rpc, OFFICER_ROLES, &source_case.terminal)?;
-        let installed = source_case
+        let scanner_records = source_case
             .scans
             .iter()
             .filter(|record| record.scan.origin.scanner().is_some());
-        // A nearby alarm only points to another case's record. It must be reassigned from that case, which has the
-        // files.
-        let installed = installed.filter(|record| !record.scan.is_notice());
-        let chosen = installed.filter(|record| request.scan.is_empty() || record.scan.id.0 == *request.scan);
+        // A notice only says that an unidentified scan in another case may show this container. That scan must be
+        // reassigned from the other case, which has its files.
+        let scanner_records = scanner_records.filter(|record| !record.scan.is_notice());
+        let chosen = scanner_records.filter(|record| request.scan.is_empty() || record.scan.id.0 == *request.scan);
         let [recorded] = Vec::from_iter(chosen)[..] else {
             return Err(invalid_field(
                 "scan",

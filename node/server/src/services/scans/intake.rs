@@ -35,7 +35,8 @@ use crate::personal::Kind;
 use crate::services::targeting::invalid;
 use crate::services::{READ_RETRY_DELAY, RpcContext, refusal_status};
 
-/// Opening a visit uses one attempt, as does each document that arrives during the analysis.
+/// The maximum number of attempts to record a scan with a visit. Opening the visit uses up one attempt. So does each
+/// document that arrives during the analysis, because it makes the analysis stale.
 const MAX_ATTEMPTS: usize = 5;
 pub(super) const QUORUM: i32 = pb::Consistency::Quorum as i32;
 
@@ -166,6 +167,7 @@ impl Scans {
 
         let (mut parts, mut personal) = (Vec::new(), Some(personal));
         for (position, number) in (0..).zip(&container_ids) {
+            // `named` is the container number as the scanner read it.
             (scan.position, scan.named) = (position, number.clone());
             let target =
                 |ledger: &Ledger| ledger.scan_target((scan.id, scan.revision), position, number, scan.captured_at);
@@ -180,7 +182,7 @@ impl Scans {
             parts.push(intake.record_part(&scan, neighbour, &target).await?);
         }
         let ledger = intake.finish(scan.id, &container_ids, deadline).await?;
-        // The lane may have found a second container in the image.
+        // The lane may have found a second container in the image. `known` means that the scan was already recorded.
         if let [pb::submit_scan_response::Part { known, .. }] = parts[..]
             && let Some((no, equipment)) = ledger.unnamed_container_of(scan.id, scan.revision)
         {
@@ -202,8 +204,8 @@ impl Scans {
         let files = Vec::from_iter(submission.files.iter().map(|file| {
             let content = file.content.as_ref().filter(|_| file.kind.is_personal());
             let stored = content.map(|(content, digest)| {
-                // A photo cannot be guessed, so its salt can be derived from its content. This deduplicates the photo
-                // across revisions of a record.
+                // A photo's bytes cannot be guessed from their hash, so it needs no random salt, and the salt is
+                // derived from its content. This deduplicates the photo across revisions of a record.
                 let derived = Digest::of(&[submission.id.0, digest.0].concat()).0;
                 let salt = match file.kind {
                     FileKind::Photo => std::array::from_fn(|index| derived[index]),
@@ -272,8 +274,9 @@ fn build_response(
 
 /// Converts a capture time to the port's clock.
 ///
-/// A demo's clock starts on an earlier date and runs faster. A scan captured before the demo started retains its age,
-/// unless its timestamp is already in the demo's calendar.
+/// In a demo, the port's clock starts on an earlier date and runs faster. A scan captured five days before the demo
+/// started is dated five days before that clock's start. A timestamp that is already in the demo's calendar is left
+/// unchanged.
 fn to_port_time(clock: PortClock, unix_ms: u64) -> Timestamp {
     let is_demo_time = unix_ms < clock.origin.0.saturating_add(24 * 3600 * 1000);
     match clock.epoch_ms.checked_sub(unix_ms) {
@@ -333,7 +336,8 @@ impl ScanIntake<'_> {
         let mut applied = core.consensus.watch_applied();
         let ledger = Arc::clone(&core.read_ledger(QUORUM, self.rpc).await?.view.ledger);
         if let Route::Direct(_) = self.route {
-            // An update may have corrected a number.
+            // A new revision of the record may have corrected a container number. Detach the scan from the wrong
+            // visits.
             for (inspection, equipment) in ledger.misattached_visits(id, container_ids) {
                 self.detach(inspection, equipment, id).await?;
             }

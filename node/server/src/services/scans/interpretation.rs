@@ -79,6 +79,7 @@ impl Scans {
             Some(no) => self.load_visit(no).await?,
             None => None,
         };
+        // A joined record had no container number, and was matched to its container by time and order on the lane.
         if !scan.is_joined() {
             update_from_originals(&mut scan, &mut originals);
         }

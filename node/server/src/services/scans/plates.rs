@@ -1,5 +1,5 @@
-//! Matches a new record to nearby records of the same lane by licence plate. The plates stay in the personal data
-//! store.
+//! Matches a new record by licence plate to records that the same lane captured at about the same time. The plates stay
+//! in the personal data store.
 
 use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::Ledger;
@@ -15,7 +15,7 @@ const MIN_PLATE_CHARS: usize = 4;
 
 impl Scans {
     /// Returns the ids of nearby records with the same plate. A failed lookup counts as no match, so that record is
-    /// joined by time and order instead.
+    /// matched to a container by capture time and order instead.
     pub(super) async fn records_with_same_plate(
         &self,
         ledger: &Ledger,

@@ -1,7 +1,7 @@
 //! Reanalyses stored scans against documents that arrived later. Selection and conclusion wait for the result.
 //!
-//! Fusion shards trigger the reanalysis. Before cluster version 6 the leader does, because a shard may be on a node
-//! that runs 0.5.0.
+//! The fusion shards, which are the actors that conclude inspections, trigger the reanalysis. Before cluster version 6
+//! the leader triggers it instead, because a shard may be on a node that still runs release 0.5.0.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -70,8 +70,8 @@ impl Scans {
         }
     }
 
-    /// Reanalyses one scan. If its readings are lost, its earlier suspicion is retained, but it no longer counts as a
-    /// check of the declared goods.
+    /// Reanalyses one scan. If its readings are lost, anything suspicious from the earlier analysis still counts, but
+    /// the scan no longer counts as a check of the declared goods.
     pub(super) async fn reanalyse_scan(&self, no: InspectionNo, id: Digest) -> anyhow::Result<Analysis> {
         let _slot = self.decode_slots.acquire().await;
         let view = self.core.consensus.view();
@@ -91,6 +91,7 @@ impl Scans {
             tracing::warn!(inspection = %no, "a scan cannot be compared with its documents: its files are lost");
             evidence.extend(case.scan_evidence(recorded).into_iter().cloned());
             let steps = evidence.iter_mut().flat_map(|item| &mut item.steps);
+            // `Shielded` marks the evidence as inconclusive.
             steps.for_each(|step| step.ability = Ability::Shielded);
         }
         Ok(Analysis {

@@ -39,6 +39,7 @@ impl Scans {
                     pb::get_scan_records_response::Candidate {
                         equipment_id: equipment.to_string(),
                         inspection: no.0,
+                        // The number of characters that differ from the scanned container number.
                         differences: differences.map(|count| count as u32),
                         nearby: view
                             .ledger

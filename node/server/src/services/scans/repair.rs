@@ -68,10 +68,12 @@ impl Scans {
             repair.restored += restored;
             let latest = BTreeMap::from_iter(logged_scans(&events).into_iter().map(|(_, scan, _)| (scan.id, scan)));
             for scan in latest.values() {
-                // An upload that restores nothing is a new scan, which the ledger checks for a reused image.
+                // A manual upload counts as a copy of a logged scan only if it restored something. Otherwise it is
+                // recorded as a new scan, and the ledger checks whether it reuses an earlier image.
                 let is_copy = restored > 0 && submitted.uploader().is_some() && has_files(scan, no, files);
                 if (is_copy || scan.revision == submitted.revision) && covers_submission(scan, submitted) {
-                    repair.already_recorded.insert(scan.named.clone(), no);
+                    let container_number = scan.named.clone();
+                    repair.already_recorded.insert(container_number, no);
                 }
             }
         }
@@ -101,8 +103,9 @@ impl Scans {
                     missing.insert(digest);
                 }
             }
-            // Try both times: the ledger backdates a revised record to its first revision, but only after its files
-            // have been stored.
+            // A blob's digest depends on its capture time, so try both the logged and the submitted time. They can
+            // differ, because the ledger backdates a revised record to its first revision after the files have been
+            // stored.
             for time in BTreeSet::from([scan.captured_at, captured_at]) {
                 if scan.reading_digests().any(|digest| missing.contains(&digest)) {
                     let mut blobs = block_in_place(|| pack_originals(&scan, no, time, files));
@@ -134,7 +137,7 @@ impl Scans {
         ledger: &Ledger,
         case: &Inspection,
         scan: &Scan,
-        submitted_at: Timestamp,
+        submitted_capture_time: Timestamp,
         missing: &BTreeSet<Digest>,
     ) -> Result<Vec<(Digest, Bytes)>, Status> {
         let _slot = self.decode_slots.acquire().await;
@@ -159,8 +162,9 @@ impl Scans {
         block_in_place(|| {
             for (measured, derivation) in originals.measure_each_file(&subject).into_iter().flatten() {
                 let device = sensor_device(scanner, measured.evidence.modality);
+                // From cluster version 6, a recipe for recomputing the readings is stored instead of the readings.
                 let derivation = derivation.filter(|_| ledger.is_rule_active(Rule::ScannersBelongToLanes));
-                for captured_at in BTreeSet::from([scan.captured_at, submitted_at]) {
+                for captured_at in BTreeSet::from([scan.captured_at, submitted_capture_time]) {
                     let origin = ReadingOrigin {
                         device: &device,
                         inspection: case.no,
@@ -182,12 +186,12 @@ impl Scans {
 
 /// Returns whether a logged scan has every finding and file of a submission, and its lane was able to read those files.
 fn covers_submission(logged: &Scan, submitted: &Scan) -> bool {
-    let is_loss = |finding: &Finding| {
+    let reports_lost_files = |finding: &Finding| {
         finding.code == FindingCode::ScanUnreadable && finding.field == "files" && !submitted.findings.contains(finding)
     };
     let is_logged = |finding: &Finding| finding.code == FindingCode::ScanUploaded || logged.findings.contains(finding);
     let sizes = |scan: &Scan| BTreeSet::from_iter(scan.files.iter().map(|file| file.size));
-    !logged.findings.iter().any(is_loss)
+    !logged.findings.iter().any(reports_lost_files)
         && submitted.findings.iter().all(is_logged)
         && sizes(submitted).is_subset(&sizes(logged))
 }

@@ -87,7 +87,7 @@ fn build_record(request: &pb::UploadScanRequest, time_zone: &str) -> Result<pb::
         .into_iter()
         .map(|measurement| file(measurement.name, measurement.kind, measurement.content.into()));
     let remarks = |all: Vec<String>| Vec::from_iter(all.into_iter().take(REMARKS_MAX));
-    let no_time = || {
+    let missing_time_error = || {
         InvalidField::new(
             "captured_at_ms",
             "the files do not say when the scan was made; enter that time",
@@ -95,7 +95,7 @@ fn build_record(request: &pb::UploadScanRequest, time_zone: &str) -> Result<pb::
     };
     let mut submitted = pb::ScanRecord {
         scanner: request.scanner.clone(),
-        captured_at_ms: record.captured_at_ms.or(request.captured_at_ms).ok_or_else(no_time)?,
+        captured_at_ms: record.captured_at_ms.or(request.captured_at_ms).ok_or_else(missing_time_error)?,
         containers: record.containers,
         plates: record.plates,
         staff: record.staff,
@@ -107,7 +107,8 @@ fn build_record(request: &pb::UploadScanRequest, time_zone: &str) -> Result<pb::
         damaged: record.is_damaged,
         ..Default::default()
     };
-    // The id covers the whole content, so that an upload can never revise another record.
+    // A record with an existing id would count as a revision of that record. Deriving the id from the whole content
+    // prevents an upload from revising another record.
     submitted.record_id = format!("upload/{}", Digest::of(&submitted.encode_to_vec()));
     Ok(submitted)
 }

@@ -1,4 +1,5 @@
-//! An in-memory cache of editions: the signed OPRF tags of a shared list's identifiers. Every node computes identical
+//! An in-memory cache of editions. An edition is a version of a watch list as partner agencies receive it: a signed set
+//! of tags, one per identifier, computed with an oblivious pseudorandom function (OPRF). Every node computes identical
 //! bytes.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +28,7 @@ const CHUNK_SIZE: usize = 1024;
 
 /// Resolves to the tags and signature, or `None` if the computation failed.
 type Computation = Shared<BoxFuture<'static, Option<(Bytes, Bytes)>>>;
-/// Maps each share to its OPRF public key and edition.
+/// Maps each share (one partner's access to one list) to its OPRF public key and edition.
 type EditionsByShare = BTreeMap<ListName, ([u8; 32], Computation)>;
 
 /// The latest edition of each share. Clones use the same cache.
@@ -48,8 +49,8 @@ impl Default for EditionCache {
 }
 
 impl EditionCache {
-    /// Returns the edition's tags and signature. Waits up to half of `max_wait` each for the list and the computation.
-    /// A computation that times out continues in the background for the next call.
+    /// Returns the edition's tags and signature. Waits up to half of `max_wait` for the list to load, and as long again
+    /// for the computation. A computation that times out continues in the background for the next call.
     pub(super) async fn get_or_compute(
         &self,
         lists: &WatchListIndexes,
@@ -58,11 +59,11 @@ impl EditionCache {
         key: EditionKey,
         max_wait: Duration,
     ) -> Result<(Bytes, Bytes), Status> {
-        let public = key.public_key();
+        let public_key = key.public_key();
         let cached = self
             .latest()
             .get(&share)
-            .filter(|(cached, _)| *cached == public)
+            .filter(|(cached, _)| *cached == public_key)
             .cloned();
         let computation = match cached {
             Some((_, computation)) => computation,
@@ -71,7 +72,7 @@ impl EditionCache {
                 let task = tokio::spawn(compute(key, identifiers, Arc::clone(&self.computing)));
                 let computation = AbortOnDropHandle::new(task).map(|done| done.ok().flatten());
                 let computation = computation.boxed().shared();
-                self.latest().insert(share, (public, computation.clone()));
+                self.latest().insert(share, (public_key, computation.clone()));
                 computation
             }
         };

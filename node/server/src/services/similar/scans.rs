@@ -7,7 +7,8 @@ use portcullis_proto::v1 as pb;
 use portcullis_wire::case_list::goods_summary;
 use portcullis_wire::inspection::{InspectionView, encode_inspection};
 
-/// The best matches so far, among all containers and among those of the same HS heading.
+/// The best matches so far, among all containers and among those whose goods have the same HS heading (the first four
+/// digits of the tariff code).
 pub(super) struct SimilarScans {
     no: InspectionNo,
     signature: Option<LoadSignature>,
@@ -46,8 +47,8 @@ impl<T> TopK<T> {
 /// Returns the most recent image signature among the case's side views.
 fn latest_signature(case: &Inspection) -> Option<LoadSignature> {
     let latest_first = case.evidence.iter().rev();
-    let noted = latest_first.flat_map(|recorded| &recorded.evidence.findings);
-    LoadSignature::from_findings(noted.map(|noted| &noted.finding))
+    let findings = latest_first.flat_map(|recorded| &recorded.evidence.findings);
+    LoadSignature::from_findings(findings.map(|entry| &entry.finding))
 }
 
 impl SimilarScans {

@@ -25,8 +25,8 @@ use crate::personal::Kind;
 use crate::services::targeting::invalid;
 use crate::services::{Core, RpcContext};
 
-/// Every failed login takes at least this long, so that timing does not reveal the commit that follows a correct
-/// password.
+/// Every failed login takes at least this long, because a correct password is followed by a Raft commit. Otherwise the
+/// extra delay would reveal that the password was right and only the code was wrong.
 const MIN_FAILURE_DURATION: Duration = Duration::from_millis(750);
 
 pub(in crate::services) struct Authenticator {
@@ -162,7 +162,8 @@ impl Authenticator {
             || name.to_string().to_ascii_lowercase(),
             |state| state.record.to_string(),
         );
-        // A valid recovery code uses separate counters, which an attacker at the same address cannot raise.
+        // Attempts with a valid recovery code are counted without the address. An attacker at the same address
+        // therefore cannot block them by failing logins.
         let address = peer
             .address
             .filter(|_| recovery_code.is_none())

@@ -20,11 +20,12 @@ const CHARACTERS_MAX: usize = 256;
 /// The cost that OWASP's Password Storage Cheat Sheet recommends.
 const MEMORY_KIB: u32 = 19 * 1024;
 const PASSES: u32 = 2;
-/// Bounds the memory and CPU that logins take from screening.
+/// Bounds the memory and CPU that logins can take away from container screening.
 const CONCURRENT_HASHES: usize = 2;
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Rejected on their own, when repeated, or when surrounded by digits and punctuation.
+/// A password is rejected if it is one of these words, even when the word is repeated or surrounded by digits and
+/// punctuation.
 const COMMON_WORDS: &str = "password passwort passw0rd p@ssw0rd p@ssword kennwort geheim secret welcome willkommen letmein changeme \
     iloveyou sunshine princess football fussball baseball superman starwars whatever trustno dragon monkey master computer internet \
     hello hallo test admin administrator qwerty qwertz abc abcd asdf summer sommer winter portcullis customs zoll zollamt officer \
@@ -37,7 +38,7 @@ const SEQUENCES: &str = "012345678901234567890 09876543210 abcdefghijklmnopqrstu
 pub(super) fn check_strength(password: &str, user: &str) -> Result<(), Status> {
     let lower = to_nfc(password).to_lowercase();
     let stem = lower.trim_matches(|c: char| !c.is_alphabetic());
-    let repeats = |word: &str| {
+    let is_repetition_of = |word: &str| {
         [stem, lower.as_str()]
             .iter()
             .any(|text| !text.is_empty() && text.trim_start_matches(word).is_empty())
@@ -46,8 +47,8 @@ pub(super) fn check_strength(password: &str, user: &str) -> Result<(), Status> {
         format!("a password needs {CHARACTERS_MIN} to {CHARACTERS_MAX} characters")
     } else if BTreeSet::from_iter(lower.chars()).len() <= 4
         || SEQUENCES.contains(lower.as_str())
-        || repeats(&user.to_lowercase())
-        || COMMON_WORDS.split(' ').any(repeats)
+        || is_repetition_of(&user.to_lowercase())
+        || COMMON_WORDS.split(' ').any(is_repetition_of)
     {
         "this password is easy to guess; choose another, such as three unrelated words".to_owned()
     } else {

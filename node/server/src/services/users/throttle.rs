@@ -15,7 +15,7 @@ const DOUBLINGS_MAX: u32 = 8;
 const COUNTER_TTL: Duration = Duration::from_secs(3600);
 const COUNTERS_MAX: usize = 10_000;
 
-/// An address and an account. Without an account, the key covers all attempts from that address.
+/// An IP address and an account. A key without an account counts all attempts from that address.
 type Key = (Option<IpAddr>, Option<String>);
 
 /// The number of failures and the time of the last one, by key.

@@ -41,7 +41,7 @@ pub(super) async fn list_open(
 ) -> Result<pb::ListOpenHitsResponse, Status> {
     let LedgerRead { view, read_point } = core.read_ledger(request.consistency, rpc).await?;
     let has_open_hit = |case: &Inspection| {
-        let mut hits = case.targeting.selection.iter().flat_map(|selected| selected.hits());
+        let mut hits = case.targeting.selection.iter().flat_map(|selection| selection.hits());
         hits.any(|hit| !case.targeting.dismissed.contains(&hit.record))
     };
     let cases: Vec<_> = block_in_place(|| {
@@ -87,9 +87,10 @@ async fn encode_hits(core: &Core, view: &View, case: &Inspection, read_point: pb
         inspection: case.no.0,
         equipment_id: case.equipment.to_string(),
         hits,
-        unscreened: selection.is_some_and(|selected| selected.grounds.contains(&Ground::Unscreened)),
-        not_checked: selection.map_or_else(Vec::new, |selected| {
-            selected.unchecked_partners().map(ToString::to_string).collect()
+        // Whether a name or a watch list could not be read.
+        unscreened: selection.is_some_and(|selection| selection.grounds.contains(&Ground::Unscreened)),
+        not_checked: selection.map_or_else(Vec::new, |selection| {
+            selection.unchecked_partners().map(ToString::to_string).collect()
         }),
         pending: case.stage == Stage::Announced || view.ledger.awaits_selection(case),
         read_point: Some(read_point),
@@ -155,10 +156,11 @@ async fn find_case(core: &Core, view: &View, no: InspectionNo) -> Result<Arc<Ins
     })
 }
 
-/// Returns the hits in the case's selection. Selection grounds are append-only, so positions in this list are stable.
+/// Returns the hits in the case's selection. The selection only ever appends hits, so positions in this list are
+/// stable.
 fn logged_hits(case: &Inspection) -> Vec<ListHit> {
     let selection = case.targeting.selection.iter();
-    selection.flat_map(|selected| selected.hits()).cloned().collect()
+    selection.flat_map(|selection| selection.hits()).cloned().collect()
 }
 
 /// Loads a hit's record from the personal data store, falling back to the data in the log.

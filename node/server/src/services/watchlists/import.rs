@@ -53,7 +53,7 @@ pub(super) async fn import(
         files: request.files,
         threshold: 0,
     };
-    let too_large = |shortage| insufficient_memory_error(NodeId(core.consensus.node()), shortage);
+    let to_memory_error = |shortage| insufficient_memory_error(NodeId(core.consensus.node()), shortage);
     let parsed = watch_lists.parse(move || {
         let parsed_lists = memory::check_available(files.memory_to_read(), IMPORT_RESERVE_PERCENT)
             .map(|()| read_lists(&files.names_and_contents()));
@@ -62,7 +62,7 @@ pub(super) async fn import(
     let parsed = parsed.await;
     let (version, parsed_lists, mut files) = parsed.ok_or_else(|| status::internal("reading the files failed"))?;
     let parsed_lists = parsed_lists
-        .map_err(too_large)?
+        .map_err(to_memory_error)?
         .map_err(|error| invalid("files", error.to_string()))?;
     let mut warnings = Vec::new();
     for (file, list) in &parsed_lists {
@@ -128,7 +128,7 @@ pub(super) async fn import(
         // The new entries and the old index are already in memory. Storing the files makes two more copies.
         let needed_bytes = block_in_place(|| memory_to_index(&new_lists)) + 2 * files.encoded_len() as u64;
         let needed_bytes = needed_bytes + watch_lists.pending_memory_bytes(&view.ledger);
-        memory::check_available(needed_bytes, IMPORT_RESERVE_PERCENT).map_err(too_large)?;
+        memory::check_available(needed_bytes, IMPORT_RESERVE_PERCENT).map_err(to_memory_error)?;
         // The other nodes also need memory to parse the files.
         let needed_bytes = needed_bytes + block_in_place(|| files.memory_to_read());
         for node in core.consensus.members().into_keys().map(NodeId) {

@@ -54,8 +54,8 @@ fn is_screened(case: &Inspection) -> bool {
 impl InspectionTracer {
     /// Returns whether an inspection in this state is traced.
     pub(crate) fn has_trace(&self, case: &Inspection) -> bool {
-        // A portal record with no alarm and no container number is routine: it is only waiting to be joined to a
-        // container.
+        // A radiation portal's record with no alarm and no container number is routine: it is only waiting to be
+        // matched to a container.
         let is_unexpected = case.is_unannounced() && (!case.is_unidentified() || case.stage == Stage::UnderReview);
         // A case stays traced even after an officer or a rescan has cleared the suspicion.
         let mut verdicts = case.image_reviews.iter().filter_map(|review| review.outcome);
@@ -69,8 +69,8 @@ impl InspectionTracer {
         is_screened(case) && self.is_sampled(case.no, is_clear && !is_unexpected)
     }
 
-    /// Returns the spans added by the last of `entries`, ending with the `instruct` span. The first traced result also
-    /// yields all earlier spans.
+    /// Returns the spans added by the last of `entries`, ending with the `instruct` span, which records what the
+    /// container must do next. The first traced result also yields all earlier spans.
     pub(in crate::telemetry) fn new_spans(
         &self,
         entries: &[(EntryNo, Leaf)],
@@ -84,16 +84,17 @@ impl InspectionTracer {
         else {
             return Vec::new();
         };
-        // Lengths of the prefixes of `entries` that end at the last two traced results.
-        let (mut previous, mut latest) = (0, 0);
+        // `entries[..latest_end]` ends with the latest traced result, and `entries[..previous_end]` with the one before
+        // it. The spans of the shorter prefix have already been exported.
+        let (mut previous_end, mut latest_end) = (0, 0);
         for (index, (entry, leaf)) in entries.iter().enumerate().skip(1) {
             apply_entry(&mut case, *entry, leaf.clone());
-            let is_traced = latest > 0 || self.has_trace(&case) || (is_screened(&case) && stops_container(&leaf.event));
+            let is_traced = latest_end > 0 || self.has_trace(&case) || (is_screened(&case) && stops_container(&leaf.event));
             if is_traced && result_inspection(&leaf.event).is_some() {
-                (previous, latest) = (latest, index + 1);
+                (previous_end, latest_end) = (latest_end, index + 1);
             }
         }
-        let Some((entry, leaf)) = entries.last().filter(|_| latest == entries.len()) else {
+        let Some((entry, leaf)) = entries.last().filter(|_| latest_end == entries.len()) else {
             return Vec::new();
         };
         let spans_for = |entries: &[(EntryNo, Leaf)]| {
@@ -101,16 +102,18 @@ impl InspectionTracer {
             spans.extend(self.scan_spans(case.no, entries, origins, nodes));
             spans
         };
-        let exported = BTreeSet::from_iter(spans_for(&entries[..previous]).into_iter().map(|span| span.id));
+        let exported = BTreeSet::from_iter(spans_for(&entries[..previous_end]).into_iter().map(|span| span.id));
         let mut spans = spans_for(entries);
         spans.retain(|span| !exported.contains(&span.id));
-        // An unannounced container is scanned before its visit opens.
+        // Extend the root span back to the earliest span, because an unannounced container is scanned before its visit
+        // opens.
         let begin = spans.iter().map(|span| span.begin).min();
         if let Some((root, begin)) = spans.iter_mut().find(|span| span.parent.is_none()).zip(begin) {
             root.begin = begin;
         }
         let instruction = ledger.instruction(&case, leaf.at).map(encode_instruction);
         let mut span = self.span_until(case.no, "instruct", leaf.at, (*entry, leaf), nodes);
+        // Add span attributes.
         span.about.extend([
             (
                 "portcullis.instruction",
@@ -152,7 +155,7 @@ mod tests {
         origins: ScanOrigins,
     }
 
-    fn traces_with_sampling(releases_percent: u8) -> InspectionTracer {
+    fn tracer_with_sampling(releases_percent: u8) -> InspectionTracer {
         InspectionTracer {
             cluster: build::CLUSTER,
             clock: PortClock::REAL,
@@ -250,12 +253,12 @@ mod tests {
         }
 
         fn spans(&self, releases_percent: u8) -> Vec<Span> {
-            let traces = traces_with_sampling(releases_percent);
-            let spans = traces.new_spans(&self.entries, &self.origins, &NodesByEpoch::new(), &self.driver.ledger);
+            let tracer = tracer_with_sampling(releases_percent);
+            let spans = tracer.new_spans(&self.entries, &self.origins, &NodesByEpoch::new(), &self.driver.ledger);
             assert!(
                 spans
                     .iter()
-                    .all(|span| span.id.0 == traces.root_span_id(self.no).0 && span.begin <= span.end)
+                    .all(|span| span.id.0 == tracer.root_span_id(self.no).0 && span.begin <= span.end)
             );
             assert!(!format!("{spans:?}").contains("Brenholm"));
             spans
@@ -370,6 +373,6 @@ mod tests {
             apply_entry(&mut case, entry, leaf);
         }
         assert_eq!(case.suspicion(), Tier::Release);
-        assert!(traces_with_sampling(0).has_trace(&case));
+        assert!(tracer_with_sampling(0).has_trace(&case));
     }
 }

@@ -1,6 +1,7 @@
 //! Builds the spans for records from installed scanners and for image reviews.
 //!
-//! Attributes never include file names, plates, people or free text.
+//! A `join` span covers matching a record to its container. Span attributes (`Span::about`) never include file names,
+//! plates, people or free text.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,8 +14,8 @@ use super::{InspectionTracer, NodesByEpoch, Span};
 /// Caps the upload span's duration for archived scans and for scanners with a wrong clock.
 const UPLOAD_MAX_MS: u64 = 24 * 3600 * 1000;
 
-/// For each scan record first received by another inspection, that inspection's log entries for the receipt and the
-/// first analysis.
+/// Some scan records are first logged under another inspection, and only later matched to the traced one. This maps the
+/// id of each such record to the log entries of its original receipt and first analysis.
 pub(in crate::telemetry) type ScanOrigins = BTreeMap<Digest, Vec<(EntryNo, Leaf)>>;
 
 impl InspectionTracer {
@@ -54,19 +55,19 @@ impl InspectionTracer {
                 }
                 Event::ScanRecorded { scan, result, .. } => {
                     if seen_scans.insert(scan.id) && scan.origin.scanner().is_some() {
-                        let (mut previous_at, mut links) = (None, Vec::new());
+                        let (mut previous_at, mut source_inspections) = (None, Vec::new());
                         for earlier in origins.get(&scan.id).into_iter().flatten() {
                             spans.push(match previous_at.replace(earlier.1.at) {
                                 None => upload_span(earlier, scan),
                                 Some(from) => scan_span("analyse", from, earlier, scan),
                             });
-                            links = earlier.1.event.subjects().inspections;
+                            source_inspections = earlier.1.event.subjects().inspections;
                         }
                         // Before cluster version 6, one entry covers receipt and analysis.
                         spans.extend(previous_at.is_none().then(|| upload_span(logged, scan)));
                         let mut join = scan_span("join", previous_at.unwrap_or(leaf.at), logged, scan);
                         join.links
-                            .extend(links.into_iter().map(|source| self.root_span_id(source)));
+                            .extend(source_inspections.into_iter().map(|source| self.root_span_id(source)));
                         spans.push(join);
                     }
                     let from = received_at.remove(&(scan.id, scan.revision)).unwrap_or(leaf.at);
