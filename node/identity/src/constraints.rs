@@ -1,7 +1,7 @@
 //! Name constraints (RFC 5280, 4.2.1.10): the hosts for which a CA can issue certificates.
 //!
 //! URIs and subjects are left unconstrained. Browsers do not use them to identify websites, and webpki rejects any
-//! certificate subject to such a constraint.
+//! certificate whose CA constrains them.
 
 use std::net::IpAddr;
 
@@ -28,8 +28,8 @@ pub(crate) struct Constraints {
 }
 
 impl Constraints {
-    /// Permits `localhost` and the local networks. Neither list may be empty, since that would leave its name type
-    /// unconstrained.
+    /// Permits `localhost` and the local networks. There must be at least one domain and one network, because an empty
+    /// list would permit every host name or every IP address.
     pub(crate) fn local() -> Self {
         let parse = |(address, prefix): (&str, u8)| Some(CidrSubnet::from_addr_prefix(address.parse().ok()?, prefix));
         Self {

@@ -67,7 +67,9 @@ pub(crate) struct TlsMaterial {
 /// A snapshot of the files for change detection. `None` marks an unreadable file.
 #[derive(PartialEq, Eq)]
 pub(crate) struct Fingerprint {
-    certificates: Vec<Option<Vec<u8>>>,
+    /// The contents of the certificate, key and CA files.
+    contents: Vec<Option<Vec<u8>>>,
+    /// The CRL file's inode, size and change time (seconds and nanoseconds).
     pub(crate) crl_metadata: Option<(u64, u64, i64, i64)>,
 }
 
@@ -95,7 +97,7 @@ impl IdentityFiles {
         let other_paths = [&self.key, &self.authorities].into_iter().flatten();
         let crl_file = self.revoked.as_ref().and_then(|path| std::fs::metadata(path).ok());
         Fingerprint {
-            certificates: std::iter::once(&self.certificate)
+            contents: std::iter::once(&self.certificate)
                 .chain(other_paths)
                 .map(|path| read(path).ok())
                 .collect(),
@@ -240,11 +242,12 @@ fn read_up_to(path: &Path, max_bytes: u64) -> Result<Vec<u8>, FileError> {
 
 /// Strips a byte-order mark and converts UTF-16 to ASCII, for PEM files saved by Windows editors.
 fn normalize_encoding(content: Vec<u8>) -> Vec<u8> {
-    let units = |decode: fn([u8; 2]) -> u16| content[2..].chunks_exact(2).map(move |pair| decode([pair[0], pair[1]]));
+    let utf16_units =
+        |decode: fn([u8; 2]) -> u16| content[2..].chunks_exact(2).map(move |pair| decode([pair[0], pair[1]]));
     match content[..] {
         [0xef, 0xbb, 0xbf, ref text @ ..] => text.to_vec(),
-        [0xff, 0xfe, ..] => units(u16::from_le_bytes).map(|unit| unit as u8).collect(),
-        [0xfe, 0xff, ..] => units(u16::from_be_bytes).map(|unit| unit as u8).collect(),
+        [0xff, 0xfe, ..] => utf16_units(u16::from_le_bytes).map(|unit| unit as u8).collect(),
+        [0xfe, 0xff, ..] => utf16_units(u16::from_be_bytes).map(|unit| unit as u8).collect(),
         _ => content,
     }
 }

@@ -11,9 +11,9 @@
 //! | `verify` | verification of local and peer certificate chains |
 //! | [`validity`] | validity periods of certificate chains |
 //! | [`tls`] | client and server connections, with certificate reloading |
-//! | [`anonymous_client`] | TLS clients without a locally known identity |
+//! | [`anonymous_client`] | TLS clients that do not know their own cluster identity |
 //! | [`web`] | TLS connections to external servers |
-//! | [`authority`] | the built-in CA, for ports without their own PKI |
+//! | [`authority`] | the built-in CA, for seaports without their own PKI |
 //! | `constraints` | the hosts for which a CA can issue certificates |
 //! | [`pkcs12`] | client certificates for import into browsers |
 //! | [`web_certificate`] | a node's second certificate, for browsers |

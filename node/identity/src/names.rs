@@ -32,8 +32,8 @@ impl NameRule {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct NameMapper {
     pub(crate) rules: Vec<NameRule>,
-    /// Trust domains whose SPIFFE IDs are accepted without a rule. `None` accepts any domain. One CA may serve several
-    /// domains (X509-SVID 3.2).
+    /// Trust domains whose SPIFFE IDs are accepted without a rule. `None` accepts any domain. Trusting the CA is not
+    /// enough, because one CA may serve several domains (X509-SVID 3.2).
     pub(crate) domains: Option<Vec<String>>,
 }
 

@@ -16,7 +16,7 @@ use yasna::{Tag, construct_der};
 const ITERATIONS: u32 = 100_000;
 const SHA256_BLOCK_BYTES: usize = 64;
 
-const DATA: &[u64] = &[1, 2, 840, 113_549, 1, 7, 1];
+const PKCS7_DATA: &[u64] = &[1, 2, 840, 113_549, 1, 7, 1];
 const SHROUDED_KEY_BAG: &[u64] = &[1, 2, 840, 113_549, 1, 12, 10, 1, 2];
 const CERTIFICATE_BAG: &[u64] = &[1, 2, 840, 113_549, 1, 12, 10, 1, 3];
 const X509_CERTIFICATE: &[u64] = &[1, 2, 840, 113_549, 1, 9, 22, 1];
@@ -43,20 +43,20 @@ pub fn from_pem(pem: &str, label: &str, password: &str) -> Option<Vec<u8>> {
         sequence(&[oid(FRIENDLY_NAME), set(&[label])]),
         sequence(&[oid(LOCAL_KEY_ID), set(&[key_id])]),
     ]);
-    let certificate = |der: &[u8]| explicit(&typed_content(X509_CERTIFICATE, der));
+    let certificate = |der: &[u8]| explicitly_tagged(&typed_content(X509_CERTIFICATE, der));
     let mut certificates = vec![sequence(&[oid(CERTIFICATE_BAG), certificate(leaf), attributes.clone()])];
     for issuer in issuers {
         certificates.push(sequence(&[oid(CERTIFICATE_BAG), certificate(issuer)]));
     }
     let key = encrypt_key(key.secret_pkcs8_der(), password)?;
-    let key = sequence(&[oid(SHROUDED_KEY_BAG), explicit(&key), attributes]);
+    let key = sequence(&[oid(SHROUDED_KEY_BAG), explicitly_tagged(&key), attributes]);
     let authenticated_safe = sequence(&[
-        typed_content(DATA, &sequence(&certificates)),
-        typed_content(DATA, &sequence(&[key])),
+        typed_content(PKCS7_DATA, &sequence(&certificates)),
+        typed_content(PKCS7_DATA, &sequence(&[key])),
     ]);
     Some(sequence(&[
         integer(3),
-        typed_content(DATA, &authenticated_safe),
+        typed_content(PKCS7_DATA, &authenticated_safe),
         mac_data(&authenticated_safe, password),
     ]))
 }
@@ -87,7 +87,8 @@ fn encrypt_key(pkcs8: &[u8], password: &str) -> Option<Vec<u8>> {
     Some(sequence(&[sequence(&[oid(PBES2), parameters]), octets(&encrypted)]))
 }
 
-/// Returns the `MacData`. Its key is the first block of the derivation in RFC 7292, B.2, with the ID 3.
+/// Returns the `MacData`. Its key is the first block of the derivation in RFC 7292, B.2, with the purpose ID 3, which
+/// selects a MAC key.
 fn mac_data(content: &[u8], password: &str) -> Vec<u8> {
     let salt = rand::random::<[u8; 16]>();
     let password: Vec<u8> = password.encode_utf16().chain([0]).flat_map(u16::to_be_bytes).collect();
@@ -106,7 +107,7 @@ fn mac_data(content: &[u8], password: &str) -> Vec<u8> {
 }
 
 fn typed_content(kind: &[u64], content: &[u8]) -> Vec<u8> {
-    sequence(&[oid(kind), explicit(&octets(content))])
+    sequence(&[oid(kind), explicitly_tagged(&octets(content))])
 }
 
 fn algorithm(id: &[u64]) -> Vec<u8> {
@@ -121,7 +122,7 @@ fn set(items: &[Vec<u8>]) -> Vec<u8> {
     construct_der(|der| der.write_set_of(|list| items.iter().for_each(|item| list.next().write_der(item))))
 }
 
-fn explicit(item: &[u8]) -> Vec<u8> {
+fn explicitly_tagged(item: &[u8]) -> Vec<u8> {
     construct_der(|der| der.write_tagged(Tag::context(0), |inner| inner.write_der(item)))
 }
 

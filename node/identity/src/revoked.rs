@@ -147,6 +147,7 @@ impl Revocations {
         next.accepted
             .retain(|crl| signers.iter().any(|signer| signer.key == crl.signer.key));
 
+        // Process complete CRLs first, because a delta CRL is accepted only after the CRL that it extends.
         lists.sort_by_key(|list| list.delta_base.is_some());
         let candidates: Vec<_> = lists
             .into_iter()
@@ -180,7 +181,7 @@ impl Revocations {
         })
     }
 
-    fn report(&mut self, list: &Crl, message: &str) {
+    fn record_problem(&mut self, list: &Crl, message: &str) {
         self.problem
             .get_or_insert_with(|| format!("{} {message}", list.describe()));
     }
@@ -198,15 +199,16 @@ impl Revocations {
                 // Ignore the entries, since a forged CRL could otherwise lock everyone out.
                 let message =
                     "has no valid signature of a trusted key with the usage cRLSign; get the CA's current list";
-                self.report(&list, message);
+                self.record_problem(&list, message);
                 return None;
             }
-            // Enforce the CRL provisionally: it may come from an intermediate CA that only clients present.
+            // Enforce the CRL provisionally: it may come from an intermediate CA whose certificate we see only in the
+            // chains that clients present.
             None => {
                 "is not from a trusted CA; get your CA's list, or append the intermediate CA's certificate to the file"
             }
         };
-        self.report(&list, message);
+        self.record_problem(&list, message);
         self.provisional.push(list);
         None
     }
@@ -216,7 +218,7 @@ impl Revocations {
         if list.delta_base.is_some()
             && (list.number.is_none() || candidate.complete_crl_number(&self.accepted) < list.delta_base.as_ref())
         {
-            self.report(list, "lacks the complete list that it extends; put both into the file");
+            self.record_problem(list, "lacks the complete list that it extends; put both into the file");
         } else {
             match self.accepted.iter().position(|crl| crl.same_series(candidate)) {
                 Some(index) if list.supersedes(&self.accepted[index].list) => self.accepted[index] = candidate.clone(),
@@ -245,7 +247,7 @@ impl Revocations {
                 } else {
                     "stays in force, but is missing from the file; add the CA's current list"
                 };
-                self.report(list, message);
+                self.record_problem(list, message);
             }
             self.next_update = self.next_update.into_iter().chain(list.next_update).min();
         }
@@ -277,6 +279,7 @@ impl Revocations {
     }
 }
 
+/// Splits a DER sequence into its elements.
 fn fields(sequence: AnyRef<'_>) -> Option<Vec<AnyRef<'_>>> {
     sequence.decode_as().ok()
 }

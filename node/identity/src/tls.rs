@@ -32,8 +32,9 @@ use crate::validity::Validity;
 use crate::verify::Verifier;
 use crate::web_certificate::WebCertificate;
 
-/// Limits for expiry tracking of client certificates: the number of clients, and the retention after expiry.
+/// Maximum number of clients whose certificate expiry is tracked.
 const MAX_TRACKED_CLIENTS: usize = 10_000;
+/// How long a client is still tracked after its certificate has expired.
 const EXPIRED_CLIENT_RETENTION: Duration = Duration::from_secs(24 * 3600);
 
 /// How long a rejected client has to read the TLS alert.
@@ -73,7 +74,7 @@ struct TlsState {
     name: Name,
     name_mapper: NameMapper,
     validity: Validity,
-    /// Whether this process's own chain is revoked. The CRLs are enforced regardless.
+    /// Whether this process's own chain is revoked. A CRL that revokes this process is still enforced on its peers.
     is_revoked: bool,
     server: Arc<ServerConfig>,
     client: Arc<ClientConfig>,
@@ -118,20 +119,20 @@ impl Identity {
         })))
     }
 
-    /// Reloads the files if they have changed, and returns whether they had. New connections use the reloaded files.
+    /// Reloads the files if they have changed, and returns `true` in that case. New connections use the reloaded files.
     ///
     /// # Errors
     /// Fails if the certificates are unusable. The previous certificates then stay in use, but new revocation lists
     /// still apply. A bad list is reported by [`Identity::crl_problem`] instead.
     pub fn reload(&self) -> Result<bool, FileError> {
-        let web = self
+        let web_reload_result = self
             .0
             .web_certificate
             .load_full()
             .map_or(Ok(()), |web| self.load_web_certificate(&web.1));
         match self.reload_identity()? {
             true => Ok(true),
-            false => web.map(|()| false),
+            false => web_reload_result.map(|()| false),
         }
     }
 
@@ -362,7 +363,8 @@ impl Identity {
         dial(Arc::clone(&state.client), &state.name_mapper, host, port, expected).await
     }
 
-    /// Like [`Identity::dial`], but with a clock at which every certificate has expired. Used in drills.
+    /// Like [`Identity::dial`], but with the clock set so far ahead that every certificate has expired. Used in fault
+    /// injection drills.
     ///
     /// # Errors
     /// Always fails, with an expired-certificate error unless another error occurs first.
@@ -508,7 +510,8 @@ impl TlsState {
         let unusable = |error: Error| to_error(format!("certificate and key cannot be used: {error}"));
         let verifier = Verifier::new(&material.authorities, Arc::clone(&material.revoked), &crypto_provider());
         let verifier = Arc::new(verifier.map_err(unusable)?);
-        // Verify the chain only for nodes. A client's files need not include its own issuing CA.
+        // Verify the chain only for nodes. A client's trusted CAs need not include the CA that issued its own
+        // certificate.
         if name.kind == NameKind::Node {
             verifier.verify_own_chain(leaf, intermediates).map_err(to_error)?;
         }

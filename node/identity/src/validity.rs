@@ -60,8 +60,8 @@ impl Validity {
         SystemTime::now() > self.ends
     }
 
-    /// Returns the remaining time if it is within both two weeks and a quarter of the validity period. The second limit
-    /// avoids warnings for short-lived certificates, which are renewed before their last quarter.
+    /// Returns the remaining time if it is at most two weeks and also at most a quarter of the validity period. The
+    /// second limit avoids warnings for short-lived certificates, which are renewed before their last quarter.
     pub fn expires_soon(&self) -> Option<Duration> {
         let left = self.ends.duration_since(SystemTime::now()).unwrap_or_default();
         let period = self.ends.duration_since(self.starts).unwrap_or_default();

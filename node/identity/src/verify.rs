@@ -108,7 +108,7 @@ impl Verifier {
 }
 
 /// Implements the signature methods shared by rustls's client and server verifier traits.
-macro_rules! signatures {
+macro_rules! signature_methods {
     () => {
         fn verify_tls12_signature(
             &self,
@@ -147,11 +147,11 @@ impl ServerCertVerifier for Verifier {
             .map(|()| ServerCertVerified::assertion())
     }
 
-    signatures!();
+    signature_methods!();
 }
 
 impl ClientCertVerifier for Verifier {
-    /// People log in without a certificate.
+    /// A client certificate is optional, because people can log in instead.
     fn client_auth_mandatory(&self) -> bool {
         false
     }
@@ -170,7 +170,7 @@ impl ClientCertVerifier for Verifier {
             .map(|()| ClientCertVerified::assertion())
     }
 
-    signatures!();
+    signature_methods!();
 }
 
 fn bad_certificate(error: webpki::Error) -> Error {

@@ -35,8 +35,8 @@ impl std::fmt::Debug for WebCertificate {
 }
 
 impl WebCertificate {
-    /// Reads the chain and the key, which may be in one file. An expired certificate is accepted, because it must not
-    /// stop a node.
+    /// Reads the chain and the key, which may be in one file. An expired certificate is accepted, because its expiry
+    /// must not prevent the node from starting.
     ///
     /// # Errors
     /// Fails if the certificate or the key is missing, or if they do not match.
@@ -118,7 +118,8 @@ struct Resolver {
 
 impl ResolvesServerCert for Resolver {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        // Browsers send no server name to an IP address. Our own clients always send `node.portcullis`.
+        // Browsers send no server name (SNI) when they connect by IP address. Our own clients always send
+        // `node.portcullis`.
         let use_web_certificate = hello
             .server_name()
             .map_or(self.web.has_ip_address, |host| self.web.covers(host));

@@ -68,7 +68,9 @@ pub enum SettingsError {
 pub struct Client {
     settings: Arc<Settings>,
     channel: Channel,
+    /// Limits the requests that are in flight.
     running: Arc<Semaphore>,
+    /// Limits the requests that are in flight or queued. Further requests fail immediately.
     admitted: Arc<Semaphore>,
 }
 
@@ -117,11 +119,11 @@ impl Settings {
             }
             Some("http") => Ok(endpoint.connect_lazy()),
             Some("https") => {
-                let web = WebTlsClient::with_trust_roots(self.authorities.as_deref())?.with_http2_alpn();
+                let tls_client = WebTlsClient::with_trust_roots(self.authorities.as_deref())?.with_http2_alpn();
                 let port = authority.port_u16().unwrap_or(443);
                 let dial = tower::service_fn(move |_: Uri| {
-                    let (web, host) = (web.clone(), host.clone());
-                    async move { web.dial(&host, port).await.map(TokioIo::new) }
+                    let (tls_client, host) = (tls_client.clone(), host.clone());
+                    async move { tls_client.dial(&host, port).await.map(TokioIo::new) }
                 });
                 Ok(endpoint.origin(uri.clone()).connect_with_connector_lazy(dial))
             }
@@ -181,7 +183,7 @@ impl Client {
     /// Fails if the version is not loaded or the server does not respond within the timeout.
     pub async fn check_model_ready(&self, model: &Model) -> Result<(), Failure> {
         self.within_timeout(async {
-            // Servers report an unknown model more clearly here than in ModelReady.
+            // Servers report an unknown model more clearly in response to ModelMetadata than to ModelReady.
             self.metadata(model).await?;
             let ReadyResponse { ready } = self.call(protocol::MODEL_READY, model_request(model)).await?;
             ready
@@ -230,10 +232,10 @@ impl Client {
         tokio::time::timeout(timeout, work).await.map_err(timeout_error)?
     }
 
-    async fn call<Q, A>(&self, method: &'static str, message: Q) -> Result<A, Failure>
+    async fn call<Req, Resp>(&self, method: &'static str, message: Req) -> Result<Resp, Failure>
     where
-        Q: Message + 'static,
-        A: Message + Default + 'static,
+        Req: Message + 'static,
+        Resp: Message + Default + 'static,
     {
         let mut request = Request::new(message);
         let token = self.settings.token();

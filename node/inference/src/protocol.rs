@@ -9,7 +9,7 @@ pub(crate) const MODEL_READY: &str = "/inference.GRPCInferenceService/ModelReady
 pub(crate) const MODEL_METADATA: &str = "/inference.GRPCInferenceService/ModelMetadata";
 pub(crate) const MODEL_INFER: &str = "/inference.GRPCInferenceService/ModelInfer";
 
-/// `ModelReadyRequest` and `ModelMetadataRequest`.
+/// Represents both `ModelReadyRequest` and `ModelMetadataRequest`, which have the same fields.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct ModelRequest {
     #[prost(string, tag = "1")]
@@ -18,7 +18,7 @@ pub(crate) struct ModelRequest {
     pub(crate) version: String,
 }
 
-/// `ServerReadyResponse` and `ModelReadyResponse`.
+/// Represents both `ServerReadyResponse` and `ModelReadyResponse`, which have the same field.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct ReadyResponse {
     #[prost(bool, tag = "1")]
@@ -33,7 +33,8 @@ pub(crate) struct ModelMetadataResponse {
     pub(crate) inputs: Vec<TensorMetadata>,
 }
 
-/// `TensorMetadata`, and `InferInputTensor` with raw contents.
+/// A tensor's name, type and shape. Also serves as the protocol's `InferInputTensor`, because the data is sent
+/// separately in `raw_input_contents`.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct TensorMetadata {
     #[prost(string, tag = "1")]

@@ -40,7 +40,7 @@ fn image_tensors(image: &Image) -> Vec<Tensor> {
         shape: vec![1, energies, image.rows, image.columns],
         data: image.pixels.iter().flat_map(|pixel| pixel.to_le_bytes()).collect(),
     };
-    // Some servers reject an empty tensor.
+    // Some servers reject an empty tensor, so an image without containers gets one all-zero bounding box.
     let placeholder = [[0; 4]];
     let boxes = if containers == 0 {
         &placeholder[..]
@@ -92,10 +92,11 @@ pub(crate) fn build_request(
 ) -> Result<ModelInferRequest, Failure> {
     let mut inputs = tensors(input);
     if !declared.is_empty() {
-        let main = inputs[0].name;
-        if declared.iter().all(|spec| spec.name != main) {
+        let main_input_name = inputs[0].name;
+        if declared.iter().all(|spec| spec.name != main_input_name) {
             let names = Vec::from_iter(declared.iter().map(|spec| spec.name.as_str())).join(", ");
-            return Err(Cause::BadInput.with_detail(format!("the model has no input `{main}`; it declares {names}")));
+            let detail = format!("the model has no input `{main_input_name}`; it declares {names}");
+            return Err(Cause::BadInput.with_detail(detail));
         }
         let chosen = declared.iter().map(|spec| match_declared_input(spec, &inputs, input));
         inputs = chosen.collect::<Result<_, _>>()?;
@@ -126,6 +127,7 @@ fn match_declared_input(expected: &TensorMetadata, available: &[Tensor], input: 
         }
         _ => tensor.clone(),
     };
+    // A negative dimension in the declaration accepts any size.
     let fits = |(expected, size): (&i64, &usize)| *expected < 0 || *expected == *size as i64;
     let shape_fits = shape.len() == tensor.shape.len() && shape.iter().zip(&tensor.shape).all(fits);
     if tensor.datatype != datatype || !shape_fits {
@@ -180,17 +182,17 @@ fn output_values(response: &ModelInferResponse, name: &str) -> Result<Option<Vec
         return Err(format!("the response has `{name}` twice"));
     }
     let (raw, typed) = (response.raw_output_contents.get(index), tensor.contents.as_ref());
-    let (values, rest): (Vec<f64>, &[u8]) = match (tensor.datatype.as_str(), raw, typed) {
+    let (values, trailing_bytes): (Vec<f64>, &[u8]) = match (tensor.datatype.as_str(), raw, typed) {
         ("FP32", Some(raw), _) => {
-            let (values, rest) = raw.as_chunks();
+            let (values, trailing_bytes) = raw.as_chunks();
             (
                 values.iter().map(|item| f32::from_le_bytes(*item).into()).collect(),
-                rest,
+                trailing_bytes,
             )
         }
         ("FP64", Some(raw), _) => {
-            let (values, rest) = raw.as_chunks();
-            (values.iter().map(|item| f64::from_le_bytes(*item)).collect(), rest)
+            let (values, trailing_bytes) = raw.as_chunks();
+            (values.iter().map(|item| f64::from_le_bytes(*item)).collect(), trailing_bytes)
         }
         ("FP32", None, Some(typed)) => (typed.fp32_contents.iter().map(|item| f64::from(*item)).collect(), &[]),
         ("FP64", None, Some(typed)) => (typed.fp64_contents.clone(), &[]),
@@ -201,7 +203,7 @@ fn output_values(response: &ModelInferResponse, name: &str) -> Result<Option<Vec
     let size = shape
         .iter()
         .try_fold(1_usize, |size, next| size.checked_mul(usize::try_from(*next).ok()?));
-    if size != Some(values.len()) || !rest.is_empty() {
+    if size != Some(values.len()) || !trailing_bytes.is_empty() {
         return Err(format!("the data of `{name}` does not match its shape {shape:?}"));
     }
     if name == "regions" && !values.is_empty() && shape.last() != Some(&(VALUES_PER_REGION as i64)) {
@@ -215,7 +217,8 @@ fn output_values(response: &ModelInferResponse, name: &str) -> Result<Option<Vec
     }
 }
 
-/// Clips a region to the image. Returns `None` for a zero-area row, which models use to pad a fixed-size output.
+/// Clips a region to the image. Returns `None` for a region with zero area, which models use to pad a fixed-size
+/// output.
 fn parse_region(
     &[column, row, width, height, score]: &[f64; VALUES_PER_REGION],
     image: &Image,

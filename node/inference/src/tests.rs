@@ -1,4 +1,5 @@
-//! Tests the client against a mock server on the loopback interface. `node/tests` runs it against `actors/network`.
+//! Tests the client against a mock server on the loopback interface. `node/tests` tests it against the real model
+//! server in `actors/network`.
 
 use std::convert::Infallible;
 use std::os::unix::fs::PermissionsExt as _;
@@ -130,9 +131,9 @@ async fn start_tls_proxy(backend: String, certificate: &Path) -> String {
     let url = format!("https://{}", listener.local_addr().unwrap());
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
-            if let Ok(mut outer) = acceptor.accept(stream).await {
-                let mut inner = TcpStream::connect(&backend).await.unwrap();
-                tokio::spawn(async move { tokio::io::copy_bidirectional(&mut outer, &mut inner).await });
+            if let Ok(mut tls_stream) = acceptor.accept(stream).await {
+                let mut backend_stream = TcpStream::connect(&backend).await.unwrap();
+                tokio::spawn(async move { tokio::io::copy_bidirectional(&mut tls_stream, &mut backend_stream).await });
             }
         }
     });
@@ -170,7 +171,7 @@ fn declared_inputs_are_sent_row_major_and_little_endian() {
         [0.5_f32, 1.0].map(f32::to_le_bytes).concat()
     );
 
-    let any = declared("image", "UINT16", &[-1; 4]);
+    let any_size_image = declared("image", "UINT16", &[-1; 4]);
     for (inputs, expected) in [
         (vec![declared("input0", "FP32", &[-1])], "no input `image`"),
         (
@@ -178,7 +179,7 @@ fn declared_inputs_are_sent_row_major_and_little_endian() {
             "but it is FP32 [1, 1, 2, 3]",
         ),
         (vec![declared("image", "UINT8", &[-1; 4])], "as UINT8"),
-        (vec![any, declared("mask", "FP32", &[1])], "declares input `mask`"),
+        (vec![any_size_image, declared("mask", "FP32", &[1])], "declares input `mask`"),
     ] {
         let failure = request(&inputs).unwrap_err();
         assert!(
@@ -186,9 +187,9 @@ fn declared_inputs_are_sent_row_major_and_little_endian() {
             "{failure}"
         );
     }
-    let opaque = tensors(&Input::Readings(vec![b"ab".to_vec(), Vec::new()]));
+    let readings_tensors = tensors(&Input::Readings(vec![b"ab".to_vec(), Vec::new()]));
     assert_eq!(
-        (&opaque[0].shape[..], &opaque[0].data[..]),
+        (&readings_tensors[0].shape[..], &readings_tensors[0].data[..]),
         (&[1, 2][..], &b"\x02\0\0\0ab\0\0\0\0"[..])
     );
 }
@@ -244,13 +245,13 @@ proptest! {
     #[test]
     fn accepted_output_is_finite_and_inside_the_image(
         values in prop::collection::vec(prop_oneof![8 => -2.0_f32..4.0, 1 => any::<u32>().prop_map(f32::from_bits)], 0..12),
-        odd_shape in prop::option::weighted(0.2, prop::collection::vec(any::<i64>(), 0..3)),
-        odd_score in prop::option::weighted(0.2, prop::collection::vec(any::<u8>(), 0..9)),
+        arbitrary_shape in prop::option::weighted(0.2, prop::collection::vec(any::<i64>(), 0..3)),
+        arbitrary_score_bytes in prop::option::weighted(0.2, prop::collection::vec(any::<u8>(), 0..9)),
     ) {
         let rows = values.len() / 5;
-        let shape = odd_shape.unwrap_or(vec![rows as i64, 5]);
+        let shape = arbitrary_shape.unwrap_or(vec![rows as i64, 5]);
         let mut reply = response(&[("score", &[1], &[0.5]), ("regions", &shape, &values[..rows * 5])]);
-        if let Some(bytes) = odd_score {
+        if let Some(bytes) = arbitrary_score_bytes {
             reply.raw_output_contents[0] = Bytes::from(bytes);
         }
         if let Ok(output) = tensors::decode_output(&model("net"), &reply, &image()) {

@@ -17,13 +17,13 @@ pub(crate) fn check_listed(model: &Model, listed: &[String]) -> Result<(), Failu
 }
 
 /// Checks that the requested version is confirmed by the response, by being the only version in the metadata, or by a
-/// suffix of the model's name.
+/// suffix of the model's name, such as `-v3`.
 pub(crate) fn check_confirmed(model: &Model, listed: &[String], response: &ModelInferResponse) -> Result<(), Failure> {
     let Model { name, version } = model;
-    let stem = name.strip_suffix(version.as_str());
+    let name_without_version = name.strip_suffix(version.as_str());
     let is_confirmed = match listed {
         _ if !response.model_version.is_empty() => response.model_version == *version,
-        [] => stem.is_some_and(|stem| stem.ends_with("-v") || stem.ends_with("_v")),
+        [] => name_without_version.is_some_and(|prefix| prefix.ends_with("-v") || prefix.ends_with("_v")),
         _ => listed.iter().all(|listed_version| listed_version == version),
     };
     is_confirmed.then_some(()).ok_or_else(|| {

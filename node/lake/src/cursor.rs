@@ -1,4 +1,5 @@
-//! A port's export progress, stored as a row of the `ports` table. It is written after all other files.
+//! A port's export progress, stored as a row of the `ports` table. Progress is saved only after the data files that it
+//! covers have been written.
 
 use portcullis_domain::id::Timestamp;
 

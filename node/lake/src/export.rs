@@ -17,14 +17,16 @@ use crate::rows::{self, INSPECTIONS, TABLES};
 use crate::store::{Lake, TableFile};
 use crate::table::{Row, Table, Value};
 
-/// Size of the range of inspection numbers in one file. Inspection numbers are command numbers, so a file covers a few
-/// thousand containers. This value is part of the lake format.
+/// Size of the range of inspection numbers in one file. An inspection takes the number of the command that created it,
+/// and most commands create none, so a file covers only a few thousand containers. This value is part of the lake
+/// format.
 const NUMBERS_PER_FILE: u64 = 32_768;
-/// Progress is saved after this many entries or bytes of the log, which bounds memory.
+/// Progress is saved after at most this many log entries, which bounds memory.
 const BATCH_ENTRIES: u64 = 131_072;
+/// A batch also ends once it has read this many bytes of the log.
 const BATCH_BYTES: usize = 32 << 20;
 
-/// Encoded leaves, keyed by inspection number and then by log entry.
+/// Encoded log entries (the leaves of the log's Merkle tree), keyed by inspection number and then by entry number.
 type LeavesByInspection = BTreeMap<u64, BTreeMap<u64, Bytes>>;
 
 /// Export options.
@@ -116,14 +118,14 @@ impl<L: Log> Exporter<'_, L> {
         };
         self.cursor.name = options.name.clone().or(self.cursor.name.take());
         if resume_from.is_none() {
-            let former = self.cursor_file.exists().then(|| self.cursor.cluster.clone());
-            let label = former.clone().unwrap_or_else(|| cluster.clone());
-            (self.cursor.cluster, self.cursor.entries) = (label.clone(), None);
+            let former_cluster = self.cursor_file.exists().then(|| self.cursor.cluster.clone());
+            let archive_label = former_cluster.clone().unwrap_or_else(|| cluster.clone());
+            (self.cursor.cluster, self.cursor.entries) = (archive_label.clone(), None);
             self.save_cursor().await?;
             for table in TABLES {
-                self.lake.archive(table, &self.summary.port, &label).await?;
+                self.lake.archive(table, &self.summary.port, &archive_label).await?;
             }
-            self.summary.superseded = former;
+            self.summary.superseded = former_cluster;
             self.cursor = Cursor {
                 name: self.cursor.name.take(),
                 cluster,
@@ -210,18 +212,18 @@ impl<L: Log> Exporter<'_, L> {
         for table in TABLES.into_iter().rev() {
             files.insert(0, self.lake.read(table, &name).await?);
         }
-        let mut earlier: Vec<(u64, u64)> = Vec::new();
+        let mut earlier_entries: Vec<(u64, u64)> = Vec::new();
         for row in &files[0].rows {
             let inspection = inspection_of(&INSPECTIONS, row);
             if let Some(known) = by_inspection.get(&inspection) {
                 let entries = INSPECTIONS.get(row, "entries").items().iter().filter_map(Value::number);
                 let missing = entries.filter(|entry| !known.contains_key(entry));
-                earlier.extend(missing.map(|entry| (inspection, entry)));
+                earlier_entries.extend(missing.map(|entry| (inspection, entry)));
             }
         }
-        let wanted: BTreeSet<u64> = earlier.iter().map(|(_, entry)| *entry).collect();
-        let leaves = log::read_entries(self.log, wanted).await?;
-        for (inspection, entry) in earlier {
+        let entries_to_read: BTreeSet<u64> = earlier_entries.iter().map(|(_, entry)| *entry).collect();
+        let leaves = log::read_entries(self.log, entries_to_read).await?;
+        for (inspection, entry) in earlier_entries {
             let leaf = leaves.get(&entry).map(|leaf| (entry, leaf.clone()));
             by_inspection.entry(inspection).or_default().extend(leaf);
         }
@@ -231,18 +233,18 @@ impl<L: Log> Exporter<'_, L> {
                 .iter()
                 .map(|(entry, leaf)| Ok((*entry, log::decode(*entry, leaf)?)));
             let rows = rows::from_leaves(&self.summary.port, leaves.collect::<Result<Vec<_>, LakeError>>()?);
-            for (all, rows) in derived.iter_mut().zip(rows.into_iter().flatten()) {
-                all.extend(rows);
+            for (table_rows, rows) in derived.iter_mut().zip(rows.into_iter().flatten()) {
+                table_rows.extend(rows);
             }
         }
-        for ((table, mut file), new) in TABLES.into_iter().zip(files).zip(derived) {
+        for ((table, mut file), new_rows) in TABLES.into_iter().zip(files).zip(derived) {
             let is_replaced = |row: &Row| by_inspection.contains_key(&inspection_of(table, row));
             // Empty files are written too, because query engines fail on a table with no files.
-            if file.exists() && file.rows.iter().filter(|row| is_replaced(row)).eq(&new) {
+            if file.exists() && file.rows.iter().filter(|row| is_replaced(row)).eq(&new_rows) {
                 continue;
             }
             file.rows.retain(|row| !is_replaced(row));
-            file.rows.extend(new);
+            file.rows.extend(new_rows);
             file.rows.sort_by_key(|row| inspection_of(table, row));
             self.lake.write(&mut file).await?;
             self.summary.files += 1;

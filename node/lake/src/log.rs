@@ -1,4 +1,4 @@
-//! Read access to the decision log.
+//! Read access to the decision log. The log is a Merkle tree, so the content of an entry is called a leaf.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -36,8 +36,8 @@ struct RowKey<'a> {
     at: Timestamp,
 }
 
-/// Derives the rows of each table from all of an inspection's leaves, given in log order. Returns `None` for an
-/// exercise or if the announcement is missing.
+/// Derives the rows of each table from all of an inspection's log entries (Merkle leaves), given in log order. Returns
+/// `None` for an exercise or if the announcement is missing.
 pub(crate) fn from_leaves(
     port: &str,
     leaves: impl IntoIterator<Item = (u64, Leaf)>,
@@ -69,16 +69,16 @@ pub(crate) fn from_leaves(
         let key = key(item.entry, item.at);
         evidence_row(key, position, item, &item.evidence, used_evidence.contains(&position))
     });
-    let selections = selections.iter().enumerate().map(|(at, (key, selection))| {
-        let is_latest = at + 1 == selections.len();
+    let selections = selections.iter().enumerate().map(|(index, (key, selection))| {
+        let is_latest = index + 1 == selections.len();
         selection_row(*key, selection, is_latest)
     });
     let records = &case.targeting.examinations;
-    let outcomes = records.iter().enumerate().map(|(at, record)| {
-        let next = records.get(at + 1).map(|next| &**next);
+    let outcomes = records.iter().enumerate().map(|(index, record)| {
+        let next = records.get(index + 1).map(|next| &**next);
         outcome_row(key(record.entry, record.at), record, &record.examination, next)
     });
-    // Second readings are blind, so a review is exported only once it is closed.
+    // A second image analyst must not see the first analyst's verdict, so a review is exported only once it is closed.
     let reviews = case.image_reviews.iter().filter(|review| review.outcome.is_some());
     let readings = reviews.flat_map(|review| {
         review
@@ -111,7 +111,7 @@ table! {
         due_at: Time = case.due_at;
         queued_at: Time = facts.timeline.queued_at;
         first_pass_at: Time = facts.timeline.pass_at;
-        concluded_at: Time = case.conclusion.as_ref().map(|one| one.at);
+        concluded_at: Time = case.conclusion.as_ref().map(|conclusion| conclusion.at);
         held_at: Time = facts.timeline.stopped_at;
         released_at: Time = facts.timeline.released_at;
         departed_at: Time = case.departed_at.filter(|_| case.visit.closure.is_none());
@@ -125,11 +125,12 @@ table! {
         hs_heading: Text = facts.heading.map(|heading| format!("{heading:04}"));
         hs_codes: Texts = Value::set(case.manifest.goods.iter().map(|item| numeric_code(&item.commodity_code)));
         finding_codes: Texts = Value::set(case.findings.iter().map(|finding| finding.code.to_string()));
-        channel: Text = facts.selection.map(|one| one.channel.as_str());
-        random_draw: Text = facts.selection.and_then(|one| one.drawn).map(|channel| channel.as_str());
+        channel: Text = facts.selection.map(|selection| selection.channel.as_str());
+        random_draw: Text = facts.selection.and_then(|selection| selection.drawn).map(|channel| channel.as_str());
         examination_ppm: Int = facts.examination_reason().map(|(ExaminationReason::Demanded(ppm) | ExaminationReason::Random(ppm))| ppm);
         scanned: Bool = facts.is_scanned();
         tier: Text = facts.tier.map(|tier| tier.as_str());
+        // Whether the conclusion is only a recommendation from an observe-only lane.
         observed: Bool = facts.timeline.observed;
         held_for_cause: Bool = facts.is_held_for_cause();
         found: Bool = facts.examination_had_find();
@@ -149,6 +150,7 @@ table! {
         modality: Text = evidence.modality.name();
         device: Text = evidence.readings.as_ref().map(|readings| readings.device.as_str());
         interpreter: Text = evidence.interpreter.as_str();
+        // How well the sensor could see the load.
         ability: Text = evidence.final_step().map(|step| step.ability.as_str());
         in_conclusion: Bool = used;
         narcotics: Int = weight(evidence, ThreatFamily::Narcotics);
@@ -158,7 +160,7 @@ table! {
         people: Int = weight(evidence, ThreatFamily::People);
         undeclared: Int = weight(evidence, ThreatFamily::Undeclared);
         score_millionths: Int = evidence.score.map(|score| score.0);
-        finding_codes: Texts = Value::set(evidence.findings.iter().map(|one| one.finding.code.to_string()));
+        finding_codes: Texts = Value::set(evidence.findings.iter().map(|item| item.finding.code.to_string()));
         readings_sha256: Text = evidence.readings.as_ref().map(|_| evidence.digest);
     }
 }
@@ -228,7 +230,7 @@ table! {
     VISITS = "visits", fn visit_row(port: &str, case: &Inspection, routing: &Routing) {
         port: Text = port;
         inspection: Int = case.no.0;
-        direction: Text = routing.direction.map(|one| one.as_str());
+        direction: Text = routing.direction.map(|direction| direction.as_str());
         inbound_vessel: Text = routing.inbound.as_ref().and_then(normalize_vessel_name);
         inbound_vessel_id: Text = routing.inbound.as_ref().and_then(|call| normalize_code(&call.vessel_id));
         inbound_voyage: Text = routing.inbound.as_ref().and_then(|call| normalize_code(&call.voyage_key()));
@@ -241,8 +243,8 @@ table! {
         discharge_port: Text = normalize_code(&routing.discharge_port);
         master_bills: Texts = bills(routing, false);
         house_bills: Texts = bills(routing, true);
-        arrival: Text = case.visit.arrival.map(|one| one.mode.as_str());
-        arrived_at: Time = case.visit.arrival.map(|one| one.at);
+        arrival: Text = case.visit.arrival.map(|arrival| arrival.mode.as_str());
+        arrived_at: Time = case.visit.arrival.map(|arrival| arrival.at);
         closure: Text = case.visit.closure.as_deref().map(closure_code);
     }
 }
@@ -272,6 +274,7 @@ fn normalize_vessel_name(call: &VesselCall) -> Option<String> {
     (!words.is_empty()).then(|| words.join(" "))
 }
 
+/// Returns the numbers of the house bills of lading if `house` is set, or else those of the master bills.
 fn bills(routing: &Routing, house: bool) -> Value {
     let bills = routing.bills.iter().filter(|bill| bill.house == house);
     Value::set(bills.map(|bill| bill.number.as_str()))
@@ -299,8 +302,8 @@ struct Decision {
 }
 
 impl Decision {
-    /// Returns the decision that `leaf` records, if any. The first ruling of a four-eyes approval does not count,
-    /// because it is sealed and has no effect yet.
+    /// Returns the decision that `leaf` records, if any. If two officers must agree (four-eyes approval), the first
+    /// officer's ruling does not count, because it is still hidden and has no effect yet.
     fn from_leaf(leaf: &Leaf) -> Option<Self> {
         let mut decision = Self {
             kind: leaf.event.kind(),
@@ -368,6 +371,7 @@ fn numeric_code(code: &str) -> Option<&str> {
     (!code.is_empty() && code.bytes().all(|byte| byte.is_ascii_digit())).then_some(code)
 }
 
+/// Returns the exported code of a reason for selecting a container.
 fn ground_code(ground: &Ground) -> &'static str {
     match ground {
         Ground::Everything => "everything",

@@ -22,7 +22,7 @@ pub struct Lake {
     directory: Option<PathBuf>,
 }
 
-/// A file's rows and the version at which they were read. A missing file has neither.
+/// A file's rows and the version at which they were read. A file that does not exist has no rows and no version.
 pub(crate) struct TableFile {
     table: &'static Table,
     name: String,

@@ -9,7 +9,7 @@ const MAX_TIMESTAMP_MS: u64 = 253_402_300_799_999;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     Bool,
-    /// Signed, 64 bits: Spark reads unsigned integers as decimals.
+    /// A 64-bit integer. It is signed because Spark reads unsigned integers as decimals.
     Int,
     /// Milliseconds, UTC.
     Time,

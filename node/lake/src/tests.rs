@@ -300,11 +300,11 @@ async fn incremental_and_interrupted_exports_produce_identical_files() {
     assert_eq!(stepwise.run_export(&log, false).await.unwrap().files, 0);
     assert_eq!(stepwise.files().await, expected);
 
-    // Simulate a full export that was interrupted after the first `written` tables, before it saved the cursor.
-    for (entries, written) in [(2, 1), (4, 1), (4, 4), (10, 3), (13, 5)] {
+    // Simulate a full export that was interrupted after the first `tables_written` tables, before it saved the cursor.
+    for (entries, tables_written) in [(2, 1), (4, 1), (4, 4), (10, 3), (13, 5)] {
         let lake = MemoryLake::from_log(&log.truncated(entries)).await;
         for (path, content) in &expected {
-            if TABLES[..written]
+            if TABLES[..tables_written]
                 .iter()
                 .any(|table| path.as_ref().starts_with(table.name))
             {
@@ -312,7 +312,7 @@ async fn incremental_and_interrupted_exports_produce_identical_files() {
             }
         }
         lake.run_export(&log, false).await.unwrap();
-        assert_eq!(lake.files().await, expected, "{entries} entries, {written} tables");
+        assert_eq!(lake.files().await, expected, "{entries} entries, {tables_written} tables");
     }
 }
 
@@ -324,13 +324,13 @@ async fn restored_cluster_supersedes_only_its_own_ports_files() {
     let lake = MemoryLake::from_log(&north).await;
     lake.run_export(&south, false).await.unwrap();
     let summary = lake.run_export(&restored, false).await.unwrap();
-    let origin = north.cluster.to_string();
-    assert_eq!((&summary.port, summary.superseded.as_ref()), (&origin, Some(&origin)));
+    let original_cluster = north.cluster.to_string();
+    assert_eq!((&summary.port, summary.superseded.as_ref()), (&original_cluster, Some(&original_cluster)));
 
     let expected = MemoryLake::from_log(&south).await;
     expected.run_export(&restored, false).await.unwrap();
     assert_eq!(lake.files().await, expected.files().await);
-    let archive_path = Path::from(format!("_superseded/{origin}/inspections"));
+    let archive_path = Path::from(format!("_superseded/{original_cluster}/inspections"));
     assert_eq!(
         lake.0
             .list_with_delimiter(Some(&archive_path))
@@ -358,8 +358,8 @@ async fn corrupt_file_is_reported_and_replaced_by_rebuild() {
     for table in ["inspections", "ports"] {
         let lake = MemoryLake::from_log(&log.truncated(2)).await;
         let path = expected.keys().find(|path| path.as_ref().starts_with(table)).unwrap();
-        let other_columns = format::write(&OUTCOMES, &[]).unwrap();
-        for content in [b"PAR1".to_vec(), other_columns] {
+        let wrong_schema_file = format::write(&OUTCOMES, &[]).unwrap();
+        for content in [b"PAR1".to_vec(), wrong_schema_file] {
             lake.0.put(path, content.into()).await.unwrap();
             let error = format!("{:?}", lake.run_export(&log, false).await.unwrap_err());
             assert!(error.contains(path.as_ref()), "{error}");

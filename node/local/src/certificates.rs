@@ -161,8 +161,9 @@ impl Certificates {
     }
 }
 
-/// Returns the administrator that creates `person`'s login link. Each person has a different one, because people whose
-/// links share a creator count as one person in a four-eyes approval.
+/// Returns the administrator that creates `person`'s login link. Each person has a different administrator. Otherwise
+/// the demo users could not give approvals that need two people, because users whose links have the same creator count
+/// as one person.
 fn link_creator(person: &str) -> String {
     format!("system/admin-of-{person}")
 }

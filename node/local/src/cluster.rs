@@ -35,7 +35,7 @@ pub struct ClusterSpec {
     pub port: u16,
     /// The clock of the simulated port.
     pub clock: PortClock,
-    /// Declare nodes down sooner than in production.
+    /// Shortens the liveness timeouts, so that nodes are declared down sooner than in production.
     pub hasty: bool,
     /// Node configuration overrides, as `KEY=VALUE`.
     pub set: Vec<String>,
@@ -57,7 +57,7 @@ pub struct Cluster {
     pub keys: BTreeMap<DeviceId, SigningKey>,
     /// A lane id that is not in use.
     pub spare_lane: LaneId,
-    /// None without TLS.
+    /// The cluster's certificates, or `None` if TLS is disabled.
     pub certificates: Option<Certificates>,
     // Held while the demo runs, so that two demos cannot share a directory.
     _lock: File,
@@ -85,7 +85,8 @@ impl Cluster {
                     .with_context(|| format!("--dir: removing {} of an earlier demo", old.path().display()))?;
             }
         }
-        let (lanes, keys) = demo_lanes(spec.lanes, spec.outfit)?;
+        let sensor_set = spec.outfit;
+        let (lanes, keys) = demo_lanes(spec.lanes, sensor_set)?;
         let key_dir = dir.join("keys");
         std::fs::create_dir_all(&key_dir)?;
         for (device, key) in &keys {
@@ -109,7 +110,8 @@ impl Cluster {
             config.raft.heartbeat = Duration::from_millis(100);
             config.raft.election_min = Duration::from_millis(400);
             config.raft.election_max = Duration::from_millis(600);
-            if spec.hasty {
+            let fast_failure_detection = spec.hasty;
+            if fast_failure_detection {
                 config.liveness.beat = Duration::from_millis(200);
                 config.liveness.suspect = Duration::from_millis(800);
                 config.liveness.suspend = Duration::from_millis(1500);

@@ -19,7 +19,8 @@ use tokio::time::{Instant, sleep_until};
 /// Maximum number of chunks in flight in each direction of a connection.
 const CHUNKS_MAX: usize = 1024;
 const CHUNK_BYTES: usize = 4 << 10;
-/// A connection queues data this far ahead, so that a late timer does not leave the link idle.
+/// A connection reads its next chunk this long before the previous chunk finishes transmitting, so that a late timer
+/// does not leave the link idle.
 const READ_AHEAD: Duration = Duration::from_millis(20);
 
 /// A link between the main site and a standby.
@@ -79,8 +80,9 @@ impl Link {
         })
     }
 
-    /// Starts a proxy in front of a node of the main site, and returns the address that the node has to advertise. Without one,
-    /// the standby's downloads bypass the link. Only connections of [the standby's process](Self::set_standby_pid) are affected.
+    /// Starts a proxy in front of a node of the main site, and returns the address that the node has to advertise.
+    /// Without such a proxy, the standby's downloads from the node bypass the link. The delay, bandwidth limit and
+    /// outages apply only to connections opened by [the standby's process](Self::set_standby_pid).
     pub async fn add_main_node(&mut self, node: SocketAddr) -> io::Result<SocketAddr> {
         let listener = TcpListener::bind((node.ip(), 0)).await?;
         let address = listener.local_addr()?;
@@ -129,23 +131,23 @@ impl Direction {
         let nanos = (bytes * 8_000_000_000).checked_div(bits_per_second).unwrap_or(0);
         let mut busy_until = self.busy_until.lock().unwrap_or_else(PoisonError::into_inner);
         let now = Instant::now();
-        let sent = busy_until.unwrap_or(now).max(now) + Duration::from_nanos(nanos);
-        *busy_until = Some(sent);
-        sent
+        let finishes_at = busy_until.unwrap_or(now).max(now) + Duration::from_nanos(nanos);
+        *busy_until = Some(finishes_at);
+        finishes_at
     }
 }
 
-async fn accept(listener: TcpListener, target: SocketAddr, site: Site, link: Arc<Shared>) {
+async fn accept(listener: TcpListener, target: SocketAddr, target_site: Site, link: Arc<Shared>) {
     while let Ok((client, _)) = listener.accept().await {
-        tokio::spawn(relay(client, target, site, Arc::clone(&link)));
+        tokio::spawn(relay(client, target, target_site, Arc::clone(&link)));
     }
 }
 
-async fn relay(mut client: TcpStream, target: SocketAddr, site: Site, link: Arc<Shared>) -> io::Result<()> {
+async fn relay(mut client: TcpStream, target: SocketAddr, target_site: Site, link: Arc<Shared>) -> io::Result<()> {
     let mut server = TcpStream::connect(target).await?;
     client.set_nodelay(true)?;
     server.set_nodelay(true)?;
-    let (requests, responses) = match site {
+    let (requests, responses) = match target_site {
         Site::Standby => (&link.to_standby, &link.to_main),
         Site::Main => {
             let pid = link.standby_pid.load(Ordering::Relaxed);
@@ -180,12 +182,12 @@ async fn forward(
         let mut buffer = vec![0; CHUNK_BYTES];
         loop {
             let count = from.read(&mut buffer).await?;
-            let sent = direction.transmit(count as u64, link.bits_per_second.load(Ordering::Relaxed));
-            if count == 0 || queue.send((sent + link.delay, buffer[..count].to_vec())).await.is_err() {
+            let finishes_at = direction.transmit(count as u64, link.bits_per_second.load(Ordering::Relaxed));
+            if count == 0 || queue.send((finishes_at + link.delay, buffer[..count].to_vec())).await.is_err() {
                 return io::Result::Ok(());
             }
-            if sent > Instant::now() + READ_AHEAD {
-                sleep_until(sent - READ_AHEAD).await;
+            if finishes_at > Instant::now() + READ_AHEAD {
+                sleep_until(finishes_at - READ_AHEAD).await;
             }
         }
     };

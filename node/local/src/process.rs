@@ -47,13 +47,13 @@ impl Server {
     }
 
     /// Creates a node that runs the current executable and stops when this process exits for any reason. Each item of
-    /// `set` is a `KEY=VALUE` configuration override, passed with `--set`.
-    fn node(id: u64, address: String, log: PathBuf, config: &Path, set: &[String]) -> anyhow::Result<Self> {
+    /// `overrides` is a `KEY=VALUE` configuration override, passed with `--set`.
+    fn node(id: u64, address: String, log: PathBuf, config: &Path, overrides: &[String]) -> anyhow::Result<Self> {
         let program = std::env::current_exe().context("locating the portcullis binary")?;
         let mut arguments: Vec<OsString> = ["node", "run", "--stop-with-stdin", "--config"].map(Into::into).into();
         arguments.push(config.into());
-        for set in set {
-            arguments.extend(["--set".into(), set.into()]);
+        for setting in overrides {
+            arguments.extend(["--set".into(), setting.into()]);
         }
         Ok(Self::new(id, address, log, program, arguments))
     }
@@ -102,7 +102,7 @@ impl Server {
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(log)
-            // The demo restarts nodes that exit.
+            // Tells the node that it will be restarted if it exits. The demo acts as its supervisor.
             .env("PORTCULLIS_SUPERVISED", "1")
             .kill_on_drop(true)
             // With a separate process group, Ctrl-C reaches only this process, which then stops its servers gracefully.

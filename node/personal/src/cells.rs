@@ -15,7 +15,8 @@ use crate::statements::Statements;
 /// Maximum size of a row of `cell`. Such a row fits in one page.
 pub(crate) const SMALL_CELL_MAX_BYTES: usize = 2048;
 const SMALL_CELL_MIN_BYTES: usize = 64;
-/// One page, which exceeds the part of a row that SQLite stores outside overflow pages.
+/// The length of the zero prefix of a large value: one page. SQLite stores less than that of a row in the B-tree page
+/// itself, and the rest in overflow pages.
 const PADDING_BYTES: usize = 4096;
 
 pub(crate) const SCHEMA: &str = "
@@ -23,7 +24,7 @@ pub(crate) const SCHEMA: &str = "
     CREATE TABLE free_cell (capacity INTEGER, no INTEGER, PRIMARY KEY (capacity, no)) WITHOUT ROWID;
     CREATE TABLE large_cell (no INTEGER PRIMARY KEY, data BLOB NOT NULL);";
 
-const OVERWRITE: &str = "UPDATE cell SET data = ? WHERE no = ?";
+const OVERWRITE_CELL: &str = "UPDATE cell SET data = ? WHERE no = ?";
 
 /// The location of a stored value. `size` determines the table.
 #[derive(Debug, Clone, Copy)]
@@ -41,7 +42,7 @@ fn capacity(size: u32) -> Option<u32> {
 #[derive(Default)]
 pub(crate) struct Writer {
     /// Bit mask of the capacities (powers of two) that have no free cell left.
-    exhausted: u32,
+    exhausted_capacities: u32,
 }
 
 impl Writer {
@@ -56,15 +57,15 @@ impl Writer {
         };
         let mut data = value.to_vec();
         data.resize(capacity as usize, 0);
-        if self.exhausted & capacity == 0 {
+        if self.exhausted_capacities & capacity == 0 {
             let find_free = "SELECT no FROM free_cell WHERE capacity = ? LIMIT 1";
             if let Some(no) = sql.first(find_free, [capacity], |row| row.get(0))? {
                 let claim_free = "DELETE FROM free_cell WHERE capacity = ? AND no = ?";
                 sql.run(claim_free, params![capacity, no])?;
-                sql.run(OVERWRITE, params![data, no])?;
+                sql.run(OVERWRITE_CELL, params![data, no])?;
                 return Ok(Cell { no, size });
             }
-            self.exhausted |= capacity;
+            self.exhausted_capacities |= capacity;
         }
         let no = sql.insert("INSERT OR FAIL INTO cell (data) VALUES (?)", [data])?;
         Ok(Cell { no, size })
@@ -86,6 +87,6 @@ pub(crate) fn erase(sql: &mut Statements<'_>, cell: Cell) -> Result<(), Error> {
     let Some(capacity) = capacity(cell.size) else {
         return sql.run("DELETE FROM large_cell WHERE no = ?", [cell.no]);
     };
-    sql.run(OVERWRITE, params![vec![0_u8; capacity as usize], cell.no])?;
+    sql.run(OVERWRITE_CELL, params![vec![0_u8; capacity as usize], cell.no])?;
     sql.run("INSERT INTO free_cell VALUES (?, ?)", params![capacity, cell.no])
 }

@@ -1,8 +1,8 @@
 //! Stores original documents and looks them up by trader name.
 //!
 //! Each document has a companion record with its digest and the normalised names that it contains. Like the trader
-//! index, the name index uses short pseudonyms that can collide, so each candidate is confirmed by reading the
-//! companion record.
+//! index, the name index uses pseudonyms (short keyed hashes of the names), which can collide, so each candidate is
+//! confirmed by reading the companion record.
 
 use std::collections::BTreeSet;
 
@@ -19,17 +19,17 @@ use crate::store::{Store, read, saturating_i64};
 
 impl Record {
     /// Builds the record that lists the names in `document`, or returns `None` if there are no names. The salt is
-    /// derived from the document, so a retry produces the same record, and guesses cannot be checked against the
-    /// commitment without the document.
+    /// derived from the document, so a retry produces the same record. Someone who lacks the document also lacks the
+    /// salt, and so cannot check guessed names against the record's hash.
     pub fn document_names<'a>(document: &Record, names: impl IntoIterator<Item = &'a str>) -> Option<Self> {
         let names: BTreeSet<String> = names.into_iter().map(normalize).collect();
         let mut content = document.id().0.to_vec();
-        let start = content.len();
+        let digest_len = content.len();
         for name in names.iter().filter(|name| name.contains(char::is_alphanumeric)) {
             content.extend_from_slice(name.as_bytes());
             content.push(b'\n');
         }
-        (content.len() > start).then(|| {
+        (content.len() > digest_len).then(|| {
             let secret = Digest::of(&[b"portcullis.names.v1\0", document.bytes()].concat());
             Self::new(Kind::DocumentNames, std::array::from_fn(|at| secret.0[at]), &content)
         })
@@ -133,13 +133,13 @@ mod tests {
                 Cursor::default(),
             )
             .unwrap();
-        let expired = |at| {
-            let (ordinary, found, lists) = (Timestamp(at), Timestamp(at), Timestamp(at));
+        let count_expired = |cutoff| {
+            let (ordinary, found, lists) = (Timestamp(cutoff), Timestamp(cutoff), Timestamp(cutoff));
             store
                 .expired(Cutoffs { ordinary, found, lists }, 100, |_| true)
                 .unwrap()
                 .len()
         };
-        assert_eq!([expired(10), expired(60)], [0, 2]);
+        assert_eq!([count_expired(10), count_expired(60)], [0, 2]);
     }
 }

@@ -16,7 +16,7 @@ pub enum Error {
     /// The disk is full or failing. A retry may succeed.
     #[error("the personal data store cannot be used: {0}; check the free space and permissions of the data directory")]
     Storage(String),
-    /// A record is malformed, or does not match its commitment.
+    /// A record is malformed, or does not match its commitment (the hash that identifies it).
     #[error("record {0} does not match its commitment, or is malformed")]
     Mismatch(Digest),
 }

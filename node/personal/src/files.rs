@@ -17,7 +17,8 @@ use crate::error::Error;
 pub const DIRECTORY: &str = "personal";
 const DATABASE: &str = "records.sqlite";
 const WAL: &str = "records.sqlite-wal";
-/// Keeps the WAL index on the heap. As a mapped file it would crash the node when the disk is full or failing.
+/// This SQLite VFS keeps the WAL index on the heap. A memory-mapped index would crash the node when the disk is full or
+/// failing.
 const VFS: &str = "unix-excl";
 /// Maximum size of one backup part.
 const PART_BYTES: u64 = 4 << 20;
@@ -96,8 +97,8 @@ pub(crate) fn checkpoint(db: &Connection, directory: &Path) -> Result<bool, Erro
     Ok(!busy)
 }
 
-/// An iterator over a consistent copy of a store, split into named parts. The store may be in use. Erasures on its node
-/// do not become final until the iterator is dropped.
+/// An iterator over a consistent copy of a store, split into named parts. The store may be in use. The iterator blocks
+/// checkpoints, so erased data stays in the store's files until the iterator is dropped.
 #[derive(Debug)]
 pub struct BackupParts {
     _lock: Option<File>,

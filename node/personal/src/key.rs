@@ -1,8 +1,8 @@
-//! The pseudonym key and its checksum. Without the checksum, a corrupt key would make lookups by name silently find
-//! nothing.
+//! The pseudonym key and its checksum. Names are indexed by pseudonym, a 16-bit hash of this key and the name. Without
+//! the checksum, a corrupt key would make lookups by name silently find nothing.
 //!
-//! The checksum is in a separate table, which releases up to 0.4.0 ignore. All other keys are stored as records, so
-//! their commitments protect them.
+//! The checksum is in a separate table, which releases up to 0.4.0 ignore. All other keys are stored as records, and a
+//! record is already verified against its hash when it is read.
 
 use portcullis_domain::id::Digest;
 
@@ -33,17 +33,17 @@ pub(crate) fn pseudonym(key: &[u8], normalised: &[u8]) -> u16 {
 
 /// Adds the checksum if the store has none, unless the oldest stored pseudonyms no longer match the key.
 pub(crate) fn add_checksum(sql: &mut Statements<'_>) -> Result<(), Error> {
-    let unchecked = "SELECT key FROM state WHERE NOT EXISTS (SELECT 1 FROM key_checksum)";
-    let Some(key) = sql.first(unchecked, [], |row| row.get::<_, Vec<u8>>(0))? else {
+    let key_without_checksum_query = "SELECT key FROM state WHERE NOT EXISTS (SELECT 1 FROM key_checksum)";
+    let Some(key) = sql.first(key_without_checksum_query, [], |row| row.get::<_, Vec<u8>>(0))? else {
         return Ok(());
     };
-    let oldest: Vec<(u16, Vec<u8>)> = sql.all(
+    let oldest_traders: Vec<(u16, Vec<u8>)> = sql.all(
         "SELECT pseudonym, substr(data, 1, size) FROM trader CROSS JOIN cell ON cell.no = trader.cell
          WHERE size > 0 ORDER BY trader.no LIMIT 64",
         [],
         |row| row.try_into(),
     )?;
-    if oldest.iter().all(|(stored, name)| *stored == pseudonym(&key, name)) {
+    if oldest_traders.iter().all(|(stored, name)| *stored == pseudonym(&key, name)) {
         sql.run("INSERT INTO key_checksum VALUES (?)", [&Digest::of(&key).0[..]])?;
     }
     Ok(())

@@ -1,4 +1,5 @@
-//! The index from pseudonyms to the records that list the names in a document.
+//! The index for finding documents by name. It maps a name's pseudonym (a short keyed hash) to the `DocumentNames`
+//! records that contain the name.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +23,7 @@ pub(crate) fn parse_document_names(record: &Record) -> Option<(Digest, impl Iter
 }
 
 /// Indexes a newly stored `DocumentNames` record. Ignores other kinds.
-pub(crate) fn index(sql: &mut Statements<'_>, no: i64, record: &Record) -> Result<(), Error> {
+pub(crate) fn index(sql: &mut Statements<'_>, record_no: i64, record: &Record) -> Result<(), Error> {
     let Some((_, names)) = parse_document_names(record) else {
         return Ok(());
     };
@@ -31,13 +32,13 @@ pub(crate) fn index(sql: &mut Statements<'_>, no: i64, record: &Record) -> Resul
     let insert = "INSERT OR IGNORE INTO mention (pseudonym, record) VALUES (?, ?)";
     pseudonyms
         .into_iter()
-        .try_for_each(|pseudonym| sql.run(insert, params![pseudonym, no]))
+        .try_for_each(|pseudonym| sql.run(insert, params![pseudonym, record_no]))
 }
 
 /// Returns whether every name in a `DocumentNames` record is indexed. A record of any other kind must have no index
 /// entries.
-pub(crate) fn is_indexed(sql: &mut Statements<'_>, no: i64, record: &Record) -> Result<bool, Error> {
-    let indexed = sql.all("SELECT pseudonym FROM mention WHERE record = ?", [no], |row| {
+pub(crate) fn is_indexed(sql: &mut Statements<'_>, record_no: i64, record: &Record) -> Result<bool, Error> {
+    let indexed = sql.all("SELECT pseudonym FROM mention WHERE record = ?", [record_no], |row| {
         row.get::<_, u16>(0)
     })?;
     let Some((_, mut names)) = parse_document_names(record) else {

@@ -18,7 +18,7 @@ fn fold(c: char, out: &mut String) {
                 'ß' => out.push_str("ss"),
                 'ς' => out.push('σ'),
                 _ if lower.is_alphanumeric() => out.push(lower),
-                // Japanese voicing marks distinguish names.
+                // Keep Japanese voicing marks. Unlike accents, they turn one name into another.
                 '\u{3099}' | '\u{309a}' => out.push(lower),
                 _ => {}
             }
@@ -50,7 +50,7 @@ pub(crate) fn mentions(text: &str, name: &str) -> Vec<Range<usize>> {
     if name.len() < MIN_MENTION_BYTES {
         return Vec::new();
     }
-    // For each byte of `folded`, the character of `text` that it comes from.
+    // For each byte of `folded`, `origins` holds the byte range of the character in `text` that produced it.
     let (mut folded, mut origins) = (String::new(), Vec::new());
     for (offset, c) in text.char_indices() {
         fold(c, &mut folded);

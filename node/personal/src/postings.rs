@@ -1,4 +1,5 @@
-//! Stores all indexes with random keys in one log-structured merge tree.
+//! One log-structured merge tree that stores all indexes whose keys are random. A posting is one index entry: a key, a
+//! value, and a `space` number that identifies the index.
 //!
 //! In a large B-tree, each insert with a random key rewrites a different page. Instead, triggers add postings to level
 //! 0, which is small. When a level is full, a range of adjacent postings moves to the next level, so that many postings
@@ -13,7 +14,7 @@ use rusqlite::{Connection, params};
 use crate::error::Error;
 use crate::statements::Statements;
 
-/// In postings. Smaller in unit tests, so that they exercise more levels.
+/// The number of postings at which level 0 is full. Smaller in unit tests, so that they exercise more levels.
 const LEVEL_0_CAPACITY: i64 = if cfg!(test) { 16 } else { 16_384 };
 /// The capacity ratio between consecutive levels.
 const FANOUT: i64 = 8;
@@ -30,7 +31,8 @@ const SCHEMA: &str = "
     ) WITHOUT ROWID;
     CREATE VIEW lookup AS SELECT space, key, value FROM level CROSS JOIN posting ON posting.level = level.no;";
 
-/// An index from a table's `column` to its column `value`. Its postings have the key space `space`.
+/// An index on `table`. `column` names the key column, and `value` names the column that a lookup returns. `space`
+/// distinguishes this index's postings from those of the other indexes.
 struct Index {
     space: u8,
     table: &'static str,
@@ -56,7 +58,8 @@ impl Index {
         }
     }
 
-    /// The space, key and value of a row's posting, as SQL. A commitment is indexed by its first four bytes.
+    /// The space, key and value of a row's posting, as SQL. A record's `id`, which is a hash, is indexed by its first
+    /// four bytes.
     fn posting(&self, row: &str) -> String {
         let Self {
             space, column, value, ..
@@ -123,8 +126,8 @@ pub(crate) fn create_triggers(db: &Connection) -> Result<(), Error> {
     Ok(db.execute_batch(&String::from_iter(INDEXES.iter().map(Index::triggers)))?)
 }
 
-/// Flushes level 0 if it is full, and cascades each deeper level's excess to the next. No level moves many more
-/// postings than level 0 did.
+/// Flushes level 0 if it is full, and cascades each deeper level's excess to the next. The work per call is bounded,
+/// because each level passes on at most about as many postings as it receives.
 pub(crate) fn merge(sql: &mut Statements<'_>) -> Result<(), Error> {
     if count(sql, 0)? < LEVEL_0_CAPACITY {
         return Ok(());
@@ -163,7 +166,7 @@ fn move_down(sql: &mut Statements<'_>, level: i32, max: i64) -> Result<i64, Erro
         params![level, space, key, max],
         |row| row.try_into(),
     )?;
-    let wraps = end.is_none();
+    let reaches_end_of_level = end.is_none();
     let (end_space, end_key, end_value) = end.unwrap_or((i64::MAX, Value::Integer(0), 0));
     // Inserting and deleting is twice as fast as updating the `level` column.
     let range = params![level, space, key, end_space, end_key, end_value];
@@ -176,7 +179,7 @@ fn move_down(sql: &mut Statements<'_>, level: i32, max: i64) -> Result<i64, Erro
         "DELETE FROM posting WHERE level = ? AND (space, key) >= (?, ?) AND (space, key, value) < (?, ?, ?)",
         range,
     )?;
-    let (size, next_space) = if wraps {
+    let (size, next_space) = if reaches_end_of_level {
         (count(sql, level)?, 0)
     } else {
         (size.saturating_sub(moved), end_space)

@@ -54,7 +54,7 @@ pub struct Visit {
 /// A record that the log refers to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LinkedRecord {
-    /// The record's commitment.
+    /// The hash that identifies the record.
     pub id: Digest,
     /// The record's kind, or `None` if this store has never had its content.
     pub kind: Option<Kind>,
@@ -62,8 +62,8 @@ pub struct LinkedRecord {
     pub inspections: Vec<InspectionNo>,
 }
 
-/// Retention cutoffs. A record expires if its inspections were closed, or the rule, hold or list that owns it ended,
-/// before the cutoff.
+/// Retention cutoffs. A record of inspections expires if they were all closed before the cutoff. A record owned by a
+/// rule, hold or watch list expires if its owner ended before the cutoff.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Cutoffs {
     /// For inspections, rules and holds.
@@ -116,8 +116,8 @@ fn load_links(sql: &mut Statements<'_>, id: Digest) -> Result<LinkedRecord, Erro
 impl Store {
     /// Returns the history of the trader in the record `party`, as it was before that record's inspection.
     ///
-    /// At most 256 subsequent visits are subtracted from the current totals, because a vessel may bring thousands of
-    /// one trader's containers at once.
+    /// The history is computed by subtracting that inspection and later ones from the trader's current totals. To bound
+    /// the cost, at most 256 are subtracted, because a vessel may bring thousands of one trader's containers at once.
     pub fn history(&self, party: Digest) -> Result<TraderHistory, Error> {
         let query = "
             WITH party AS (
@@ -172,7 +172,8 @@ impl Store {
         let Some(trader) = traders::find(sql, name)? else {
             return Ok(HitStatus::New);
         };
-        // `kind < 16` selects the partial index of format 2.
+        // `kind < 16` (not a party record) is redundant, but lets SQLite use the partial index `hit_by_trader` of
+        // database format 2.
         let hits = sql.all(
             "SELECT id, dismissed FROM record WHERE trader = ? AND kind < 16 AND kind = ?
              AND (dismissed OR EXISTS (SELECT 1 FROM link WHERE record = no AND inspection = ?)) ORDER BY dismissed DESC",
@@ -225,7 +226,8 @@ impl Store {
                 [trader],
                 id_from_row,
             )?);
-            // Add each paired record, and its watch-list hits in the same inspection.
+            // Add the records paired with this trader's records, such as the identification number declared with its
+            // name. Also add the watch-list hits on those paired records in the same inspection.
             ids.extend(sql.all(
                 "SELECT related.id FROM by_trader AS record CROSS JOIN pair ON pair.record = record.no
                  CROSS JOIN record AS partner ON partner.no = other CROSS JOIN link ON link.record = partner.no
@@ -234,11 +236,11 @@ impl Store {
                 [trader],
                 id_from_row,
             )?);
-            // A carrier or contact is named on every container of a vessel, so those containers' examinations do not
-            // concern them.
+            // Add the notes and photos of the trader's inspections, unless the trader is only the carrier or a contact
+            // there. Those parties are named on every container of a vessel, so the examinations do not concern them.
             let [carrier, other] = [PartyRole::Carrier, PartyRole::Other].map(|role| Kind::Party(role).code());
-            // A plate read by a scanner is paired with the scan's record. A collector's plate is not, so it is
-            // excluded.
+            // Also add the number plates that a scanner read, which are paired with the scan's record. The plate given
+            // for the truck that picks up the container has no such pairing, so it is excluded.
             let plate = Kind::Party(PartyRole::Vehicle).code();
             ids.extend(sql.all(
                 "SELECT id FROM appearance_by_trader AS appearance
@@ -313,12 +315,12 @@ impl Store {
     }
 }
 
-fn load_trader(sql: &mut Statements<'_>, no: i64, max: u32) -> Result<Trader, Error> {
+fn load_trader(sql: &mut Statements<'_>, trader_no: i64, max_visits: u32) -> Result<Trader, Error> {
     let mut visits = sql.all(
         "SELECT inspection, container, first_ms, iif(examined, found, NULL) FROM visit WHERE inspection IN (
              SELECT inspection FROM appearance_by_trader WHERE trader = ? ORDER BY inspection DESC LIMIT ?
          ) ORDER BY inspection DESC",
-        params![no, max],
+        params![trader_no, max_visits],
         |row| {
             Ok(Visit {
                 inspection: inspection_from_row(row)?,
@@ -333,7 +335,7 @@ fn load_trader(sql: &mut Statements<'_>, no: i64, max: u32) -> Result<Trader, Er
     for visit in &mut visits {
         let parties = sql.all(
             "SELECT id FROM link CROSS JOIN record ON record.no = link.record WHERE inspection = ? AND trader = ? ORDER BY kind",
-            [saturating_i64(visit.inspection.0), no],
+            [saturating_i64(visit.inspection.0), trader_no],
             id_from_row,
         )?;
         for party in parties {
@@ -348,7 +350,7 @@ fn load_trader(sql: &mut Statements<'_>, no: i64, max: u32) -> Result<Trader, Er
     }
     let totals = sql.first(
         "SELECT visits, examinations, finds FROM trader_totals WHERE no = ?",
-        [no],
+        [trader_no],
         history_from_row,
     )?;
     Ok(Trader {

@@ -1,4 +1,4 @@
-//! Records: salted content, identified by its commitment.
+//! Records: salted content, identified by its cryptographic commitment, the SHA-256 of the salt and the content.
 
 use std::fmt;
 
@@ -17,7 +17,8 @@ pub const CONTENT_MAX: usize = 128 << 20;
 /// The type of a record's content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// The name, and optionally the address and country, of a declaration party or a collector. See [`PartyDetails`].
+    /// The name, and optionally the address and country, of a party that is named in a declaration or picks up the
+    /// container. See [`PartyDetails`].
     Party(PartyRole),
     /// A watch-list hit.
     Hit,
@@ -31,7 +32,7 @@ pub enum Kind {
     Document,
     /// The names in a document, used to find the document for erasure.
     DocumentNames,
-    /// The secret key of the random draw.
+    /// The secret key used to select containers at random.
     DrawKey,
     /// The secret of a webhook.
     WebhookSecret,
@@ -43,7 +44,7 @@ pub enum Kind {
     Credential,
 }
 
-const CODES: [(u8, Kind); 26] = [
+const KIND_CODES: [(u8, Kind); 26] = [
     (1, Kind::Hit),
     (2, Kind::Note),
     (3, Kind::Photo),
@@ -75,7 +76,7 @@ const CODES: [(u8, Kind); 26] = [
 impl Kind {
     /// Returns the numeric code used on disk and between nodes. Party codes are above 16.
     pub fn code(self) -> u8 {
-        CODES
+        KIND_CODES
             .iter()
             .find(|(_, kind)| *kind == self)
             .map_or(0, |(code, _)| *code)
@@ -87,7 +88,7 @@ impl Kind {
 
     /// Returns the kind with the given numeric code.
     pub fn from_code(code: u8) -> Option<Self> {
-        CODES.iter().find(|(known, _)| *known == code).map(|(_, kind)| *kind)
+        KIND_CODES.iter().find(|(known, _)| *known == code).map(|(_, kind)| *kind)
     }
 }
 

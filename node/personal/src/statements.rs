@@ -4,7 +4,7 @@ use rusqlite::{CachedStatement, Connection, OptionalExtension as _, Params, Row}
 
 use crate::error::Error;
 
-/// Exceeds the number of distinct statements that the store uses.
+/// Large enough to cache every distinct statement that the store uses.
 pub(crate) const CACHE_CAPACITY: usize = 256;
 
 pub(crate) struct Statements<'a> {

@@ -20,11 +20,11 @@ use crate::{files, key, mentions, postings, traders};
 
 /// A write that leaves the WAL larger than this triggers a checkpoint.
 const WAL_MAX_BYTES: u64 = 8 << 20;
-/// The page cache is large because commitments are random, so each lookup reads a different index page.
+/// The page cache is large because record IDs are hashes, so each lookup reads a different index page.
 const CACHE_KIB: i32 = 16 << 10;
 
-/// A record is in one of three states: stored (it has a cell), a tombstone (`erased`), or missing (the log refers to
-/// it, but it has no content here). The `wanted` index lists the missing records.
+/// A record is in one of three states: stored (`cell` points to its content), a tombstone (`erased`), or missing (the
+/// log refers to it, but it has no content here). The `wanted` index lists the missing records.
 const SCHEMA: &str = "
     CREATE TABLE state (key BLOB NOT NULL, next_entry INTEGER NOT NULL, linking INTEGER NOT NULL);
     CREATE TABLE record (
@@ -32,7 +32,7 @@ const SCHEMA: &str = "
         referenced INTEGER NOT NULL DEFAULT 0, erased INTEGER NOT NULL DEFAULT 0, dismissed INTEGER NOT NULL DEFAULT 0
     );
     CREATE INDEX record_by_trader ON record (trader, kind) WHERE trader IS NOT NULL;";
-/// The indexes common to both formats.
+/// The indexes common to database formats 1 and 2 (see the `format` module).
 const RECORD_INDEXES: &str = "
     CREATE INDEX record_by_kind ON record (kind) WHERE trader IS NULL AND cell IS NOT NULL;
     CREATE INDEX unreferenced ON record (no) WHERE referenced = 0 AND erased = 0;
@@ -49,13 +49,14 @@ pub struct Store {
 }
 
 impl Store {
-    /// Opens or creates the store in `directory`. `key` must be random, and becomes the pseudonym key of a new store.
+    /// Opens or creates the store in `directory`. `key` must be random, and is used by a new store to hash names for
+    /// its indexes.
     pub fn open(directory: &Path, key: [u8; 32]) -> Result<Self, Error> {
         Self::initialize(files::connect(directory)?, Some(directory.to_owned()), key)
     }
 
     /// Opens the store of a running or stopped node read-only, from another process. Returns `None` if there is no
-    /// store. Erasures on that node do not become final until the returned store is dropped.
+    /// store. Until the returned store is dropped, the node cannot checkpoint, so erased data stays in its files.
     pub fn read_only(directory: &Path) -> Result<Option<Self>, Error> {
         let Some((db, lock)) = files::connect_read_only(directory)? else {
             return Ok(None);
@@ -117,21 +118,22 @@ impl Store {
         Statements::new(&self.db)
     }
 
-    /// Runs `change` in a transaction. Unless `synced` is set, a power loss may undo this and all later transactions.
+    /// Runs `change` in a transaction. Unless `sync_to_disk` is set, a power loss may undo this and all later
+    /// transactions.
     ///
     /// Any error rolls back the whole transaction, so frequent statements use `OR FAIL`. Otherwise SQLite would copy
     /// each modified page to a statement journal, to allow rolling back that statement alone.
     pub(crate) fn write(
         &mut self,
-        synced: bool,
+        sync_to_disk: bool,
         change: impl FnOnce(&mut Statements<'_>) -> Result<(), Error>,
     ) -> Result<(), Error> {
         self.db
-            .pragma_update(None, "synchronous", if synced { "FULL" } else { "NORMAL" })?;
+            .pragma_update(None, "synchronous", if sync_to_disk { "FULL" } else { "NORMAL" })?;
         let transaction = self.db.transaction()?;
-        let period = transaction.total_changes() / postings::MERGE_INTERVAL_ROWS;
+        let merge_period_before = transaction.total_changes() / postings::MERGE_INTERVAL_ROWS;
         change(&mut Statements::new(&transaction))?;
-        if transaction.total_changes() / postings::MERGE_INTERVAL_ROWS != period
+        if transaction.total_changes() / postings::MERGE_INTERVAL_ROWS != merge_period_before
             && format::version(&transaction)? == format::POSTINGS
         {
             postings::merge(&mut Statements::new(&transaction))?;
@@ -182,7 +184,7 @@ impl Store {
         })
     }
 
-    /// Reads a record. If the content no longer matches its commitment, it is dropped so that it will be fetched from
+    /// Reads a record. If the content no longer matches the hash `id`, it is dropped so that it will be fetched from
     /// another node.
     pub fn get(&mut self, id: Digest) -> Result<Lookup<Record>, Error> {
         let found = read(&mut self.statements(), id);

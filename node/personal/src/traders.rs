@@ -1,8 +1,8 @@
 //! The `trader` table has one row per normalised name, which groups the records with that name.
 //!
 //! The index stores a pseudonym: 16 bits of a keyed hash of the name. It is deliberately short, so that a stale copy in
-//! an index page cannot confirm a guess at an erased name. Collisions are resolved by comparing the names stored in the
-//! cells.
+//! an index page cannot confirm a guess at an erased name. Collisions are resolved by comparing the names themselves,
+//! which are stored in the `cell` table.
 
 use std::collections::BTreeMap;
 

@@ -16,9 +16,10 @@ const CRL_NUMBER: &[u8] = &[0x55, 0x1d, 20];
 const DELTA_INDICATOR: &[u8] = &[0x55, 0x1d, 27];
 const DISTRIBUTION_POINT: &[u8] = &[0x55, 0x1d, 28];
 /// `indirectCRL TRUE` in an issuing distribution point.
-const INDIRECT: [u8; 3] = [0x84, 1, 0xff];
+const INDIRECT_CRL_FLAG: [u8; 3] = [0x84, 1, 0xff];
 
-/// An unsigned integer of any size. The length comes first, so that the derived order is numeric.
+/// An unsigned integer of any size, stored as its length in bytes and its big-endian bytes. The length comes first, so
+/// that the derived order is numeric.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct Number(usize, Vec<u8>);
 
@@ -53,19 +54,19 @@ pub(super) struct Crl {
 
 impl Crl {
     pub(super) fn parse(der: &[u8]) -> Option<Self> {
-        let signed = fields(*fields(AnyRef::from_der(der).ok()?)?.first()?)?;
+        let signed_fields = fields(*fields(AnyRef::from_der(der).ok()?)?.first()?)?;
         // Skip the version (absent in version 1) and the signature algorithm to reach the issuer.
-        let mut rest = signed
+        let mut rest = signed_fields
             .into_iter()
             .skip_while(|field| field.tag() == Tag::Integer)
             .skip(1)
             .peekable();
-        let time = |field: AnyRef<'_>| Some(Time::from_der(&field.to_der().ok()?).ok()?.to_system_time());
+        let parse_time = |field: AnyRef<'_>| Some(Time::from_der(&field.to_der().ok()?).ok()?.to_system_time());
         let mut list = Self {
             der: der.to_vec(),
             issuer: rest.next()?.to_der().ok()?,
-            this_update: time(rest.next()?)?,
-            next_update: rest.next_if(|field| time(*field).is_some()).and_then(time),
+            this_update: parse_time(rest.next()?)?,
+            next_update: rest.next_if(|field| parse_time(*field).is_some()).and_then(parse_time),
             scope: Vec::new(),
             number: None,
             delta_base: None,
@@ -97,7 +98,7 @@ impl Crl {
                 self.scope = value.value().to_vec();
                 self.is_unsupported |= fields(content?)?
                     .iter()
-                    .any(|field| field.to_der().is_ok_and(|der| der == INDIRECT));
+                    .any(|field| field.to_der().is_ok_and(|der| der == INDIRECT_CRL_FLAG));
             }
             _ => self.is_unsupported |= critical.iter().any(|flag| flag.value() != [0_u8]),
         }

@@ -8,6 +8,7 @@ use x509_cert::ext::pkix::{BasicConstraints, KeyUsage};
 use super::fields;
 use super::list::Crl;
 
+/// A certificate whose key may have signed a CRL or an intermediate CA's certificate.
 #[derive(Debug, Clone)]
 pub(super) struct Signer {
     pub(super) der: Vec<u8>,

@@ -272,7 +272,7 @@ fn corrupt_crl_is_reported_and_keeps_revocations() {
             damaged[random.random_range(0..list.len())] = random.random();
         }
         let file = CrlFile::parse(&damaged);
-        // Verifying takes much longer than parsing.
+        // Verify the signature only in every 50th round, because that takes much longer than parsing.
         if round % 50 == 0 && damaged != list.to_vec() {
             let next = previous.update(file, &chain[1..], &[]);
             assert!(next.problem.is_some() && next.revokes_any([&chain[0]]), "round {round}");

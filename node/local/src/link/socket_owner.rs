@@ -8,7 +8,7 @@ pub(super) fn has_connection(pid: u32, local_port: u16, remote_port: u16) -> io:
     let Ok(descriptors) = fs::read_dir(format!("/proc/{pid}/fd")) else {
         return Ok(false);
     };
-    let open = Vec::from_iter(
+    let open_files = Vec::from_iter(
         descriptors
             .flatten()
             .filter_map(|entry| fs::read_link(entry.path()).ok()),
@@ -20,6 +20,8 @@ pub(super) fn has_connection(pid: u32, local_port: u16, remote_port: u16) -> io:
         let [_, from, to, _, _, _, _, _, _, inode, ..] = columns[..] else {
             return false;
         };
-        from.ends_with(&local) && to.ends_with(&remote) && open.contains(&PathBuf::from(format!("socket:[{inode}]")))
+        from.ends_with(&local)
+            && to.ends_with(&remote)
+            && open_files.contains(&PathBuf::from(format!("socket:[{inode}]")))
     }))
 }

@@ -127,7 +127,7 @@ pub fn demo_context(request_id: &str) -> pb::RequestContext {
     }
 }
 
-/// The node that runs a lane.
+/// Returns the ID of the node that currently runs `lane`.
 pub fn lane_host(lane: u32, status: &pb::GetStatusResponse) -> Option<u64> {
     let key = Some(pb::ActorKey {
         key: Some(pb::actor_key::Key::Lane(lane)),

@@ -1,4 +1,5 @@
-//! Simulated devices. Like real devices, they attach to their lane over gRPC and sign their readings.
+//! Simulated devices. Like real devices, they attach to their lane over gRPC and sign their readings. A pass is one
+//! trip of a container through a lane's sensors.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -48,7 +49,7 @@ pub struct SimulatedPort {
     /// Stops all devices.
     pub stop: CancellationToken,
     /// Whether containers announced by other clients also drive up to the lanes.
-    drives_unplanned: bool,
+    drives_unplanned_containers: bool,
     /// Set if the lanes take part in a drill.
     drill: Option<Arc<DrillCoordinator>>,
     /// Notified when a device has sent its last message for a pass.
@@ -70,7 +71,7 @@ impl SimulatedPort {
         options.arrivals = Arrivals::Poisson { per_hour: lanes.0 * 56 };
         options.starts_at = clock.origin;
         Self {
-            drives_unplanned: true,
+            drives_unplanned_containers: true,
             ..Self::from_plan(PortPlan::new(seed, containers, options), lanes.1, clock, nodes, stop)
         }
     }
@@ -90,13 +91,13 @@ impl SimulatedPort {
             nodes,
             stale_orders: AtomicU64::new(0),
             stop,
-            drives_unplanned: false,
+            drives_unplanned_containers: false,
             drill: None,
             done: None,
         }
     }
 
-    /// Sets the cargo shown in the X-ray images.
+    /// Sets the model of the cargo shown in the X-ray images.
     pub fn with_cargo(self, cargo: CargoModel) -> Self {
         Self {
             source: self.source.with_cargo(cargo),
@@ -119,13 +120,13 @@ impl SimulatedPort {
     }
 
     fn notify_pass_ended(&self, inspection: InspectionNo) {
-        if let Some(done) = &self.done {
-            let _ = done.send((inspection, Instant::now()));
+        if let Some(pass_end_sender) = &self.done {
+            let _ = pass_end_sender.send((inspection, Instant::now()));
         }
     }
 }
 
-/// Starts the devices of every scheduled lane.
+/// Starts the devices of every lane to which the scheduler sends containers.
 pub fn start_devices(lanes: &[LaneSpec], keys: &BTreeMap<DeviceId, SigningKey>, port: &Arc<SimulatedPort>) {
     for lane in lanes.iter().filter(|lane| lane.scheduled) {
         for spec in &lane.devices {
@@ -193,6 +194,7 @@ impl Device {
             lane: self.lane,
             device: self.signer.id().clone(),
             boot: self.signer.boot(),
+            // A node that does not run this lane must refuse the attachment and name the node that does.
             home_only: true,
             pass_reports: false,
         };
@@ -288,8 +290,9 @@ impl Device {
     fn drive_up(&self, equipment: EquipmentId, to_lane: LaneSender) {
         let (port, container_at_lane) = (self.port.clone(), self.container_at_lane.clone());
         let planned_ms = port.plan.visit(&equipment).map(portcullis_simulator::Visit::travel_ms);
-        // An unplanned container may be at another lane, where another client is replaying its pass.
-        let Some(travel_ms) = planned_ms.or(port.drives_unplanned.then_some(UNPLANNED_TRAVEL_MS)) else {
+        // A container that is not in the plan drives up only if the port allows it. It may be at another lane, where
+        // another client is replaying its pass.
+        let Some(travel_ms) = planned_ms.or(port.drives_unplanned_containers.then_some(UNPLANNED_TRAVEL_MS)) else {
             return;
         };
         tokio::spawn(async move {
@@ -340,7 +343,7 @@ impl Device {
                     let due = started + port.clock.rate.real_duration(ReadingSource::captured_after_ms(sample));
                     tokio::time::sleep_until(due).await;
                     let now = port.clock.now();
-                    let flood = (fault == Some(DetectorFault::Flooding)).then(|| content.clone());
+                    let content_to_repeat = (fault == Some(DetectorFault::Flooding)).then(|| content.clone());
                     let reading = match content.precedes_pass() {
                         true => signer.sign_next_reading(content, now, None, None, SampleNo(0)),
                         false => {
@@ -353,7 +356,7 @@ impl Device {
                     if let Some(drill) = &port.drill {
                         drill.on_reading_sent(lane).await;
                     }
-                    if let Some(content) = flood {
+                    if let Some(content) = content_to_repeat {
                         for _ in 0..FLOOD_REPEATS {
                             let current_pass = Some((inspection, pass));
                             let duplicate =

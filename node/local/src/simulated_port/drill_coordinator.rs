@@ -9,15 +9,16 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::LaneId;
 use tokio_util::sync::CancellationToken;
 
-/// The state shared between a drill and its simulated lanes.
+/// The state shared between a drill and its simulated lanes. The cancellation tokens are one-shot signals: cancelling a
+/// token announces that its event has happened.
 #[derive(Debug, Default)]
 pub struct DrillCoordinator {
     /// The fault to inject into one detector of each lane.
     sensor_fault: Option<(Modality, DetectorFault)>,
     faulty_passes: AtomicU32,
-    /// The first lane to scan. Set before `scanned` fires.
+    /// The first lane to scan. Set before `first_reading_sent` is cancelled.
     first_lane: OnceLock<LaneId>,
-    scanned: CancellationToken,
+    first_reading_sent: CancellationToken,
     pause_point: OnceLock<FaultTrigger>,
     pause_reached: CancellationToken,
     resumed: CancellationToken,
@@ -47,10 +48,10 @@ impl DrillCoordinator {
         self.faulty_passes.load(Ordering::Relaxed)
     }
 
-    /// Waits until the simulation next reaches `moment`, and pauses it there until [`DrillCoordinator::resume`].
+    /// Waits until the simulation next reaches `trigger`, and pauses it there until [`DrillCoordinator::resume`].
     /// Returns `false` if the simulation finishes first.
-    pub async fn pause_at(&self, moment: FaultTrigger) -> bool {
-        let _ = self.pause_point.set(moment);
+    pub async fn pause_at(&self, trigger: FaultTrigger) -> bool {
+        let _ = self.pause_point.set(trigger);
         self.over
             .run_until_cancelled(self.pause_reached.cancelled())
             .await
@@ -64,14 +65,14 @@ impl DrillCoordinator {
 
     /// Waits for the first lane to scan and returns its ID, or `None` if the simulation finishes first.
     pub async fn wait_for_first_lane(&self) -> Option<LaneId> {
-        self.over.run_until_cancelled(self.scanned.cancelled()).await?;
+        self.over.run_until_cancelled(self.first_reading_sent.cancelled()).await?;
         self.first_lane.get().copied()
     }
 
-    /// Reports that the simulation has reached `moment`. Returns immediately unless the drill has requested a pause
+    /// Reports that the simulation has reached `trigger`. Returns immediately unless the drill has requested a pause
     /// there.
-    pub async fn pause_if_requested(&self, moment: FaultTrigger) {
-        if self.pause_point.get() == Some(&moment) {
+    pub async fn pause_if_requested(&self, trigger: FaultTrigger) {
+        if self.pause_point.get() == Some(&trigger) {
             self.pause_reached.cancel();
             self.resumed.cancelled().await;
         }
@@ -80,7 +81,7 @@ impl DrillCoordinator {
     /// Called after a detector of `lane` sends a reading, while its pass is still open.
     pub(super) async fn on_reading_sent(&self, lane: LaneId) {
         let first = *self.first_lane.get_or_init(|| lane);
-        self.scanned.cancel();
+        self.first_reading_sent.cancel();
         if first == lane {
             self.pause_if_requested(FaultTrigger::Scan).await;
         }

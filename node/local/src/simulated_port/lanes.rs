@@ -14,8 +14,8 @@ use super::TERMINAL;
 const LANES_PER_RESCAN_LANE: u32 = 3;
 
 /// Defines `count` lanes, each with a controller and one sensor per modality of `sensor_set`, plus a spare lane whose
-/// radiation portal is reserved for recorded passes. The full sensor set also adds top-view lanes for rescans. Returns
-/// the lanes and their device keys.
+/// radiation portal is reserved for replaying recorded measurements. The full sensor set also adds top-view lanes for
+/// rescans. Returns the lanes and their device keys.
 pub fn demo_lanes(
     count: u32,
     sensor_set: SensorSet,
@@ -23,17 +23,18 @@ pub fn demo_lanes(
     let mut keys = BTreeMap::new();
     let lanes = (1..=count).map(|lane| simulated_lane(TERMINAL, lane, sensor_set, &mut keys));
     let mut lanes: Vec<_> = lanes.collect::<Result<_, _>>()?;
-    let spare = [Modality::Radiation, Modality::Radiography]
+    let spare_lane_devices = [Modality::Radiation, Modality::Radiography]
         .map(|modality| device(count + 1, DeviceKind::Sensor(modality), &mut keys));
     lanes.push(lane_spec(
         TERMINAL,
         count + 1,
-        spare.into_iter().collect::<Result<_, _>>()?,
+        spare_lane_devices.into_iter().collect::<Result<_, _>>()?,
         false,
     )?);
     if sensor_set == SensorSet::Full {
         for lane in 1..=count.div_ceil(LANES_PER_RESCAN_LANE) {
-            lanes.push(simulated_lane(TERMINAL, count + 1 + lane, SensorSet::Above, &mut keys)?);
+            let top_view_sensors = SensorSet::Above;
+            lanes.push(simulated_lane(TERMINAL, count + 1 + lane, top_view_sensors, &mut keys)?);
         }
     }
     Ok((lanes, keys))

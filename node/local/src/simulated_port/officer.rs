@@ -56,11 +56,12 @@ pub async fn examine(port: Arc<SimulatedPort>, inspection: u64, equipment: Equip
 }
 
 fn examination_find(truth: &GroundTruth, family: ThreatFamily) -> pb::ExaminationFind {
+    let substituted_goods_code = truth.exchanged_for;
     let concealed = truth.concealed.iter().filter(|item| item.family == family);
     let grams = Some(concealed.map(|item| item.mass_g).sum::<u64>()).filter(|grams| *grams > 0);
     pb::ExaminationFind {
         family: encode_family(family).into(),
-        goods: match truth.exchanged_for.filter(|_| family == ThreatFamily::Undeclared) {
+        goods: match substituted_goods_code.filter(|_| family == ThreatFamily::Undeclared) {
             Some(code) => format!("goods of HS {code} (simulated)"),
             None => format!("{family} (simulated)"),
         },

@@ -42,6 +42,7 @@ const IMPORTER_SUFFIXES: [&str; 5] = [
 pub fn with_party_names(visit: &Visit, importer: Option<&str>) -> Visit {
     let mut manifest = Manifest::clone(&visit.announcement.manifest);
     for party in &mut manifest.parties {
+        // An `Open` identity holds the name in plain text.
         if let Personal::Open { value, .. } = &mut party.identity {
             let name_override = importer.filter(|_| party.role == PartyRole::Importer);
             *value = name_override.map_or_else(|| company_name(party.role, value), str::to_owned);
@@ -54,10 +55,10 @@ pub fn with_party_names(visit: &Visit, importer: Option<&str>) -> Visit {
 
 fn company_name(role: PartyRole, code: &str) -> String {
     let number: usize = code.trim_start_matches(char::is_alphabetic).parse().unwrap_or(0);
-    let trade = match role {
+    let suffix = match role {
         PartyRole::Carrier => "Container Line",
         PartyRole::Declarant | PartyRole::Agent => "Customs Brokers",
         _ => IMPORTER_SUFFIXES[number / SURNAMES.len() % IMPORTER_SUFFIXES.len()],
     };
-    format!("{} {trade}", SURNAMES[number % SURNAMES.len()])
+    format!("{} {suffix}", SURNAMES[number % SURNAMES.len()])
 }

@@ -27,10 +27,10 @@ pub async fn announce_all(port: Arc<SimulatedPort>, visits: impl Iterator<Item =
             return;
         };
         let request = announcement(&visit, plan_start);
-        let (port, index) = (port.clone(), visit.index as usize);
+        let (port, first_node_index) = (port.clone(), visit.index as usize);
         tokio::spawn(async move {
             let _permit = permit;
-            announce(&port, request, index).await;
+            announce(&port, request, first_node_index).await;
         });
     }
 }
@@ -50,9 +50,9 @@ pub fn announcement(visit: &Visit, plan_start: Timestamp) -> pb::AnnounceRequest
 }
 
 /// Sends an announcement, retrying on each node in turn until it is accepted or refused.
-pub async fn announce(port: &SimulatedPort, request: pb::AnnounceRequest, index: usize) {
+pub async fn announce(port: &SimulatedPort, request: pb::AnnounceRequest, first_node_index: usize) {
     let timeout = Duration::from_secs(3);
-    let mut node_index = index;
+    let mut node_index = first_node_index;
     while !port.stop.is_cancelled() {
         let Err(status) = call(&port.nodes.nth(node_index), &request, timeout).await else {
             return;

@@ -11,7 +11,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::cluster_client::Nodes;
 
-/// Nodes send a bookmark every second. A stream that is idle for this long fails over to the next node.
+/// Nodes send a resume token every second, even if there are no events. A stream that is idle for this long fails over
+/// to the next node.
 const IDLE_TIMEOUT: Duration = Duration::from_millis(2500);
 const EVENT_CHANNEL_CAPACITY: usize = 4096;
 
@@ -30,11 +31,11 @@ pub struct WatchedEvent {
     pub equipment: String,
     /// The lane, if the event has one.
     pub lane: Option<u32>,
-    /// Whether the lane claimed a container that arrived without a call-up.
+    /// Whether the lane assigned the container to itself, because it arrived without being called up by the scheduler.
     pub claimed: bool,
-    /// The tier of a conclusion, or of a selection that needs no lane.
+    /// The decision (release, review or examine), if the event concludes a scan or decides a container without a scan.
     pub decided: Option<pb::Tier>,
-    /// The kinds of a selection's grounds.
+    /// For a selection event, the kinds of reasons for which the container was selected.
     pub grounds: Option<Vec<String>>,
 }
 

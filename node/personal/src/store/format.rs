@@ -9,10 +9,13 @@ use super::{RECORD_INDEXES, Store, links};
 use crate::error::Error;
 use crate::postings;
 
+/// The format version in which all indexes are SQLite B-trees.
 pub(super) const B_TREES: i32 = 1;
+/// The format version in which indexes with random keys are stored in a log-structured merge tree.
 pub(super) const POSTINGS: i32 = 2;
 
-/// A store with more records is not migrated while its node runs: all nodes would stall at the same moment.
+/// A store with more records than this is migrated at its node's next start. Migrating it immediately would stall all
+/// nodes at the same moment.
 const ONLINE_MIGRATION_MAX_RECORDS: i64 = if cfg!(test) { 100 } else { 20_000 };
 /// Free disk space required for a migration. This is about twice the actual usage.
 const MIGRATION_BYTES_PER_RECORD: u64 = 1_000;
@@ -53,8 +56,8 @@ const VIEWS: [[&str; 3]; 6] = [
     ],
 ];
 
-/// Rebuilds three tables by copying them, because SQLite cannot drop a key. The tables with personal data are not
-/// touched. Watch-list hits are rare, so they keep a B-tree index.
+/// Rebuilds three tables by copying them, because SQLite cannot drop a primary key or a unique constraint. The tables
+/// with personal data are not touched. Watch-list hits are rare, so they keep a B-tree index.
 ///
 /// `legacy_alter_table` stops SQLite from rewriting other tables' triggers to refer to the renamed table. Each table is
 /// emptied before it is dropped, because `DROP` would hold a copy of all its pages in memory.
@@ -142,8 +145,8 @@ impl Store {
     /// Runs a scheduled upgrade, and returns whether there was one. The marker is removed first, so that a crash during
     /// the migration cannot cause a crash loop.
     pub fn upgrade_if_scheduled(&mut self, free_bytes: u64) -> Result<bool, Error> {
-        let mark = "SELECT 1 FROM sqlite_schema WHERE name = 'upgrade_scheduled'";
-        if self.statements().first(mark, [], |_| Ok(()))?.is_none() {
+        let marker_query = "SELECT 1 FROM sqlite_schema WHERE name = 'upgrade_scheduled'";
+        if self.statements().first(marker_query, [], |_| Ok(()))?.is_none() {
             return Ok(false);
         }
         let needed = self
@@ -278,13 +281,13 @@ mod tests {
             .db
             .pragma_query_value(None, "page_count", |row| row.get(0))
             .unwrap();
-        let spare = (0..100).find(|spare| {
+        let spare_pages = (0..100).find(|spare_pages| {
             assert_eq!(version(&store.db).unwrap(), B_TREES);
             assert_eq!(store.get(record(3).id()).unwrap(), Lookup::Found(record(3)));
-            store.db.pragma_update(None, "max_page_count", pages + spare).unwrap();
+            store.db.pragma_update(None, "max_page_count", pages + spare_pages).unwrap();
             store.upgrade().is_ok()
         });
-        assert!(spare > Some(3), "{spare:?}");
+        assert!(spare_pages > Some(3), "{spare_pages:?}");
         drop(store);
         let mut store = Store::open(directory.path(), KEY).unwrap();
         assert_eq!(

@@ -12,12 +12,13 @@ use crate::record::{Lookup, Record};
 use crate::statements::Statements;
 use crate::{files, key, mentions, postings, traders};
 
-/// Salvaging stops after this many consecutive unreadable positions, which exceeds the number of rows under one
-/// interior B-tree page.
+/// Salvaging stops after this many consecutive unreadable row numbers. One interior B-tree page covers fewer rows, so
+/// salvaging gets past a single damaged page.
 const MAX_UNREADABLE_ROWS: u32 = 1 << 16;
 
-/// Checks that every cell has an owner, by comparing the count and the ID sum of the cells with those of the references
-/// to them. An orphaned cell would never be erased.
+/// Checks that every cell (a row that holds personal data) belongs to a record, a trader or the free list, since an
+/// orphaned cell would never be erased. The references to cells must match the cells in count and in the sum of their
+/// IDs.
 const CELLS_ARE_OWNED: &str = "
     SELECT (SELECT count(*), total(no) FROM cell) = (SELECT count(*), total(cell) FROM (
         SELECT cell FROM record WHERE size <= ?1 UNION ALL SELECT cell FROM trader UNION ALL SELECT no FROM free_cell
@@ -25,6 +26,7 @@ const CELLS_ARE_OWNED: &str = "
     AND NOT EXISTS (SELECT 1 FROM free_cell CROSS JOIN cell USING (no) WHERE data != zeroblob(capacity))
     AND NOT EXISTS (SELECT 1 FROM record WHERE erased AND cell IS NOT NULL)
     AND NOT EXISTS (SELECT 1 FROM trader WHERE NOT EXISTS (SELECT 1 FROM by_trader WHERE by_trader.trader = trader.no))";
+/// Each pair of related records is stored in both directions, so the two columns must have the same sum.
 const PAIRS_ARE_MUTUAL: &str = "SELECT total(record) = total(other) FROM pair";
 
 /// A row of the table `record`.
@@ -81,7 +83,7 @@ fn ensure(intact: bool, damage: &str) -> Result<(), Error> {
 }
 
 impl Store {
-    /// Verifies the whole store. Returns the records that do not match their commitment, which [`Self::get`] would
+    /// Verifies the whole store. Returns the records whose content does not match their hash, which [`Self::get`] would
     /// drop.
     ///
     /// # Errors
@@ -135,19 +137,19 @@ impl Store {
     /// Passes every intact record and every tombstone to `visit`, oldest first. Returns the number of corrupt records
     /// and unreadable ranges skipped.
     pub fn salvage(&self, mut visit: impl FnMut(Digest, Lookup<Record>) -> Result<(), Error>) -> Result<u64, Error> {
-        let (sql, mut position, mut gap, mut skipped) = (&mut self.statements(), 0_i64, 0, 0);
-        while gap < MAX_UNREADABLE_ROWS {
+        let (sql, mut position, mut consecutive_unreadable, mut skipped) = (&mut self.statements(), 0_i64, 0, 0);
+        while consecutive_unreadable < MAX_UNREADABLE_ROWS {
             let entry = match RecordRow::first_after(sql, position) {
                 Ok(Some(entry)) => entry,
                 Ok(None) => break,
                 Err(Error::Damaged(_)) => {
-                    skipped += u64::from(gap == 0);
-                    (position, gap) = (position.saturating_add(1), gap + 1);
+                    skipped += u64::from(consecutive_unreadable == 0);
+                    (position, consecutive_unreadable) = (position.saturating_add(1), consecutive_unreadable + 1);
                     continue;
                 }
                 Err(error) => return Err(error),
             };
-            (position, gap) = (entry.no, 0);
+            (position, consecutive_unreadable) = (entry.no, 0);
             match entry.read(sql) {
                 Ok(Lookup::Missing) => {}
                 Ok(found) => visit(entry.id, found)?,

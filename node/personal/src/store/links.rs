@@ -8,8 +8,8 @@ use super::{Store, erase_content, position};
 use crate::error::Error;
 use crate::statements::Statements;
 
-/// - `visit` lists the inspections that have records. A visit's retention period starts at `last_ms`, and it is `live`
-///   while any record links to it.
+/// - `visit` lists the inspections that have records. A visit's retention period starts at `last_ms`, and the visit is
+///   `live` while any record links to it.
 /// - `standing` lists the records owned by a watch list, a rule, a hold or the random draw. `owner` becomes null when
 ///   the owner ends.
 /// - `pair` links the records of the same party, and each scan's record to its plates and staff. Both directions are
@@ -43,7 +43,8 @@ pub(crate) const APPEARANCE_DELETE_TRIGGER: &str = "
         FROM visit WHERE inspection = OLD.inspection AND counted AND no = OLD.trader;
     END;";
 
-/// Also replaces the equivalent trigger from release 0.3.0, whose `UPDATE FROM` built a temporary table for each row.
+/// Adds each new `appearance` row to its trader's totals. Also replaces the equivalent trigger from release 0.3.0,
+/// whose `UPDATE FROM` built a temporary table for each row.
 pub(crate) const APPEARANCE_INSERT_TRIGGER: &str = "
     DROP TRIGGER IF EXISTS appeared;
     CREATE TRIGGER IF NOT EXISTS count_appearance AFTER INSERT ON appearance
@@ -65,7 +66,8 @@ pub(crate) const INSERT_APPEARANCES: &str = "
 pub struct Cursor {
     /// The next entry to apply.
     pub next: u64,
-    /// Whether the cluster has reached a version in which commitments are backed by stored records.
+    /// Whether the log has reached the cluster version that stores personal data as records. Only from then on does a
+    /// hash in the log refer to a record that can be linked.
     pub linking: bool,
 }
 
@@ -85,8 +87,8 @@ pub enum Change {
     Linked(InspectionNo, Digest),
     /// Two linked records belong together, such as the identification number and the name of one party.
     Paired(Digest, Digest),
-    /// A record is owned by a watch list, a rule, a hold or the random draw, and supersedes that owner's earlier
-    /// record.
+    /// A record belongs to a long-lived owner instead of an inspection: a watch list, a rule, a hold or the random
+    /// selection of containers. It supersedes that owner's earlier record.
     Standing {
         /// The record.
         id: Digest,
@@ -105,7 +107,7 @@ pub enum Change {
     Examined(InspectionNo, bool),
     /// Whether a container is seized.
     Seized(InspectionNo, bool),
-    /// A hit was dismissed.
+    /// A watch-list hit was dismissed.
     Dismissed(Digest),
     /// A record is erased and leaves a tombstone.
     Erased(Digest),
@@ -161,9 +163,8 @@ impl Store {
     }
 }
 
-/// Links a record to an inspection. This runs for every party of every announcement, so it looks up the commitment only
-/// once.
-fn link(sql: &mut Statements<'_>, at: i64, inspection: i64, id: Digest) -> Result<(), Error> {
+/// Links a record to an inspection. This runs for every party of every announcement, so it looks up `id` only once.
+fn link(sql: &mut Statements<'_>, at_ms: i64, inspection: i64, id: Digest) -> Result<(), Error> {
     let known: Option<(i64, bool, bool, Option<i64>)> = sql.first(
         "SELECT no, referenced, erased, iif(kind > 16, trader, NULL) FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1",
         [&id.0[..]],
@@ -184,7 +185,7 @@ fn link(sql: &mut Statements<'_>, at: i64, inspection: i64, id: Digest) -> Resul
     }
     sql.run(
         "UPDATE OR FAIL visit SET last_ms = ?1, live = 1 WHERE inspection = ?2 AND NOT (live AND last_ms = ?1)",
-        [at, inspection],
+        [at_ms, inspection],
     )?;
     trader.map_or(Ok(()), |trader| {
         sql.run(
@@ -202,14 +203,14 @@ fn find_or_add(sql: &mut Statements<'_>, id: Digest) -> Result<i64, Error> {
     }
 }
 
-fn apply(sql: &mut Statements<'_>, at: i64, change: &Change) -> Result<(), Error> {
+fn apply(sql: &mut Statements<'_>, at_ms: i64, change: &Change) -> Result<(), Error> {
     const END_OWNERSHIP: &str = "UPDATE standing SET owner = NULL, last_ms = ? WHERE owner = ?";
     match change {
         Change::Visit { no, container, exercise } => sql.run(
             "INSERT OR IGNORE INTO visit (inspection, container, first_ms, last_ms, counted) VALUES (?1, ?2, ?3, ?3, ?4)",
-            params![saturating_i64(no.0), container, at, !exercise],
+            params![saturating_i64(no.0), container, at_ms, !exercise],
         ),
-        Change::Linked(no, id) => link(sql, at, saturating_i64(no.0), *id),
+        Change::Linked(no, id) => link(sql, at_ms, saturating_i64(no.0), *id),
         Change::Paired(one, other) => match position(sql, *one)?.zip(position(sql, *other)?) {
             Some(pair) => sql.run("INSERT OR IGNORE INTO pair VALUES (?1, ?2), (?2, ?1)", pair),
             None => Ok(()),
@@ -217,16 +218,19 @@ fn apply(sql: &mut Statements<'_>, at: i64, change: &Change) -> Result<(), Error
         Change::Standing { id, owner, until } => {
             let record = find_or_add(sql, *id)?;
             sql.run("UPDATE record SET referenced = 1 WHERE no = ?", [record])?;
-            sql.run(END_OWNERSHIP, params![at, owner])?;
+            sql.run(END_OWNERSHIP, params![at_ms, owner])?;
             sql.run(
                 "INSERT OR REPLACE INTO standing SELECT no, ?, ? FROM record WHERE no = ? AND erased = 0",
-                params![owner, until.map_or(at, |until| saturating_i64(until.0)), record],
+                params![owner, until.map_or(at_ms, |until| saturating_i64(until.0)), record],
             )
         }
-        Change::Ended(owner) => sql.run(END_OWNERSHIP, params![at, owner]),
-        Change::Departed(no) => sql.run("UPDATE visit SET last_ms = ? WHERE inspection = ?", [at, saturating_i64(no.0)]),
+        Change::Ended(owner) => sql.run(END_OWNERSHIP, params![at_ms, owner]),
+        Change::Departed(no) => {
+            sql.run("UPDATE visit SET last_ms = ? WHERE inspection = ?", [at_ms, saturating_i64(no.0)])
+        }
         Change::Withdrawn(no) => {
-            sql.run("UPDATE visit SET last_ms = ?, counted = 0 WHERE inspection = ?", [at, saturating_i64(no.0)])
+            let withdraw = "UPDATE visit SET last_ms = ?, counted = 0 WHERE inspection = ?";
+            sql.run(withdraw, [at_ms, saturating_i64(no.0)])
         }
         Change::Examined(no, found) => {
             sql.run("UPDATE visit SET examined = 1, found = ? WHERE inspection = ?", params![found, saturating_i64(no.0)])

@@ -11,8 +11,8 @@ use crate::record::Lookup;
 const SCRUB_BATCH_SIZE: u32 = 1024;
 
 impl Store {
-    /// Returns up to `max` records that the log refers to but this store lacks, with their positions. Pass the last
-    /// position as `after` to get the next page.
+    /// Returns up to `max` records that the log refers to but this store lacks, with their positions (row numbers).
+    /// Pass the last position as `after` to get the next page.
     pub fn missing_records(&self, after: i64, max: u32) -> Result<Vec<(i64, Digest)>, Error> {
         self.statements().all(
             "SELECT no, id FROM record WHERE cell IS NULL AND erased = 0 AND no > ? ORDER BY no LIMIT ?",
@@ -52,8 +52,7 @@ impl Store {
         Ok(absent)
     }
 
-    /// Checks every record against its commitment. Drops corrupt records, as [`Self::get`] does, and returns their
-    /// count.
+    /// Checks every record against its hash. Drops corrupt records, as [`Self::get`] does, and returns their count.
     pub fn scrub(&mut self) -> Result<u64, Error> {
         let (mut after, mut damaged) = (0_i64, 0);
         loop {
