@@ -60,11 +60,11 @@ fn occurrences(directory: &Path, text: &str) -> usize {
 #[test]
 fn record_id_is_its_commitment_and_forgeries_are_rejected() {
     let party = Record::new(IMPORTER, [3; 16], b"Nordlicht");
-    let open = Personal::Open {
+    let plaintext_name = Personal::Open {
         salt: [3; 16],
         value: "Nordlicht".to_owned(),
     };
-    assert_eq!(open.sealed(), Personal::Sealed(party.id()));
+    assert_eq!(plaintext_name.sealed(), Personal::Sealed(party.id()));
     let verified = |kind, bytes: &[u8]| Record::verified(party.id(), kind, bytes.to_vec());
     assert_eq!(verified(IMPORTER.code(), party.bytes()).unwrap(), party);
     assert!(matches!(
@@ -88,7 +88,7 @@ fn erase_in_rounds(upgrade_in_round: Option<u64>) {
         if upgrade_in_round == Some(round) {
             store.upgrade().unwrap();
         }
-        let make = |no: u64| {
+        let make_record = |no: u64| {
             let word = if no.is_multiple_of(3) { "Staying" } else { "Vanishing" };
             match no % 4 {
                 0 => record(
@@ -109,7 +109,7 @@ fn erase_in_rounds(upgrade_in_round: Option<u64>) {
                 ),
             }
         };
-        let numbered: Vec<(u64, Record)> = (round * 500..(round + 1) * 500).map(|no| (no, make(no))).collect();
+        let numbered: Vec<(u64, Record)> = (round * 500..(round + 1) * 500).map(|no| (no, make_record(no))).collect();
         store.put(numbered.iter().map(|(_, record)| record)).unwrap();
         let (to_keep, to_remove): (Vec<_>, Vec<_>) = numbered.into_iter().partition(|(no, _)| no.is_multiple_of(3));
         let (orphans, erased) = to_remove.split_at(50);
@@ -241,16 +241,16 @@ fn lookup_by_name_excludes_other_parties_and_watch_lists() {
         add(&mut store, 1, Kind::Photo, "jpeg"),
         add(&mut store, 2, Kind::Note, "same driver as for ANA ROE."),
     ];
-    let number = record(IMPORTER, 9, "DE4711");
-    store.put([&number]).unwrap();
+    let identification_number = record(IMPORTER, 9, "DE4711");
+    store.put([&identification_number]).unwrap();
     apply(
         &mut store,
         1,
-        link(1, &number)
+        link(1, &identification_number)
             .into_iter()
-            .chain([Change::Paired(number.id(), expected[0])]),
+            .chain([Change::Paired(identification_number.id(), expected[0])]),
     );
-    expected.extend([number.id(), add(&mut store, 5, Kind::Note, "see de 4711")]);
+    expected.extend([identification_number.id(), add(&mut store, 5, Kind::Note, "see de 4711")]);
     assert_eq!(
         store.records_about("DE4711").unwrap(),
         store.records_about("Ana Roe").unwrap()
@@ -270,9 +270,10 @@ fn lookup_by_name_excludes_other_parties_and_watch_lists() {
 #[test]
 fn records_expire_with_their_inspection_or_owner() {
     let mut store = Store::in_memory(KEY).unwrap();
-    let [ordinary, found, seized, late] = [1, 2, 3, 4].map(|no| add(&mut store, no, IMPORTER, "Ana Roe"));
+    let [ordinary, with_find, seized, departed_late] = [1, 2, 3, 4].map(|no| add(&mut store, no, IMPORTER, "Ana Roe"));
     let lists = [1, 2].map(|seed| record(Kind::WatchList, seed, "list"));
     store.put(&lists).unwrap();
+    // A `Standing` record belongs to an owner, here the watch list, and supersedes that owner's previous record.
     let import = |list: &Record| Change::Standing {
         id: list.id(),
         owner: "list/un".to_owned(),
@@ -304,7 +305,7 @@ fn records_expire_with_their_inspection_or_owner() {
     };
     assert_eq!(expired(&store, 50, 0, 50), [ordinary]);
     apply(&mut store, 60, [Change::Erased(ordinary)]);
-    assert_eq!(expired(&store, 51, 51, 51), [found, seized, late, lists[0].id()]);
+    assert_eq!(expired(&store, 51, 51, 51), [with_find, seized, departed_late, lists[0].id()]);
 }
 
 #[test]
@@ -358,7 +359,7 @@ fn write_amplification_stays_low_as_upgraded_store_grows() {
     let directory = tempfile::tempdir().unwrap();
     let mut store = Store::open(directory.path(), KEY).unwrap();
     store.upgrade().unwrap();
-    let written = Vec::from_iter((0..100_u64).map(|batch| {
+    let wal_bytes_per_batch = Vec::from_iter((0..100_u64).map(|batch| {
         let numbers = batch * 400..(batch + 1) * 400;
         let records = Vec::from_iter(
             numbers
@@ -375,7 +376,8 @@ fn write_amplification_stays_low_as_upgraded_store_grows() {
         assert!(wal > 0 && store.checkpoint().unwrap());
         wal
     }));
-    let [early, late] = [&written[5..25], &written[80..]].map(|batches| batches.iter().sum::<u64>());
+    let [early, late] =
+        [&wal_bytes_per_batch[5..25], &wal_bytes_per_batch[80..]].map(|batches| batches.iter().sum::<u64>());
     assert!(late < early * 3 / 2, "{early} bytes early, {late} late");
 }
 
@@ -383,7 +385,7 @@ fn write_amplification_stays_low_as_upgraded_store_grows() {
 fn scanned_plate_is_found_by_trader_by_plate_number_and_by_expiry() {
     let mut store = Store::in_memory(KEY).unwrap();
     let vehicle = Kind::Party(PartyRole::Vehicle);
-    let [joined, unjoined] = [(1, "HH-A 1"), (2, "HH-B 2")].map(|(no, plate)| {
+    let [scan_with_trader, scan_without_trader] = [(1, "HH-A 1"), (2, "HH-B 2")].map(|(no, plate)| {
         let ids = [
             add(&mut store, no, Kind::Photo, "signed"),
             add(&mut store, no, vehicle, plate),
@@ -396,16 +398,17 @@ fn scanned_plate_is_found_by_trader_by_plate_number_and_by_expiry() {
     apply(&mut store, 50, [Change::Departed(InspectionNo(1))]);
     let (ordinary, found, lists) = (Timestamp(10), Timestamp(10), Timestamp(10));
     for (records, expected) in [
-        (store.records_about("Nordlicht"), vec![trader, joined[0], joined[1]]),
-        (store.records_about("HH-B 2"), unjoined.to_vec()),
+        (store.records_about("Nordlicht"), vec![trader, scan_with_trader[0], scan_with_trader[1]]),
+        (store.records_about("HH-B 2"), scan_without_trader.to_vec()),
         (
             store.expired(Cutoffs { ordinary, found, lists }, 100, |_| true),
-            unjoined.to_vec(),
+            scan_without_trader.to_vec(),
         ),
     ] {
         let records = records.unwrap();
         assert_eq!(records.len(), expected.len(), "{records:?}");
-        // A legal hold protects a record through its inspection.
+        // Each record must be linked to its inspection, because a legal hold on the inspection protects only linked
+        // records.
         assert!(
             records
                 .iter()

@@ -1,5 +1,5 @@
-//! Writes the reporting tables: one fact row per inspection, the administrative events, and the tiers proposed by
-//! shadow policies.
+//! Writes the reporting tables: one fact row per inspection, the administrative events, and the decisions (tiers)
+//! proposed by shadow policies, which are evaluated without taking effect.
 
 use portcullis_domain::codec::{self, Canonical};
 use portcullis_domain::event::{Event, Leaf};
@@ -10,7 +10,7 @@ use rusqlite::Connection;
 
 use crate::error::Error;
 
-/// Stores `leaf` for reporting if it is a shadow comparison or an administrative event.
+/// Stores the log entry `leaf` for reporting if it is a shadow comparison or an administrative event.
 pub(crate) fn store_event(db: &Connection, entry: EntryNo, leaf: &Leaf) -> Result<(), Error> {
     if let Event::ShadowCompared { policy, comparisons } = &leaf.event {
         let mut insert = db.prepare("REPLACE INTO shadow (policy, no, record) VALUES (?, ?, ?)")?;

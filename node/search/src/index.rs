@@ -16,12 +16,14 @@ use crate::write::{self, Cursor};
 /// rebuilt.
 const FORMAT: i32 = 10;
 const FILE: &str = "inspections.sqlite";
-/// Keeps the WAL index on the heap. As a mapped file it would crash the node when the disk is full or failing.
+/// This SQLite VFS keeps the WAL index on the heap. A memory-mapped index would crash the node when the disk is full or
+/// failing.
 const VFS: &str = "unix-excl";
 
 /// `hour` stores the first and last inspection announced in each hour, which maps a date range to a range of row IDs.
-/// Short prefixes match most rows, so they have their own posting lists; for longer prefixes, FTS5 merges lists in
-/// memory on each query. `fact`, `event` and `shadow` are the reporting tables.
+/// In `terms`, search prefixes of 3 to 5 characters match most rows, so they have their own posting lists. For a longer
+/// prefix, FTS5 merges the lists of all matching terms in memory on each query. `fact`, `event` and `shadow` are the
+/// reporting tables.
 const SCHEMA: &str = "
     CREATE TABLE cursor (id INTEGER PRIMARY KEY, entry INTEGER NOT NULL, digest BLOB NOT NULL);
     CREATE TABLE inspection (
@@ -115,11 +117,11 @@ impl Index {
     /// Fails with [`Error::Damaged`], which describes the first problem found.
     pub fn check(&self) -> Result<(), Error> {
         self.read(|reader| {
-            let found: String = reader.0.query_row("PRAGMA quick_check(1)", [], |row| row.get(0))?;
-            if found == "ok" {
+            let check_result: String = reader.0.query_row("PRAGMA quick_check(1)", [], |row| row.get(0))?;
+            if check_result == "ok" {
                 Ok(())
             } else {
-                Err(Error::Damaged(found))
+                Err(Error::Damaged(check_result))
             }
         })
     }

@@ -113,12 +113,13 @@ impl Reader<'_> {
         let until = query.until.map_or(i64::MAX, |at| saturating_i64(at.0));
         let (from, end) = self.inspection_range(query.since, query.until)?;
         let end = end.min(query.before.map_or(i64::MAX, |before| saturating_i64(before.0)));
-        let (mut last, mut has_more) = (None, false);
+        let (mut last_of_page, mut has_more) = (None, false);
+        // Once `visit` has ended the page, read one more row to learn whether there is a next page.
         let visit_row = |case: Inspection| {
-            has_more = last.is_some();
+            has_more = last_of_page.is_some();
             if !has_more {
                 let no = case.no;
-                last = (!visit(case)).then_some(no);
+                last_of_page = (!visit(case)).then_some(no);
             }
             !has_more
         };
@@ -137,7 +138,7 @@ impl Reader<'_> {
                 visit_row,
             ),
         }?;
-        Ok(last.filter(|_| has_more))
+        Ok(last_of_page.filter(|_| has_more))
     }
 
     /// Visits the last `limit` inspections that have a conclusion, newest first. Exercises are visited but do not count

@@ -11,9 +11,11 @@ const CHECKSUM_BYTES: usize = 4;
 
 pub(crate) fn encode(case: &Inspection) -> Vec<u8> {
     let mut bytes = codec::to_bytes(case);
-    // The canonical encoding leaves these out.
+    // `codec::to_bytes` omits the following fields of an inspection, so append them.
     case.declarations.put(&mut bytes);
+    // An officer's lock on the case, and any ruling that awaits a second officer.
     case.attention.put(&mut bytes);
+    // The rescan that was granted, if any.
     case.second_look.put(&mut bytes);
     case.targeting.put(&mut bytes);
     case.rollout.observed.put(&mut bytes);

@@ -111,6 +111,7 @@ impl Source for Snapshot<'_> {
         })?)
     }
 
+    /// Visits each inspection that `policy` assessed in shadow mode (without effect), with the tier that it proposed.
     fn shadowed(&self, policy: Digest, visit: &mut dyn FnMut(&Facts, Tier)) -> Result<(), source::Error> {
         let select =
             "SELECT fact.record, shadow.record FROM shadow CROSS JOIN fact USING (no) WHERE policy = ? ORDER BY no";

@@ -17,8 +17,10 @@ const MIN_PREFIX_CHARS: usize = 3;
 pub(crate) struct Terms {
     /// The goods descriptions.
     pub(crate) goods: String,
-    /// The container number and the vessels' names as trigrams, and one tagged term for each code, origin, tier, disposition,
-    /// terminal, examination, bill, vessel id, voyage, direction, seal, reference, threat, and word of a find or an officer's name.
+    /// All other searchable fields, as terms that start with a tag for the field. The container number and the vessels'
+    /// names are split into trigrams. Finds and officers' names are split into words. There is one term for each
+    /// commodity code, origin, tier, disposition, terminal, examination, bill of lading, vessel id, voyage, direction,
+    /// seal, reference and threat.
     pub(crate) codes: String,
 }
 
@@ -70,8 +72,9 @@ impl Terms {
     }
 }
 
-// Tags start with a digit, so that prefix queries for words do not scan these terms.
-const TRIGRAM: &str = "0c";
+// Each term in the `codes` column starts with one of these tags. Tags start with a digit, so that prefix queries for
+// words do not scan these terms.
+const CONTAINER_TRIGRAM: &str = "0c";
 const HS_CODE: &str = "0h";
 const ORIGIN: &str = "0o";
 const TIER: &str = "0t";
@@ -81,7 +84,7 @@ pub(crate) const REVIEWED: &str = "1r";
 pub(crate) const IMAGED: &str = "1i";
 const TERMINAL: &str = "0m";
 const BILL: &str = "0b";
-/// A bill without its carrier's code.
+/// A bill of lading number without the carrier code at its start.
 const BILL_STEM: &str = "0a";
 const DIRECTION: &str = "0r";
 const VESSEL_NAME: &str = "0n";
@@ -128,8 +131,8 @@ fn routing_terms<'a>(routings: impl Iterator<Item = &'a Routing>) -> BTreeSet<St
 /// Returns the query terms for a bill. The query or the indexed bill may lack the carrier code, but bills with
 /// different carrier codes do not match.
 fn bill_terms(bill: &BillNo) -> impl Iterator<Item = String> {
-    let whole = bill.spellings().map(|spelling| unicode_term(BILL, spelling.as_str()));
-    whole.chain([unicode_term(BILL_STEM, bill.as_str())])
+    let full_number_terms = bill.spellings().map(|spelling| unicode_term(BILL, spelling.as_str()));
+    full_number_terms.chain([unicode_term(BILL_STEM, bill.as_str())])
 }
 
 fn officer_terms(name: &str) -> Vec<String> {
@@ -161,8 +164,8 @@ fn vessel_id_term(id: &str) -> String {
 /// substring is a prefix of some term.
 fn vessel_name_trigrams(name: &str) -> Vec<String> {
     let chars = Vec::from_iter(name.chars().filter(|c| c.is_alphanumeric()));
-    let gram = |at| VESSEL_NAME.chars().chain(chars[at..].iter().copied().take(3)).collect();
-    (0..chars.len()).map(gram).collect()
+    let trigram_at = |at| VESSEL_NAME.chars().chain(chars[at..].iter().copied().take(3)).collect();
+    (0..chars.len()).map(trigram_at).collect()
 }
 
 /// Matches a part of a vessel's name, or its whole id.
@@ -171,7 +174,7 @@ fn vessel_condition(text: &str) -> String {
     let name = match vessel_name_trigrams(text).as_slice() {
         [] => String::new(),
         [short] | [short, _] => format!(" OR \"{short}\"*"),
-        [whole @ .., _, _] => format!(" OR \"{}\"", whole.join(" ")),
+        [full_trigrams @ .., _, _] => format!(" OR \"{}\"", full_trigrams.join(" ")),
     };
     format!("codes:(\"{id}\"{name})")
 }
@@ -217,11 +220,12 @@ pub(crate) fn expression(query: &Query) -> Option<String> {
         });
     let officers = query.officer.iter().flat_map(|word| officer_terms(word));
     let finds = finds.chain(officers.map(|term| match_any([term], "")));
-    // Only words match by prefix: "weapon" matches "weapons", but "U-23" must not match "U-235".
-    let is_word = query.threat.len() >= MIN_PREFIX_CHARS && query.threat.chars().all(char::is_alphabetic);
+    // A threat matches by prefix only if it is all letters: "weapon" matches "weapons", but "U-23" must not match
+    // "U-235".
+    let threat_is_word = query.threat.len() >= MIN_PREFIX_CHARS && query.threat.chars().all(char::is_alphabetic);
     let threat = (!query.threat.is_empty()).then(|| unicode_term(THREAT, &query.threat));
     let conditions = [
-        match_any(threat, if is_word { "*" } else { "" }),
+        match_any(threat, if threat_is_word { "*" } else { "" }),
         match_any(seals.map(|tag| unicode_term(tag, &query.seal)), ""),
         match_any(
             (!query.reference.is_empty()).then(|| unicode_term(REFERENCE, &query.reference)),
@@ -253,6 +257,7 @@ pub(crate) fn expression(query: &Query) -> Option<String> {
     (!all.is_empty()).then(|| all.join(" AND "))
 }
 
+/// Builds a condition that matches any of `phrases` in the `codes` column. A `suffix` of `*` matches by prefix.
 fn match_any(phrases: impl IntoIterator<Item = String>, suffix: &str) -> Option<String> {
     let quoted: Vec<String> = phrases
         .into_iter()
@@ -270,7 +275,7 @@ fn term(tag: &str, value: &str) -> String {
 /// Returns the trigram terms of `text`. A phrase query over trigrams is a substring search.
 fn trigrams(text: &str) -> Vec<String> {
     let windows = (0..text.len()).filter_map(|at| text.get(at..at + Query::MIN_CONTAINER_FRAGMENT_LEN));
-    windows.map(|trigram| term(TRIGRAM, trigram)).collect()
+    windows.map(|trigram| term(CONTAINER_TRIGRAM, trigram)).collect()
 }
 
 /// Replaces quotes and control characters with spaces, and makes each Chinese or Japanese character a separate word,

@@ -108,27 +108,27 @@ impl WriteBuffer {
     }
 
     fn flush(self, db: &Connection) -> Result<(), Error> {
-        let mut row =
+        let mut replace_inspection =
             db.prepare("REPLACE INTO inspection (no, announced_ms, concluded, record) VALUES (?, ?, ?, ?)")?;
-        let mut hour =
+        let mut upsert_hour =
             db.prepare("INSERT INTO hour (hour, first, last) VALUES (?1, ?2, ?2) ON CONFLICT DO UPDATE SET last = ?2")?;
-        for (no, (TrackedInspection { case, .. }, stored)) in &self.rows {
+        for (no, (TrackedInspection { case, .. }, indexed_terms)) in &self.rows {
             let (no, announced) = (
                 no.0.cast_signed(),
                 i64::try_from(case.announced_at.0).unwrap_or(i64::MAX),
             );
-            row.execute((no, announced, case.conclusion.is_some(), record::encode(case)))?;
-            if stored.is_none() {
-                hour.execute((announced / HOUR_MS, no))?;
+            replace_inspection.execute((no, announced, case.conclusion.is_some(), record::encode(case)))?;
+            if indexed_terms.is_none() {
+                upsert_hour.execute((announced / HOUR_MS, no))?;
             }
         }
         facts::store(db, self.rows.iter().map(|(no, (tracked, _))| (*no, tracked.facts())))?;
         let mut delete = db.prepare("DELETE FROM terms WHERE rowid = ?")?;
         let mut insert = db.prepare("INSERT INTO terms (rowid, goods, codes) VALUES (?, ?, ?)")?;
-        for (no, (TrackedInspection { case, .. }, stored)) in &self.rows {
+        for (no, (TrackedInspection { case, .. }, indexed_terms)) in &self.rows {
             let terms = Terms::from_inspection(case);
-            match stored {
-                Some(stored) if *stored == terms => continue,
+            match indexed_terms {
+                Some(indexed_terms) if *indexed_terms == terms => continue,
                 Some(_) => drop(delete.execute([no.0.cast_signed()])?),
                 None => {}
             }

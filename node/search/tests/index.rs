@@ -93,11 +93,11 @@ impl Log {
             .collect()
     }
 
-    fn build_index(&self, directory: &Path, batch: usize) -> Index {
+    fn build_index(&self, directory: &Path, batch_size: usize) -> Index {
         let index = Index::new(directory);
         assert_eq!(index.open().unwrap(), None);
         self.entries()
-            .chunks(batch)
+            .chunks(batch_size)
             .for_each(|entries| index.append(entries).unwrap());
         index
     }
@@ -197,10 +197,10 @@ fn matches(query: &Query, case: &Inspection) -> bool {
 fn random_searches_match_in_memory_filter_for_any_batch_size() {
     let (log, mut random) = (sample_log(), seeded_rng(1));
     let all = log.inspections();
-    let mut hits = 0;
-    for batch in [1, 13, 1000] {
+    let mut queries_with_results = 0;
+    for batch_size in [1, 13, 1000] {
         let directory = tempfile::tempdir().unwrap();
-        let index = log.build_index(directory.path(), batch);
+        let index = log.build_index(directory.path(), batch_size);
         assert_eq!(search_all(&index, &Query::default()).unwrap(), all);
         for _ in 0..200 {
             let mut sample = |choices: &[&str]| {
@@ -226,10 +226,10 @@ fn random_searches_match_in_memory_filter_for_any_batch_size() {
             };
             let expected: Vec<_> = all.iter().filter(|case| matches(&query, case)).cloned().collect();
             assert_eq!(search_all(&index, &query).unwrap(), expected, "{query:?}");
-            hits += usize::from(!expected.is_empty());
+            queries_with_results += usize::from(!expected.is_empty());
         }
     }
-    assert!(hits > 300, "{hits}");
+    assert!(queries_with_results > 300, "{queries_with_results}");
 }
 
 #[test]
@@ -351,9 +351,9 @@ fn routing_search_reflects_moves_amendments_and_closures() {
         ("direction", "transhipment", &[2]),
         ("closed", "", &[2]),
     ];
-    for batch in [1, 100] {
+    for batch_size in [1, 100] {
         let directory = tempfile::tempdir().unwrap();
-        let index = log.build_index(directory.path(), batch);
+        let index = log.build_index(directory.path(), batch_size);
         assert_eq!(search_all(&index, &Query::default()).unwrap(), log.inspections());
         for (field, text, expected) in cases {
             let mut query = Query::default();
@@ -409,13 +409,13 @@ fn a_deleted_or_damaged_index_is_rebuilt_to_the_same_rows() {
         },
         |file| {
             let bytes = std::fs::read(file).unwrap();
-            let at = bytes
+            let offsets = bytes
                 .windows(4)
                 .enumerate()
                 .filter(|(_, window)| window == b"ABCU")
                 .map(|(at, _)| at);
             let mut flipped = bytes.clone();
-            at.for_each(|at| flipped[at] ^= 2);
+            offsets.for_each(|offset| flipped[offset] ^= 2);
             std::fs::write(file, flipped).unwrap();
         },
     ];
@@ -460,19 +460,19 @@ fn examined_inspections_are_listed_with_all_their_records() {
     }
     let directory = tempfile::tempdir().unwrap();
     let index = log.build_index(directory.path(), 1);
-    let (mut query, mut pages) = (Query::default(), Vec::new());
+    let (mut query, mut listed) = (Query::default(), Vec::new());
     for next_cursor in [Some(numbers[2]), None] {
-        let page = |case| {
-            pages.push(case);
+        let take_one_per_page = |case| {
+            listed.push(case);
             false
         };
-        query.before = index.read(|reader| reader.search_examined(&query, page)).unwrap();
+        query.before = index.read(|reader| reader.search_examined(&query, take_one_per_page)).unwrap();
         assert_eq!(query.before, next_cursor);
     }
     let mut expected = log.inspections();
     expected.remove(1);
-    assert_eq!(pages, expected);
-    assert_eq!(pages[1].targeting.examinations.len(), 2);
+    assert_eq!(listed, expected);
+    assert_eq!(listed[1].targeting.examinations.len(), 2);
 }
 
 #[test]
@@ -500,9 +500,9 @@ fn report_data_is_independent_of_batch_size() {
         };
         let expected = read_all(&MemorySource::from_log(log.0.iter().cloned())).unwrap();
         assert!(expected.0.len() > 50);
-        for batch in [3, 10_000] {
+        for batch_size in [3, 10_000] {
             let directory = tempfile::tempdir().unwrap();
-            let index = log.build_index(directory.path(), batch);
+            let index = log.build_index(directory.path(), batch_size);
             let report = |cancelled: bool| index.read(|reader| reader.report(&|| cancelled, read_all));
             assert!(matches!(report(true), Err(Error::Cancelled)));
             assert_eq!(report(false).unwrap().unwrap(), expected);

@@ -19,7 +19,7 @@ const DEDUP_WINDOW: Duration = Duration::from_secs(600);
 /// The maximum number of entries that one query returns.
 pub const QUERY_ENTRIES_MAX: usize = 10_000;
 
-/// File names sort chronologically only while the year has four digits.
+/// The upper bound for query times, because file names sort chronologically only while the year has four digits.
 const YEAR_9999_MS: u64 = 253_370_764_800_000;
 
 /// An access log entry.
@@ -48,7 +48,8 @@ pub struct AccessLogFilter {
     pub since_ms: u64,
     /// The latest time; 0 for no limit.
     pub until_ms: u64,
-    /// The digests of that inspection's readings, in hex. A download by digest names no inspection.
+    /// The digests of that inspection's readings, in hex. Entries for readings that were downloaded by digest have no
+    /// inspection number, so they are matched by these digests.
     pub digests: Vec<String>,
 }
 
@@ -60,6 +61,7 @@ pub struct AccessLogStore(Arc<Inner>);
 struct Inner {
     folder: PathBuf,
     blocking: Blocking,
+    /// When each access was last recorded, keyed by the entry's `name`, `what`, `inspection` and `detail`.
     recent: Mutex<HashMap<(String, String, u64, String), Instant>>,
     write_lock: Mutex<()>,
 }
@@ -141,9 +143,9 @@ impl Inner {
             .append(true)
             .open(path)?;
         // A crash or a full disk may have left the last line unterminated. If so, start a new line.
-        let mut last = *b"\n";
-        file.read_at(&mut last, file.metadata()?.len().saturating_sub(1))?;
-        if last != *b"\n" {
+        let mut last_byte = *b"\n";
+        file.read_at(&mut last_byte, file.metadata()?.len().saturating_sub(1))?;
+        if last_byte != *b"\n" {
             line.insert(0, b'\n');
         }
         // A single write, so that a crash can truncate only the last line.
@@ -152,11 +154,11 @@ impl Inner {
 
     /// Returns the names of the files from the day of `since_ms` onwards, oldest first.
     fn files(&self, since_ms: u64) -> std::io::Result<Vec<String>> {
-        let first = file_name_for(since_ms);
+        let first_file_name = file_name_for(since_ms);
         let mut files: Vec<String> = match std::fs::read_dir(&self.folder) {
             Ok(entries) => entries
                 .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
-                .filter(|name| name.ends_with(".jsonl") && *name >= first)
+                .filter(|name| name.ends_with(".jsonl") && *name >= first_file_name)
                 .collect(),
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
             Err(error) => return Err(error),

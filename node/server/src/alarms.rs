@@ -31,10 +31,11 @@ async fn raise_and_clear(consensus: &Consensus, heartbeats: &Heartbeats, stop: C
     let mut previous = None;
     while tokio::time::timeout(POLL_INTERVAL, stop.cancelled()).await.is_err() {
         let view = consensus.view();
-        if !view.ledger.is_rule_active(Rule::AlarmsStand) {
+        let version_supports_alarms = view.ledger.is_rule_active(Rule::AlarmsStand);
+        if !version_supports_alarms {
             continue;
         }
-        let mut current = host_and_lane_alarm_causes(&view.ledger, |node| node_condition(heartbeats, node));
+        let mut current = host_and_lane_alarm_causes(&view.ledger, |node| host_health(heartbeats, node));
         current.extend(reading_alarm_causes(&view.ledger, |node| {
             storage_health(heartbeats, node)
         }));
@@ -64,7 +65,7 @@ async fn raise_and_clear(consensus: &Consensus, heartbeats: &Heartbeats, stop: C
     }
 }
 
-fn node_condition(heartbeats: &Heartbeats, node: NodeId) -> HostHealth {
+fn host_health(heartbeats: &Heartbeats, node: NodeId) -> HostHealth {
     HostHealth {
         clock_error_ms: heartbeats.clock_error_ms(node),
         disk: heartbeats

@@ -1,5 +1,5 @@
-//! Settings that a node's configuration file applies to the cluster, and a record of those already applied. Each is applied once,
-//! so that later changes by command are not overwritten.
+//! Settings that a node's configuration file applies to the cluster, and a record of those already applied. Each is
+//! applied once, so that the file does not overwrite changes made later through the API.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -3,8 +3,9 @@
 //!
 //! Each reading is one object, keyed by its digest under `released/`, `held/` or `seized/`. The content hashes to the
 //! digest in the decision log, so the archive can be verified without Portcullis, and the store's lifecycle rules can
-//! set a retention period per prefix. The exception is an installed scanner's decoded image: its object is a separately
-//! checksummed recipe for deriving the image from the archived original ([`portcullis_consensus::DerivedReadings`]).
+//! set a retention period per prefix. The exception is an image that was decoded from an installed scanner's file. Its
+//! object holds no pixels, only instructions with their own checksum for decoding the image again from the archived
+//! file ([`portcullis_consensus::DerivedReadings`]).
 
 pub(crate) mod transfer;
 
@@ -30,7 +31,8 @@ use self::transfer::{download, is_cold, upload, with_default_timeout};
 /// Opens the configured object store.
 pub type OpenArchive = Arc<dyn Fn(&ArchiveSection) -> Result<Arc<dyn ObjectStore>, String> + Send + Sync>;
 
-/// The client's limit on any request. Its default of 30 s is too short for a slow link; [`transfer`] sets the usual timeouts.
+/// The object store client's own timeout for every request. Its default of 30 s is too short for a slow link, so it is
+/// set very high, and [`transfer`] applies the timeouts that normally take effect.
 const REQUEST_TIMEOUT: &str = "1h";
 /// How long a failed write marks the archive as failing. Pending uploads are retried within this time.
 const FAILURE_TTL: Duration = Duration::from_secs(150);
@@ -76,7 +78,8 @@ impl Archive {
         &self.0.section.url
     }
 
-    /// Uploads a reading. Idempotent.
+    /// Uploads a reading. `fate` is the container's final outcome (released, held or seized), which selects the key
+    /// prefix. Idempotent.
     ///
     /// # Errors
     /// Fails if the upload fails or the archive's disk is not mounted.
@@ -188,7 +191,7 @@ fn object_key(fate: Fate, digest: Digest) -> Path {
     Path::from(format!("{fate}/{digest}"))
 }
 
-/// Opens a directory, or a cloud store if the binary was built with the `cloud` feature.
+/// Opens a directory, or a cloud store if the binary was built with the `open_cloud_store` feature.
 ///
 /// # Errors
 /// Fails if the URL or the store's settings are invalid or unsupported, or the directory does not exist.
@@ -203,7 +206,7 @@ pub fn open(section: &ArchiveSection) -> Result<Arc<dyn ObjectStore>, String> {
         let store = store.map_err(|_| "there is no such folder; create it, or mount its disk".to_owned())?;
         return Ok(Arc::new(store.with_fsync(true)));
     }
-    let (store, prefix) = cloud(&url, cloud_options(section, std::env::vars())?)?;
+    let (store, prefix) = open_cloud_store(&url, cloud_options(section, std::env::vars())?)?;
     Ok(Arc::new(PrefixStore::new(Arc::<dyn ObjectStore>::from(store), prefix)))
 }
 
@@ -231,15 +234,16 @@ fn cloud_options(
     section: &ArchiveSection,
     environment: impl Iterator<Item = (String, String)>,
 ) -> Result<BTreeMap<String, String>, String> {
-    let known = environment.filter(|(name, _)| ENV_PREFIXES.iter().any(|known| name.starts_with(known)));
-    let mut options: BTreeMap<String, String> = known.map(|(name, value)| (name.to_ascii_lowercase(), value)).collect();
+    let vendor_vars = environment.filter(|(name, _)| ENV_PREFIXES.iter().any(|prefix| name.starts_with(prefix)));
+    let mut options: BTreeMap<String, String> =
+        vendor_vars.map(|(name, value)| (name.to_ascii_lowercase(), value)).collect();
     if section.url.starts_with("s3")
         && options.contains_key("aws_profile")
         && !options.contains_key("aws_access_key_id")
     {
         return Err("AWS_PROFILE is not supported; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY".to_owned());
     }
-    // The name that Azure's own tools use.
+    // Translate the variable names of Azure's own tools to those that `object_store` expects.
     if let Some(key) = options.remove("azure_storage_key") {
         options.entry("azure_storage_account_key".to_owned()).or_insert(key);
     }
@@ -274,7 +278,7 @@ fn cloud_options(
 }
 
 #[cfg(feature = "cloud")]
-fn cloud(url: &Url, options: BTreeMap<String, String>) -> Result<(Box<dyn ObjectStore>, Path), String> {
+fn open_cloud_store(url: &Url, options: BTreeMap<String, String>) -> Result<(Box<dyn ObjectStore>, Path), String> {
     use object_store::aws::AmazonS3Builder;
     use object_store::{Certificate, ClientOptions};
 
@@ -301,7 +305,7 @@ fn cloud(url: &Url, options: BTreeMap<String, String>) -> Result<(Box<dyn Object
 }
 
 #[cfg(not(feature = "cloud"))]
-fn cloud(_: &Url, _: BTreeMap<String, String>) -> Result<(Box<dyn ObjectStore>, Path), String> {
+fn open_cloud_store(_: &Url, _: BTreeMap<String, String>) -> Result<(Box<dyn ObjectStore>, Path), String> {
     Err("this binary was built without cloud storage support; build it with `--features cloud`".to_owned())
 }
 
@@ -443,7 +447,7 @@ mod tests {
         let open = |section: &ArchiveSection| {
             let keys = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(|name| (name.to_owned(), "test".to_owned()));
             Ok(
-                cloud(&section.url.parse().unwrap(), cloud_options(section, keys.into_iter())?)?
+                open_cloud_store(&section.url.parse().unwrap(), cloud_options(section, keys.into_iter())?)?
                     .0
                     .into(),
             )

@@ -1,8 +1,9 @@
 //! Backs up a node's data directory, and restores it as the first node of a new cluster.
 //!
-//! A backup is a directory with the newest snapshot, all decision log bundles, the raw readings, the personal data
-//! store, the access log, and a `manifest`. The manifest lists each file's size and SHA-256, and the decision log's
-//! size and Merkle root. Every leaf is verified when the backup is created and again before it is restored.
+//! A backup is a directory with the newest snapshot, all decision log bundles (files of consecutive log entries), the
+//! raw readings, the personal data store, the access log, and a `manifest`. The manifest lists each file's size and
+//! SHA-256, and the decision log's size and Merkle root. Every log entry (Merkle leaf) is verified when the backup is
+//! created and again before it is restored.
 //!
 //! The node may keep running: the copied files are immutable or append-only, and the node first takes a snapshot.
 //! Because a node stores only some of the readings, the rest are fetched from running nodes. Unavailable readings are
@@ -55,7 +56,7 @@ pub const MANIFEST: &str = "manifest";
 /// Subdirectory of the data directory with the cache for incremental backups. Safe to delete.
 const CACHE_DIR: &str = "backup-cache";
 /// The backup format version.
-const FORMAT: u32 = 2;
+const FORMAT_VERSION: u32 = 2;
 /// Timeout for taking a snapshot that covers the whole log.
 pub const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 
@@ -105,7 +106,7 @@ impl Manifest {
             files,
         } = self;
         let mut text = format!(
-            "portcullis-backup {FORMAT}\ncluster {cluster}\nnode {}\ncommand {}\nlog {size} {root}\n",
+            "portcullis-backup {FORMAT_VERSION}\ncluster {cluster}\nnode {}\ncommand {}\nlog {size} {root}\n",
             node.0, command.0
         );
         for (path, file) in files {
@@ -131,7 +132,7 @@ impl Manifest {
             let bytes = words.next()?.parse().ok()?;
             files.insert(words.next()?.to_owned(), FileEntry { bytes, sha256 });
         }
-        (format == FORMAT).then_some(Self {
+        (format == FORMAT_VERSION).then_some(Self {
             cluster,
             node,
             size: size.parse().ok()?,
@@ -259,7 +260,7 @@ async fn refresh_snapshot(
     }
 }
 
-/// Creates a directory with mode 0700, because a backup contains manifests, rulings and readings.
+/// Creates a directory with mode 0700, because a backup contains sensitive data: cargo manifests, rulings and readings.
 fn create_private_dir(folder: &Path) -> anyhow::Result<()> {
     let created = StdDisk.create_dir_all(folder);
     let created =
@@ -498,19 +499,19 @@ pub fn restore(
     let reader = open_history(from)?;
     let readings = reader.referenced_readings().context("looking for raw readings")?;
     let written = write_data_dir(from, data_dir, &manifest, &reader, cluster, node, address);
-    let written = written.and_then(|salvaged| {
-        damage.extend(salvaged);
+    let written = written.and_then(|salvage_warning| {
+        damage.extend(salvage_warning);
         personal::count_missing_after_restore(data_dir, &reader)
     });
     if written.is_err() {
         // Remove the partial directory, which would look like a node that lost its data.
         let _ = std::fs::remove_dir_all(data_dir);
     }
-    written.map(|personal| Backup {
+    written.map(|missing_records| Backup {
         manifest,
         readings,
         unasked: None,
-        personal: Some(personal),
+        personal: Some(missing_records),
         damage,
     })
 }
@@ -532,15 +533,15 @@ fn write_data_dir(
     for name in manifest.files.keys().filter(|name| name.starts_with("blobs/")) {
         copy_file(&from.join(name), data_dir, name)?;
     }
-    let salvaged = personal::restore(from, manifest, data_dir)?;
+    let salvage_warning = personal::restore(from, manifest, data_dir)?;
     access_log::copy(from, manifest.node, data_dir)?;
     let members = BTreeMap::from([(node.0, Member::new(address))]);
     writer.finish(&reader.ledger().clone_for_restore(), members)?;
-    Ok(salvaged)
+    Ok(salvage_warning)
 }
 
-/// Creates the data directory for the first node of a new, empty cluster. Unlike `cluster.bootstrap`, this does not
-/// bootstrap again if the directory is later lost.
+/// Creates the data directory for the first node of a new, empty cluster. A node with `cluster.bootstrap` set would
+/// bootstrap again if it later lost its directory; a node created this way does not.
 ///
 /// # Errors
 /// Fails if the directory is not empty or cannot be written.

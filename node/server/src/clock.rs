@@ -1,4 +1,5 @@
-//! Derives port time, which may run faster in a simulation, from the system clock.
+//! Derives port time, the time used for the seaport's operations, from the system clock. In a simulation it may run
+//! faster than real time.
 
 use std::fmt;
 use std::sync::Arc;

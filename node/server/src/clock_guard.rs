@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use crate::clock::PortTime;
 
-/// A clock that jumped by more than this since the last comparison issues no timestamps until the next one.
+/// A clock that jumped by more than this since the last comparison issues no timestamps until the next comparison.
 const MAX_JUMP_MS: u64 = 250;
 
 /// The skew of this node's clock relative to the other voters.
@@ -80,30 +80,31 @@ impl GuardedClock {
     /// is the log's last timestamp, and `timed_out` means that the wait for further responses is over.
     pub fn compare(&self, voters: usize, others: &[ClockSample], log_time: Timestamp, timed_out: bool) -> ClockStatus {
         let unix_ms = self.port_time.unix_ms();
-        let others: Vec<i64> = others.iter().map(|other| other.millis_ahead_of(unix_ms)).collect();
-        let distance_from_log = |ahead: i64| {
-            let skewed_time = self.port_time.rate.port_time(unix_ms.saturating_add_signed(ahead));
+        let peer_offsets_ms: Vec<i64> = others.iter().map(|other| other.millis_ahead_of(unix_ms)).collect();
+        let distance_from_log = |offset_ms: i64| {
+            let skewed_time = self.port_time.rate.port_time(unix_ms.saturating_add_signed(offset_ms));
             skewed_time.0.abs_diff(log_time.0)
         };
-        let mut status = compare_with_quorum(voters, &others);
-        if status == ClockStatus::Unknown && 2 * (others.len() + 1) > voters {
+        let mut status = compare_with_quorum(voters, &peer_offsets_ms);
+        let majority_responded = 2 * (peer_offsets_ms.len() + 1) > voters;
+        if status == ClockStatus::Unknown && majority_responded {
             status = match self.is_trusted(unix_ms) {
                 true => ClockStatus::Right,
-                false if timed_out => compare_without_quorum(&others, distance_from_log),
+                false if timed_out => compare_without_quorum(&peer_offsets_ms, distance_from_log),
                 false => ClockStatus::Unknown,
             };
         }
-        let sample = |ahead: i64| {
+        let sample = |offset_ms: i64| {
             Some(ClockSample {
                 at: Instant::now(),
-                unix_ms: unix_ms.saturating_add_signed(ahead),
+                unix_ms: unix_ms.saturating_add_signed(offset_ms),
             })
         };
         let mut trusted = self.trusted.lock().unwrap_or_else(PoisonError::into_inner);
         let mut agreed = self.agreed.lock().unwrap_or_else(PoisonError::into_inner);
         match status {
             ClockStatus::Right => (*trusted, *agreed) = (sample(0), sample(0)),
-            ClockStatus::Off(ahead) => (*trusted, *agreed) = (None, sample(ahead)),
+            ClockStatus::Off(offset_ms) => (*trusted, *agreed) = (None, sample(offset_ms)),
             // Inconclusive: keep the previous samples.
             ClockStatus::Unknown => {}
         }
@@ -134,10 +135,10 @@ fn agree(left: i64, right: i64) -> bool {
     left.abs_diff(right) <= MAX_CLOCK_SKEW_MS
 }
 
-/// Compares this clock with a quorum of voters whose clocks agree. `others` holds the other clocks' offsets from this
-/// one, positive if ahead.
-fn compare_with_quorum(voters: usize, others: &[i64]) -> ClockStatus {
-    let clocks = || once(0).chain(others.iter().copied());
+/// Compares this clock with a quorum of voters whose clocks agree. `peer_offsets_ms` holds the other clocks' offsets
+/// from this one, positive if ahead.
+fn compare_with_quorum(voters: usize, peer_offsets_ms: &[i64]) -> ClockStatus {
+    let clocks = || once(0).chain(peer_offsets_ms.iter().copied());
     let has_quorum = |clock: &i64| 2 * clocks().filter(|other| agree(*clock, *other)).count() > voters;
     match clocks().find(has_quorum) {
         Some(0) => ClockStatus::Right,
@@ -147,8 +148,8 @@ fn compare_with_quorum(voters: usize, others: &[i64]) -> ClockStatus {
 }
 
 /// Fallback when no quorum agrees: the largest agreeing group wins, and a tie goes to the clock nearest the log's last timestamp.
-fn compare_without_quorum(others: &[i64], distance_from_log: impl Fn(i64) -> u64) -> ClockStatus {
-    let clocks = || others.iter().copied().chain(once(0));
+fn compare_without_quorum(peer_offsets_ms: &[i64], distance_from_log: impl Fn(i64) -> u64) -> ClockStatus {
+    let clocks = || peer_offsets_ms.iter().copied().chain(once(0));
     let agreeing = |clock: i64| clocks().filter(|other| agree(clock, *other)).count();
     let best = clocks().max_by_key(|clock| (agreeing(*clock), Reverse(distance_from_log(*clock))));
     match best {

@@ -12,11 +12,11 @@ use portcullis_domain::rebuilding::rebuild;
 use portcullis_domain::retention::{DeletionRule, Fate};
 use portcullis_domain::scan::Scan;
 
-/// Maximum number of events read for one inspection. An inspection has at most 256 pieces of evidence and a few passes,
-/// and typically about ten events.
+/// Maximum number of events read for one inspection. An inspection has at most 256 pieces of evidence and a few passes
+/// through a lane, and typically about ten events.
 const EVENTS_MAX: usize = 10_000;
 
-/// All events of an inspection as (entry number, encoded leaf), in log order.
+/// All events of an inspection as (entry number, encoded log entry), in log order.
 pub type InspectionEvents = Vec<(u64, Bytes)>;
 
 /// An error loading an inspection's events.

@@ -1,5 +1,5 @@
-//! Determines which terminal had custody of a container at a given log entry, to filter events for terminal-scoped
-//! readers.
+//! Determines which terminal had custody of a container at a given log entry, to filter events for readers (callers
+//! that read the decision log) whose roles are limited to certain terminals.
 //!
 //! A failed lookup returns an error instead of hiding the event, which could be a hold on one of the reader's own
 //! containers.
@@ -18,7 +18,7 @@ use crate::closed::LoadEventsError;
 /// Encodes events for a reader. Use it for a single entry, or for a stream by passing every entry to [`Self::advance`].
 pub(crate) struct CustodyTracker {
     consensus: Consensus,
-    /// Cached custody of open inspections, as of the current entry.
+    /// The cached terminal and clearance of each open inspection, as of the current entry.
     open: BTreeMap<InspectionNo, Whereabouts>,
     /// The cached inspections that the current entry closes.
     closing: Vec<InspectionNo>,

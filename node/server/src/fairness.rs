@@ -1,5 +1,6 @@
-//! A leader task that checks daily for lasting disparities, and checks candidate policies for fairness. It queries the
-//! search index only when a check is due, and holds no state across Raft terms.
+//! A leader task that looks for disparities: groups that are treated worse than others of equal risk. It checks past
+//! decisions daily for disparities that persist, and checks the decisions that candidate policies would have made. It
+//! queries the search index only when a check is due, and holds no state across Raft terms.
 
 use std::time::Duration;
 
@@ -20,8 +21,8 @@ use crate::search::{QueryError, SearchIndex};
 use crate::tasks::{self, while_leader};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
-/// Backoff after a failed check. Waiting on a lagging index speeds up indexing at the expense of commits, so retries
-/// must be infrequent.
+/// Backoff after a failed check. While a query waits for a lagging search index, the index catches up faster, which
+/// slows down commits. Retries must therefore be infrequent.
 const RETRY_DELAY: Duration = Duration::from_secs(20);
 
 /// Runs the checks whenever this node is the leader, until `stop` is cancelled.
@@ -46,7 +47,8 @@ async fn run_checks(consensus: &Consensus, index: &SearchIndex, port_time: &Port
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         let view = consensus.view();
-        if !view.ledger.is_rule_active(Rule::ContainersAreSelected) {
+        let version_supports_selection = view.ledger.is_rule_active(Rule::ContainersAreSelected);
+        if !version_supports_selection {
             continue;
         }
         let now = port_time.now().max(view.ledger.now());
@@ -68,7 +70,7 @@ async fn run_checks(consensus: &Consensus, index: &SearchIndex, port_time: &Port
             tasks::record_attempt(true);
             continue;
         };
-        // The index reports its own lag.
+        // A lagging or busy index is not a failure of this task. The index reports its lag itself.
         if !matches!(error.downcast_ref(), Some(QueryError::Behind { .. } | QueryError::Busy)) {
             tasks::record_attempt(false);
             tracing::warn!(

@@ -58,10 +58,11 @@ pub struct ReceivedHeartbeat {
 struct PeerTable {
     received: BTreeMap<NodeId, ReceivedHeartbeat>,
     responses: BTreeMap<NodeId, PeerResponse>,
+    /// The peers whose decision log differs from this node's, each with the log size at which they were compared.
     diverged: BTreeMap<NodeId, u64>,
     lag: health::Lag,
-    /// On a standby: for each kind of data, the time up to which this node has replicated everything that the leader
-    /// had.
+    /// On a standby: for each kind of data, a time `t` such that this node now has everything that the leader had at
+    /// `t`.
     replicated: BTreeMap<standby::DataKind, Instant>,
 }
 
@@ -84,8 +85,11 @@ struct Inner {
     address: String,
     listen_address: String,
     capacity: u32,
+    /// The random ID of this node's data directory.
     incarnation: Incarnation,
     neighbours: watch::Receiver<Neighbours>,
+    /// `beat` is the heartbeat interval. A peer no longer counts as up after `suspect` without a heartbeat, and no
+    /// longer counts towards the quorum after `suspend` without a response.
     timing: LivenessSection,
     port_time: PortTime,
     guarded_clock: GuardedClock,
@@ -120,7 +124,7 @@ pub struct HeartbeatSource {
     pub address: String,
     /// The listen address.
     pub listens_on: String,
-    /// Relative capacity.
+    /// This node's capacity for running actors, relative to the other nodes.
     pub capacity: u32,
     /// The heartbeat interval and failure detection timeouts.
     pub timing: LivenessSection,
@@ -303,7 +307,8 @@ impl Heartbeats {
                     .map_or(0, |host| u32::try_from(host.running_actors().len()).unwrap_or(u32::MAX)),
                 devices: inner.devices.load(Ordering::Relaxed),
                 memory_bytes,
-                // A simulated node has no memory of its own.
+                // A simulated node shares its process with other nodes and reports no memory usage, so it reports no
+                // limit either.
                 memory_limit_bytes: if memory_bytes == 0 {
                     0
                 } else {
@@ -381,7 +386,7 @@ impl Heartbeats {
             let mut request = Request::new(encode_heartbeat(&self.local_heartbeat()));
             let rpc_timeout = self.inner.timing.beat.max(Duration::from_millis(100)) * 2;
             request.set_timeout(rpc_timeout);
-            let sent = Instant::now();
+            let sent_at = Instant::now();
             let response = match tokio::time::timeout(rpc_timeout, client.beat(request)).await {
                 Ok(Ok(response)) => response,
                 Ok(Err(status)) => {
@@ -409,7 +414,7 @@ impl Heartbeats {
             if reply.node != to {
                 continue;
             }
-            let clock = Self::clock_sample(sent, reply.unix_time_ms);
+            let clock = Self::clock_sample(sent_at, reply.unix_time_ms);
             self.table().responses.insert(to, PeerResponse { clock });
             self.update_quorum();
             self.compare_clocks();
@@ -495,9 +500,9 @@ impl HeartbeatService for Heartbeats {
         let (node, boot) = (heartbeat.node, heartbeat.boot);
         let view = self.inner.consensus.view();
         let enrolment = view.ledger.enrolment(node);
-        let member = self.inner.neighbours.borrow().others.contains_key(&node);
+        let is_member = self.inner.neighbours.borrow().others.contains_key(&node);
         let recorded = AdmissionState {
-            has_left: enrolment.is_some_and(|enrolment| enrolment.removed) && !member,
+            has_left: enrolment.is_some_and(|enrolment| enrolment.removed) && !is_member,
             incarnation: enrolment.and_then(|enrolment| enrolment.incarnation),
             version: view.ledger.version(),
         };

@@ -1,6 +1,6 @@
-//! Bootstraps the first administrator, and recovers access when the last one is lost. The name in a node's configuration file is
-//! granted the role, once each time that name changes. Anyone who can write the file also has the node's key; the decision log
-//! records the grant.
+//! Bootstraps the first administrator, and recovers access when the last one is lost. The name in a node's
+//! configuration file is granted the role, once each time that name changes. This is safe, because anyone who can write
+//! that file already has the node's private key. The decision log records the grant.
 
 use std::time::Duration;
 
@@ -51,7 +51,8 @@ async fn propose_grant(consensus: &Consensus, node: NodeId, name: &Name) -> bool
     let Ok(view) = consensus.read_within(Consistency::Quorum, QUORUM_READ_TIMEOUT).await else {
         return false;
     };
-    // A restored ledger has its version before it has its cluster, and refuses writes until then.
+    // Wait until the ledger has a cluster ID and a cluster version that supports roles. Checking the version is not
+    // enough: a restored ledger already has one, but refuses writes until it gets its new cluster ID.
     if view.ledger.cluster().is_none() || !view.ledger.is_rule_active(Rule::AccessIsGranted) {
         return false;
     }

@@ -24,7 +24,8 @@ const FROM_HEADER: &str = "portcullis-from";
 /// Marks a call that no user action triggered, so that it does not count as session activity.
 const BACKGROUND_HEADER: &str = "portcullis-background";
 
-/// A retry of a call for another cluster can succeed, since it may reach another node.
+/// The retry delay suggested for a call that is addressed to another cluster. A retry can succeed, because it may reach
+/// a different node that does belong to that cluster.
 const WRONG_CLUSTER_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// Path of the Prometheus endpoint. Requires permission to read the node's status.
@@ -186,7 +187,7 @@ fn forwarded_client(proxy: &Peer, headers: &HeaderMap, trusted: &[IpAddr]) -> Op
         .address
         .filter(|address| trusted.contains(&address.ip().to_canonical()))?;
     // Trust only the last value, which the proxy appended; the client may have sent the others.
-    let last = |name: &str| {
+    let last_header_value = |name: &str| {
         Some(
             headers
                 .get_all(name)
@@ -199,13 +200,14 @@ fn forwarded_client(proxy: &Peer, headers: &HeaderMap, trusted: &[IpAddr]) -> Op
                 .trim(),
         )
     };
-    let client = last("x-forwarded-for")?
+    let client = last_header_value("x-forwarded-for")?
         .parse()
         .unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
     Some(Peer {
         address: Some(SocketAddr::new(client, 0)),
+        // The client is anonymous until it presents a session token.
         proof: Authentication::Nobody,
-        encrypted: proxy.is_secure() && last("x-forwarded-proto") == Some("https"),
+        encrypted: proxy.is_secure() && last_header_value("x-forwarded-proto") == Some("https"),
     })
 }
 
@@ -259,7 +261,7 @@ mod tests {
             forwarded_client(&proxy, &headers, &trusted)
                 .map(|peer| (peer.address.unwrap().ip().to_string(), peer.is_secure(), peer.proof))
         };
-        let expected = |private| Some(("192.0.2.7".to_owned(), private, Authentication::Nobody));
+        let expected = |is_secure| Some(("192.0.2.7".to_owned(), is_secure, Authentication::Nobody));
         assert_eq!(client("127.0.0.1:5000", false), expected(true));
         assert_eq!(client("192.0.2.1:5000", true), expected(true));
         assert_eq!(

@@ -30,9 +30,9 @@ pub fn accept_tls(
     incoming: Incoming,
     identity: Identity,
     allow_plaintext: bool,
-    connections: ConnectionLimiter,
+    connection_limiter: ConnectionLimiter,
 ) -> Incoming {
-    authenticate_incoming(incoming, identity, allow_plaintext, connections, Monitor::default())
+    authenticate_incoming(incoming, identity, allow_plaintext, connection_limiter, Monitor::default())
 }
 
 /// Like [`accept_tls`], and reports refused certificates as security events.
@@ -40,7 +40,7 @@ pub(crate) fn authenticate_incoming(
     mut incoming: Incoming,
     identity: Identity,
     allow_plaintext: bool,
-    connections: ConnectionLimiter,
+    connection_limiter: ConnectionLimiter,
     monitor: Monitor,
 ) -> Incoming {
     let (sender, receiver) = mpsc::channel(16);
@@ -58,13 +58,13 @@ pub(crate) fn authenticate_incoming(
             };
             let Some(connection) = connection else { return };
             let Ok(connection) = connection else { continue };
-            let (sender, identity, connections) = (sender.clone(), identity.clone(), connections.clone());
+            let (sender, identity, connection_limiter) = (sender.clone(), identity.clone(), connection_limiter.clone());
             let (log_throttle, monitor) = (log_throttle.clone(), monitor.clone());
             tokio::spawn(async move {
                 let address = connection.peer().address;
                 let outcome = tokio::time::timeout(
                     HANDSHAKE_TIMEOUT,
-                    handshake(connection, &identity, allow_plaintext, &connections),
+                    handshake(connection, &identity, allow_plaintext, &connection_limiter),
                 );
                 let connection = tokio::select! {
                     outcome = outcome => match outcome {
@@ -97,29 +97,30 @@ async fn handshake(
     connection: Connection,
     identity: &Identity,
     allow_plaintext: bool,
-    connections: &ConnectionLimiter,
+    connection_limiter: &ConnectionLimiter,
 ) -> std::io::Result<Connection> {
     let address = connection.peer().address;
-    // A one-byte buffer: reads bypass it once that byte is consumed.
+    // Peek at the first byte to detect TLS. The buffer holds only that byte, so later reads bypass it.
     let mut stream = BufReader::with_capacity(1, connection);
-    let first = stream.fill_buf().await?.first().copied();
-    let Some(first) = first else {
+    let first_byte = stream.fill_buf().await?.first().copied();
+    let Some(first_byte) = first_byte else {
         return Err(ErrorKind::ConnectionAborted.into());
     };
-    if first != TLS_HANDSHAKE_RECORD {
+    if first_byte != TLS_HANDSHAKE_RECORD {
         // A plaintext connection is unauthenticated; the response to each call says which credentials are missing.
         let is_loopback = address.is_some_and(|address| address.ip().to_canonical().is_loopback());
-        let proof = if is_loopback && allow_plaintext {
+        // `Claimed` trusts the name that the caller states, and `Nobody` is an anonymous caller.
+        let authentication = if is_loopback && allow_plaintext {
             Authentication::Claimed
         } else {
             Authentication::Nobody
         };
         let peer = Peer {
             address,
-            proof,
+            proof: authentication,
             encrypted: false,
         };
-        let permit = connections.try_acquire(&peer).map_err(std::io::Error::other)?;
+        let permit = connection_limiter.try_acquire(&peer).map_err(std::io::Error::other)?;
         return Ok(Connection::new(stream, peer).with_permit(permit));
     }
     let (stream, name) = identity.accept(stream).await?;
@@ -134,6 +135,6 @@ async fn handshake(
         proof: name.map_or(Authentication::Nobody, Authentication::Proved),
         encrypted: true,
     };
-    let permit = connections.try_acquire(&peer).map_err(std::io::Error::other)?;
+    let permit = connection_limiter.try_acquire(&peer).map_err(std::io::Error::other)?;
     Ok(Connection::new(stream, peer).with_permit(permit).abort_on(revoked))
 }

@@ -1,5 +1,5 @@
-//! The RBAC table, which maps each API method to its permitted callers. A method without a row is restricted to nodes,
-//! and fails a test.
+//! The RBAC table, which maps each API method to its permitted callers. A method without a row is restricted to nodes.
+//! A test checks that every public API method has a row.
 
 use portcullis_domain::access::Role::{
     self, Administrator, Analyst, Auditor, Device, FoodSafety, ImageAnalyst, Monitor, Observer, Officer, Operator,
@@ -83,16 +83,19 @@ pub(crate) const OFFICER_ROLES: &[Role] = &[Officer, SeniorOfficer];
 pub(crate) const CUSTOMS_ROLES: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor];
 /// Roles that view X-ray images. The handlers limit image analysts to their assigned images.
 const IMAGE_READERS: &[Role] = &[Officer, SeniorOfficer, Auditor, Analyst, ImageAnalyst];
-/// Roles that place and lift holds; `HOLD_READERS` list them. The handlers limit each agency to its own holds.
+/// Roles that place and lift holds. The handlers limit each agency to its own holds.
 const HOLD_MANAGERS: &[Role] = &[Officer, SeniorOfficer, FoodSafety, Police];
+/// Roles that list holds. The handlers limit each agency to its own holds.
 const HOLD_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, FoodSafety, Police];
 /// Roles that maintain rules and watch lists.
 const TARGETING_ROLES: &[Role] = &[Analyst, SeniorOfficer];
+/// Roles that read the names of traders and other parties, and the documents that contain them.
 const NAME_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, PrivacyOfficer];
+/// Roles that announce containers and report their arrival and departure.
 const GATE_ROLES: &[Role] = &[System, Operator];
 const GATE_AND_CLERK_ROLES: &[Role] = &[System, Operator, Role::Clerk];
 pub(crate) const CLERKS: &[Role] = &[Role::Clerk];
-/// Roles that move and cancel vessel calls.
+/// Roles that move and cancel vessel calls (a ship's visits to the port).
 const VESSEL_PLANNERS: &[Role] = &[System, Operator, Officer, SeniorOfficer];
 /// Roles that submit the records of installed scanners.
 pub(crate) const SCAN_SUBMITTERS: &[Role] = &[Device, Operator];
@@ -126,6 +129,7 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("AccessService/ExplainAccess", Callers::Everybody),
     ("AccessService/GrantRole", Callers::Roles(&[Administrator])),
     ("AccessService/ListGrants", Callers::Roles(&[Administrator, Auditor])),
+    // Reads the access log.
     ("AccessService/ListLooks", with_worker!(&[Administrator, Auditor])),
     ("AccessService/RevokeRole", Callers::Roles(&[Administrator])),
     ("AlarmService/AcknowledgeAlarm", Callers::Roles(ALARM_RESPONDERS)),
@@ -160,6 +164,7 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("ClusterService/RemoveNode", Callers::Roles(&[Administrator])),
     ("ClusterService/TransferLeader", Callers::Roles(OPERATOR_ROLES)),
     ("ClusterService/UndrainNode", Callers::Roles(OPERATOR_ROLES)),
+    // Flushes the node's state to disk for a backup.
     ("ClusterService/WriteState", with_worker!(OPERATOR_ROLES)),
     ("DocumentService/GetDocument", Callers::Roles(NAME_READERS)),
     ("DocumentService/ListDocuments", Callers::Roles(NAME_READERS)),
@@ -380,7 +385,8 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("ScannerGatewayService/SendHeartbeat", Callers::Roles(SCAN_SUBMITTERS)),
     ("SearchService/SearchInspections", with_worker!(READERS)),
     ("SharingService/AddPartner", Callers::Roles(TARGETING_ROLES)),
-    // Each share specifies its only permitted caller, who needs no role.
+    // These two methods let another agency query a shared watch list. Each shared list names its only permitted caller,
+    // who needs no role.
     ("SharingService/EvaluateBlinded", Callers::Everybody),
     ("SharingService/GetEdition", Callers::Everybody),
     ("SharingService/GrantShare", Callers::Roles(&[SeniorOfficer])),
@@ -504,8 +510,8 @@ pub fn is_allowed_for_nodes(path: &str) -> bool {
             let emergency_methods = ["/CreateLoginLink", "/ResetUser", "/ConfirmUser", "/AcknowledgeAlarm"];
             let is_emergency = emergency_methods.into_iter().any(|method| path.ends_with(method));
             // Imports are safe because they accept only data whose digest is in the log.
-            let import = path.ends_with("/ImportReading") || path.ends_with("/ImportPersonalData");
-            import || roles.contains(&Auditor) || path.starts_with("/portcullis.v1.ClusterService/") || is_emergency
+            let is_import = path.ends_with("/ImportReading") || path.ends_with("/ImportPersonalData");
+            is_import || roles.contains(&Auditor) || path.starts_with("/portcullis.v1.ClusterService/") || is_emergency
         }
         Some(Callers::Devices) => false,
         Some(Callers::Anybody | Callers::Everybody) | None => true,
@@ -568,6 +574,7 @@ pub fn callers_for_command(body: &ExternalBody) -> Callers {
             VisitCommand::ConfirmDelivery { .. } => "VisitService/ConfirmDelivery",
             VisitCommand::RecordAir { .. } => "ExaminationService/RecordAir",
             VisitCommand::ReportNqr { .. } => "ExaminationService/ReportNqr",
+            // A "stop" is another agency's hold, or a hold on a bill of lading.
             VisitCommand::PlaceStop { key, .. } | VisitCommand::LiftStop { key, .. } => {
                 return Callers::Roles(agency_roles(key.agency));
             }
@@ -576,7 +583,8 @@ pub fn callers_for_command(body: &ExternalBody) -> Callers {
         ExternalBody::CloseLane { .. } | ExternalBody::SwitchLane { open: false, .. } => "LaneService/CloseLane",
         ExternalBody::Scan(ScanCommand::Define(_) | ScanCommand::Install { .. }) => "ScanService/DefineScanner",
         ExternalBody::Scan(ScanCommand::Remove(_)) => "ScanService/RemoveScanner",
-        // Steps of `SubmitScan` and `IdentifyScan`, which check the role at the terminal themselves.
+        // The other scan commands are issued by the `SubmitScan` and `IdentifyScan` handlers, which check the caller's
+        // role at the terminal themselves.
         ExternalBody::Scan(_) => return Callers::Devices,
         ExternalBody::Recovery(RecoveryCommand::Report { .. }) => "RecoveryService/ReportStopped",
         ExternalBody::Recovery(RecoveryCommand::PlaceHolds(_)) => "RecoveryService/PlaceRecoveryHolds",

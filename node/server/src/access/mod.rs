@@ -123,8 +123,8 @@ impl Caller {
         }
     }
 
-    /// Returns the log principal, such as `node-1.root`, for a caller with a node's certificate. No role gives access
-    /// to a node's private key.
+    /// Returns the log principal, such as `node-1.root`, for a caller with a node's certificate. Such a caller has
+    /// access to the machine itself, because no role gives access to a node's private key.
     pub(crate) fn node_principal(&self, suffix: &str) -> Option<Principal> {
         let Authentication::Proved(name) = &self.proof else {
             return None;
@@ -140,8 +140,9 @@ impl Caller {
         }
     }
 
-    /// Returns the principal to record in the log. An authenticated name overrides `claimed`. Otherwise the claim is
-    /// kept distinguishable from authenticated names, unless a node forwarded the call.
+    /// Returns the principal to record in the log. An authenticated name overrides `claimed`. If a node forwarded the
+    /// call, `claimed` is used as is, because that node has authenticated it. Otherwise `claimed` gets a prefix if it
+    /// could be mistaken for an authenticated name.
     pub fn principal(&self, claimed: Principal) -> Principal {
         match (self.authenticated_name(), &self.proof) {
             (Some(name), _) => Principal::new(name.to_string()).unwrap_or(claimed),
@@ -206,16 +207,17 @@ impl Access {
         &self.monitor
     }
 
-    /// Authenticates, rate-limits and authorizes a call. `from` is the node ID that the call claims to come from.
+    /// Authenticates, rate-limits and authorizes a call. `claimed_node_id` is the node ID that the call claims to come
+    /// from.
     fn admit(
         &self,
         peer: &Peer,
         path: &str,
-        from: Option<&str>,
+        claimed_node_id: Option<&str>,
         token: Option<SessionToken<'_>>,
     ) -> Result<AuthContext, Status> {
         let Some(token) = token else {
-            return self.admit_peer(peer, path, from).map(|()| AuthContext {
+            return self.admit_peer(peer, path, claimed_node_id).map(|()| AuthContext {
                 proof: peer.proof.clone(),
                 session: None,
             });
@@ -248,7 +250,7 @@ impl Access {
         }
     }
 
-    fn admit_peer(&self, peer: &Peer, path: &str, from: Option<&str>) -> Result<(), Status> {
+    fn admit_peer(&self, peer: &Peer, path: &str, claimed_node_id: Option<&str>) -> Result<(), Status> {
         self.rate_limiter.try_acquire(peer).map_err(|wait| {
             let message =
                 "rate limit exceeded: too many calls to this node (limits.calls_per_second), or too many refused calls";
@@ -264,9 +266,9 @@ impl Access {
                  `portcullis login`). A certificate from another trust domain, or one that tls.names does not \
                  map, is ignored",
             )),
-            Authentication::Proved(name) if path.starts_with(INTERNAL_PREFIX) => match (name.node(), from) {
-                (Some(node), Some(from)) if from != node.0.to_string() => Err(denied(&format!(
-                    "the certificate belongs to {node}, but the call claims to be from node-{from}"
+            Authentication::Proved(name) if path.starts_with(INTERNAL_PREFIX) => match (name.node(), claimed_node_id) {
+                (Some(node), Some(claimed_node_id)) if claimed_node_id != node.0.to_string() => Err(denied(&format!(
+                    "the certificate belongs to {node}, but the call claims to be from node-{claimed_node_id}"
                 ))),
                 (Some(_), None) if path.starts_with(RAFT_PREFIX) => {
                     Err(denied("the call does not identify the calling node"))
@@ -329,7 +331,8 @@ impl Access {
             .map_err(|message: String| denied(&message))
     }
 
-    /// Returns the caller's read permissions. Nodes have an auditor's permissions, except on forwarded calls.
+    /// Returns the caller's read permissions. Nodes have an auditor's permissions (`Audience::Customs`). On a forwarded
+    /// call they get only `Audience::Logistics`, which shows whether a container may leave, but not why.
     pub(crate) fn read_permissions(&self, caller: &Caller) -> Reader {
         match (&caller.proof, caller.authenticated_name()) {
             (_, Some(name)) => self
@@ -365,10 +368,10 @@ impl Access {
             _ => return None,
         };
         let case = ledger.open_inspection(equipment)?;
-        let foreign = !self
+        let is_at_other_terminal = !self
             .read_permissions_for_name(ledger, name)
             .covers_terminal(&case.terminal);
-        foreign.then(|| {
+        is_at_other_terminal.then(|| {
             Refusal::new(
                 RefusalReason::UnknownContainer,
                 "equipment_id",
@@ -440,7 +443,8 @@ impl Access {
 
     /// Returns whether `name` is this node's configured administrator and the cluster has no administrator yet.
     fn is_bootstrap_admin(&self, ledger: &Ledger, name: &Name) -> bool {
-        let has_admin = ledger.is_rule_active(Rule::AccessIsGranted) && ledger.administrator_count() > 0;
+        let version_supports_roles = ledger.is_rule_active(Rule::AccessIsGranted);
+        let has_admin = version_supports_roles && ledger.administrator_count() > 0;
         !has_admin && self.bootstrap_admin.as_ref() == Some(name)
     }
 
@@ -501,16 +505,16 @@ impl Access {
                 &reason,
             );
             self.log_denial(&name.to_string(), "a command", &reason);
-            let unknown = self
+            let unknown_container_refusal = self
                 .consensus
                 .with_ledger(|ledger| self.conceal_foreign_container(ledger, name, &command.body));
-            unknown.map_or_else(|| denied(&reason), |refusal| status::refused(&refusal))
+            unknown_container_refusal.map_or_else(|| denied(&reason), |refusal| status::refused(&refusal))
         })
     }
 
     fn log_denial(&self, who: &str, what: &str, why: &str) {
-        if let Some(more) = self.log_throttle.try_acquire() {
-            tracing::warn!(who, what, why, more, "a call was refused");
+        if let Some(suppressed) = self.log_throttle.try_acquire() {
+            tracing::warn!(who, what, why, more = suppressed, "a call was refused");
         }
     }
 }
@@ -600,12 +604,12 @@ mod tests {
 
     #[test]
     fn principal_is_the_authenticated_name_even_when_forwarded() {
-        let logged_principal = |proof: Authentication, passed_on| {
+        let logged_principal = |proof: Authentication, is_forwarded| {
             let requested = Principal::new("person/eve").unwrap();
             Caller {
                 proof,
                 session: None,
-                passed_on,
+                passed_on: is_forwarded,
             }
             .principal(requested)
             .to_string()

@@ -1,5 +1,5 @@
-//! Security monitoring: structured log events for a SIEM, a counter per event kind, and an alarm when one subject
-//! causes too many events.
+//! Security monitoring: structured log events for a SIEM, a counter per event kind, and an alarm when one subject (an
+//! IP address, an authenticated name or a device) causes too many events.
 //!
 //! Alarms are keyed by kind rather than by subject, so that an attacker with many addresses cannot flood the alarm
 //! list.
@@ -19,7 +19,7 @@ use crate::actor_ports::command_without_timestamp;
 use crate::telemetry::metric::MetricFamily;
 
 /// The target of the log events.
-const TARGET: &str = "portcullis::security";
+const LOG_TARGET: &str = "portcullis::security";
 /// The window over which each subject's events are counted.
 const WINDOW: Duration = Duration::from_secs(600);
 /// Maximum number of subjects tracked individually. Further subjects share one counter.
@@ -31,9 +31,11 @@ const RAISE_INTERVAL: Duration = Duration::from_millis(500);
 /// Event details are truncated to this length, because they may contain caller input.
 const DETAIL_MAX_CHARS: usize = 200;
 
-/// Alarm thresholds, in events per [`WINDOW`]. High enough to tolerate mistyped commands and expired sessions.
+/// Authentication failures per [`WINDOW`] that raise an alarm. High enough to tolerate expired sessions.
 const AUTH_FAILURE_THRESHOLD: u32 = 20;
+/// Denied calls per [`WINDOW`] that raise an alarm. High enough to tolerate mistyped commands.
 const DENIED_CALL_THRESHOLD: u32 = 20;
+/// Forged or replayed readings per [`WINDOW`] that raise an alarm.
 const FORGED_READING_THRESHOLD: u32 = 3;
 
 /// Detects attacks and misuse on one node. Clones share state.
@@ -81,7 +83,8 @@ impl Monitor {
         );
     }
 
-    /// Records that `name` read a case or raw readings. `limit` reads within the window raise an alarm.
+    /// Records that `name` read a case or raw readings. Raises an alarm when the number of such reads in the window
+    /// reaches `limit`.
     pub fn record_read(&self, name: &str, limit: u32) {
         self.record_event(Threat::BulkRead, name, "", "", limit);
     }
@@ -97,7 +100,7 @@ impl Monitor {
         // flooding.
         if count <= limit && threat != Threat::BulkRead {
             let detail: String = detail.chars().take(DETAIL_MAX_CHARS).collect();
-            tracing::info!(target: TARGET, event, subject, source, detail, "security event");
+            tracing::info!(target: LOG_TARGET, event, subject, source, detail, "security event");
         }
         if count == limit {
             let description = match threat {
@@ -110,7 +113,7 @@ impl Monitor {
                 "{subject}: {count} {description} within {} minutes",
                 WINDOW.as_secs() / 60
             );
-            tracing::warn!(target: TARGET, event, subject, source, count, "security alarm: {detail}");
+            tracing::warn!(target: LOG_TARGET, event, subject, source, count, "security alarm: {detail}");
             let mut state = self.state();
             let pending = state.pending_alarms.entry(threat).or_default();
             if pending.len() < PENDING_ALARMS_MAX {
@@ -166,6 +169,7 @@ impl State {
         if self.windows.len() >= SUBJECTS_MAX && !self.windows.contains_key(&key) {
             self.windows.retain(|_, (began, _)| began.elapsed() < WINDOW);
             if self.windows.len() >= SUBJECTS_MAX {
+                // The table is still full, so count the event under the shared, empty subject.
                 key.1.clear();
             }
         }

@@ -16,7 +16,7 @@ use super::{Authentication, Peer};
 const EVICTION_THRESHOLD: usize = 1024;
 /// An unauthenticated address gets the connection limit of this many callers: the browsers of an office share one address.
 const CALLERS_PER_ADDRESS: usize = 8;
-/// This many refused calls a second use up a caller's rate limit.
+/// Sets the penalty for a refused call: at this many refusals per second, a caller has no tokens left for other calls.
 const REFUSED_PER_SECOND: f64 = 20.0;
 
 /// The key that a limit applies to: an authenticated name, or else an IP address.
@@ -29,6 +29,7 @@ enum LimitKey {
 impl LimitKey {
     fn for_peer(peer: &Peer) -> Option<Self> {
         match &peer.proof {
+            // Authentication is disabled for this connection.
             Authentication::Claimed => None,
             Authentication::Nobody => peer.address.map(|address| Self::Address(address.ip())),
             Authentication::Proved(name) => (name.kind != NameKind::Node).then(|| Self::Named(name.clone())),
@@ -77,9 +78,9 @@ impl CallRateLimiter {
         };
         let mut buckets = self.buckets.lock().unwrap_or_else(PoisonError::into_inner);
         if buckets.len() >= EVICTION_THRESHOLD && !buckets.contains_key(&key) {
-            buckets.retain(|_, before| refilled(*before) < self.per_second);
+            buckets.retain(|_, bucket| refilled(*bucket) < self.per_second);
         }
-        let tokens = buckets.get(&key).map_or(self.per_second, |before| refilled(*before));
+        let tokens = buckets.get(&key).map_or(self.per_second, |bucket| refilled(*bucket));
         buckets.insert(key, (update(tokens)?, now));
         Ok(())
     }

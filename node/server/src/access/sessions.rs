@@ -52,8 +52,8 @@ impl Sessions {
 
     /// Validates a token, and returns the session's owner and digest.
     ///
-    /// # Errors
-    /// Fails with `Unauthenticated` if the connection is not private, or the session is unknown or has ended.
+    /// # Errors Fails with `Unauthenticated` if the connection is neither encrypted nor local, or the session is
+    /// unknown or has ended.
     pub(super) fn authenticate(&self, peer: &Peer, token: SessionToken<'_>) -> Result<(Name, Digest), Status> {
         let refuse = |reason: &str, message: &str| status::denied(Code::Unauthenticated, reason, message);
         if !peer.is_secure() {
@@ -95,7 +95,8 @@ impl Sessions {
         }
         last_proposed.retain(|_, at| at.elapsed() < ACTIVITY_RETRY_INTERVAL);
         last_proposed.insert(digest, Instant::now());
-        let request = format!("use-{:.24}-{}", digest.to_string(), session.used.0);
+        let last_used_at = session.used;
+        let request = format!("use-{:.24}-{}", digest.to_string(), last_used_at.0);
         let Some(command) = session_command(request, &session.name, ExternalBody::UseSession { session: digest })
         else {
             return;

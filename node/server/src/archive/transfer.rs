@@ -10,7 +10,8 @@ use object_store::{Error, ObjectStore, ObjectStoreExt as _, PutResult, Result};
 
 /// The timeout of a request without content, and of a pause in a download. It includes the client's own retries.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// The lowest upload rate that does not time out. Up to eight uploads share a link.
+/// The lowest upload rate that does not time out. It is this low because up to eight uploads share the bandwidth of one
+/// link.
 const MIN_UPLOAD_BYTES_PER_SEC: u64 = 2_000;
 
 async fn with_timeout<T>(timeout: Duration, request: impl Future<Output = Result<T>>) -> Result<T> {

@@ -102,15 +102,16 @@ pub(super) async fn mirror(data_dir: &Path, local_node: NodeId, nodes: &dyn Runn
     let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or(0);
     for node in nodes.responding().await.into_iter().filter(|node| *node != local_node) {
         let directory = data_dir.join(CACHE_DIR).join(DIRECTORY).join(node.0.to_string());
-        // Entries from a clock that was ahead must not hide later ones.
+        // Resume from the newest mirrored entry that is not dated in the future. Resuming from a future date, written
+        // while the node's clock was ahead, would skip the entries written since.
         let last_day = list_day_files(&directory)?
             .into_iter()
             .rfind(|day| *day <= file_name_for(now_ms));
-        let last_day = last_day
+        let last_day_content = last_day
             .map(|day| read_or_empty(&directory.join(day)))
             .transpose()?
             .unwrap_or_default();
-        let last_ms = String::from_utf8_lossy(&last_day)
+        let last_ms = String::from_utf8_lossy(&last_day_content)
             .lines()
             .filter_map(entry_time_ms)
             .rfind(|at| *at <= now_ms);

@@ -18,7 +18,8 @@ use super::{Manifest, create_private_dir, list_dir, open_history, read_or_empty,
 use crate::personal::store_changes_for;
 
 const LOOKUP_BATCH_SIZE: usize = 4096;
-/// The size of a full part. A damaged part is padded to its original size, so that later pages keep their offsets.
+/// A backup splits the store's SQLite files into parts of at most this size. A damaged part is padded to its original
+/// size, so that later pages keep their offsets.
 pub(super) const PART_BYTES: usize = 4 << 20;
 
 /// Counts the personal records that a backup's log refers to but the backup does not contain.
@@ -131,7 +132,7 @@ fn missing_record_ids_with(
 ) -> anyhow::Result<BTreeSet<Digest>> {
     let (mut missing, mut erased, mut referenced, mut erasure_enabled) =
         (BTreeSet::new(), BTreeSet::new(), Vec::new(), false);
-    let mut look_up = |referenced: &mut Vec<Digest>| {
+    let mut collect_missing = |referenced: &mut Vec<Digest>| {
         let ids = std::mem::take(referenced);
         missing.extend(filter_missing(&ids)?);
         anyhow::Ok(())
@@ -144,17 +145,19 @@ fn missing_record_ids_with(
         }
         for change in store_changes_for(&leaf.event).into_iter().filter(|_| erasure_enabled) {
             match change {
+                // The record belongs to an inspection (`Linked`), or to an owner such as a rule or a list (`Standing`).
                 Change::Linked(_, id) | Change::Standing { id, .. } => referenced.push(id),
-                // A store that has the record or its tombstone never counts it as missing.
+                // Erased records are subtracted from `missing` at the end. Remember only those that the store lacks,
+                // since a stored record or tombstone is never in `missing`.
                 Change::Erased(id) => erased.extend(filter_missing(&[id])?),
                 _ => {}
             }
         }
         if referenced.len() >= LOOKUP_BATCH_SIZE {
-            look_up(&mut referenced)?;
+            collect_missing(&mut referenced)?;
         }
     }
-    look_up(&mut referenced)?;
+    collect_missing(&mut referenced)?;
     Ok(&missing - &erased)
 }
 
@@ -168,8 +171,8 @@ fn open_store(data_dir: &Path) -> anyhow::Result<Option<Store>> {
 }
 
 /// Verifies the store of a running or stopped node, and passes every readable record and tombstone to `visit`. Returns
-/// the count of missing records and descriptions of any corruption. Call this after reading the log: records are only
-/// added until they are erased, so the store then covers that log.
+/// the count of missing records and descriptions of any corruption. Call this after opening `reader`. A record stays in
+/// the store until it is erased, so a later scan sees the records that `reader`'s log refers to.
 pub(super) fn scan_store(
     data_dir: &Path,
     reader: &HistoryReader,
@@ -178,14 +181,14 @@ pub(super) fn scan_store(
     // Store only 64-bit ID prefixes, because there are tens of millions of records after a few years.
     let id_prefix = |id: &Digest| bytes::Buf::get_u64(&mut &id.0[..]);
     let (directory, mut present) = (data_dir.join(DIRECTORY), Vec::new());
-    let unreadable = salvage::read(&directory, |id, record| {
+    let read_error = salvage::read(&directory, |id, record| {
         present.push(id_prefix(&id));
         visit(id, record)
     })?;
     present.sort_unstable();
     let is_absent = |id: &Digest| present.binary_search(&id_prefix(id)).is_err();
     let missing = missing_record_ids_with(reader, |ids| Ok(ids.iter().copied().filter(is_absent).collect()))?;
-    let damage = unreadable.or_else(|| salvage::find_corruption(&directory));
+    let damage = read_error.or_else(|| salvage::find_corruption(&directory));
     let damage = damage.map(|cause| format!("the personal data store {} is damaged ({cause})", directory.display()));
     Ok((
         MissingPersonalRecords::new(missing.len() as u64, reader),

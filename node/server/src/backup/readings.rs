@@ -17,8 +17,8 @@ pub(super) fn referenced_readings(
     from: u64,
 ) -> anyhow::Result<BTreeSet<(InspectionNo, Digest)>> {
     let (mut referenced, mut deleted) = (BTreeSet::new(), BTreeSet::new());
-    for mention in reader.reading_refs_in(from..u64::MAX) {
-        match mention? {
+    for event in reader.reading_refs_in(from..u64::MAX) {
+        match event? {
             ReadingEvent::Recorded(inspection, digests) => {
                 referenced.extend(digests.into_iter().map(|digest| (inspection, digest)))
             }

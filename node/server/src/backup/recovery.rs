@@ -14,7 +14,7 @@ use super::{
 };
 
 /// Creates the data directory of a new cluster's first node from a stopped node's directory, which is left unchanged.
-/// `work` must be an empty directory on the same disk.
+/// `work_dir` must be an empty directory on the same disk.
 ///
 /// Applies the node's whole Raft log, because the node cannot determine which of its last entries were committed. This
 /// is safe: uncommitted entries were never acknowledged, and an unacknowledged write is allowed to take effect.
@@ -23,7 +23,7 @@ use super::{
 /// Fails if the node is running, its data directory is corrupt, or `to` is not empty.
 pub async fn recover(
     data_dir: &Path,
-    work: &Path,
+    work_dir: &Path,
     to: &Path,
     cluster: ClusterId,
     address: &str,
@@ -35,11 +35,11 @@ pub async fn recover(
     ensure!(is_absent_or_empty(to)?, "{} is not empty; move it away", to.display());
     let lock = StdDisk.lock(&data_dir.join("LOCK"));
     let _lock = lock.with_context(|| format!("{} is in use; stop the node first", data_dir.display()))?;
-    let (replayed, backup) = (work.join("replayed"), work.join("backup"));
-    replay(data_dir, &replayed).await?;
+    let (replay_dir, backup) = (work_dir.join("replayed"), work_dir.join("backup"));
+    replay(data_dir, &replay_dir).await?;
 
     create_private_dir(&backup)?;
-    super::copy_state(&replayed, &backup, false).await?;
+    super::copy_state(&replay_dir, &backup, false).await?;
     link_all(data_dir, &backup, "blobs")?;
     super::personal::back_up(data_dir, &backup)?;
     write_manifest(&backup, &open_history(&backup)?, old_cluster, node)?;
@@ -48,18 +48,18 @@ pub async fn recover(
     Ok((node, restored))
 }
 
-/// Applies the whole Raft log of a locked data directory in `replayed`, and takes a snapshot there.
-async fn replay(data_dir: &Path, replayed: &Path) -> anyhow::Result<()> {
+/// Applies the whole Raft log of a locked data directory in `replay_dir`, and takes a snapshot there.
+async fn replay(data_dir: &Path, replay_dir: &Path) -> anyhow::Result<()> {
     let (old_cluster, node) = read_owner(data_dir)?;
     for folder in ["meta", "raft"] {
         for name in list_dir(&data_dir.join(folder))? {
             let path = format!("{folder}/{name}");
-            copy_file(&data_dir.join(&path), replayed, &path)?;
+            copy_file(&data_dir.join(&path), replay_dir, &path)?;
         }
     }
-    link_all(data_dir, replayed, "snap")?;
-    link_all(data_dir, replayed, "tlog")?;
-    let mut replay_settings = offline_settings(replayed, old_cluster, node);
+    link_all(data_dir, replay_dir, "snap")?;
+    link_all(data_dir, replay_dir, "tlog")?;
+    let mut replay_settings = offline_settings(replay_dir, old_cluster, node);
     replay_settings.commit_whole_log = true;
     snapshot_offline(replay_settings).await
 }

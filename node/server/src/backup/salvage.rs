@@ -63,7 +63,7 @@ impl Builder {
     }
 }
 
-/// Extracts an error's cause and omits its advice, which applies only to a node.
+/// Extracts an error's cause and omits the suggested fix, which applies to a node's own store but not to a backup.
 fn cause(error: Error) -> String {
     match error {
         Error::Damaged(reason) | Error::Storage(reason) => reason,
@@ -104,15 +104,15 @@ pub(super) fn repair(directory: &Path) -> anyhow::Result<Option<String>> {
     let Some(reason) = find_corruption(directory) else {
         return Ok(None);
     };
-    let new = directory.with_extension("salvaged");
-    let (mut builder, mut count) = (Builder::create(&new)?, 0_u64);
+    let salvaged_dir = directory.with_extension("salvaged");
+    let (mut builder, mut count) = (Builder::create(&salvaged_dir)?, 0_u64);
     read(directory, |id, record| {
         count += u64::from(record.is_some());
         builder.add(id, record)
     })?;
     builder.finish()?;
     std::fs::remove_dir_all(directory)
-        .and_then(|()| std::fs::rename(&new, directory))
+        .and_then(|()| std::fs::rename(&salvaged_dir, directory))
         .and_then(|()| directory.parent().map_or(Ok(()), |parent| StdDisk.sync_dir(parent)))
         .with_context(|| format!("replacing {}", directory.display()))?;
     Ok(Some(format!(

@@ -16,7 +16,8 @@ const TEST_FAILED_FILE: &str = "meta/restore-test-failed";
 /// Contains the cause if the latest backup failed, and is otherwise absent. `portcullis-backup-failed.service` also
 /// writes this file.
 pub(super) const FAILURE_FILE: &str = "meta/backup-failure";
-/// Contains the cause if the latest backup's store may retain erased data, and is otherwise absent.
+/// Contains the cause if the object store that received the latest backup may still hold erased data, and is otherwise
+/// absent.
 pub(super) const ERASURE_BLOCKED_FILE: &str = "meta/backup-erasure-blocked";
 
 fn write(path: &Path, value: impl std::fmt::Display) -> anyhow::Result<()> {
@@ -65,8 +66,8 @@ pub fn note_failure(data_dir: &Path, cause: Option<&str>) -> anyhow::Result<()> 
     write_or_remove(&data_dir.join(FAILURE_FILE), cause)
 }
 
-/// Records why a store may retain erased data, or clears the record if `cause` is `None`. The node raises or clears its
-/// alarm accordingly.
+/// Records why a backup store may retain erased data, or clears the record if `cause` is `None`. The node raises or
+/// clears its alarm accordingly.
 ///
 /// # Errors
 /// Fails if the data directory cannot be written.

@@ -56,7 +56,8 @@ pub struct Catalog {
 }
 
 impl Catalog {
-    /// Fails if a damaged record may be the newest, so that an older backup is never taken silently.
+    /// Fails if a backup with a damaged record may be the newest backup, so that an older one is never restored
+    /// silently.
     fn check_newest(&self, url: &str) -> anyhow::Result<()> {
         let superseded = |key: &str| {
             self.backups
@@ -135,7 +136,7 @@ impl Store {
         self.protection.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether the cache of a data directory shows a finished backup to this store.
+    /// Returns whether `data_dir` has been backed up to this store before, according to its backup cache.
     pub fn was_used_by(&self, data_dir: &Path) -> bool {
         self.cache_dir(data_dir).join(state::PREVIOUS_SNAPSHOT).exists()
     }
@@ -167,7 +168,8 @@ impl Store {
         let Some(put) = put.with_context(|| format!("writing {key} to {}", self.url))? else {
             return Ok(None);
         };
-        // Google returns a generation for every object, even without versioning.
+        // A version in the response shows that the bucket is versioned. The exception is Google Cloud Storage, which
+        // always returns one.
         let has_version = put.version.is_some_and(|version| version != "null");
         self.protection_mut().versioned |= has_version && !self.url.starts_with("gs:");
         Ok(put.e_tag)
@@ -266,10 +268,10 @@ impl Store {
     /// # Errors
     /// Fails if the store cannot be read.
     pub async fn full_catalog(&self) -> anyhow::Result<Catalog> {
-        let top = with_default_timeout(self.objects.list_with_delimiter(None)).await;
-        let top = top.with_context(|| format!("listing {}", self.url))?;
+        let top_level = with_default_timeout(self.objects.list_with_delimiter(None)).await;
+        let top_level = top_level.with_context(|| format!("listing {}", self.url))?;
         let (mut clusters, mut damaged) = (Vec::new(), Vec::new());
-        for name in top
+        for name in top_level
             .common_prefixes
             .iter()
             .filter_map(Key::filename)
@@ -295,8 +297,8 @@ impl Store {
         Ok(self.full_catalog().await?.backups)
     }
 
-    /// Returns the backup with this ID, or by default the last one in [`list`](Self::list). If several backups have
-    /// that same log, prefers a complete one.
+    /// Returns the backup with this ID, or by default the last one in [`list`](Self::list). If other backups of its
+    /// cluster have a log of the same length, the default prefers one whose personal records are complete.
     ///
     /// # Errors
     /// Fails if the store cannot be read or has no such backup.

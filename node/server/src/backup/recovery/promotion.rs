@@ -1,4 +1,5 @@
-//! Promotion: recovery of a standby in place. Only its Raft state is replaced, so the history is neither copied nor indexed again.
+//! Promotion turns a standby into the first node of a new cluster, within its existing data directory. Only its Raft
+//! state is replaced, so the history is neither copied nor indexed again.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -18,7 +19,8 @@ use crate::promotion;
 
 /// How long a running standby may take to close its data directory.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(30);
-/// The work directory. It is inside the data directory, which may be a mount point that renames cannot cross.
+/// The work directory. It is inside the data directory, because that may be a mount point and a rename cannot cross
+/// file systems.
 const WORK_DIR: &str = "promoting";
 const STAGING_DIR: &str = "new";
 
@@ -74,7 +76,7 @@ impl Promotion {
             &ledger.clone_for_restore(),
             BTreeMap::from([(node.0, Member::new(address))]),
         )?;
-        // The replay may have filled further bundles.
+        // The replay may have completed decision log files (bundles) that the data directory lacks, so stage them too.
         for name in list_dir(&replayed.join("tlog"))? {
             let path = format!("tlog/{name}");
             if !data_dir.join(&path).exists() {

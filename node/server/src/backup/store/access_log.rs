@@ -39,29 +39,30 @@ pub(super) async fn upload(
     damage: &mut Vec<String>,
 ) -> anyhow::Result<u64> {
     let mut bytes = 0;
-    let mut skip = |error| damage.push(incomplete_warning(error));
+    let mut record_warning = |error| damage.push(incomplete_warning(error));
     for file in all_day_files(data_dir, NodeId(backup.node))
-        .map_err(&mut skip)
+        .map_err(&mut record_warning)
         .unwrap_or_default()
     {
-        let content = Bytes::from(read_or_empty(&file.path).map_err(&mut skip).unwrap_or_default());
+        let content = Bytes::from(read_or_empty(&file.path).map_err(&mut record_warning).unwrap_or_default());
         for (number, piece) in Vec::from_iter(pieces(&content).enumerate()) {
             let piece_prefix = format!("{}{}/{}-{number}-", prefix(backup), file.name, file.node.0);
             let key = format!("{piece_prefix}{}-{}", piece.len(), Digest::of(piece));
             inventory.ensure_uploaded(&key, content.slice_ref(piece)).await?;
             bytes += piece.len() as u64;
-            for (other, _) in Vec::from_iter(inventory.objects_with_prefix(piece_prefix)) {
+            for (other_key, _) in Vec::from_iter(inventory.objects_with_prefix(piece_prefix)) {
                 // Delete an earlier version of the piece only if it is a prefix of this version.
-                let start = other
+                let leading_bytes = other_key
                     .rsplit('-')
                     .nth(1)
                     .and_then(|length| piece.get(..length.parse::<usize>().ok()?));
-                if *other != key && start.is_some_and(|start| matches_digest_in_key(other, start)) {
-                    inventory.progress().superseded.push(other.clone());
+                if *other_key != key && leading_bytes.is_some_and(|start| matches_digest_in_key(other_key, start)) {
+                    inventory.progress().superseded.push(other_key.clone());
                 }
             }
         }
     }
+    // `suspects` is set if a test restore has found damage in the store.
     if inventory.suspects.is_some() {
         quarantine(inventory, &backup.cluster).await?;
     }
@@ -96,8 +97,8 @@ impl Store {
     pub(super) async fn download_access_log(&self, backup: &BackupRecord, to: &Path) -> anyhow::Result<Vec<String>> {
         // For each piece that was read, its size and whether it is intact.
         let mut downloaded = BTreeMap::new();
-        let (mut replaced, mut corrupt) = (true, Vec::new());
-        while std::mem::take(&mut replaced) {
+        let (mut needs_listing, mut corrupt) = (true, Vec::new());
+        while std::mem::take(&mut needs_listing) {
             for key in self
                 .objects_under(&format!("{}/{DIRECTORY}", backup.cluster))
                 .await?
@@ -115,7 +116,7 @@ impl Store {
                     }
                     Some(piece) => merge_lines(&to.join(DIRECTORY), day, piece)?,
                     // A concurrent backup replaced the piece with a longer version, so list again.
-                    None => replaced = true,
+                    None => needs_listing = true,
                 }
                 let found = piece.map_or((0, true), |piece| {
                     (piece.len() as u64, matches_digest_in_key(&key, &piece))
@@ -125,10 +126,10 @@ impl Store {
         }
         for (key, day, piece) in corrupt {
             // Use a corrupt piece only if no other node uploaded an intact copy.
-            let is_same = |other: &str| other.rsplit('/').next() == key.rsplit('/').next();
+            let is_same = |other_key: &str| other_key.rsplit('/').next() == key.rsplit('/').next();
             if !downloaded
                 .iter()
-                .any(|(other, (bytes, intact))| *intact && *bytes > 0 && is_same(other))
+                .any(|(other_key, (bytes, intact))| *intact && *bytes > 0 && is_same(other_key))
             {
                 merge_lines(&to.join(DIRECTORY), &day, &piece)?;
             }
@@ -137,10 +138,10 @@ impl Store {
         let mut damage: Vec<_> = damaged
             .map(|(key, _)| format!("{key} is damaged in {}", self.url))
             .collect();
-        let own = downloaded.iter().filter(|(key, _)| key.starts_with(&prefix(backup)));
+        let pieces_from_backup_node = downloaded.iter().filter(|(key, _)| key.starts_with(&prefix(backup)));
         let missing = backup
             .access_log_bytes
-            .saturating_sub(own.map(|(_, (bytes, _))| bytes).sum());
+            .saturating_sub(pieces_from_backup_node.map(|(_, (bytes, _))| bytes).sum());
         if missing > 0 {
             damage.push(format!("{missing} bytes of the access log are missing in {}", self.url));
         }

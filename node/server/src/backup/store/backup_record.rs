@@ -35,7 +35,7 @@ pub struct BackupRecord {
     pub(super) owner: String,
     /// Path of the snapshot within the data directory.
     pub(super) snapshot: String,
-    /// Number of full bundles, which are numbered from 0.
+    /// Number of full bundles (files of consecutive log entries), which are numbered from 0.
     pub(super) bundles: u64,
     /// Number of log entries whose readings the backup covers. Less than `log_size` if the backup omitted readings.
     pub readings_through: u64,
@@ -61,10 +61,11 @@ pub struct BackupRecord {
 /// A snapshot as a chain of compressed deltas. The first, the base, is against an empty file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct DeltaChain {
-    /// For each delta, the SHA-256 of its parts.
+    /// Each delta is stored as one or more objects. For each delta, this lists the SHA-256 of each object.
     pub(super) deltas: Vec<Vec<String>>,
     /// SHA-256 of the reconstructed snapshot.
     pub(super) sha256: String,
+    /// When the base was created, in milliseconds since 1970.
     pub(super) base_ms: u64,
     pub(super) base_bytes: u64,
     /// Total size of the deltas after the base.

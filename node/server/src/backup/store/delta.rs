@@ -1,7 +1,8 @@
 //! Binary deltas between two versions of a file.
 //!
-//! A delta is a sequence of steps. Each has three big-endian u64, `literal`, `offset` and `copied`, and then `literal` bytes. It
-//! appends those bytes, and then `copied` bytes of the old version from `offset`.
+//! A delta is a sequence of steps. Each step starts with three big-endian u64 values, `literal_len`, `offset` and
+//! `copy_len`, followed by `literal_len` bytes. Applying the step appends those bytes to the output, and then copies
+//! `copy_len` bytes from `offset` in the old version.
 
 use std::collections::HashMap;
 
@@ -20,16 +21,17 @@ fn roll(hash: u64, byte: &u8) -> u64 {
 
 /// Finds the first window of `new` that equals a block of `old`, and returns its offsets in `old` and `new`.
 fn next_match(blocks: &HashMap<u64, usize>, old: &[u8], new: &[u8]) -> Option<(usize, usize)> {
-    let (mut hash, mut at) = (new.get(..BLOCK_BYTES)?.iter().fold(0, roll), 0);
+    let (mut hash, mut new_offset) = (new.get(..BLOCK_BYTES)?.iter().fold(0, roll), 0);
     while !blocks.is_empty() {
-        if let Some(&offset) = blocks.get(&hash)
-            && old[offset..offset + BLOCK_BYTES] == new[at..at + BLOCK_BYTES]
+        if let Some(&old_offset) = blocks.get(&hash)
+            && old[old_offset..old_offset + BLOCK_BYTES] == new[new_offset..new_offset + BLOCK_BYTES]
         {
-            return Some((offset, at));
+            return Some((old_offset, new_offset));
         }
         hash =
-            roll(hash, new.get(at + BLOCK_BYTES)?).wrapping_sub(OUTGOING_BYTE_WEIGHT.wrapping_mul(u64::from(new[at])));
-        at += 1;
+            roll(hash, new.get(new_offset + BLOCK_BYTES)?)
+                .wrapping_sub(OUTGOING_BYTE_WEIGHT.wrapping_mul(u64::from(new[new_offset])));
+        new_offset += 1;
     }
     None
 }
@@ -52,14 +54,15 @@ pub(super) fn between(old: &[u8], mut new: &[u8]) -> Vec<u8> {
         .collect();
     let mut delta = Vec::new();
     while !new.is_empty() {
-        let (offset, at) = next_match(&blocks, old, new).unwrap_or((old.len(), new.len()));
-        let before = common_prefix_len(old[..offset].iter().rev(), new[..at].iter().rev());
-        let after = common_prefix_len(old[offset..].iter(), new[at..].iter());
-        for number in [at - before, offset - before, before + after] {
+        let (old_offset, new_offset) = next_match(&blocks, old, new).unwrap_or((old.len(), new.len()));
+        // Extend the match backwards and forwards for as long as the bytes are equal.
+        let matched_before = common_prefix_len(old[..old_offset].iter().rev(), new[..new_offset].iter().rev());
+        let matched_after = common_prefix_len(old[old_offset..].iter(), new[new_offset..].iter());
+        for number in [new_offset - matched_before, old_offset - matched_before, matched_before + matched_after] {
             delta.put_u64(number as u64);
         }
-        delta.put_slice(&new[..at - before]);
-        new = &new[at + after..];
+        delta.put_slice(&new[..new_offset - matched_before]);
+        new = &new[new_offset + matched_after..];
     }
     delta
 }
@@ -68,9 +71,9 @@ pub(super) fn between(old: &[u8], mut new: &[u8]) -> Vec<u8> {
 pub(super) fn apply(old: &[u8], mut delta: &[u8]) -> Option<Vec<u8>> {
     let mut new = Vec::with_capacity(old.len() + delta.len());
     while !delta.is_empty() {
-        let mut number = || usize::try_from(delta.try_get_u64().ok()?).ok();
-        let (literal, offset, copied) = (number()?, number()?, number()?);
-        for bytes in [delta.split_off(..literal)?, old.get(offset..)?.get(..copied)?] {
+        let mut read_number = || usize::try_from(delta.try_get_u64().ok()?).ok();
+        let (literal_len, offset, copy_len) = (read_number()?, read_number()?, read_number()?);
+        for bytes in [delta.split_off(..literal_len)?, old.get(offset..)?.get(..copy_len)?] {
             new.try_reserve(bytes.len()).ok()?;
             new.extend_from_slice(bytes);
         }

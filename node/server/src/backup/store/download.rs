@@ -46,16 +46,16 @@ impl Store {
     /// step.
     pub async fn download(&self, backup: &BackupRecord, to: &Path, with_readings: bool) -> anyhow::Result<Vec<String>> {
         create_private_dir(to)?;
-        // Download these objects first, because pruning removes them soonest.
+        // Download the snapshot and the personal data first, because pruning removes them soonest.
         let snapshot = self.download_snapshot(backup).await?;
-        let (copy, mut damage) = self.download_personal(backup, to).await?;
+        let (personal_store_copy, mut damage) = self.download_personal(backup, to).await?;
         ensure!(
             damage.is_empty() || self.get(&backup.key()).await?.is_some(),
             "backup {} was pruned during the download; run the command again",
             backup.id
         );
-        personal::back_up(copy.path(), to)?;
-        drop(copy);
+        personal::back_up(personal_store_copy.path(), to)?;
+        drop(personal_store_copy);
         let reader = self.download_log(backup, snapshot, 0, to).await?;
         damage.extend(self.download_access_log(backup, to).await?);
         if with_readings {
@@ -66,7 +66,8 @@ impl Store {
         Ok(damage)
     }
 
-    /// Writes the snapshot, and downloads the log from `first_bundle` onwards.
+    /// Writes the snapshot, and downloads the log from `first_bundle` onwards. A bundle is a file of consecutive log
+    /// entries.
     async fn download_log(
         &self,
         backup: &BackupRecord,
@@ -85,14 +86,14 @@ impl Store {
         };
         write("meta/node", backup.owner.as_bytes())?;
         write(&backup.snapshot, &snapshot)?;
-        let bundle = |number| async move {
+        let download_bundle = |number| async move {
             write(
                 &bundle_path(number),
                 &self.get_required(&backup.bundle_key(number)).await?,
             )
         };
         stream::iter(first_bundle..backup.bundles)
-            .map(bundle)
+            .map(download_bundle)
             .buffered(CONCURRENT_TRANSFERS)
             .try_collect::<()>()
             .await?;

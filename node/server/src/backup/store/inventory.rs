@@ -22,8 +22,9 @@ const VERIFIED_FILE: &str = "verified";
 /// Cache file written when a test restore finds damage. The next backup then re-reads the readings whose digests it
 /// lists, and all objects that are not readings.
 pub(super) const SUSPECT_FILE: &str = "suspect";
-/// Mean size of the random sample that each backup re-verifies.
+/// Mean size of the random sample that each backup re-verifies in a directory store.
 const DIRECTORY_SAMPLE_BYTES: f64 = 256e6;
+/// Mean size of the random sample that each backup re-verifies in a cloud bucket.
 const BUCKET_SAMPLE_BYTES: f64 = 2e6;
 /// Time limit for verifying stored readings. With an empty cache, verification could otherwise delay the log's backup
 /// by days.
@@ -38,7 +39,7 @@ pub(super) struct Inventory<'a> {
     listed: BTreeMap<String, ObjectMeta>,
     /// The probability that a verified object is read again.
     pub(super) sample_rate: f64,
-    /// The content of [`SUSPECT_FILE`].
+    /// The digests of the readings listed in [`SUSPECT_FILE`], or `None` if that file does not exist.
     pub(super) suspects: Option<BTreeSet<Digest>>,
     readings_deadline: OnceLock<Instant>,
     progress: Mutex<Progress>,
@@ -56,7 +57,7 @@ pub(super) struct Progress {
     pub(super) superseded: Vec<String>,
     /// Whether any object was found in an archive tier. Archiving leaves the ETag unchanged, so every object must then
     /// be probed.
-    has_cold: bool,
+    has_cold_objects: bool,
 }
 
 fn fingerprint(key: &str, size: u64, etag: Option<&str>) -> Option<Digest> {
@@ -103,9 +104,9 @@ fn oldest_keys(listed: &BTreeMap<String, ObjectMeta>) -> Vec<String> {
 impl<'a> Inventory<'a> {
     pub(super) async fn load(store: &'a Store, cluster: &str, cache: &Path) -> anyhow::Result<Self> {
         let listed = store.objects_under(cluster).await?;
-        let mut has_cold = false;
+        let mut has_cold_objects = false;
         for key in oldest_keys(&listed) {
-            has_cold = has_cold || store.is_cold(&key).await;
+            has_cold_objects = has_cold_objects || store.is_cold(&key).await;
         }
         let known = read_digests(&cache.join(VERIFIED_FILE)).unwrap_or_default();
         let verified = listed
@@ -128,7 +129,7 @@ impl<'a> Inventory<'a> {
             readings_deadline: OnceLock::new(),
             progress: Mutex::new(Progress {
                 verified,
-                has_cold,
+                has_cold_objects,
                 ..Progress::default()
             }),
         })
@@ -145,7 +146,7 @@ impl<'a> Inventory<'a> {
             .take_while(move |(key, _)| key.starts_with(&prefix))
     }
 
-    /// Records an object that an earlier backup uploaded as lost if it is no longer listed.
+    /// Marks `key` as lost if the store no longer lists it. Call this for objects that an earlier backup uploaded.
     pub(super) fn mark_lost_if_absent(&self, key: &str) {
         if !self.listed.contains_key(key) {
             self.progress().lost.insert(key.to_owned());
@@ -171,8 +172,8 @@ impl<'a> Inventory<'a> {
                 .readings_deadline
                 .get_or_init(|| Instant::now() + READINGS_TIME_BUDGET)
                 <= Instant::now();
-        let has_cold = self.progress().has_cold;
-        let must_read = must_read || (has_cold && self.store.is_cold(key).await);
+        let has_cold_objects = self.progress().has_cold_objects;
+        let must_read = must_read || (has_cold_objects && self.store.is_cold(key).await);
         if !must_read && (out_of_time || (verified && rand::random::<f64>() >= self.sample_rate)) {
             self.progress().unverified += u64::from(!verified);
             return Ok(true);
@@ -183,9 +184,9 @@ impl<'a> Inventory<'a> {
             .get_or_empty_if_cold(key)
             .await?
             .is_some_and(|content| digest_of(&content) == sha256);
-        let is_cold = !intact && !has_cold && self.store.is_cold(key).await;
+        let is_cold = !intact && !has_cold_objects && self.store.is_cold(key).await;
         let mut progress = self.progress();
-        progress.has_cold |= is_cold;
+        progress.has_cold_objects |= is_cold;
         if intact {
             progress.verified.extend(fingerprint);
         } else {
@@ -275,10 +276,10 @@ mod tests {
             store.put(key, "gooe".into()).await.unwrap();
             assert!(!reload().await.is_intact(key, good).await.unwrap());
 
-            let late = reload().await;
-            late.readings_deadline.set(Instant::now()).unwrap();
-            assert_eq!(late.is_intact(key, good).await.unwrap(), is_reading(key));
-            assert_eq!(late.progress().unverified, u64::from(is_reading(key)));
+            let past_deadline = reload().await;
+            past_deadline.readings_deadline.set(Instant::now()).unwrap();
+            assert_eq!(past_deadline.is_intact(key, good).await.unwrap(), is_reading(key));
+            assert_eq!(past_deadline.progress().unverified, u64::from(is_reading(key)));
         }
     }
 }

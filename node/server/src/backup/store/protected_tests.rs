@@ -16,11 +16,12 @@ use portcullis_domain::id::Digest;
 use super::inventory::Inventory;
 use super::{BackupRecord, Store, access_log, prune};
 
-/// A mock bucket that rejects all deletes and, unless it is versioned, overwrites.
+/// A mock bucket that rejects all deletes. Unless it is versioned, it also refuses to overwrite an object.
 #[derive(Debug, Default)]
 struct Bucket {
     objects: InMemory,
     versioned: bool,
+    /// The objects in an archive tier, which cannot be read.
     cold: Mutex<BTreeSet<Path>>,
 }
 

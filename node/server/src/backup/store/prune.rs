@@ -10,7 +10,8 @@ use super::{BackupRecord, Catalog, DAY_MS, Store};
 
 /// Number of most recent backups that are always retained, regardless of age.
 const MIN_RETAINED: usize = 12;
-/// Protects another node's latest backup and its not yet referenced objects, which that node may still be using.
+/// Another node's latest backup is kept until it is this old, and so are that node's uploads that no backup refers to
+/// yet. The node may still need them for a backup in progress.
 const GRACE_PERIOD_MS: u64 = 2 * DAY_MS;
 
 /// Prunes the store after `new_backup` has been verified. Returns the number of deleted backups.
@@ -44,8 +45,8 @@ pub(super) async fn after_backup(
         let mut keys = Vec::new();
         // Delete expired readings before the record, because later runs could not find them without it.
         if index < first_kept {
-            for mention in reader.reading_refs_in(backup.log_size..backups[index + 1].log_size) {
-                if let ReadingEvent::Deleted { inspections, .. } = mention? {
+            for event in reader.reading_refs_in(backup.log_size..backups[index + 1].log_size) {
+                if let ReadingEvent::Deleted { inspections, .. } = event? {
                     let readings = inspections.into_iter().flat_map(|inspection| {
                         inventory.objects_with_prefix(format!("{cluster}/readings/{}/", inspection.0))
                     });

@@ -13,7 +13,8 @@ use crate::backup::personal::{IncompleteStore, PART_BYTES, private_temp_dir_in};
 use crate::backup::salvage::Builder;
 use crate::backup::{Backup, PersonalRecords};
 
-/// Amount of trailing segments to download first. They change with every backup, so they are pruned soonest.
+/// A backup packs personal records into objects called segments. Its last segments, about this many bytes, are
+/// downloaded first. They change with every backup, so they are pruned soonest.
 const TAIL_BYTES: usize = 4 << 20;
 
 impl Store {
@@ -53,6 +54,7 @@ impl Store {
                     None => self.get(&key).await?.unwrap_or_default(),
                 };
                 let intact = matches_digest_in_key(&key, &segment);
+                // Tombstones have no checksum of their own, so ignore those in a damaged segment.
                 for (id, record) in segments::unpack(&segment).filter(|(_, record)| intact || record.is_some()) {
                     builder.add(id, record)?;
                 }
@@ -84,12 +86,12 @@ impl Store {
         backups.reverse();
         let mut seen = BTreeSet::new();
         backups.retain_mut(|backup| {
-            let new: BTreeSet<String> = backup.personal_keys().filter(|key| seen.insert(key.clone())).collect();
+            let unseen_keys: BTreeSet<String> = backup.personal_keys().filter(|key| seen.insert(key.clone())).collect();
             let segments = std::mem::take(&mut backup.segments).into_iter();
             backup.segments = segments
-                .filter(|digest| new.contains(&backup.personal_key(digest)))
+                .filter(|digest| unseen_keys.contains(&backup.personal_key(digest)))
                 .collect();
-            !new.is_empty()
+            !unseen_keys.is_empty()
         });
         Ok(backups)
     }

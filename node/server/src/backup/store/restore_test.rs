@@ -69,7 +69,8 @@ impl Store {
         Ok(restored)
     }
 
-    /// Makes the next backup of `data_dir` re-verify these readings, and all objects that it needs other than readings.
+    /// Makes the next backup of `data_dir` re-verify the given readings. That backup also re-verifies every object it
+    /// needs that is not a reading.
     ///
     /// # Errors
     /// Fails if the data directory cannot be written.

@@ -1,9 +1,9 @@
-//! Personal records and tombstones, packed into the objects of a store.
+//! Packs personal records and tombstones into segments. Each segment becomes one object in a backup store.
 //!
-//! Each entry consists of its commitment, its kind code (0 for a tombstone), a big-endian u32 length and the bytes.
-//! Segment boundaries depend on the commitments (content-defined chunking), so a new or erased record changes only
-//! nearby segments. The tail after the last full segment is split into smaller segments, so that it is not uploaded in
-//! full with every backup.
+//! Each entry consists of its commitment (the hash that identifies the record), its kind code (0 for a tombstone), a
+//! big-endian u32 length and the bytes. Segment boundaries depend on the commitments (content-defined chunking), so a
+//! new or erased record changes only nearby segments. The tail after the last full segment is split into smaller
+//! segments, so that it is not uploaded in full with every backup.
 
 use bytes::{Buf as _, BufMut as _};
 use portcullis_domain::id::Digest;
@@ -12,7 +12,7 @@ use portcullis_personal::Record;
 const MEAN_SEGMENT_BYTES: u64 = 512 << 10;
 const MEAN_TAIL_SEGMENT_BYTES: u64 = 16 << 10;
 /// Forces a segment boundary at this size.
-const MAX_BYTES: usize = 4 << 20;
+const MAX_SEGMENT_BYTES: usize = 4 << 20;
 const TOMBSTONE: u8 = 0;
 
 /// The first eight bytes of a commitment, which are uniformly distributed.
@@ -37,7 +37,9 @@ impl Packer {
         self.buffer.put_u32(bytes.len() as u32);
         self.buffer.put_slice(bytes);
         let size = (self.buffer.len() - start) as u64;
-        if boundary_hash(id) % MEAN_SEGMENT_BYTES < size || self.buffer.len() >= MAX_BYTES {
+        // An entry ends a segment with probability `size / MEAN_SEGMENT_BYTES`, which gives segments of about that mean
+        // size.
+        if boundary_hash(id) % MEAN_SEGMENT_BYTES < size || self.buffer.len() >= MAX_SEGMENT_BYTES {
             return Some(std::mem::take(self).buffer);
         }
         if boundary_hash(id) % MEAN_TAIL_SEGMENT_BYTES < size {

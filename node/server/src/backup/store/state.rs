@@ -1,5 +1,5 @@
 //! Uploads and downloads snapshots. Each is stored as a delta against the cached snapshot of the node's previous
-//! backup, or occasionally as a new base.
+//! backup, or occasionally in full, as the base of a new chain of deltas.
 
 use std::io::Read as _;
 use std::path::Path;
@@ -16,9 +16,10 @@ use super::{BackupRecord, DAY_MS, Store, delta};
 
 /// Cache file with the previous backup's snapshot.
 pub(super) const PREVIOUS_SNAPSHOT: &str = "snapshot";
-/// Limits the work of a restore: a day of backups every five minutes.
+/// The maximum length of a delta chain, which limits the work of a restore. With a backup every five minutes, this is
+/// one day.
 const DELTAS_MAX: usize = 288;
-/// Limits the backups that depend on one base.
+/// A chain is not extended once its base is this old, which limits how many backups depend on one base.
 const BASE_AGE_MAX_MS: u64 = 7 * DAY_MS;
 const PART_BYTES: usize = 4 << 20;
 

@@ -42,8 +42,9 @@ pub struct UploadReport {
 }
 
 impl Store {
-    /// Backs a data directory up, and verifies the objects that the backup shares with earlier ones. Unless personal data is damaged or
-    /// missing, it then deletes older backups except the twelve newest and the last of each of `keep_days` days.
+    /// Backs a data directory up, and verifies the objects that the backup shares with earlier ones. Unless personal
+    /// data is damaged or missing, it then deletes older backups except the twelve newest and the last backup of each
+    /// day within the past `keep_days` days.
     ///
     /// # Errors
     /// Fails if the node is running but unresponsive, its log or snapshot is corrupt, or a store operation fails.
@@ -93,6 +94,7 @@ impl Store {
             readings_through: 0,
             missing: Vec::new(),
             personal: BTreeMap::new(),
+            // The count of missing personal records, which `add_personal` fills in.
             personal_gap: None,
             segments: Vec::new(),
             state: None,
@@ -118,6 +120,8 @@ impl Store {
         self.protection_mut().has_erasures |= reader.ledger().has_deleted_readings();
         let superseded = std::mem::take(&mut inventory.progress().superseded);
         prune::delete_in_order(self, superseded).await;
+        // A test restore may have requested a re-verification. It is now done, unless it covers readings and this
+        // backup skipped them.
         if inventory
             .suspects
             .as_ref()
@@ -193,19 +197,19 @@ impl Source<'_> {
     /// Uploads the personal data and returns descriptions of any corruption. Spools new objects to disk first, because
     /// the node cannot finalize erasures while its personal data store is being read.
     async fn add_personal(&self, backup: &mut BackupRecord) -> anyhow::Result<Vec<String>> {
-        let mut known = BTreeSet::new();
+        let mut known_keys = BTreeSet::new();
         if let Some(previous) = self.previous.filter(|previous| previous.format == backup.format) {
             for key in Vec::from_iter(previous.personal_keys()) {
                 if self.inventory.is_still_intact(&key).await? {
-                    known.insert(key);
+                    known_keys.insert(key);
                 }
             }
         }
         let spool_context = || format!("spooling personal data in {} (TMPDIR)", std::env::temp_dir().display());
         let (mut spool, mut spooled) = (tempfile::tempfile().with_context(spool_context)?, Vec::new());
-        let mut add = |content: &[u8]| {
+        let mut spool_if_new = |content: &[u8]| {
             let digest = Digest::of(content).to_string();
-            if known.insert(backup.personal_key(&digest)) {
+            if known_keys.insert(backup.personal_key(&digest)) {
                 spool.write_all(content).with_context(spool_context)?;
                 spooled.push((backup.personal_key(&digest), content.len()));
             }
@@ -219,17 +223,17 @@ impl Source<'_> {
             if backup.format == FORMAT_DELTAS
                 && let Some(segment) = packer.push(id, record.as_ref())
             {
-                segments.push(add(&segment)?);
+                segments.push(spool_if_new(&segment)?);
             }
             Ok(())
         })?;
         for segment in packer.tail() {
-            segments.push(add(segment)?);
+            segments.push(spool_if_new(segment)?);
         }
         if backup.format == FORMAT_FILES {
             for part in personal::parts(self.data_dir)? {
                 let (name, part) = part?;
-                parts.insert(name, add(&part)?);
+                parts.insert(name, spool_if_new(&part)?);
             }
         }
         (backup.personal_gap, backup.segments, backup.personal) = (Some(missing_records), segments, parts);
@@ -259,13 +263,13 @@ impl Source<'_> {
             .transpose()?;
         let required = referenced_readings(self.reader, 0)?;
         if let Some(previous) = self.previous.filter(|previous| previous.readings_through > 0) {
-            let mut new = referenced_readings(self.reader, previous.readings_through)?;
-            new.extend(
+            let mut not_yet_uploaded = referenced_readings(self.reader, previous.readings_through)?;
+            not_yet_uploaded.extend(
                 previous.missing.iter().filter_map(|(inspection, digest)| {
                     Some((InspectionNo(*inspection), digest.parse::<Digest>().ok()?))
                 }),
             );
-            for (inspection, digest) in required.difference(&new) {
+            for (inspection, digest) in required.difference(&not_yet_uploaded) {
                 self.inventory
                     .mark_lost_if_absent(&backup.reading_key(*inspection, *digest));
             }
