@@ -1,5 +1,5 @@
-//! Allocates images to the analysts on duty, and reclaims images that were not read in time. The ledger computes the
-//! plan for both.
+//! Allocates images to the analysts on duty, and reclaims images that an analyst did not review in time. The ledger
+//! computes the plan for both.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::tasks::while_leader;
 
 /// The poll interval, which bounds how long a new image waits while an analyst is idle. Submitting a verdict triggers
 /// allocation immediately.
-const INTERVAL: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Allocates images whenever this node is the leader, until `stop` is cancelled.
@@ -27,7 +27,7 @@ pub(crate) async fn watch(consensus: Consensus, port_time: PortTime, stop: Cance
         consensus.leadership(),
         &stop,
         |term_ended| async move {
-            while tokio::time::timeout(INTERVAL, term_ended.cancelled()).await.is_err() {
+            while tokio::time::timeout(POLL_INTERVAL, term_ended.cancelled()).await.is_err() {
                 allocate(consensus, port_time).await;
             }
         },
@@ -61,7 +61,8 @@ pub(crate) async fn allocate(consensus: &Consensus, port_time: &PortTime) {
     }
 }
 
-/// Returns whether `name` has `role` at all of the duty's terminals, or port-wide if no terminals are given.
+/// Returns whether `name` has `role` at every terminal that the analyst's `duty` (shift) covers, or port-wide if no
+/// terminals are given.
 pub(crate) fn has_role_for_duty(ledger: &Ledger, name: &Name, role: Role, duty: Option<&Duty>) -> bool {
     let has_role = |scope| ledger.grant_for(name, &[role], Some(&scope)).is_some();
     match duty.filter(|duty| !duty.terminals.is_empty()) {

@@ -91,6 +91,7 @@ impl Inference {
     fn client(&self, model: &Model) -> Result<&Client, Failure> {
         let servers = || self.shared.servers.iter();
         let listed = servers().find(|(models, _)| models.contains(&model.name));
+        // A server that lists no models is the default for all others.
         let server = listed.or_else(|| servers().find(|(models, _)| models.is_empty()));
         server
             .map(|(_, clients)| &clients[usize::from(self.background)])
@@ -194,8 +195,9 @@ impl AlgorithmClient for Inference {
     }
 }
 
-/// Returns the models that `node` may need. A node with zero capacity runs no lanes, but evaluates the candidate policy
-/// if it is the leader.
+/// Returns the models that `node` may need. These are the active policy's models if the node runs lanes, and always
+/// those of the candidate policy that is being trialled. Even a node with zero capacity, which runs no lanes, evaluates
+/// the candidate if it is the leader.
 fn models_for(ledger: &Ledger, node: NodeId) -> BTreeSet<Model> {
     if ledger.is_standby(node) {
         return BTreeSet::new();

@@ -17,7 +17,8 @@ const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
 /// Far more than any port produces in an hour.
 const MAX_WAIT_SAMPLES: usize = 20_000;
-/// The log's time index may still be opening at startup.
+/// The delay before retrying the lookup of a log entry by time. At startup, the index for that lookup may not be open
+/// yet.
 const INDEX_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Lane statistics for the last hour. Clones share state.
@@ -145,6 +146,7 @@ impl LaneStats {
                     self.queued.remove(inspection);
                 }
             },
+            // After this report, the container must be scored and selected again, so it leaves the queue.
             Event::Reported {
                 inspection: Some(inspection),
                 selects_again: true,
@@ -160,10 +162,12 @@ impl LaneStats {
                     self.waits.push_back((leaf.at, *lane, leaf.at.millis_since(since)));
                 }
             }
+            // A scan ends with a rescan order, a conclusion, or the recommendation of an observe-only lane.
             Event::SecondLookGranted { inspection, .. }
             | Event::Concluded { inspection, .. }
             | Event::Observed { inspection, .. } => {
-                if matches!(leaf.event, Event::SecondLookGranted { .. }) {
+                let needs_rescan = matches!(leaf.event, Event::SecondLookGranted { .. });
+                if needs_rescan {
                     self.queued.insert(*inspection, leaf.at);
                 }
                 if let Some(lane) = self.assigned.remove(inspection)
@@ -192,7 +196,8 @@ impl LaneStats {
             }
             _ => {}
         }
-        // Log time can move backwards, so entries with later timestamps are retained.
+        // Drop the data from before the window. Data dated after this entry is kept, because log time can move
+        // backwards.
         self.scanned = self.scanned.split_off(&(window_start_minute(leaf.at), LaneId(0)));
         self.recorded = self
             .recorded

@@ -15,17 +15,17 @@
 //! | [`heartbeat`], [`link`], [`neighbours`] | node-to-node communication outside Raft |
 //! | [`clock_guard`] | clock skew: whether this node may timestamp the log |
 //! | [`members`] | cluster membership: bootstrap, discovery and reconciliation |
-//! | `promotion` | installs the promotion of a standby, and stops the nodes that it supersedes |
+//! | `promotion` | switches a promoted standby to its new cluster, and stops the nodes of the old cluster |
 //! | [`alarms`] | alarms about nodes and lanes |
 //! | [`last_hour`] | recent lane activity |
 //! | [`closed`] | closed inspections, which are only in the decision log |
 //! | `tasks`, `projection` | supervised background tasks; consumers of the decision log |
 //! | `search` | the search index, built from the decision log |
-//! | `scrub`, `store_health` | finds damaged and full stores; the faults that heartbeats report |
+//! | `scrub`, `store_health` | detect damaged or full stores, and track those faults for heartbeats to report |
 //! | `personal` | the replicated, erasable personal data store |
-//! | `selector` | computes the inputs of each selection on the leader |
+//! | `selector` | on the leader, computes the inputs for deciding which controls a container gets |
 //! | `rollout` | runs a candidate policy in shadow or as a canary, on the leader |
-//! | `fairness` | checks for lasting disparities and checks candidate policies, on the leader |
+//! | `fairness` | on the leader, checks past decisions and candidate policies for unequal treatment of groups |
 //! | `webhooks` | delivers events to HTTP endpoints, on the leader |
 //! | [`retention`] | which raw readings have expired under the port's retention rules |
 //! | [`archive`] | the object store for archived raw readings |

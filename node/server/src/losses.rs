@@ -1,5 +1,5 @@
-//! Reports the changes lost in a restore to the new cluster. `cluster restore` finds them in newer backups and writes
-//! them to a file in the first node's data directory.
+//! After a restore, reports to the new cluster which changes were lost. `cluster restore` finds them in newer backups
+//! and writes them to a file in the first node's data directory.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -15,9 +15,9 @@ use tokio_util::sync::CancellationToken;
 use crate::applied_config::config_command;
 use crate::platform::Platform;
 
-/// The number of maximum-length entries that fit in one leaf.
+/// Losses per command. This many losses of maximum length fit in one decision log entry.
 const BATCH_SIZE: usize = 100;
-/// Leaves half of the ledger's capacity for the gateways' reports.
+/// The ledger holds at most `ENTRIES_MAX` losses. Half of that is reserved for the losses that gateways report.
 const MAX_STORED_LOSSES: usize = ENTRIES_MAX / 2;
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 

@@ -10,7 +10,8 @@ use tokio::time::Instant;
 
 /// The share of the memory limit that must remain free after an import.
 pub(crate) const IMPORT_RESERVE_PERCENT: u64 = 25;
-/// The reserve when loading an imported list. Smaller than the import reserve, so that an accepted list also loads.
+/// The share of the memory limit that must remain free after loading a list that was already imported. Smaller than the
+/// import reserve, so that an accepted list also loads.
 pub(crate) const LOAD_RESERVE_PERCENT: u64 = 10;
 /// The memory limit can change at run time, so it is only cached briefly.
 const LIMIT_CACHE_TTL: Duration = Duration::from_secs(5);
@@ -103,12 +104,12 @@ fn limit(read: &impl Fn(&Path) -> Option<String>) -> Option<u64> {
 }
 
 fn available_bytes(read: impl Fn(&Path) -> Option<String>, reserve_percent: u64) -> Option<u64> {
-    let own = headroom(
+    let process_headroom = headroom(
         limit(&read)?,
         reserve_percent,
         read_proc_bytes(&read, "/proc/self/status", "VmRSS:")?,
     );
-    Some(own.min(read_proc_bytes(&read, "/proc/meminfo", "MemAvailable:").unwrap_or(u64::MAX)))
+    Some(process_headroom.min(read_proc_bytes(&read, "/proc/meminfo", "MemAvailable:").unwrap_or(u64::MAX)))
 }
 
 #[cfg(test)]

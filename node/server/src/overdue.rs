@@ -16,9 +16,10 @@ use crate::actor_ports::command_without_timestamp;
 use crate::clock::PortTime;
 use crate::tasks::while_leader;
 
-/// Each check reads every open inspection.
+/// The interval is long because each check reads every open inspection.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// Heartbeats expire while the cluster has no leader, so a new leader gives gateways this long to send another.
+/// The heartbeats of scanner gateways expire while the cluster has no leader. A new leader therefore waits this long
+/// for fresh heartbeats before it reports a gateway as silent.
 const GATEWAY_GRACE: Duration = Duration::from_secs(25);
 
 /// Runs the checks while this node leads, until `stop` is cancelled.

@@ -1,4 +1,5 @@
-//! The replicated, erasable personal data store. Commands and the log hold only commitments to its records.
+//! The replicated, erasable personal data store. Commands and the log hold only cryptographic commitments to its
+//! records: salted hashes, which also serve as record ids.
 //!
 //! A record is durable on a quorum before a command refers to it. Each node follows the log to link records to
 //! inspections and to erase them (`follow`), and fetches missing records (`refill`). `replica_status` reports the
@@ -75,22 +76,25 @@ struct Shared {
     replica: Replica,
     peers: Peers,
     call_timeout: Duration,
-    /// Records pinned for commands that may still be in flight, with each pin's expiry time.
+    /// Records that are protected from deletion because a command that refers to them may still be in flight, with each
+    /// pin's expiry time.
     pins: Mutex<BTreeMap<Digest, Instant>>,
-    /// The parties in commands that this node has sealed but not yet responded to.
+    /// The parties whose names this node has replaced with commitments, in commands that it has not responded to yet.
     in_flight: Mutex<InFlightParties>,
-    /// Checks the names of a container's collectors (haulier, driver and vehicle) against the watch lists.
+    /// Checks the names of a container's collectors (the haulier, driver and vehicle that pick it up) against the watch
+    /// lists.
     screen_collectors: OnceLock<ScreeningFn>,
+    /// Detects goods descriptions that are too vague.
     vague_goods: VagueGoods,
-    /// When a history query last waited for the replica to catch up.
+    /// When a query for a trader's history last waited for the replica to catch up.
     history_synced: Mutex<Option<Instant>>,
-    /// The number of log entries applied to the replica. `awaited_log_size` is the highest number that a query has
-    /// waited for.
+    /// The number of log entries applied to the replica.
     applied_log_size: watch::Sender<u64>,
+    /// The highest value of `applied_log_size` that a query has waited for.
     awaited_log_size: watch::Sender<u64>,
-    /// The number of batches with erasures applied by this process. `purged_erasure_count` is its value at the start of
-    /// the last completed purge.
+    /// The number of log batches applied by this process that contained an erasure.
     erasure_count: watch::Sender<u64>,
+    /// The value of `erasure_count` at the start of the last completed purge of erased data from the files.
     purged_erasure_count: watch::Sender<Option<u64>>,
     /// Signalled when a referenced record is missing locally.
     record_missing: Notify,
@@ -312,8 +316,8 @@ impl PersonalData {
         self.wait_caught_up(log_size).await?;
         let refilled = timeout(2 * CATCH_UP_TIMEOUT, Box::pin(self.refill())).await;
         let reason = "this node is still fetching personal data from the others; retry, or use another node";
-        let pass = refilled.map_err(|_| unavailable(reason))?.map_err(unavailable)?;
-        Ok(pass.missing)
+        let refill_result = refilled.map_err(|_| unavailable(reason))?.map_err(unavailable)?;
+        Ok(refill_result.missing)
     }
 
     async fn wait_applied(&self, log_size: u64) {

@@ -157,7 +157,7 @@ impl Acceptor {
             match self.listener.accept().await {
                 Ok((stream, address)) => match Arc::clone(&self.permits).try_acquire_owned() {
                     Ok(permit) => {
-                        // A failure only adds latency.
+                        // Ignore a failure to set TCP_NODELAY, which only adds latency.
                         let _ = stream.set_nodelay(true);
                         let peer = Peer {
                             address: Some(address),
@@ -331,6 +331,7 @@ impl Connected for Connection {
 impl AsyncRead for Connection {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         if self.abort.as_mut().poll(cx).is_ready() {
+            // A completed future must not be polled again, so replace it for the next read.
             self.abort = std::future::ready(()).boxed();
             return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
         }

@@ -35,6 +35,7 @@ impl Heartbeats {
     /// Returns how far the cluster's reference time is ahead of the local clock.
     fn reference_offset_ms(&self) -> Option<i64> {
         match *self.inner.clock_status.borrow() {
+            // `Right` means that the local clock agrees with the cluster, and `Off` that it is skewed.
             ClockStatus::Right => Some(0),
             ClockStatus::Off(offset_ms) => Some(offset_ms),
             ClockStatus::Unknown => None,
@@ -56,11 +57,12 @@ impl Heartbeats {
         if voters.is_empty() {
             return;
         }
+        let max_sample_age = inner.timing.suspend;
         let peer_clocks: Vec<ClockSample> = {
             let table = self.table();
             let clocks = voters.iter().filter_map(|node| Some(table.responses.get(node)?.clock));
             clocks
-                .filter(|clock| clock.at.elapsed() <= inner.timing.suspend)
+                .filter(|clock| clock.at.elapsed() <= max_sample_age)
                 .collect()
         };
         let log_time = inner.consensus.with_ledger(|ledger| ledger.now());
@@ -83,12 +85,13 @@ impl Heartbeats {
         }
     }
 
-    /// Transfers leadership in the background if this node's clock is skewed or its certificate is invalid. Because the
-    /// leader screens names, it also steps down if its personal data store is impaired and the successor's is not.
+    /// Transfers leadership in the background if this node's clock is skewed or its certificate is invalid. It also
+    /// does so if this node's personal data store is impaired and the successor's is not, because the leader needs that
+    /// store to check names against watch lists.
     pub(super) fn step_down_if_unfit(&self) {
-        let ineligible =
+        let bad_clock_or_certificate =
             matches!(*self.inner.clock_status.borrow(), ClockStatus::Off(_)) || self.has_invalid_certificate();
-        let unfit = ineligible || self.has_impaired_personal_store(self.inner.node);
+        let unfit = bad_clock_or_certificate || self.has_impaired_personal_store(self.inner.node);
         if !unfit
             || !self.inner.consensus.is_leader()
             || self.inner.transferring_leadership.swap(true, Ordering::Relaxed)
@@ -98,10 +101,11 @@ impl Heartbeats {
         let heartbeats = self.clone();
         tokio::spawn(async move {
             let to = heartbeats.best_successor().filter(|node| {
-                heartbeats.may_lead(*node) && (ineligible || !heartbeats.has_impaired_personal_store(*node))
+                heartbeats.may_lead(*node)
+                    && (bad_clock_or_certificate || !heartbeats.has_impaired_personal_store(*node))
             });
             if let Some(to) = to {
-                let reason = if ineligible {
+                let reason = if bad_clock_or_certificate {
                     "whose clock is right and whose certificate is valid"
                 } else {
                     "whose personal data store works"

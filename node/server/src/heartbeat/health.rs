@@ -14,7 +14,8 @@ use crate::archive::Archive;
 use crate::store_health::StoreHealth;
 use crate::tasks::Tasks;
 
-/// Tracks replication lag as a duration, because the meaning of an entry count depends on the load.
+/// Tracks replication lag as a duration, because the same number of entries is a short delay on a busy cluster and a
+/// long one on a quiet cluster.
 #[derive(Debug, Default)]
 pub(super) struct Lag {
     /// The oldest position reported by the leader that this node has not applied yet, and when it was reported.
@@ -27,33 +28,33 @@ pub(super) struct Lag {
 
 impl Lag {
     /// Records the leader's applied position.
-    pub(super) fn record_leader_position(&mut self, leader: CommandNo, own: CommandNo) {
-        self.behind_leader_ms(own);
-        match own >= leader {
+    pub(super) fn record_leader_position(&mut self, leader: CommandNo, local_applied: CommandNo) {
+        self.behind_leader_ms(local_applied);
+        match local_applied >= leader {
             true => (self.leader_target, self.synced_as_of) = (None, Some(Instant::now())),
             false => drop(self.leader_target.get_or_insert((leader, Instant::now()))),
         }
     }
 
     /// Records a peer's applied position. A commit does not wait for the leader's disk, so followers can be ahead of
-    /// it.
-    pub(super) fn record_peer_position(&mut self, peer: CommandNo, own: CommandNo) {
-        self.behind_peers_ms(own);
-        if peer > own {
+    /// the leader.
+    pub(super) fn record_peer_position(&mut self, peer: CommandNo, local_applied: CommandNo) {
+        self.behind_peers_ms(local_applied);
+        if peer > local_applied {
             self.peer_target.get_or_insert((peer, Instant::now()));
         }
     }
 
     /// Returns how long this node has been missing an entry that a peer has applied.
-    fn behind_peers_ms(&mut self, own: CommandNo) -> u64 {
-        self.peer_target.take_if(|(target, _)| own >= *target);
+    fn behind_peers_ms(&mut self, local_applied: CommandNo) -> u64 {
+        self.peer_target.take_if(|(target, _)| local_applied >= *target);
         self.peer_target
             .map_or(0, |(_, at)| u64::try_from(at.elapsed().as_millis()).unwrap_or(u64::MAX))
     }
 
     /// Returns the age of the last leader position that this node has caught up with, if any.
-    fn behind_leader_ms(&mut self, own: CommandNo) -> Option<u64> {
-        if let Some((_, at)) = self.leader_target.take_if(|(target, _)| own >= *target) {
+    fn behind_leader_ms(&mut self, local_applied: CommandNo) -> Option<u64> {
+        if let Some((_, at)) = self.leader_target.take_if(|(target, _)| local_applied >= *target) {
             self.synced_as_of = Some(at);
         }
         self.synced_as_of
@@ -78,7 +79,7 @@ impl Heartbeats {
         let leader = inner.consensus.leadership().borrow().leader.map(NodeId);
         let (responsive, voters) = self.responding_voters();
         let behind_peers_ms = self.table().lag.behind_peers_ms(applied);
-        let vitals = ReadinessInputs {
+        let inputs = ReadinessInputs {
             certificate_invalid: self.has_invalid_certificate(),
             has_quorum: super::rules::is_quorum(responsive, voters),
             leader: match leader {
@@ -96,7 +97,7 @@ impl Heartbeats {
             registered,
             overtaken_ms: behind_peers_ms,
         };
-        vitals.readiness(u64::try_from(inner.timing.down.as_millis()).unwrap_or(u64::MAX))
+        inputs.readiness(u64::try_from(inner.timing.down.as_millis()).unwrap_or(u64::MAX))
     }
 
     /// The background tasks whose failures the heartbeats report.
@@ -127,11 +128,11 @@ impl Heartbeats {
     /// Whether `node`'s clock and certificate allow it to become leader. Lag is ignored, because the node catches up
     /// before a transfer.
     pub(super) fn may_lead(&self, node: NodeId) -> bool {
-        let invalid = NotReady::Certificate.to_string();
+        let invalid_certificate_reason = NotReady::Certificate.to_string();
         self.has_synchronized_clock(node)
             && self
                 .last_received(node)
-                .is_none_or(|received| received.heartbeat.health.not_ready != invalid)
+                .is_none_or(|received| received.heartbeat.health.not_ready != invalid_certificate_reason)
     }
 
     pub(super) fn health(&self) -> NodeHealth {
@@ -166,10 +167,10 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn lag_grows_only_when_the_follower_stalls() {
         let mut lag = Lag::default();
-        let mut heartbeat = async |leader, own| {
+        let mut heartbeat = async |leader, local_applied| {
             tokio::time::advance(Duration::from_millis(250)).await;
-            lag.record_leader_position(CommandNo(leader), CommandNo(own));
-            lag.behind_leader_ms(CommandNo(own))
+            lag.record_leader_position(CommandNo(leader), CommandNo(local_applied));
+            lag.behind_leader_ms(CommandNo(local_applied))
         };
         assert_eq!(heartbeat(1_000, 900).await, None);
         for round in 2..20 {

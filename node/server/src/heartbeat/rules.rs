@@ -19,16 +19,16 @@ pub(super) fn has_diverged(voters: &[NodeId], differs: impl Fn(NodeId) -> bool) 
     is_quorum(voters.iter().filter(|node| differs(**node)).count(), voters.len())
 }
 
-/// Detects a one-way partition: a peer's heartbeats arrive, but it is unreachable, and its log is behind `own` and has
-/// not advanced since its previous heartbeat. Such a peer receives no log entries and its lanes stall, so it is treated
-/// as unresponsive.
+/// Detects a one-way partition: a peer's heartbeats arrive, but it is unreachable, and its log is behind
+/// `local_applied` and has not advanced since its previous heartbeat. Such a peer receives no log entries and its lanes
+/// stall, so it is treated as unresponsive.
 pub(super) fn is_one_way_partitioned(
     reachable: bool,
     applied_before: Option<CommandNo>,
     applied: CommandNo,
-    own: CommandNo,
+    local_applied: CommandNo,
 ) -> bool {
-    !reachable && applied < own && applied_before == Some(applied)
+    !reachable && applied < local_applied && applied_before == Some(applied)
 }
 
 /// The cluster state that a heartbeat's sender is checked against.
@@ -36,13 +36,14 @@ pub(super) fn is_one_way_partitioned(
 pub(super) struct AdmissionState {
     /// The sender was removed from the ledger and has left the Raft group.
     pub(super) has_left: bool,
-    /// The data directory registered for the sender's node id.
+    /// The random ID of the data directory that is registered for the sender's node id.
     pub(super) incarnation: Option<Incarnation>,
     /// The active cluster version.
     pub(super) version: u32,
 }
 
-/// Refuses the heartbeat of a node that must stop.
+/// Refuses the heartbeat of a node that must stop: it was removed, its id belongs to another data directory, or its
+/// binary is too old.
 pub(super) fn admit(
     node: NodeId,
     incarnation: Incarnation,

@@ -23,13 +23,13 @@ impl Heartbeats {
         Some((leader.heartbeat.head.size, leader.at))
     }
 
-    /// Records that this node has replicated all `data` that the leader had at time `at`.
-    pub(crate) fn record_replicated(&self, data: DataKind, at: Instant) {
-        self.table().replicated.insert(data, at);
+    /// Records that this node has replicated all data of this `kind` that the leader had at time `at`.
+    pub(crate) fn record_replicated(&self, kind: DataKind, at: Instant) {
+        self.table().replicated.insert(kind, at);
     }
 
     pub(super) fn own_lag(&self) -> StandbyLag {
-        let lag = |data| self.table().replicated.get(&data).copied().map(elapsed_ms);
+        let lag = |kind| self.table().replicated.get(&kind).copied().map(elapsed_ms);
         StandbyLag {
             log_ms: lag(DataKind::Log),
             personal_ms: lag(DataKind::Personal),
@@ -37,7 +37,8 @@ impl Heartbeats {
         }
     }
 
-    /// The lag of a standby. It includes the age of its report, and so grows while the standby is down.
+    /// The lag of a standby. The time since its last heartbeat is added to the lag that it reported, so the result
+    /// grows while the standby is down.
     pub(crate) fn standby_lag(&self, node: NodeId) -> StandbyLag {
         if node == self.inner.node {
             return self.own_lag();

@@ -8,8 +8,9 @@ use tokio::time::Instant;
 
 use crate::telemetry::metric::HistogramData;
 
-/// Consecutive failures after which a model is unhealthy.
+/// Consecutive failed probes after which a model is unhealthy.
 const PROBE_FAILURE_THRESHOLD: u32 = 2;
+/// Consecutive failed requests after which a model is unhealthy.
 const REQUEST_FAILURE_THRESHOLD: u32 = 3;
 /// Request failures must expire: once a node's lanes have moved away, no successful request would reset them.
 const REQUEST_FAILURE_TTL: Duration = Duration::from_secs(600);
@@ -82,7 +83,8 @@ impl Health {
         self.failed_probes().or(requests).map(|streak| &streak.last)
     }
 
-    /// Whether the circuit breaker is open. Only a stalled server makes lanes wait; other failures return at once.
+    /// Whether the circuit breaker is open. It opens only when probes time out. A request to a stalled server would
+    /// make a lane wait, whereas other failures return at once.
     pub(super) fn is_stalled(&self) -> bool {
         self.failed_probes()
             .is_some_and(|streak| streak.last.cause == Cause::Timeout)

@@ -53,6 +53,7 @@ struct Stream {
     attachments: Mutex<BTreeMap<u64, Attachment>>,
 }
 
+/// A device that is connected to this node and attached to a lane on the peer.
 struct Attachment {
     outgoing: mpsc::Sender<ToDevice>,
     closed: CancellationToken,
@@ -102,14 +103,14 @@ impl Dialer {
     pub(super) fn send(&self, envelope: Envelope) -> Result<(), LinkError> {
         let stream = self.stream()?;
         let permit = stream.actor_credit.try_acquire().map_err(|_| LinkError::Overloaded)?;
-        let tell = ActorMessage {
+        let actor_message = ActorMessage {
             id: self.inner.next_id.fetch_add(1, Ordering::Relaxed),
             ttl: DEFAULT_TTL,
             envelope,
         };
         stream
             .outbox
-            .try_send(encode_frame(&Frame::Tell(tell)))
+            .try_send(encode_frame(&Frame::Tell(actor_message)))
             .map_err(|_| LinkError::Overloaded)?;
         // The peer returns the credit after handling the message.
         permit.forget();
@@ -182,6 +183,7 @@ impl Dialer {
 }
 
 impl Inner {
+    /// Drops the current stream and detaches its devices. Returns whether there was a stream.
     fn disconnect(&self) -> bool {
         let Some(stream) = lock(&self.stream).take() else {
             return false;

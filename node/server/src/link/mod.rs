@@ -1,9 +1,10 @@
 //! Node-to-node links: one bidirectional stream for each ordered pair of nodes.
 //!
-//! The dialling node sends actor messages and frames from its attached devices. The accepting node returns credits,
-//! refusals and its lanes' messages for those devices. Credits limit the messages in flight per class (HTTP/2 windows
-//! count bytes, not messages, and would let one class starve the other). Delivery is at most once, so anything that
-//! must not be lost belongs in the ledger.
+//! The dialling node sends actor messages and frames from its attached devices. The accepting node returns flow-control
+//! credits, refusals and its lanes' messages for those devices. Credits limit the messages in flight separately for
+//! each traffic class: actor messages and device frames. HTTP/2 flow control is not enough, because it counts bytes
+//! instead of messages and would let one class starve the other. Delivery is at most once, so anything that must not be
+//! lost belongs in the ledger.
 
 mod dial;
 mod keep_alive;

@@ -123,7 +123,7 @@ impl InboundLink {
                 }
             };
             let link_open = match decode_frame(next) {
-                Ok(Frame::Tell(tell)) => self.deliver_to_actor(tell).await,
+                Ok(Frame::Tell(actor_message)) => self.deliver_to_actor(actor_message).await,
                 Ok(Frame::DeviceOpen(open)) => self.attach_device(open).await,
                 Ok(Frame::DeviceIn { attachment, message }) => self.deliver_from_device(attachment, message).await,
                 Ok(Frame::DeviceClose { attachment, .. }) => {
@@ -132,7 +132,8 @@ impl InboundLink {
                 }
                 Ok(Frame::Hello(_) | Frame::Credit { .. } | Frame::Nack(_) | Frame::DeviceOut { .. }) => true,
                 Err(invalid) => {
-                    // The peer spent a credit of an unknown class on this frame. Only a new stream resets the counts.
+                    // The peer spent either an actor credit or a device credit on this frame. We cannot tell which to
+                    // return, so close the stream: a new stream resets both counts.
                     tracing::warn!(%invalid, "cannot decode a frame; restarting the link");
                     return;
                 }
@@ -143,11 +144,12 @@ impl InboundLink {
         }
     }
 
+    /// Returns whether the link is still open, as do the frame handlers below.
     async fn send(&self, frame: pb::LinkFrame) -> bool {
         self.outbox.send(Ok(frame)).await.is_ok()
     }
 
-    async fn deliver_to_actor(&mut self, tell: ActorMessage) -> bool {
+    async fn deliver_to_actor(&mut self, actor_message: ActorMessage) -> bool {
         // Return credits in batches of half a window.
         self.pending_credits += 1;
         if self.pending_credits >= ACTOR_WINDOW / 2 {
@@ -157,7 +159,7 @@ impl InboundLink {
             }
         }
         let result = match self.host.load_full() {
-            Some(host) => host.deliver(tell.envelope),
+            Some(host) => host.deliver(actor_message.envelope),
             None => Err(DeliveryError::NotHere),
         };
         let (reason, epoch) = match result {
@@ -167,7 +169,7 @@ impl InboundLink {
             Err(DeliveryError::NotHere) => (NackReason::NotHere, Epoch::NONE),
         };
         self.send(encode_frame(&Frame::Nack(Nack {
-            id: tell.id,
+            id: actor_message.id,
             reason,
             epoch,
         })))
@@ -204,8 +206,8 @@ impl InboundLink {
                         let Some(message) = message else { break };
                         let delivered = device_handle.deliver(message, String::new()).await.is_ok();
                         pending_credits += 1;
-                        // Return credits in small, cheap batches, so that a single device never waits for half a
-                        // window.
+                        // Return credits in small batches, which is cheap. With batches of half a window, as for actor
+                        // messages, a single device could be kept waiting.
                         if (pending_credits >= 16 || queued.is_empty())
                             && outbox.send(Ok(credit_frame(TrafficClass::Device, std::mem::take(&mut pending_credits)))).await.is_err()
                         {

@@ -54,7 +54,7 @@ impl LoginSettings {
         )
     }
 
-    /// Converts a wall-clock duration to milliseconds of port time.
+    /// Converts a wall-clock duration to milliseconds of port time, which can run faster in a simulation.
     pub fn to_port_time_ms(&self, real: Duration) -> u64 {
         self.0.clock.port_ms(real)
     }

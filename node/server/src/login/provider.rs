@@ -147,7 +147,8 @@ impl Provider {
                 self.provider_error(reason)
             })?,
         };
-        // Providers that enforce PKCE for a client do so here, too; the others ignore it.
+        // Providers that require PKCE for a client also require it in the device flow. Other providers ignore the
+        // challenge.
         let verifier = encode_secret(rand::random());
         let challenge = URL_SAFE_NO_PAD.encode(Digest::of(verifier.as_bytes()).0);
         let (client, secret) = self.client_credentials(true);
@@ -251,7 +252,7 @@ impl Provider {
                 .filter(|subject| !subject.is_empty())
                 .map(str::to_owned)
         };
-        // Entra ID has `oid` in the ID token only.
+        // Prefer the ID token's subject, because Entra ID omits its `oid` claim from the userinfo response.
         let subject = claims.as_ref().and_then(subject_of);
         let claims = match claims {
             Some(claims) if subject.is_some() && claims.get(&self.section.claim).is_some() => claims,
@@ -276,9 +277,9 @@ impl Provider {
     }
 
     /// The client that a login uses, and its secret.
-    fn client_credentials(&self, for_device: bool) -> (&str, Option<&str>) {
-        match self.section.device_client.as_deref().filter(|_| for_device) {
-            Some(public) => (public, None),
+    fn client_credentials(&self, is_device_flow: bool) -> (&str, Option<&str>) {
+        match self.section.device_client.as_deref().filter(|_| is_device_flow) {
+            Some(public_client_id) => (public_client_id, None),
             None => (&self.section.client, self.secret.as_deref()),
         }
     }
@@ -322,7 +323,8 @@ impl Provider {
         let url_encode = |text: &str| byte_serialize(text.as_bytes()).collect::<String>();
         let (mut request, mut fields) = (self.http.post(url), fields.to_vec());
         match secret {
-            // With `client_id` in the body as well, Okta sees two credentials.
+            // With basic authentication, do not add `client_id` to the body, because Okta would count it as a second
+            // credential.
             Some(secret) if !secret_in_body => {
                 request = request.basic_auth(url_encode(client), Some(url_encode(secret)))
             }

@@ -69,9 +69,9 @@ fn common_version(consensus: &Consensus, heartbeats: &Heartbeats) -> Version {
     oldest.and_then(Version::from_number).unwrap_or(Version::NEWEST)
 }
 
-/// The command that continues a restored log as a new, frozen cluster.
+/// The command that continues a restored log as a new cluster, with container releases frozen.
 async fn restore_command(cluster: ClusterId, consensus: &Consensus, ledger: &Ledger) -> Command {
-    // Use the last leaf's time, because commands refused since startup have advanced the ledger's time.
+    // Use the time of the last log entry, because commands refused since startup have advanced the ledger's time.
     let last = consensus.entries(ledger.log().size().saturating_sub(1), 1).await;
     let last = last.ok().and_then(|leaves| from_bytes::<Leaf>(&leaves.first()?.1).ok());
     let until = last.map_or(Timestamp::ZERO, |leaf| leaf.at);
@@ -81,7 +81,8 @@ async fn restore_command(cluster: ClusterId, consensus: &Consensus, ledger: &Led
     )
 }
 
-/// Returns a recovery entry that warns officers that the freeze covers no scans until the cluster is upgraded.
+/// Returns a command that adds a warning for officers to the list of losses, if one is needed. Until the cluster is
+/// upgraded, the recovery does not cover scanners and image verdicts.
 fn upgrade_reminder(cluster: ClusterId, ledger: &Ledger) -> Option<Command> {
     if !ledger.recovery_needs_upgrade() {
         return None;
@@ -104,6 +105,7 @@ fn bootstrap_commands(cluster: ClusterId, ledger: &Ledger, version: Version) -> 
     if ledger.cluster().is_some() {
         return Vec::new();
     }
+    // `Found` creates (founds) the cluster.
     let bootstrap = ClusterCommand::Found {
         cluster,
         policy: Policy::initial().into(),

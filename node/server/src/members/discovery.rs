@@ -52,7 +52,8 @@ pub async fn discover_peers(
                 candidates.extend([received.heartbeat.address, received.heartbeat.listens_on]);
             }
         }
-        // Skip the addresses of reachable members. Each unreachable member is dialled at its last known address anyway.
+        // Skip the addresses of reachable members. Also skip an address if all unreachable members are already being
+        // dialled there.
         let current_address = |node: u64, address: &str| consensus.resolve_address(node, address.to_owned());
         for (node, member) in members.all().filter(|(node, _)| !unresponsive.contains_key(node)) {
             candidates.remove(&current_address(node, &member.address));
@@ -72,7 +73,8 @@ pub async fn discover_peers(
                 continue;
             };
             if *expected != candidate {
-                // Behind a proxy, a member that has only just joined responds at both addresses.
+                // Behind a proxy, a member that has only just joined responds at both its recorded address and the
+                // candidate address. Keep the recorded address in that case.
                 if probe_node_id(expected, cluster, &connector).await == Some(node) {
                     continue;
                 }

@@ -1,4 +1,5 @@
-//! Registers this node's data directory and address in the ledger, and stops the node once the cluster has removed it.
+//! Registers this node's incarnation (the random ID of its data directory) and address in the ledger, and stops the
+//! node once the cluster has removed it.
 
 use std::time::Duration;
 
@@ -29,7 +30,7 @@ pub async fn enrol(
         incarnation: consensus.incarnation(),
         address,
         node: Some(node),
-        // Ignored for an address change, which preserves the role.
+        // `me` is only sent in join requests that update the address. Those keep the node's role and ignore this flag.
         standby: false,
     };
     let mut last_error = String::new();
@@ -85,8 +86,8 @@ async fn update_address(
 ) -> Result<(), String> {
     let members = consensus.members();
     let others = members.iter().filter(|(other, _)| **other != node.0);
-    // The leader still dials the old address, so the leader may be unknown here. Try every other member, then this node
-    // in case it is the only one.
+    // The leader still dials the old address, so this node may not know who the leader is. Try every other member, then
+    // this node in case it is the only one.
     let mut errors = Vec::new();
     for address in others.map(|(_, member)| &member.address).chain([&me.address]) {
         match request_join(me, address, connector).await {

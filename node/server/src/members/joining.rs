@@ -121,6 +121,7 @@ async fn check_supports_standbys(address: &str, connector: &Connector) -> Result
     let status = status
         .map_err(|_| Status::unavailable("the request timed out"))??
         .into_inner();
+    // The cluster version that introduced standbys.
     let needed = Rule::StandbysNeverVote.since().number();
     match status.node.map_or(0, |node| node.version) {
         0 => Err(Status::unavailable("it is still starting")),
@@ -134,11 +135,11 @@ async fn check_supports_standbys(address: &str, connector: &Connector) -> Result
 /// Whether a retry would get the same response. A cluster that was just bootstrapped or restored refuses every write for a moment.
 fn is_permanent_failure(status: &Status) -> bool {
     let outcome = WriteFailure::from_status(status);
-    let starting =
+    let cluster_is_starting =
         matches!(&outcome, WriteFailure::Refused { reason, .. } if reason == RefusalReason::NotFounded.as_str());
     match status.code() {
         Code::FailedPrecondition | Code::InvalidArgument | Code::AlreadyExists | Code::Unimplemented => {
-            !starting && outcome.retry_delay().is_none()
+            !cluster_is_starting && outcome.retry_delay().is_none()
         }
         _ => false,
     }

@@ -1,6 +1,6 @@
 //! Applies the lanes in a node's configuration file to the cluster.
 //!
-//! Lane definitions are cluster state. Each change to the file is applied once. Later changes made by command take
+//! Lane definitions are cluster state. Each change to the file is applied once. Later changes made through the API take
 //! precedence over all configuration files, regardless of which node leads.
 
 use std::time::Duration;
@@ -36,8 +36,8 @@ pub async fn apply_configured_lanes(
             let lanes = config.borrow_and_update().lanes.clone();
             let digest = Digest::of(&to_bytes(&lanes)).to_string();
             let previous = applied.read().await;
-            let changed = previous.as_ref().is_some_and(|previous| *previous != digest);
-            apply_lanes(&consensus, &lanes, changed).await;
+            let file_changed = previous.as_ref().is_some_and(|previous| *previous != digest);
+            apply_lanes(&consensus, &lanes, file_changed).await;
             if previous.as_ref() != Some(&digest) {
                 applied.write(&digest).await;
             }
@@ -54,9 +54,9 @@ pub async fn apply_configured_lanes(
 
 /// Defines `lanes` in the cluster, retrying lanes that are busy with a container.
 ///
-/// `changed` is false if the file was already applied or the node is new. In that case only lanes that never existed
-/// are defined, and other differences are logged.
-async fn apply_lanes(consensus: &Consensus, lanes: &[LaneSpec], changed: bool) {
+/// `file_changed` is false if the file was already applied or the node is new. In that case only lanes that never
+/// existed are defined, and other differences are logged.
+async fn apply_lanes(consensus: &Consensus, lanes: &[LaneSpec], file_changed: bool) {
     let mut remaining: Vec<&LaneSpec> = lanes.iter().collect();
     while !remaining.is_empty() {
         let view = consensus.read_within(Consistency::Quorum, QUORUM_READ_TIMEOUT).await;
@@ -66,7 +66,7 @@ async fn apply_lanes(consensus: &Consensus, lanes: &[LaneSpec], changed: bool) {
         };
         let (to_define, skipped): (Vec<_>, Vec<_>) = remaining
             .into_iter()
-            .partition(|spec| should_define(&view.ledger, spec, changed));
+            .partition(|spec| should_define(&view.ledger, spec, file_changed));
         for spec in skipped.into_iter().filter(|spec| differs(&view.ledger, spec)) {
             tracing::warn!(
                 lane = %spec.id,
@@ -93,11 +93,11 @@ async fn apply_lanes(consensus: &Consensus, lanes: &[LaneSpec], changed: bool) {
 }
 
 /// Whether the configured `spec` should be applied to the cluster.
-fn should_define(ledger: &Ledger, spec: &LaneSpec, changed: bool) -> bool {
+fn should_define(ledger: &Ledger, spec: &LaneSpec, file_changed: bool) -> bool {
     match ledger.lane(spec.id) {
-        Some(lane) => changed && lane.spec != *spec,
-        // A removed lane still has a placement, which distinguishes it from a new one.
-        None => changed || ledger.placement(&ActorKey::Lane(spec.id)).is_none(),
+        Some(lane) => file_changed && lane.spec != *spec,
+        // The ledger keeps the actor placement record of a removed lane, so a lane without that record is new.
+        None => file_changed || ledger.placement(&ActorKey::Lane(spec.id)).is_none(),
     }
 }
 
@@ -145,9 +145,9 @@ mod tests {
             .send_external("ana", ExternalBody::RemoveLane { lane: lane_2 })
             .unwrap();
         let ledger = driver.ledger;
-        let to_define = |changed: bool| -> Vec<u32> {
+        let to_define = |file_changed: bool| -> Vec<u32> {
             let file = [lane(1, 80), lane(2, 90), lane(3, 90)];
-            let to_define = file.iter().filter(|spec| should_define(&ledger, spec, changed));
+            let to_define = file.iter().filter(|spec| should_define(&ledger, spec, file_changed));
             to_define.map(|spec| spec.id.0).collect()
         };
         assert_eq!((to_define(false), to_define(true)), (vec![3], vec![1, 2, 3]));

@@ -26,18 +26,21 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The timeout for another node to report its replication progress.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
-/// Stop waiting for a leaving node that has been unreachable this long. A restart takes less.
+/// Stop waiting for a leaving node that has been unreachable this long. A node that is only restarting is back sooner.
 const UNREACHABLE_AFTER: Duration = Duration::from_secs(5);
 /// A learner that lags by at most this many Raft entries has caught up.
 const CAUGHT_UP_LAG_MAX: u64 = 1_000;
 
-/// One membership change. `Learn` adds the node as a Raft learner, and `Expel` removes a learner from the Raft group.
+/// One membership change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Step {
+    /// Adds the node as a Raft learner at this address.
     Learn(NodeId, String),
     Promote(NodeId),
+    /// Changes the member's address.
     Readdress(NodeId, String),
     Demote(NodeId),
+    /// Removes a learner from the Raft group.
     Expel(NodeId),
     /// Transfers leadership away from this node.
     HandOver,
@@ -186,7 +189,8 @@ fn plan(
                 None => continue,
             }
         }
-        // A node whose data directory is not known yet is an initial member that is still starting.
+        // A node registers its `incarnation`, the ID of its data directory, when it first starts. A node without one is
+        // an initial member that is still starting.
         if enrolment.incarnation.is_none() {
             continue;
         }
@@ -255,6 +259,7 @@ mod tests {
                 members: Members::default(),
                 requests: 0,
             };
+            // `Found` creates (founds) the cluster.
             fixture.apply(CommandBody::Cluster(ClusterCommand::Found {
                 cluster: ClusterId([1; 16]),
                 policy: Policy::initial().into(),
@@ -292,6 +297,7 @@ mod tests {
         }
 
         fn join(&mut self) {
+            // No particular id is `wanted`, so the ledger allocates one greater than `above`.
             self.apply_external(ExternalBody::AddNode {
                 wanted: None,
                 above: NodeId(3),

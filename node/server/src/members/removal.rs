@@ -11,8 +11,8 @@ pub(crate) fn check_quorum_without(
     voters: &[NodeId],
     available: impl Fn(NodeId) -> bool,
 ) -> Result<(), Refusal> {
-    let rest = || voters.iter().filter(|other| **other != node);
-    let (remaining, up) = (rest().count(), rest().filter(|other| available(**other)).count());
+    let remaining_voters = || voters.iter().filter(|other| **other != node);
+    let (remaining, up) = (remaining_voters().count(), remaining_voters().filter(|other| available(**other)).count());
     if !voters.contains(&node) || is_quorum(up, remaining) {
         return Ok(());
     }

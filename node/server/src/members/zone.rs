@@ -16,12 +16,13 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// Updates this node's zone in the ledger whenever it differs from `zone`, until `stop` is cancelled.
 pub async fn report_zone(node: NodeId, zone: Option<String>, consensus: Consensus, stop: CancellationToken) {
     let zone = zone.unwrap_or_default();
-    let differs = |ledger: &Ledger| {
-        let member = ledger.enrolment(node).is_some_and(|enrolment| !enrolment.removed);
-        member && ledger.is_rule_active(Rule::CopiesSpanZones) && ledger.zone(node) != zone
+    let needs_update = |ledger: &Ledger| {
+        let is_member = ledger.enrolment(node).is_some_and(|enrolment| !enrolment.removed);
+        let version_supports_zones = ledger.is_rule_active(Rule::CopiesSpanZones);
+        is_member && version_supports_zones && ledger.zone(node) != zone
     };
     while tokio::time::timeout(CHECK_INTERVAL, stop.cancelled()).await.is_err() {
-        if consensus.with_ledger(differs) {
+        if consensus.with_ledger(needs_update) {
             let command = ClusterCommand::SetZone {
                 node,
                 zone: zone.clone(),

@@ -1,5 +1,6 @@
-//! Chooses the commitment for each declared party. An unchanged party must reuse its commitment: the ledger compares
-//! commitments, and sends a container to review if a repeated declaration appears to name a new party.
+//! Chooses the commitment (salted hash) that replaces each declared party's name. The replacement is called sealing. An
+//! unchanged party must reuse its commitment: the ledger compares commitments, and sends a container to review if a
+//! repeated declaration appears to name a new party.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -82,7 +83,8 @@ impl KnownParties {
                         in_flight.push(Arc::clone(&record));
                         record
                     });
-                    // Store shared records too, because the other request may fail to.
+                    // Store the record even if it came from another in-flight request, because that request may fail
+                    // before storing it.
                     let (id, name) = (record.id(), Lookup::Found(value.clone().into_bytes()));
                     records.push(record);
                     self.parties.push(NamedParty { role, id, name });
@@ -179,9 +181,9 @@ mod tests {
             seal(batch, &mut manifest_with_consignee(4, "Quay 2"), false, shared).0,
             first
         );
-        for left in [1, 0] {
+        for containers_in_flight in [1, 0] {
             in_flight.release(&equipment);
-            assert_eq!(in_flight.0.len(), left);
+            assert_eq!(in_flight.0.len(), containers_in_flight);
         }
     }
 

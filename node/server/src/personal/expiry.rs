@@ -17,7 +17,7 @@ use super::{PersonalData, is_enabled};
 use crate::actor_ports::command_without_timestamp;
 use crate::tasks::{self, while_leader};
 
-/// A change to the retention periods triggers a sweep earlier.
+/// The time between searches for expired records. A change to the retention periods triggers a search sooner.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A superseded watch list is kept for this many days at most. Lists are large, and may be imported daily.
@@ -63,7 +63,9 @@ fn records_in_use(ledger: &Ledger) -> BTreeSet<Digest> {
         .chain(ledger.agency_holds().map(|record| record.stop.note))
         .chain(ledger.webhooks().secrets())
         .chain(ledger.credential_records())
+        // The secrets of watch lists that are shared with other agencies.
         .chain(ledger.shares().map(|(_, share)| share.terms.secret))
+        // The key used to select containers at random.
         .chain(ledger.draw_key().map(|key| key.secret))
         .chain(ledger.log_keys().next_back().map(|key| key.secret))
         .collect()
@@ -78,8 +80,10 @@ impl PersonalData {
             while timeout(POLL_INTERVAL, term_stop.cancelled()).await.is_err() {
                 let retention = consensus.with_ledger(|ledger| is_enabled(ledger).then(|| ledger.privacy_retention()));
                 let Some(retention) = retention else { continue };
-                let recent = |(seen, at): (_, tokio::time::Instant)| seen == retention && at.elapsed() < SWEEP_INTERVAL;
-                if last_sweep.is_some_and(recent) {
+                let is_up_to_date = |(swept_retention, at): (_, tokio::time::Instant)| {
+                    swept_retention == retention && at.elapsed() < SWEEP_INTERVAL
+                };
+                if last_sweep.is_some_and(is_up_to_date) {
                     continue;
                 }
                 let Some(has_more) = term_stop.run_until_cancelled(personal.expire_batch()).await else {
@@ -111,6 +115,7 @@ impl PersonalData {
             let cutoff = |days: u32| Timestamp((ledger.now().0 + 1).saturating_sub(u64::from(days) * DAY_MS));
             let cutoffs = Cutoffs {
                 ordinary: cutoff(retention.days),
+                // For inspections with a find or a seizure.
                 found: cutoff(retention.found_days),
                 lists: cutoff(retention.days.min(LIST_DAYS_MAX)),
             };

@@ -1,5 +1,6 @@
-//! Fallback behaviour while the personal data store is unavailable. A write that stops a container takes effect without
-//! its text. Any other write is refused, and an alarm lists the affected open containers.
+//! Fallback behaviour while the personal data store is unavailable. A write that stops a container from leaving, such
+//! as a hold, still takes effect, but without its free text. Any other write is refused, and an alarm lists the
+//! affected open containers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -53,7 +54,8 @@ impl Backlog {
 }
 
 impl PersonalData {
-    /// Stores the note of a write that stops containers, deferring it on failure. Returns the note's commitment.
+    /// Stores the note of a write that stops containers, deferring it on failure. Returns the hash that identifies the
+    /// note.
     pub(crate) async fn put_or_defer(
         &self,
         text: Vec<u8>,
@@ -120,8 +122,8 @@ impl PersonalData {
         names.is_none().then_some(WriteWarning::TextWithheld)
     }
 
-    /// Raises an alarm if a store fault caused a message about `containers` to be refused, because the message might
-    /// have stopped them.
+    /// Raises an alarm if a store fault caused a message about `containers` to be refused, because screening the
+    /// message might have led to a hold on them.
     pub(crate) async fn report_refused_message(&self, containers: &[EquipmentId], refusal: &Status) {
         let (shared, view) = (&*self.0, self.0.consensus.view());
         if !refusal.message().contains(UNAVAILABLE) || !shared.peers.any_store_impaired() {

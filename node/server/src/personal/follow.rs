@@ -50,7 +50,8 @@ struct LogApplier {
 }
 
 impl LogApplier {
-    /// Migrates the store once a rollback to 0.4.0 is impossible. After a failure it keeps working in its old format.
+    /// Migrates the store once the cluster version rules out a rollback to release 0.4.0. If the migration fails, the
+    /// store keeps working in its old format.
     async fn upgrade_store(&mut self) {
         let shared = &self.personal.0;
         if self.upgrade_tried || shared.consensus.with_ledger(|ledger| ledger.version()) < Version::V5.number() {
@@ -90,6 +91,7 @@ impl Consumer for LogApplier {
             let leaf = leaf.with_context(|| format!("decoding entry {entry}"))?;
             match &leaf.event {
                 Event::VersionActivated { version } => {
+                    // Records are linked to inspections only from the cluster version that introduced the store.
                     cursor.linking = *version >= Rule::PersonalDataIsErasable.since().number();
                 }
                 event if cursor.linking => {
@@ -103,12 +105,12 @@ impl Consumer for LogApplier {
             || cursor.linking != self.saved_cursor.linking
             || next > self.saved_cursor.next + MAX_UNSAVED_ENTRIES
         {
-            let erases = changes.iter().any(|(_, change)| matches!(change, Change::Erased(_)));
+            let has_erasure = changes.iter().any(|(_, change)| matches!(change, Change::Erased(_)));
             let apply =
                 move |store: &mut Store| store.apply(&changes, cursor).and_then(|()| store.missing_records(0, 1));
             let missing = shared.replica.with_store(apply).await;
             // Count the erasure even on error, because the transaction may have committed.
-            if erases {
+            if has_erasure {
                 shared.erasure_count.send_modify(|count| *count += 1);
             }
             if !missing?.is_empty() {
@@ -139,6 +141,7 @@ pub(crate) fn store_changes_for(event: &Event) -> Vec<Change> {
         container: container.to_string(),
         exercise,
     };
+    // A `Standing` record belongs to an owner, such as a rule, a hold or a list, instead of an inspection.
     let owned_record = |id, owner, until| Change::Standing { id, owner, until };
     let records = event.personal_records();
     let declaration = match event {
@@ -219,6 +222,7 @@ pub(crate) fn store_changes_for(event: &Event) -> Vec<Change> {
         Event::Departed { inspection, .. } | Event::VisitClosed { inspection, .. } => {
             vec![Change::Departed(*inspection)]
         }
+        // `Collected` names the haulier, driver and vehicle that picked up the container.
         Event::Collected {
             inspection: Some(no),
             equipment,
@@ -310,7 +314,8 @@ pub(crate) fn store_changes_for(event: &Event) -> Vec<Change> {
     changes
 }
 
-/// Returns the owner key for a stop's note. The key is persisted, so its format must not change.
+/// Returns the owner key for the note of a stop, which is another agency's hold or a hold on a bill of lading. The key
+/// is persisted, so its format must not change.
 fn stop_owner_key(key: &StopKey) -> String {
     match &key.target {
         StopTarget::Container(equipment) => format!("stop/{}/{equipment}", key.agency),
@@ -322,9 +327,10 @@ fn stop_owner_key(key: &StopKey) -> String {
 /// with the same role. `Notify` and `Other` entries are often different people and are never paired, so that an erasure
 /// cannot affect the wrong person.
 fn party_pairs(document: &Manifest) -> Vec<Change> {
-    let runs = document.parties.chunk_by(|first, next| first.role == next.role);
-    let pair = |run: &[Party]| match run {
-        // In a plan, the two carriers are distinct: the vessel operator and the container operator.
+    let same_role_groups = document.parties.chunk_by(|first, next| first.role == next.role);
+    let pair = |group: &[Party]| match group {
+        // In a stowage plan or a similar list, the two carriers are distinct: the vessel operator and the container
+        // operator.
         [first, _] if first.role == PartyRole::Carrier && DocumentKind::of(document) == DocumentKind::Plan => None,
         [first, second] if !matches!(first.role, PartyRole::Notify | PartyRole::Other) => {
             match (first.identity.sealed(), second.identity.sealed()) {
@@ -334,7 +340,7 @@ fn party_pairs(document: &Manifest) -> Vec<Change> {
         }
         _ => None,
     };
-    runs.filter_map(pair).collect()
+    same_role_groups.filter_map(pair).collect()
 }
 
 #[cfg(test)]

@@ -17,9 +17,10 @@ use tonic::Status;
 use super::{HitStatus, Kind, Lookup, PersonalData, not_stored, read_error_to_write_error, unavailable};
 use crate::closed;
 
-/// History queries may be this stale, so that consecutive selections do not each wait for the replica.
+/// History queries may be this stale, so that selecting several containers in a row does not wait for the replica each
+/// time.
 const MAX_HISTORY_STALENESS: Duration = Duration::from_millis(50);
-/// Selections do not wait for a replica that is this many entries behind: it is being rebuilt.
+/// A replica that is this many entries behind is being rebuilt, so the selection of containers does not wait for it.
 const SELECTION_LAG_LIMIT: u64 = 100_000;
 /// A case is shown without names while the replica is this many entries behind.
 const DISPLAY_LAG_LIMIT: u64 = 10_000;
@@ -28,7 +29,7 @@ const DISPLAY_LAG_LIMIT: u64 = 10_000;
 #[derive(Clone)]
 pub(crate) struct NamedParty {
     pub(crate) role: PartyRole,
-    /// The commitment in the manifest.
+    /// The salted hash that stands for the name in the manifest. It is also the id of the party's record.
     pub(crate) id: Digest,
     /// The UTF-8 name with an optional address and country, in the format of `PartyDetails`.
     pub(crate) name: Lookup,
@@ -40,7 +41,8 @@ impl PersonalData {
         self.find_parties(case, false).await.map(|(parties, _)| parties)
     }
 
-    /// Returns the parties of an inspection, followed by the collectors of its container.
+    /// Returns the parties of an inspection, followed by its collectors: the haulier, driver and vehicle that pick up
+    /// the container.
     pub(crate) async fn parties_and_collectors(&self, case: &Inspection) -> Result<Vec<NamedParty>, Status> {
         self.find_parties(case, true).await.map(|(parties, _)| parties)
     }
@@ -145,16 +147,16 @@ impl PersonalData {
     /// record.
     pub(crate) async fn trader_history(&self, party: Digest) -> Result<TraderHistory, Status> {
         let synced = &self.0.history_synced;
-        let last = *synced.lock().unwrap_or_else(PoisonError::into_inner);
+        let last_synced_at = *synced.lock().unwrap_or_else(PoisonError::into_inner);
         let read = move |store: &mut Store| Ok((store.is_missing(party)?, store.history(party)?));
-        let mut fresh = None;
-        if last.is_some_and(|at| at.elapsed() <= MAX_HISTORY_STALENESS) {
-            let if_stored =
+        let mut result_without_waiting = None;
+        if last_synced_at.is_some_and(|at| at.elapsed() <= MAX_HISTORY_STALENESS) {
+            let read_if_stored =
                 move |store: &mut Store| (store.get(party)? != Lookup::Missing).then(|| read(store)).transpose();
-            fresh = self.read(if_stored).await?;
+            result_without_waiting = self.read(read_if_stored).await?;
         }
-        let (is_missing, history) = match fresh {
-            Some(fresh) => fresh,
+        let (is_missing, history) = match result_without_waiting {
+            Some(result) => result,
             None if self.try_to_catch_up().await => {
                 *synced.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
                 self.read(read).await?

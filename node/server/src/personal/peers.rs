@@ -32,8 +32,9 @@ const MAX_CONCURRENT_WRITES: usize = 256;
 const BATCHED_BYTES_MAX: usize = 64 << 10;
 /// After reaching a quorum, how often a write rechecks whether to keep waiting for another zone.
 const ZONE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
-/// Idle timeout of a fetch. A peer that appears to be down gets `DOWN_PEER_TIMEOUT` to start responding.
+/// Idle timeout of a fetch.
 const FETCH_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a peer that appears to be down has to start responding to a fetch.
 const DOWN_PEER_TIMEOUT: Duration = Duration::from_millis(500);
 
 #[derive(Clone)]
@@ -157,23 +158,26 @@ impl Peers {
         self.heartbeats.is_up(node)
     }
 
-    /// Sends records to every member. Returns once they are on a quorum (counting this node), and on as many nodes and
-    /// zones as raw readings require.
+    /// Sends records to every member. Returns once they are on a quorum (counting this node), and meet the same targets
+    /// for copies and zones that are configured for raw sensor readings.
     ///
     /// Once there is a quorum, this does not wait for nodes that fail, are down or take more than half of `time_limit`.
     /// The remaining writes continue in the background until `time_limit`.
     pub(super) async fn replicate(&self, records: &[Arc<Record>], time_limit: Duration) -> Result<(), String> {
+        // Mutation tests can inject this early return as a deliberate bug. Production builds omit it.
         mutant!(PersonalDataOnOneNode, return Ok(()));
         let voters: Vec<u64> = self.consensus.membership().borrow().voters.keys().copied().collect();
         let (peers, zone_deadline) = (self.all(), Instant::now() + time_limit / 2);
         let (done, mut results) = mpsc::channel(peers.len().max(1));
         let mut pending = Vec::new();
         for peer in peers {
-            // A standby fetches a record once the log refers to it, so a slow push would transfer the record twice.
+            // Do not push large records to a standby. It fetches a record as soon as the log refers to it, so a push
+            // that is still running then would transfer the record twice.
             if !voters.contains(&peer.node.0) && self.is_standby(peer.node) && !is_batchable(records) {
                 continue;
             }
-            // Do not queue writes for a standby or a node that is down. Both fetch missing records later.
+            // If the peer already has the maximum number of writes in flight, skip it if it is a standby or is down.
+            // Such peers fetch missing records later.
             if peer.write_permits.available_permits() > 0 || (self.is_up(peer.node) && !self.is_standby(peer.node)) {
                 pending.push(peer.node);
                 let (done, cluster, records) = (done.clone(), self.cluster, records.to_vec());
@@ -304,7 +308,8 @@ impl Peers {
     }
 }
 
-/// Whether `stored` already meets the replica and zone targets, as far as the stored and pending nodes allow.
+/// Whether the nodes in `stored` meet the targets for copies and zones. The targets are lowered to what could be
+/// reached if every pending write succeeded.
 fn is_sufficiently_replicated(layout: Layout, stored: &[NodeId], is_pending: impl Fn(NodeId) -> bool) -> bool {
     let layout = layout.filter_nodes(|node| stored.contains(&node) || is_pending(node));
     let mut holders = layout.nodes();

@@ -30,6 +30,7 @@ pub(super) fn split(record: Arc<Record>) -> impl Iterator<Item = PersonalPiece> 
     })
 }
 
+/// Returns a piece with only an id. Its kind is 0, which marks the record as erased.
 pub(super) fn tombstone(id: Digest) -> PersonalPiece {
     PersonalPiece {
         id: Bytes::copy_from_slice(&id.0),
@@ -58,7 +59,7 @@ pub(super) async fn next_record(
         .transpose()
 }
 
-/// The next record of a stream, verified against its commitment.
+/// The next record of a stream, verified against the hash that is its id.
 pub(super) async fn next_record_or_tombstone(
     pieces: &mut (impl Stream<Item = Result<PersonalPiece, Status>> + Unpin),
 ) -> Result<Option<(Digest, Lookup<Record>)>, Status> {

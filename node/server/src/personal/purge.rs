@@ -14,9 +14,9 @@ use crate::tasks;
 
 /// How often to look for unreferenced records.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
-/// How long a record must be unreferenced before it is deleted. `URGENT_GRACE_PERIOD` applies after startup or an
-/// erasure.
+/// How long a record must be unreferenced before it is deleted.
 const GRACE_PERIOD: Duration = Duration::from_secs(60);
+/// Replaces `GRACE_PERIOD` after startup or an erasure.
 const URGENT_GRACE_PERIOD: Duration = Duration::from_secs(2);
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 
@@ -25,8 +25,8 @@ impl PersonalData {
     pub(super) async fn purge_loop(&self) {
         let mut erasures = self.0.erasure_count.subscribe();
         loop {
-            let erased = *erasures.borrow_and_update();
-            let urgent = *self.0.purged_erasure_count.borrow() != Some(erased);
+            let erasure_count = *erasures.borrow_and_update();
+            let urgent = *self.0.purged_erasure_count.borrow() != Some(erasure_count);
             let purge = self.purge(urgent);
             let result = match urgent {
                 true => purge.await,
@@ -39,7 +39,7 @@ impl PersonalData {
             tasks::record_attempt(result.is_ok());
             match result {
                 Ok(()) => {
-                    self.0.purged_erasure_count.send_replace(Some(erased));
+                    self.0.purged_erasure_count.send_replace(Some(erasure_count));
                     let _ = timeout(SWEEP_INTERVAL, erasures.changed()).await;
                 }
                 Err(error) => {
@@ -60,7 +60,8 @@ impl PersonalData {
         if !orphans.is_empty() {
             sleep(if urgent { URGENT_GRACE_PERIOD } else { GRACE_PERIOD }).await;
         }
-        // The proposing node pins a command's records, so peers that deleted them too early can fetch them again.
+        // A node pins the records of a command while it proposes that command. Do not delete pinned records: a peer
+        // that has deleted its copy too early must be able to fetch it from this node again.
         while self.any_pinned(&orphans) {
             sleep(RETRY_DELAY).await;
         }
@@ -100,17 +101,17 @@ impl PersonalData {
     }
 
     /// Waits until all records erased by the first `log_size` entries are purged from this node's files. Fails if the
-    /// store is faulty or has deferred notes.
+    /// store is faulty or this node still holds notes in memory that it could not store.
     pub(super) async fn wait_purged(&self, log_size: u64) -> Result<(), String> {
         let confirmed = async {
             self.wait_applied(log_size).await;
             self.wait_verified().await?;
-            let erased = Some(*self.0.erasure_count.borrow());
+            let erasure_count = Some(*self.0.erasure_count.borrow());
             let _ = self
                 .0
                 .purged_erasure_count
                 .subscribe()
-                .wait_for(|purged| *purged >= erased)
+                .wait_for(|purged| *purged >= erasure_count)
                 .await;
             match self.0.backlog.has_notes() {
                 true => Err("this node has notes that it could not store yet".to_owned()),
@@ -129,12 +130,12 @@ impl PersonalData {
     /// Returns the members that do not confirm in time that they purged all erasures in the first `log_size` entries,
     /// each with a flag that is true if its store is faulty.
     pub(crate) async fn unconfirmed_erasures(&self, log_size: u64, time_limit: Duration) -> Vec<(NodeId, bool)> {
-        let (own, mut nodes) = futures::join!(
+        let (local_result, mut nodes) = futures::join!(
             timeout(time_limit, self.wait_purged(log_size)),
             self.0.peers.unconfirmed_erasures(log_size, time_limit)
         );
-        if own != Ok(Ok(())) {
-            nodes.push((NodeId(self.0.consensus.node()), own.is_ok()));
+        if local_result != Ok(Ok(())) {
+            nodes.push((NodeId(self.0.consensus.node()), local_result.is_ok()));
         }
         nodes.sort();
         nodes

@@ -18,7 +18,7 @@ use super::peers::MAX_IDS_PER_REQUEST;
 use super::{CATCH_UP_TIMEOUT, PersonalData, pieces, read_error_to_write_error};
 use crate::tasks;
 
-/// Used while no responsive node has a missing record.
+/// The backoff between attempts while this node lacks a record that no responsive node can supply.
 const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(20));
 /// Fetched and imported records are written in batches of about this size.
 const BATCH_BYTES: usize = 16 << 20;
@@ -89,15 +89,16 @@ impl PersonalData {
 
     /// Requests every missing record from the other members.
     pub(super) async fn refill(&self) -> Result<RefillResult, Error> {
-        let (replica, mut after, mut lost) = (&self.0.replica, 0, Some(0));
+        let (replica, mut after_position, mut lost) = (&self.0.replica, 0, Some(0));
         let (mut next_count_at, lost_before, mut recovered) = (Instant::now(), self.missing_counts().lost, false);
         loop {
             let page = replica
-                .with_store(move |store| store.missing_records(after, MAX_IDS_PER_REQUEST as u32))
+                .with_store(move |store| store.missing_records(after_position, MAX_IDS_PER_REQUEST as u32))
                 .await?;
             let Some((last, _)) = page.last() else {
                 let missing = self.count_missing().await?;
-                // Records counted as lost were recovered, so an unresponsive member may have the rest.
+                // Some records that were counted as lost have turned up, so the old count is unreliable. A member that
+                // did not respond may have the rest, so count none as lost.
                 if lost.is_none() && recovered && Some(missing) < lost_before {
                     lost = Some(0);
                 }
@@ -120,14 +121,16 @@ impl PersonalData {
                     Lookup::Missing => {}
                 }
             }
+            // A fetch that reached the size limit may be incomplete, so in that case the same page is requested again.
             if records.iter().map(|record| record.bytes().len()).sum::<usize>() < BATCH_BYTES {
                 records.extend(self.recover_from_ledger(&mut absent));
                 let is_certain = all_responded || absent.is_empty();
-                (after, lost) = (
+                (after_position, lost) = (
                     *last,
                     lost.filter(|_| is_certain).map(|lost| lost + absent.len() as u64),
                 );
             }
+            // Mutation tests can discard the records here as a deliberate bug. Production builds omit this line.
             mutant!(PersonalDataNotFetched, records.clear());
             if !records.is_empty() {
                 replica.put(records).await?;
@@ -150,8 +153,8 @@ impl PersonalData {
         Ok(missing)
     }
 
-    /// Recovers names from the ledger. For an announcement that was in flight during the upgrade to cluster version 3,
-    /// no store has them.
+    /// Recovers names from the ledger. If an announcement was in flight during the upgrade to cluster version 3, its
+    /// names are in the ledger but in no node's store.
     fn recover_from_ledger(&self, absent: &mut BTreeSet<Digest>) -> Vec<Arc<Record>> {
         if absent.is_empty() {
             return Vec::new();

@@ -92,7 +92,7 @@ impl Replica {
         self.backend.disk.is_real()
     }
 
-    /// Verifies the files and drops records that do not match their commitment. Returns whether any were dropped.
+    /// Verifies the files and drops records whose content does not match their hash. Returns whether any were dropped.
     pub(super) async fn scrub(&self) -> Result<bool, Error> {
         // The first use creates or migrates the files.
         self.with_store(|_| Ok(())).await?;
@@ -105,7 +105,8 @@ impl Replica {
             records = mismatched.len(),
             "personal records are damaged; fetching them from the other nodes"
         );
-        // Reopen the connection, because its cache may still hold the intact pages.
+        // Reopen the connection, because its cache may still hold intact pages that hide the damage. `get` then detects
+        // each damaged record and drops it.
         *self.store.lock().await = None;
         self.with_store(move |store| mismatched.into_iter().try_for_each(|id| store.get(id).map(drop)))
             .await?;

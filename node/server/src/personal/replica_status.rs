@@ -1,5 +1,6 @@
-//! Replica status of the personal data store (invariant P21): which records each member lacks, which are lost, and which
-//! operations that blocks.
+//! Replica status of the personal data store: which records each member lacks, which are lost, and which operations
+//! must wait because of that. Every record that the log refers to must be on two nodes, and a node that reports its
+//! store as complete must have them all.
 
 use std::time::Duration;
 
@@ -55,9 +56,9 @@ impl ReplicaStatus {
     /// Returns the number of records that no member has. The most complete replica's missing count is an upper bound.
     pub(crate) fn lost(&self) -> u64 {
         let reports = || self.members.iter().filter_map(|(_, report)| *report);
-        let known = reports().map(|entry| entry.lost).fold(self.lost_in_alarm, u64::max);
-        let counted = reports().filter(|entry| entry.checked_log_size >= self.log_size);
-        counted.map(|entry| entry.missing).fold(known, u64::min)
+        let reported_lost = reports().map(|entry| entry.lost).fold(self.lost_in_alarm, u64::max);
+        let up_to_date_reports = reports().filter(|entry| entry.checked_log_size >= self.log_size);
+        up_to_date_reports.map(|entry| entry.missing).fold(reported_lost, u64::min)
     }
 
     /// Checks that the members selected by `include` have every record that is not lost.
@@ -91,6 +92,7 @@ impl PersonalData {
                 .replica
                 .with_store(move |store| store.missing_count_through(last_position))
                 .await?;
+            // Evaluates to `missing_count`. Only mutation tests substitute 0, as a deliberate bug.
             let missing = mutant!(PersonalDataNotCounted, 0, missing_count);
             let lost = self.missing_counts().lost.unwrap_or(0).min(missing);
             if missing > 0 {
@@ -121,12 +123,12 @@ impl PersonalData {
         let mut members = Vec::new();
         if consensus.with_ledger(is_enabled) {
             let wait = time_limit * 2 / 3;
-            let own;
-            (own, members) = futures::join!(
+            let local_report;
+            (local_report, members) = futures::join!(
                 timeout(time_limit, self.replica_report(log_size, wait)),
                 self.0.peers.replica_reports(log_size, wait, time_limit)
             );
-            members.push((NodeId(consensus.node()), own.ok().and_then(Result::ok)));
+            members.push((NodeId(consensus.node()), local_report.ok().and_then(Result::ok)));
             members.sort_by_key(|(node, _)| *node);
         }
         self.status_from(log_size, members)
@@ -239,6 +241,7 @@ impl PersonalData {
 /// The counts of the active alarms about lost records.
 fn lost_counts_in_alarms(ledger: &Ledger) -> impl Iterator<Item = u64> {
     ledger.alarms().iter().filter_map(|(key, alarm)| match key {
+        // `returned_at` is set once the alarm's condition has returned to normal.
         AlarmKey::LostPersonal(count) if alarm.returned_at.is_none() => Some(*count),
         _ => None,
     })

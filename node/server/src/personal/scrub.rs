@@ -14,7 +14,8 @@ use tonic::Status;
 use super::{CATCH_UP_TIMEOUT, PersonalData, is_enabled, not_stored, unavailable};
 use crate::store_health::{FIRST_SCRUB_DELAY, scrub_interval};
 
-/// A slower scrub does not fit in one request, so retries may reuse its result for [`RESULT_TTL`].
+/// A scrub (integrity check) that takes longer than this may outlast the erasure request that triggered it. Retries of
+/// the request may therefore reuse its result for [`RESULT_TTL`].
 const SLOW_SCRUB_THRESHOLD: Duration = Duration::from_secs(1);
 const RESULT_TTL: Duration = Duration::from_secs(600);
 /// A scrub's read failure is reported repeatedly, because a successful write would otherwise clear the fault.
@@ -77,9 +78,9 @@ impl PersonalData {
         let (scrubs, health, mut pause) = (&self.0.scrubs, &self.0.health, FIRST_SCRUB_DELAY);
         loop {
             let mut requested = timeout(pause, scrubs.trigger.notified()).await.is_ok();
-            let cursor = self.check_cursor().await;
+            let cursor_check = self.check_cursor().await;
             let started_at = Instant::now();
-            let result = cursor.and(self.scrub().await);
+            let result = cursor_check.and(self.scrub().await);
             let duration = started_at.elapsed();
             match &result {
                 Ok(()) => health.clear(StoreKind::Personal, StoreCondition::Damaged, duration),
@@ -106,7 +107,7 @@ impl PersonalData {
     async fn scrub(&self) -> Result<(), Error> {
         if self.0.replica.scrub().await? {
             self.0.record_missing.notify_one();
-            // The dropped records may hold a name that is about to be erased.
+            // Trigger a purge of the files, because the dropped records may hold a name that is about to be erased.
             self.0.erasure_count.send_modify(|count| *count += 1);
         }
         Ok(())
@@ -115,10 +116,11 @@ impl PersonalData {
     /// Checks the store's cursor against the log. A wrong cursor would skip erasures.
     async fn check_cursor(&self) -> Result<(), Error> {
         let shared = &*self.0;
-        let (before, applied) = (shared.consensus.view(), *shared.applied_log_size.borrow());
+        let (view_before, applied) = (shared.consensus.view(), *shared.applied_log_size.borrow());
         let cursor = shared.replica.with_store(|store| store.cursor()).await?;
-        let mut mismatch = is_enabled(&before.ledger) && applied >= before.log_size && !cursor.linking;
-        if cursor.next > before.log_size {
+        // `linking` must be set once the store has applied the log entry that enabled personal records.
+        let mut mismatch = is_enabled(&view_before.ledger) && applied >= view_before.log_size && !cursor.linking;
+        if cursor.next > view_before.log_size {
             let newest = shared
                 .consensus
                 .read_within(Consistency::Quorum, CATCH_UP_TIMEOUT)

@@ -1,4 +1,5 @@
-//! Replaces party names in commands with commitments before the commands are proposed. Active from cluster version 3.
+//! Seals commands before they are proposed: replaces party names with commitments (salted hashes), and stores the names
+//! separately. Active from cluster version 3.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
@@ -119,6 +120,7 @@ enum SensitivePart<'a> {
         /// The visit's parties, if the command refers to a visit that has ended.
         past_parties: Vec<Party>,
     },
+    /// The haulier, driver and vehicle that pick up the container.
     Collector(&'a mut Collector),
     Reason(InspectionRef<'a>, &'a mut String),
 }
@@ -228,6 +230,8 @@ fn unsealed_record(party: &Party) -> Option<Arc<Record>> {
 impl PersonalData {
     /// Replaces parties with commitments, stores their records on a quorum in one round trip, and redacts reasons.
     /// Collectors and goods descriptions are screened first. All external commands pass through this method.
+    /// The descriptions are checked for vague terms only from cluster version 4, which `Rule::VisitsAreTracked` tests
+    /// for.
     pub(crate) async fn seal(&self, commands: &mut [&mut ExternalCommand], time_limit: Duration) -> SealedBatch<'_> {
         if self
             .0
@@ -250,11 +254,11 @@ impl PersonalData {
                 stop_warnings.insert(index, self.redact_or_withhold(&case, vec![reason], remaining).await);
             }
         }
-        let found = commands
+        let commands_to_seal = commands
             .iter_mut()
             .enumerate()
             .filter(|(index, _)| !stop_warnings.contains_key(index));
-        let found = found.flat_map(|(index, command)| {
+        let indexed_parts = commands_to_seal.flat_map(|(index, command)| {
             let past_parties = self
                 .0
                 .consensus
@@ -264,7 +268,7 @@ impl PersonalData {
                 .flatten()
                 .map(move |part| (index, part))
         });
-        let (affected, parts): (Vec<usize>, Vec<SensitivePart<'_>>) = found.unzip();
+        let (affected, parts): (Vec<usize>, Vec<SensitivePart<'_>>) = indexed_parts.unzip();
         let mut sealed = SealedBatch {
             personal: self,
             pinned: Vec::new(),
@@ -293,18 +297,21 @@ impl PersonalData {
     async fn seal_parts(&self, mut parts: Vec<SensitivePart<'_>>, sealed: &mut SealedBatch<'_>) -> Result<(), Status> {
         let consensus = &self.0.consensus;
         if parts.iter().any(|part| !matches!(part, SensitivePart::Reason(..))) {
-            // A node that is behind would miss the commitments of a container that was just announced, or drop addresses.
+            // Catch up with the leader first. A lagging node would miss the commitments of a container that was just
+            // announced. It could also see an old cluster version, and so drop the parties' addresses below.
             if consensus.with_ledger(is_enabled) {
                 let read = consensus.read(Consistency::Lease).await;
                 read.map_err(|error| no_quorum(&error.to_string()))?;
             }
             self.sync_cluster_version().await?;
         }
-        if !consensus.with_ledger(|ledger| ledger.is_rule_active(Rule::VisitsAreTracked)) {
+        let is_version_4_active = consensus.with_ledger(|ledger| ledger.is_rule_active(Rule::VisitsAreTracked));
+        if !is_version_4_active {
             for part in &mut parts {
                 match part {
                     SensitivePart::Parties { manifest, .. } => downgrade_parties(manifest),
-                    // The command is refused, unless the upgrade finishes first.
+                    // The ledger refuses this command before version 4. If the upgrade finishes while it is in flight,
+                    // it is applied without names and marked as unscreened.
                     SensitivePart::Collector(collector) => {
                         (collector.parties, collector.unscreened) = (Vec::new(), true)
                     }
@@ -349,12 +356,12 @@ impl PersonalData {
                     is_amendment,
                     ..
                 } => {
-                    let first = !known.contains_key(equipment);
-                    if first {
+                    let is_first_in_batch = !known.contains_key(equipment);
+                    if is_first_in_batch {
                         known.insert(equipment, self.reusable_parties(equipment, &mut records).await?);
                     }
                     let mut in_flight = self.0.in_flight.lock().unwrap_or_else(PoisonError::into_inner);
-                    if first {
+                    if is_first_in_batch {
                         in_flight.acquire(equipment);
                         sealed.containers.push(equipment.clone());
                     }
@@ -377,7 +384,7 @@ impl PersonalData {
                 }
             }
         }
-        // Containers from the same document share the records of its common text.
+        // Containers from the same document can share party records, so store each record only once.
         let mut seen = BTreeSet::new();
         records.retain(|record| seen.insert(record.id()));
         if !records.is_empty() {

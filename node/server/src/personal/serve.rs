@@ -75,7 +75,8 @@ impl PersonalRecords for ReplicaService {
                         Lookup::Found(record) => Box::new(pieces::split(Arc::new(record))),
                         Lookup::Erased => Box::new(std::iter::once(pieces::tombstone(id))),
                         Lookup::Missing => {
-                            // The read may have dropped a damaged record.
+                            // The read may have found the record damaged and dropped it, so wake the task that fetches
+                            // missing records.
                             personal.0.record_missing.notify_one();
                             Box::new(std::iter::empty())
                         }

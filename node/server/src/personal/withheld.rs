@@ -1,7 +1,8 @@
 //! Deduplicates retries of commands whose free text can be withheld.
 //!
-//! A command that stops a container is logged without its text if the store is unavailable. A retry can therefore
-//! differ from the first attempt, and must be compared in both forms.
+//! A command that stops a container is logged with a placeholder instead of its text if the personal data store is
+//! unavailable, because names in the text cannot be redacted then. A retry can therefore differ from the first attempt,
+//! and must be compared both with and without the text.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand, TargetingCommand};
 use portcullis_domain::examination::Examination;

@@ -42,11 +42,11 @@ impl PersonalData {
         if !is_batchable(&records) {
             return self.store_now(records).await;
         }
-        let (done, result) = oneshot::channel();
+        let (result_sender, result) = oneshot::channel();
         let idle = {
             let mut queue = self.0.writes.lock();
             let idle = queue.is_none();
-            queue.get_or_insert_default().push((records, done));
+            queue.get_or_insert_default().push((records, result_sender));
             idle
         };
         if idle {
@@ -60,13 +60,13 @@ impl PersonalData {
 
     async fn store_queued(self) {
         while let Some(mut round) = self.0.writes.take() {
-            round.retain(|(_, done)| !done.is_closed());
+            round.retain(|(_, result_sender)| !result_sender.is_closed());
             let (records, waiting): (Vec<_>, Vec<_>) = round.into_iter().unzip();
             let personal = self.clone();
             let round = tokio::spawn(async move {
                 let stored = personal.store_now(records.into_iter().flatten().collect()).await;
-                for done in waiting {
-                    let _ = done.send(stored.clone());
+                for result_sender in waiting {
+                    let _ = result_sender.send(stored.clone());
                 }
             });
             let _ = timeout(MAX_ROUND_WAIT, round).await;
@@ -75,6 +75,7 @@ impl PersonalData {
 
     async fn store_now(&self, records: Vec<Arc<Record>>) -> Result<(), Status> {
         let shared = &*self.0;
+        // No log entry refers to the records yet, so pin them to prevent their deletion as orphans.
         let pin = || {
             let until = Instant::now() + shared.call_timeout;
             let mut pins = shared.pins.lock().unwrap_or_else(PoisonError::into_inner);

@@ -15,7 +15,8 @@ use crate::personal::PersonalData;
 use crate::tasks::{Tasks, supervise};
 use crate::{alarms, backup, losses, members, overdue, retention};
 
-/// Starts the tasks and returns the node's readiness. The order matters: see `Process::start`.
+/// Starts the tasks and returns the node's readiness. Keep the order of the tasks: a simulation seed reproduces a run
+/// only if they are spawned in the same order.
 pub(super) fn start(
     startup: &Startup,
     peers: &Peers,
@@ -67,6 +68,7 @@ fn start_registration(startup: &Startup, peers: &Peers, configs: &watch::Receive
         [consensus, heartbeats],
         members::run_bootstrap(cluster, consensus, heartbeats, stop)
     );
+    // After a restore, this file lists the changes that were lost.
     let losses_path = &losses::path(&config.node.data_dir);
     if platform.disk.exists(losses_path) {
         supervise!(

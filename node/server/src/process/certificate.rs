@@ -72,7 +72,8 @@ pub fn load_identity(config: &mut NodeConfig) -> anyhow::Result<Option<Identity>
     Ok(Some(identity))
 }
 
-/// Gives a node without `node.id` the id of its certificate. If that is not among `cluster.peers`, the node joins through them.
+/// Gives a node without `node.id` the id of its certificate. If `cluster.peers` does not list that id, the node joins
+/// the cluster as a new member, using the listed peers as seeds.
 fn adopt_certificate_id(config: &mut NodeConfig, id: NodeId) -> anyhow::Result<()> {
     config.node.id = id;
     for peer in config.cluster.peers.iter_mut().filter(|peer| peer.id == NodeId::NONE) {
@@ -140,11 +141,11 @@ pub(super) async fn reload_loop(identity: Identity, data_dir: PathBuf, stop: Can
     let save = || block_in_place(|| identity.save_crls(&data_dir.join(SAVED_CRLS_FILE))).err();
     let mut save_error = save();
     while tokio::time::timeout(POLL_INTERVAL, stop.cancelled()).await.is_err() {
-        let changed = block_in_place(|| identity.reload());
-        if changed != Ok(false) || save_error.is_some() {
+        let reload_result = block_in_place(|| identity.reload());
+        if reload_result != Ok(false) || save_error.is_some() {
             save_error = save();
         }
-        match changed {
+        match reload_result {
             Ok(false) => {}
             Ok(true) => {
                 tracing::info!(name = %identity.name(), "new certificates are in effect for new connections");

@@ -34,8 +34,8 @@ const FENCED_DRAIN_DELAY: Duration = Duration::from_secs(1);
 /// A process that is declared down within this time of starting waits this long before it restarts.
 const RESTART_BACKOFF: Duration = Duration::from_secs(5);
 const LEADER_TRANSFER_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long open calls may take to finish during shutdown. Other streams are closed first, which leaves short calls and
-/// peers' consensus streams, which only the peer can close.
+/// How long open calls may take to finish during shutdown. This node closes its long-lived streams first. What remains
+/// are short calls, and consensus streams that only the peer can close.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The reason for a graceful shutdown.
@@ -163,7 +163,8 @@ impl Process {
             cluster = bootstrap_request => Ok(ExitReason::Told(cluster)),
             () = self.promotion.promotion_requested(is_standby) => Ok(ExitReason::Promoting),
             () = self.declared_down() => {
-                // Let the actors' in-flight commands receive their fencing refusals.
+                // The ledger now refuses commands from this process. Give the actors time to receive those refusals for
+                // their in-flight commands.
                 tokio::time::sleep(FENCED_DRAIN_DELAY).await;
                 Ok(ExitReason::DeclaredDown)
             }

@@ -1,5 +1,5 @@
-//! Limits the time from a request body's last progress to the start of the response. The server itself enforces a
-//! client's shorter `grpc-timeout`.
+//! Times out a request whose response does not start in time. The timer restarts whenever the upload of the request
+//! body makes progress. The server itself enforces a client's shorter `grpc-timeout`.
 
 use std::task::{Context, Poll};
 use std::time::Duration;

@@ -113,11 +113,11 @@ pub(super) fn serve(
     health: tonic_health::pb::health_server::HealthServer<impl tonic_health::pb::health_server::Health>,
     stop: CancellationToken,
 ) -> anyhow::Result<tokio::task::JoinHandle<Result<(), tonic::transport::Error>>> {
-    let limit = config.limits.message_bytes;
-    macro_rules! public {
+    let max_message_bytes = config.limits.message_bytes;
+    macro_rules! public_service {
         ($server:ident) => {
             $server::new(handlers.clone())
-                .max_decoding_message_size(http_api::request_limit($server::<GrpcServices>::NAME, limit))
+                .max_decoding_message_size(http_api::request_limit($server::<GrpcServices>::NAME, max_message_bytes))
         };
     }
     let reflection = || {
@@ -130,41 +130,41 @@ pub(super) fn serve(
         .add_service(health)
         .add_service(reflection().build_v1().context("reflection v1")?)
         .add_service(reflection().build_v1alpha().context("reflection v1alpha")?)
-        .add_service(public!(InspectionServiceServer))
-        .add_service(public!(LaneServiceServer))
-        .add_service(public!(LogServiceServer))
-        .add_service(public!(PolicyServiceServer))
-        .add_service(public!(RecoveryServiceServer))
-        .add_service(public!(JobServiceServer))
-        .add_service(public!(ReportServiceServer))
-        .add_service(public!(PilotServiceServer))
-        .add_service(public!(RolloutServiceServer))
-        .add_service(public!(ScanServiceServer))
-        .add_service(public!(ScannerGatewayServiceServer))
-        .add_service(public!(ReadingRoomServiceServer))
-        .add_service(public!(SearchServiceServer))
-        .add_service(public!(SharingServiceServer))
-        .add_service(public!(TargetingServiceServer))
-        .add_service(public!(VisitServiceServer))
-        .add_service(public!(WatchlistServiceServer))
-        .add_service(public!(ExaminationServiceServer))
-        .add_service(public!(AuditServiceServer))
-        .add_service(public!(DocumentServiceServer))
-        .add_service(public!(UploadServiceServer))
-        .add_service(public!(CaseworkServiceServer))
-        .add_service(public!(WebhookServiceServer))
-        .add_service(public!(PracticeServiceServer))
-        .add_service(public!(PrivacyServiceServer))
+        .add_service(public_service!(InspectionServiceServer))
+        .add_service(public_service!(LaneServiceServer))
+        .add_service(public_service!(LogServiceServer))
+        .add_service(public_service!(PolicyServiceServer))
+        .add_service(public_service!(RecoveryServiceServer))
+        .add_service(public_service!(JobServiceServer))
+        .add_service(public_service!(ReportServiceServer))
+        .add_service(public_service!(PilotServiceServer))
+        .add_service(public_service!(RolloutServiceServer))
+        .add_service(public_service!(ScanServiceServer))
+        .add_service(public_service!(ScannerGatewayServiceServer))
+        .add_service(public_service!(ReadingRoomServiceServer))
+        .add_service(public_service!(SearchServiceServer))
+        .add_service(public_service!(SharingServiceServer))
+        .add_service(public_service!(TargetingServiceServer))
+        .add_service(public_service!(VisitServiceServer))
+        .add_service(public_service!(WatchlistServiceServer))
+        .add_service(public_service!(ExaminationServiceServer))
+        .add_service(public_service!(AuditServiceServer))
+        .add_service(public_service!(DocumentServiceServer))
+        .add_service(public_service!(UploadServiceServer))
+        .add_service(public_service!(CaseworkServiceServer))
+        .add_service(public_service!(WebhookServiceServer))
+        .add_service(public_service!(PracticeServiceServer))
+        .add_service(public_service!(PrivacyServiceServer))
         .add_service(PersonalRecordsServer::new(ReplicaService(handlers.personal_data())))
-        .add_service(public!(AccessServiceServer))
-        .add_service(public!(LoginServiceServer))
-        .add_service(public!(UserServiceServer))
-        .add_service(public!(AlarmServiceServer))
-        .add_service(public!(DrillServiceServer))
-        .add_service(public!(ReadingServiceServer))
-        .add_service(public!(ClusterServiceServer))
+        .add_service(public_service!(AccessServiceServer))
+        .add_service(public_service!(LoginServiceServer))
+        .add_service(public_service!(UserServiceServer))
+        .add_service(public_service!(AlarmServiceServer))
+        .add_service(public_service!(DrillServiceServer))
+        .add_service(public_service!(ReadingServiceServer))
+        .add_service(public_service!(ClusterServiceServer))
         .add_service(MembershipServiceServer::new(handlers.clone()).max_decoding_message_size(64 << 10))
-        .add_service(LinkServiceServer::new(link).max_decoding_message_size(limit))
+        .add_service(LinkServiceServer::new(link).max_decoding_message_size(max_message_bytes))
         .add_service(HeartbeatServiceServer::new(heartbeats.clone()).max_decoding_message_size(64 << 10))
         .prepare();
     let backend = BoxCloneSyncService::new(guard.layer(services.clone()));
@@ -193,7 +193,7 @@ pub(super) fn serve(
     ))
 }
 
-/// Offers the CA certificate without a login. Its media type opens Firefox's import dialog.
+/// Offers the CA certificate without a login. The content type makes Firefox open its certificate import dialog.
 fn ca_certificate_route(identity: Option<Identity>) -> axum::Router {
     let Some(identity) = identity else {
         return axum::Router::new();

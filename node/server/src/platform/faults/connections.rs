@@ -79,7 +79,8 @@ impl Faults {
 
     fn link_state(&self, node: Option<NodeId>) -> LinkState {
         let partitioned = self.trigger(|effect| {
-            matches!(effect, FaultEffect::CutOff(from) if is_affected(node, from)).then_some(LinkState::Partitioned)
+            matches!(effect, FaultEffect::CutOff(blocked_nodes) if is_affected(node, blocked_nodes))
+                .then_some(LinkState::Partitioned)
         });
         let slow = || {
             self.trigger(|effect| match effect {
@@ -255,6 +256,7 @@ mod tests {
         stream.flush().await.unwrap();
         remote.read_exact(&mut read).await.unwrap();
         assert_eq!((&read, started.elapsed() >= delay), (b"cut!", true));
-        assert!(faults.list().last().unwrap().touched > 0);
+        let affected_operations = faults.list().last().unwrap().touched;
+        assert!(affected_operations > 0);
     }
 }

@@ -98,6 +98,7 @@ impl Disk for FaultyDisk {
         Ok(self.wrap_file(self.disk.open(path)?))
     }
 
+    /// Opens a file and preallocates `length` bytes of zeros.
     fn zeros(&self, path: &Path, length: u64) -> io::Result<Arc<dyn RandomAccess>> {
         Ok(self.wrap_file(self.disk.zeros(path, length)?))
     }

@@ -74,6 +74,7 @@ impl FaultEffect {
             (Self::SlowLink(amount), FaultAction::SlowLink(ms))
             | (Self::SlowDisk(amount), FaultAction::SlowDisk(ms)) => amount.as_millis() == u128::from(ms),
             (Self::ClockOff(amount), FaultAction::ClockOff(ms)) => *amount == i64::from(ms),
+            // `Mute` (the node cannot reach its peers) and `Deaf` (they cannot reach it) are one-way partitions.
             (Self::CutOff(_), FaultAction::CutOff | FaultAction::Mute | FaultAction::Deaf)
             | (Self::FullDisk, FaultAction::FullDisk)
             | (Self::Stall, FaultAction::Stall)
@@ -176,7 +177,8 @@ impl Faults {
 
     /// Whether `drill` was stopped on this node.
     pub fn is_stopped(&self, drill: EntryNo) -> bool {
-        // The initial value 0 never matches a drill, because the first entry bootstraps the cluster.
+        // The initial value 0 never matches a drill, because a drill is identified by the log entry that started it,
+        // and entry 0 always bootstraps the cluster.
         self.inner.stopped_drill.load(Ordering::Acquire) == drill.0
     }
 

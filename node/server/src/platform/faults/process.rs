@@ -21,16 +21,16 @@ pub fn is_supervised() -> bool {
     by_systemd || !env("KUBERNETES_SERVICE_HOST").is_empty() || !matches!(env(SUPERVISED_ENV_VAR).as_str(), "" | "0")
 }
 
-pub(super) fn block_thread(time: Duration) {
-    std::thread::sleep(time);
+pub(super) fn block_thread(duration: Duration) {
+    std::thread::sleep(duration);
 }
 
-/// Blocks every runtime worker thread for `time`, then calls `on_stalled` once per blocked thread.
-pub(super) fn stall(time: Duration, on_stalled: impl Fn() + Clone + Send + 'static) {
+/// Blocks every runtime worker thread for `duration`, then calls `on_stalled` once per blocked thread.
+pub(super) fn stall(duration: Duration, on_stalled: impl Fn() + Clone + Send + 'static) {
     let threads = tokio::runtime::Handle::current().metrics().num_workers();
-    let until = Instant::now() + PROCESS_FAULT_DELAY + time;
-    // A blocked worker runs no other task, so these spread over all workers. Surplus tasks run after the deadline and
-    // do nothing.
+    let until = Instant::now() + PROCESS_FAULT_DELAY + duration;
+    // A blocked worker runs no other task, so the tasks spawned here spread over all workers. Surplus tasks run after
+    // the deadline and do nothing.
     for _ in 0..4 * threads {
         let on_stalled = on_stalled.clone();
         tokio::spawn(async move {
