@@ -15,13 +15,14 @@ use crate::ownership::Owner;
 
 /// The binary that the systemd units run.
 pub(crate) const INSTALLED_BINARY: &str = "/usr/bin/portcullis";
-/// Files in the configuration directory.
+/// The node's configuration file. This and the following file names are relative to the configuration directory.
 pub(crate) const NODE_CONFIG: &str = "node.toml";
 pub(crate) const GATEWAY_CONFIG: &str = "gateway.toml";
 pub(crate) const PARTNERS_CONFIG: &str = "partners.toml";
 pub(crate) const WEB_CERTIFICATE: &str = "web.pem";
 const SETTINGS_FILE: &str = "setup.toml";
-/// Sections that all nodes must share, and that need no files or credentials.
+/// Sections of `node.toml` that a new node inherits. They must be the same on all nodes, and refer to no files or
+/// credentials.
 const SHARED_SECTIONS: [&str; 6] = ["clock", "costs", "liveness", "raft", "shifts", "visits"];
 
 /// The name and certificate file of one of the installation's identities.
@@ -47,7 +48,8 @@ pub(crate) const WORKER_IDENTITY: CertificateHolder = CertificateHolder {
     name: "system/worker",
     file: "worker.pem",
 };
-/// Root has a `system/` name, so that administrators cannot create a login link or an account for it.
+/// The identity of the machine's root user. Its name starts with `system/` instead of `person/`, so that administrators
+/// cannot create a login link or an account for it.
 pub(crate) const ROOT_IDENTITY: CertificateHolder = CertificateHolder {
     name: "system/root",
     file: "root.pem",
@@ -83,9 +85,9 @@ pub(crate) struct Settings {
     pub(crate) pending_roles: Vec<String>,
     /// Paths of the user-supplied web certificate and its key.
     pub(crate) certificate: Option<(PathBuf, PathBuf)>,
-    /// The addresses of the other nodes at the last run.
+    /// The addresses of the other nodes when `setup` last ran.
     pub(crate) peers: Vec<String>,
-    /// The binary of the last run.
+    /// The path of the binary that last ran `setup`.
     pub(crate) program: PathBuf,
     /// Whether the data directory, policy and lane have been created. After that the operators manage them, and `setup`
     /// never recreates them.

@@ -137,7 +137,7 @@ impl Invitation {
         let (dir, data_dir) = (std::path::absolute(dir)?, std::path::absolute(data_dir)?);
         let [certificate, revoked, config] = ["node.pem", "revoked.pem", "node.toml"].map(|name| dir.join(name));
         // A JSON string literal is also valid TOML.
-        let quoted = |quoted: &str| serde_json::Value::from(quoted).to_string();
+        let quoted = |text: &str| serde_json::Value::from(text).to_string();
         let path = |path: &Path| quoted(&path.to_string_lossy());
         let mut config_text = format!("[node]\ndata_dir = {}\nlisten = \"{}\"\n", path(&data_dir), self.listen);
         config_text.extend(self.zone.iter().map(|zone| format!("zone = {}\n", quoted(zone))));

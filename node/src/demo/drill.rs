@@ -19,7 +19,8 @@ pub(super) struct Drill {
 }
 
 impl Drill {
-    /// Starts the drill and returns once the fault is active. The drill expires after `ttl_ms` of port time.
+    /// Starts the drill and returns once the fault is active. The drill expires after `ttl_ms` on the simulated port's
+    /// clock.
     ///
     /// # Errors
     /// Fails if the cluster rejects the drill, as a two-node cluster does, or if the node rejects the fault.

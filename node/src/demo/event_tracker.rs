@@ -10,14 +10,16 @@ use crate::simulated_port::WatchedEvent;
 pub(super) struct EventTracker {
     /// The next expected log entry.
     next_entry: u64,
+    /// Container numbers, by inspection.
     announced: BTreeMap<u64, String>,
     concluded: BTreeSet<u64>,
-    /// Inspections decided at selection, which never reach a lane and so have no conclusion.
+    /// Inspections decided from their documents alone. They are never scanned, so they have no conclusion (the
+    /// recommendation that results from a scan).
     decided_on_documents: BTreeSet<u64>,
     double_concluded: u64,
     double_assigned: u64,
     assigned_lanes: BTreeMap<u64, u32>,
-    scanning: BTreeMap<u32, u64>,
+    scanning_inspection_by_lane: BTreeMap<u32, u64>,
     evidence_complete_at: BTreeMap<u64, u64>,
     latencies_ms: Vec<u64>,
     rescans: u64,
@@ -47,21 +49,22 @@ impl EventTracker {
             ));
         }
         self.next_entry += 1;
-        let first = event.inspections.first().copied();
-        match (event.kind.as_str(), first, event.lane) {
+        let first_inspection = event.inspections.first().copied();
+        match (event.kind.as_str(), first_inspection, event.lane) {
             ("announced", Some(inspection), _) => {
                 self.announced.insert(inspection, event.equipment.clone());
             }
             ("assigned", Some(inspection), Some(lane)) => {
-                // A lane may claim a container that was called up to another lane, unless its pass has already started.
-                if event.claimed && !self.scanning.values().any(|scanned| *scanned == inspection) {
+                // A container may arrive at a different lane than the scheduler assigned. That lane then claims it,
+                // which replaces the earlier assignment, unless the container is already being scanned.
+                if event.claimed && !self.scanning_inspection_by_lane.values().any(|scanned| *scanned == inspection) {
                     self.assigned_lanes.remove(&inspection);
                 }
                 self.double_assigned += u64::from(self.assigned_lanes.insert(inspection, lane).is_some());
             }
             ("pass_started", Some(inspection), Some(lane)) => {
                 let wrong_lane = self.assigned_lanes.get(&inspection) != Some(&lane);
-                let occupied = self.scanning.insert(lane, inspection).is_some();
+                let occupied = self.scanning_inspection_by_lane.insert(lane, inspection).is_some();
                 if wrong_lane || occupied {
                     self.double_assigned += 1;
                 }
@@ -102,9 +105,9 @@ impl EventTracker {
 
     fn remove_from_lane(&mut self, inspection: u64) {
         if let Some(lane) = self.assigned_lanes.remove(&inspection)
-            && self.scanning.get(&lane) == Some(&inspection)
+            && self.scanning_inspection_by_lane.get(&lane) == Some(&inspection)
         {
-            self.scanning.remove(&lane);
+            self.scanning_inspection_by_lane.remove(&lane);
         }
     }
 
@@ -158,7 +161,7 @@ impl EventTracker {
 
     /// Returns the lanes with a pass in progress.
     pub(super) fn scanning_lanes(&self) -> impl Iterator<Item = u32> {
-        self.scanning.keys().copied()
+        self.scanning_inspection_by_lane.keys().copied()
     }
 
     /// Returns a quantile (0 to 1) of the time from complete evidence to conclusion, in milliseconds of port time.

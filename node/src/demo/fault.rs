@@ -67,6 +67,7 @@ pub(super) async fn inject(
     let Some(process) = cluster.nodes.get_mut(&node) else {
         return Ok(None);
     };
+    // Real seconds times the clock speed in thousandths gives milliseconds on the port's clock.
     let ttl_ms = 2 * VERDICT_TIMEOUT.as_secs() * u64::from(status.port_speed_permille);
     let drill = Drill::begin(spec, fault_duration(spec.kind), ttl_ms, process, nodes).await;
     let injected_at = Instant::now();
@@ -76,9 +77,9 @@ pub(super) async fn inject(
         FaultKind::PauseLaneHost if drill.is_ok() => {}
         FaultKind::PauseLaneHost => process.pause(),
     }
-    // A killed leader is already dead, so only its successor can commit entries that the other nodes lack. A lane host
-    // may still have commands in flight, so its work counts as recovered only after the cluster has detected the
-    // failure.
+    // A killed leader can no longer commit, so any entry beyond the survivors' current logs comes from the new leader
+    // and shows recovery. A node that hosted a lane may still have commands in flight. For such a node, `observe`
+    // starts counting only once the cluster has detected the failure.
     let recovery_from_entry = match spec.kind {
         FaultKind::KillLeader => Some(max_survivor_log_size(
             nodes.status().await.as_ref().unwrap_or(status),
@@ -99,18 +100,19 @@ pub(super) async fn inject(
     }))
 }
 
-/// Returns the largest log size among the nodes other than `dead`.
-fn max_survivor_log_size(status: &pb::GetStatusResponse, dead: u64) -> u64 {
+/// Returns the largest log size among the nodes other than `killed_node`.
+fn max_survivor_log_size(status: &pb::GetStatusResponse, killed_node: u64) -> u64 {
     status
         .nodes
         .iter()
-        .filter(|node| node.id != dead)
+        .filter(|node| node.id != killed_node)
         .map(|node| node.log_size)
         .max()
         .unwrap_or(0)
 }
 
-/// The inspections on a node's lanes, and its fusion shards.
+/// The work that depends on a node: the inspections on its lanes, and the fusion shards that it hosts. Each fusion
+/// shard combines the evidence of a subset of inspections into conclusions.
 struct NodeWork {
     on_lanes: BTreeSet<u64>,
     shards: BTreeSet<u32>,

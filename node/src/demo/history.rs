@@ -18,7 +18,7 @@ use super::history_cargo::HistoryCargo;
 use super::showcase::Showcase;
 use crate::cli::DemoArgs;
 
-/// Counted back from the demo's start date, this covers the full calendar month that the transparency report needs.
+/// The transparency report needs a full calendar month. This many days before the demo's start date include one.
 const DEFAULT_DAYS: u32 = 36;
 
 /// Returns the number of days of history to generate.
@@ -32,13 +32,14 @@ pub(super) fn write(cluster: &Cluster, args: &DemoArgs, until: Timestamp) -> any
     if days(args) == 0 {
         return Ok(0);
     }
+    // The secret key from which containers are selected at random.
     let key = SecretKey(rand::random());
-    let record = Record::new(Kind::DrawKey, rand::random(), &key.0);
+    let key_record = Record::new(Kind::DrawKey, rand::random(), &key.0);
     let history = DemoHistory {
         seed: args.seed,
         period: Period::last_days(days(args).into(), until),
         key,
-        key_record: record.id(),
+        key_record: key_record.id(),
     };
     let directory = |node: u64| cluster.dir.join(format!("node-{node}/data"));
     let create = |node: &u64| create_writer(directory(*node), cluster.id, *node, until);
@@ -53,7 +54,7 @@ pub(super) fn write(cluster: &Cluster, args: &DemoArgs, until: Timestamp) -> any
     for (node, writer) in cluster.nodes.keys().zip(writers) {
         StoredReadings::open(Arc::new(StdDisk), &directory(*node))?.add(cargo.images.borrow().clone())?;
         writer.finish(&ledger, members.clone())?;
-        Store::open(&directory(*node).join(DIRECTORY), rand::random())?.put([&record])?;
+        Store::open(&directory(*node).join(DIRECTORY), rand::random())?.put([&key_record])?;
     }
     Ok(ledger.log().size())
 }

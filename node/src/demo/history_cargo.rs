@@ -1,4 +1,5 @@
-//! Generates the goods, finds and X-ray images for the demo's history, using the same simulator as the live traffic.
+//! Generates the goods, contraband finds and X-ray images for the demo's history, using the same simulator as the live
+//! traffic.
 
 use std::cell::RefCell;
 
@@ -24,7 +25,7 @@ use portcullis_wire::reading_blob::readings_to_blob;
 
 use crate::simulated_port::TERMINAL;
 
-/// Number of visits to generate. Loads repeat after roughly this many containers.
+/// Number of visits to generate. The history reuses their cargo, which repeats after roughly this many containers.
 const LOAD_POOL_SIZE: u32 = 3_000;
 
 pub(super) struct HistoryCargo {
@@ -175,8 +176,8 @@ impl Cargo for HistoryCargo {
         };
         let screened = screen(&self.policy, &self.models, &input, at).evidence;
         evidence.findings = screened.into_iter().flat_map(|item| item.findings).collect();
-        // The history generator supplies its own scores at sample 1, so drop the model's score finding and move the
-        // others to that sample.
+        // The history generator supplies its own scores, all at sample 1. Drop `ImageWeighed`, the finding that carries
+        // the image model's score, and move the remaining findings to sample 1.
         evidence
             .findings
             .retain(|sample_finding| sample_finding.finding.code != FindingCode::ImageWeighed);

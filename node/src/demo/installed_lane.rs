@@ -36,12 +36,13 @@ const DEVICES: [(&str, pb::Modality); 3] = [
     (PORTAL, pb::Modality::Radiation),
     (WEIGHBRIDGE, pb::Modality::Weighbridge),
 ];
+/// The file to which the weighbridge appends one line (a ticket) per weighing.
 const TICKETS: &str = "tickets.csv";
 const TICKET_HEADER: &str = "Time;Gross;Vehicle\n";
 const TICKET_MAPPING: &str = "time = 'Time'\ngross_mass = 'Gross'\nvehicle_mass = 'Vehicle'\nmass_unit = 'kg'\n";
 /// Interval between trucks, in port time.
 const TRUCK_INTERVAL_MS: u64 = 4 * 60 * 1000;
-/// Lower bound in real time, because gateways do not speed up with the port clock.
+/// Minimum real time between trucks. Gateways work at normal speed even when the simulated port's clock runs faster.
 const MIN_TRUCK_INTERVAL: Duration = Duration::from_secs(20);
 
 /// The lane's directory and its planned container visits.
@@ -123,13 +124,13 @@ impl InstalledLane {
             request.context = Some(demo_context(next.equipment.as_str()));
             announce(&self.port, request, 0).await;
             while let Some(event) = events.recv().await {
-                let is_advised = event.kind == "lane_advised" && event.lane == Some(LANE);
-                if let Some(visit) = self.visit(&event.equipment).filter(|_| is_advised) {
+                let is_directed_here = event.kind == "lane_advised" && event.lane == Some(LANE);
+                if let Some(visit) = self.visit(&event.equipment).filter(|_| is_directed_here) {
                     let (folder, visit, seed) = (self.folder.clone(), visit.clone(), event.entry);
                     tokio::task::spawn_blocking(move || write_records(&folder, &visit, seed)).await??;
                 }
-                let is_done = event.equipment == next.equipment.as_str() && (is_advised || event.decided.is_some());
-                if is_advised || is_done {
+                let is_done = event.equipment == next.equipment.as_str() && (is_directed_here || event.decided.is_some());
+                if is_directed_here || is_done {
                     tokio::time::sleep(interval).await;
                 }
                 if is_done {

@@ -11,14 +11,14 @@ use crate::simulated_port::TERMINAL;
 
 /// Target real-time duration of a fault-free `--until-done` demo when the speed is chosen automatically.
 const TARGET_DURATION_S: f64 = 20.0;
-/// Port time between two containers on a lane, most of which is truck travel time.
+/// Simulated time between two containers on a lane, most of which is truck travel time.
 const LANE_CYCLE_S: f64 = 80.0;
 /// Speed of a demo that runs until stopped. It gives the user ten minutes to decide a case.
 const INTERACTIVE_SPEED: f64 = 6.0;
 /// Number of containers whose readings are generated to benchmark this machine.
 const BENCHMARK_CONTAINERS: u32 = 4;
-/// Total cost of a container relative to generating its readings, which are also signed, sent, interpreted and stored
-/// twice.
+/// Total time to process a container, as a multiple of the time to generate its readings. After being generated,
+/// readings are signed, sent, interpreted and stored twice.
 const TOTAL_COST_FACTOR: f64 = 5.0;
 
 /// Returns the clock speed in port seconds per real second.
@@ -26,12 +26,12 @@ pub(super) fn choose_speed(args: &DemoArgs) -> f64 {
     let (true, Some(containers)) = (args.until_done, args.containers) else {
         return INTERACTIVE_SPEED;
     };
-    let port_s = f64::from(containers) * LANE_CYCLE_S / f64::from(args.lanes) + 2.0 * LANE_CYCLE_S;
-    let machine_s = match args.sensors {
+    let simulated_duration_s = f64::from(containers) * LANE_CYCLE_S / f64::from(args.lanes) + 2.0 * LANE_CYCLE_S;
+    let processing_time_s = match args.sensors {
         Sensors::All => f64::from(containers) * seconds_per_container(args),
         Sensors::Basic => 0.0,
     };
-    (port_s / TARGET_DURATION_S.max(machine_s)).clamp(1.0, 600.0).round()
+    (simulated_duration_s / TARGET_DURATION_S.max(processing_time_s)).clamp(1.0, 600.0).round()
 }
 
 /// Estimates the real time in seconds that this machine needs to process one container.

@@ -12,7 +12,8 @@ use crate::simulated_port::{CALL_TIMEOUT, Nodes, demo_context};
 
 /// The targeting rule that selects the scans for the demo user to review.
 pub(super) const IMAGE_REVIEW_RULE: &str = "scans-to-read";
-/// Share of the other scans that an endless demo sends to image review: about two a minute.
+/// Share of scans, beyond those that `IMAGE_REVIEW_RULE` selects, that go to image review in a demo that runs until
+/// stopped. It amounts to about two scans a minute.
 const IMAGE_REVIEW_PPM: u32 = 50_000;
 
 /// Enables image review, and requires only X-ray evidence, so that a scan supplied by the user is assessed without

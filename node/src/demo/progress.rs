@@ -11,8 +11,9 @@ use super::event_tracker::EventTracker;
 #[derive(Default)]
 pub(super) struct Progress {
     bar: Option<ProgressBar>,
+    /// The number of decided containers and the elapsed time when the rate was last computed.
     last_sample: (u64, std::time::Duration),
-    per_minute: f64,
+    decisions_per_minute: f64,
 }
 
 impl Progress {
@@ -38,19 +39,19 @@ impl Progress {
 
     /// Updates the bar. `elapsed` is the time since the demo started.
     pub(super) fn update(&mut self, tracker: &EventTracker, speed: f64, elapsed: Duration) {
-        let concluded = tracker.decided_count() as u64;
+        let decided = tracker.decided_count() as u64;
         let since_sample = elapsed.saturating_sub(self.last_sample.1);
         if since_sample >= Duration::from_secs(2) {
-            // A released container that is referred for a scan is undecided again.
-            self.per_minute = concluded.saturating_sub(self.last_sample.0) as f64 * 60.0 / since_sample.as_secs_f64();
-            self.last_sample = (concluded, elapsed);
+            // The count can decrease: a released container becomes undecided again if it is referred for a scan.
+            self.decisions_per_minute = decided.saturating_sub(self.last_sample.0) as f64 * 60.0 / since_sample.as_secs_f64();
+            self.last_sample = (decided, elapsed);
         }
         let Some(bar) = &self.bar else { return };
-        bar.set_position(concluded);
+        bar.set_position(decided);
         let latency = tracker.latency_ms(0.5).map_or(0.0, |port_ms| port_ms as f64 / speed);
         bar.set_message(format!(
             "{:.0} a minute, {} open, {} on lanes, recommendation after {latency:.1} ms",
-            self.per_minute,
+            self.decisions_per_minute,
             tracker.undecided_count(),
             tracker.assignments().count(),
         ));

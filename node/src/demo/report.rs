@@ -21,12 +21,14 @@ pub(super) struct Report {
     pub(super) decisions: BTreeMap<&'static str, u64>,
     /// SHA-256 over the sorted lines "container tier scores".
     pub(super) decisions_sha256: String,
+    /// The decisions, compared with what the simulated containers really contain.
     pub(super) truth: ConfusionMatrix,
     /// Present only if the demo has a scan budget.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) selection: Option<SelectionReport>,
     pub(super) replicas: Vec<ReplicaState>,
     pub(super) replicas_agree: bool,
+    /// Number of commands rejected because the actor that sent them was no longer assigned to its node.
     pub(super) fenced_commands: u64,
     /// Barrier orders that a controller refused because it had seen a later one.
     pub(super) stale_barrier_orders: u64,
@@ -44,9 +46,10 @@ pub(super) struct Report {
 pub(super) struct ContainerCounts {
     pub(super) announced: usize,
     pub(super) concluded: usize,
-    /// Containers decided by selection alone, without a conclusion. Present only if the demo has a scan budget.
+    /// Containers decided from their documents alone, without a scan. Present only if the demo has a scan budget.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) on_documents: Option<usize>,
+    /// Planned containers that never received a decision.
     pub(super) lost: usize,
     pub(super) double_concluded: u64,
     pub(super) double_assigned: u64,
@@ -54,7 +57,8 @@ pub(super) struct ContainerCounts {
     pub(super) second_looks: u64,
 }
 
-/// Decision counts for compliant (`honest`) and threat containers, by the tiers in `order`.
+/// Decision counts for compliant containers (`honest`) and for containers that hide a threat (`threats`). Each array
+/// has one count per decision tier, and `order` names those tiers.
 #[derive(Debug, Serialize)]
 pub(super) struct ConfusionMatrix {
     pub(super) honest: [u32; 3],

@@ -66,10 +66,13 @@ pub async fn run(args: DemoArgs, format: Format) -> anyhow::Result<ExitCode> {
         dir,
         nodes: args.nodes,
         lanes: args.lanes,
+        // The devices on each lane.
         outfit: args.sensors.sensor_set(),
         port: args.port,
         clock,
+        // Declare failed nodes down sooner than in production.
         hasty: true,
+        // No configuration overrides.
         set: Vec::new(),
         tls: args.tls,
     })?;
@@ -114,12 +117,13 @@ struct Demo<'a> {
     clock: PortTime,
     tracker: EventTracker,
     selection_tracker: Option<SelectionTracker>,
+    /// The example cases that an interactive demo prepares for the user.
     showcase: Option<Showcase>,
     pending_faults: Vec<crate::cli::FaultSpec>,
     injected_faults: Vec<InjectedFault>,
     pending_restarts: Vec<(u64, Instant)>,
     progress: Progress,
-    /// The showcase's policy. Taken and replaced when a drill requires all sensors.
+    /// The policy activated for the showcase. Becomes `None` when a drill needs a policy that requires all sensors.
     showcase_policy: Option<Policy>,
     in_drill: bool,
 }
@@ -252,8 +256,9 @@ impl<'a> Demo<'a> {
         self.report(started, ready_s).await.map(Some)
     }
 
-    /// Sets up the scanner folder and the lane of installed scanners. Both add unplanned containers, so `--until-done`
-    /// disables both and `--containers` disables the lane.
+    /// Sets up the scanner folder and the lane of installed scanners. Each adds containers that are not in the port's
+    /// plan. With `--until-done`, neither is set up. With only `--containers`, the folder is set up but the lane is
+    /// not.
     async fn install_scanners(&self) -> anyhow::Result<Option<InstalledLane>> {
         if !self.args.until_done {
             let registered = scanner::register(&self.cluster.addresses()).await;
@@ -377,8 +382,8 @@ impl<'a> Demo<'a> {
         }
     }
 
-    /// Collects finished examinations. A refusal is fatal only with `--until-done`: in an open-ended demo, the user may
-    /// have decided the case first.
+    /// Collects finished examinations. If the cluster refused to record an examination, that is fatal only with
+    /// `--until-done`: in an open-ended demo, the user may have decided the case first.
     fn collect_examinations(&mut self) -> anyhow::Result<()> {
         match self
             .selection_tracker
@@ -392,7 +397,7 @@ impl<'a> Demo<'a> {
     }
 
     /// Waits until all nodes have rejoined. A resumed node sends commands until it discovers that it was declared down.
-    /// Those commands are fenced, and the report must count them.
+    /// The cluster rejects (fences) those commands, and the report must count them.
     async fn wait_for_rejoin(&self) {
         let deadline = Instant::now() + REJOIN_TIMEOUT;
         while Instant::now() < deadline {

@@ -32,8 +32,8 @@ impl SelectionTracker {
         }
     }
 
-    /// Records a selection, and starts an examination if the container's first selection or its conclusion requires
-    /// one. Later referrals are left to the user who made them.
+    /// Records why a container was selected. Starts an examination if the container's first selection or its scan
+    /// result calls for one. If a user later refers the container for examination, that user has to handle it.
     pub(super) fn handle_event(&mut self, event: &WatchedEvent, port: &Arc<SimulatedPort>) {
         let Some(&inspection) = event.inspections.first() else {
             return;
@@ -108,10 +108,10 @@ impl SelectionTracker {
 /// The selection section of the report. Field names are part of the command's JSON interface.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct SelectionReport {
-    /// Containers by channel.
+    /// Number of containers in each customs channel, such as release, document check or scan.
     channels: BTreeMap<&'static str, u32>,
     budget_percent: f64,
-    /// The share that was selected at random or by risk.
+    /// The percentage of containers selected at random or by risk.
     budget_used_percent: f64,
     /// `budget_used_percent` plus mandatory selections, which do not count against the budget.
     scanned_percent: f64,

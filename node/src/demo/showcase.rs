@@ -21,7 +21,8 @@ use crate::simulated_port::{
 
 /// Demos with fewer containers have no showcase.
 const CONTAINERS_MIN: u32 = 20;
-/// Amount by which the shadow policy lowers the review thresholds, in milli-decibans.
+/// How much lower the review thresholds are in the shadow policy, which is evaluated alongside the active policy but
+/// decides nothing. In milli-decibans, the log-odds unit of threat scores.
 const SHADOW_THRESHOLD_OFFSET: i32 = 4_000;
 
 const FRUIT_IMPORTER: &str = "Lindqvarn Fruit Import AB";
@@ -64,7 +65,7 @@ impl Showcase {
     pub(super) fn choose(plan: &PortPlan) -> Self {
         let mut pool: Vec<&Visit> = plan.visits().iter().filter(|visit| is_clear_example(visit)).collect();
         // Removes the highest-scoring visit from the pool. A score of `None` excludes a visit.
-        let mut take = |importer: Option<&str>, score: &dyn Fn(&Visit) -> Option<u64>| {
+        let mut take_best = |importer: Option<&str>, score: &dyn Fn(&Visit) -> Option<u64>| {
             let scores = pool
                 .iter()
                 .enumerate()
@@ -74,31 +75,32 @@ impl Showcase {
             visit.ready_after_ms = 0;
             Some(visit)
         };
-        let narcotics = |visit: &Visit| {
+        let narcotics_score = |visit: &Visit| {
             Some(concealed_mass_g(visit, ThreatFamily::Narcotics)? * if is_fruit(visit) { 10 } else { 1 })
         };
-        let compliant = |visit: &Visit, eligible: bool| (eligible && visit.truth.is_compliant()).then_some(0);
-        let tip_off = take(Some(FRUIT_IMPORTER), &narcotics);
-        let held = take(None, &|visit| {
+        // All eligible visits score the same, so the earliest in the plan is taken.
+        let compliant_score = |visit: &Visit, eligible: bool| (eligible && visit.truth.is_compliant()).then_some(0);
+        let tip_off = take_best(Some(FRUIT_IMPORTER), &narcotics_score);
+        let held = take_best(None, &|visit| {
             concealed_mass_g(visit, ThreatFamily::Weapons).filter(|_| !visit.announcement.manifest.empty)
         });
         let early_arrivals = [
-            take(None, &unshielded_source_cps),
-            take(Some(FRUIT_IMPORTER), &narcotics),
+            take_best(None, &unshielded_source_cps),
+            take_best(Some(FRUIT_IMPORTER), &narcotics_score),
             held.clone(),
-            take(None, &|visit| {
+            take_best(None, &|visit| {
                 concealed_mass_g(visit, ThreatFamily::Undeclared).filter(|_| has_dangerous_goods(visit))
             }),
-            take(Some(LISTED_IMPORTER), &|visit| {
-                compliant(visit, has_dangerous_goods(visit))
+            take_best(Some(LISTED_IMPORTER), &|visit| {
+                compliant_score(visit, has_dangerous_goods(visit))
             })
             .map(with_importer_details),
-            take(Some(FRUIT_IMPORTER), &|visit| compliant(visit, is_fruit(visit))),
-            take(Some(FRUIT_IMPORTER), &|visit| compliant(visit, is_fruit(visit))),
+            take_best(Some(FRUIT_IMPORTER), &|visit| compliant_score(visit, is_fruit(visit))),
+            take_best(Some(FRUIT_IMPORTER), &|visit| compliant_score(visit, is_fruit(visit))),
         ];
-        let held_before_arrival = take(None, &|visit| Some(visit.index.into()));
-        let last_laden =
-            |visit: &Visit| compliant(visit, !visit.announcement.manifest.empty).map(|_| visit.index.into());
+        let held_before_arrival = take_best(None, &|visit| Some(visit.index.into()));
+        let late_laden_score =
+            |visit: &Visit| compliant_score(visit, !visit.announcement.manifest.empty).map(|_| visit.index.into());
         let is_laden = |visit: &Visit| !visit.announcement.manifest.empty;
         let for_image_review = [
             None,
@@ -109,14 +111,14 @@ impl Showcase {
             Some(ThreatFamily::Narcotics),
         ]
         .map(|threat| {
-            take(None, &|visit| match threat {
+            take_best(None, &|visit| match threat {
                 Some(family) => concealed_mass_g(visit, family).filter(|_| is_laden(visit)).map(|_| 0),
-                None => compliant(visit, is_laden(visit)),
+                None => compliant_score(visit, is_laden(visit)),
             })
         });
         Self {
             for_image_review: for_image_review.into_iter().flatten().collect(),
-            at_sea: Vec::from_iter((0..AT_SEA_CONTAINERS).filter_map(|_| take(None, &last_laden))),
+            at_sea: Vec::from_iter((0..AT_SEA_CONTAINERS).filter_map(|_| take_best(None, &late_laden_score))),
             reporter: None,
             early_arrivals: early_arrivals.into_iter().flatten().collect(),
             held_container: held.map(|visit| visit.equipment.to_string()),
@@ -252,7 +254,7 @@ impl Showcase {
     }
 
     fn rules(&self, active: &Policy) -> Vec<pb::RuleDefinition> {
-        let scan = |name: &str, expression: String, reason: &str, instructions: &str| pb::RuleDefinition {
+        let scan_rule = |name: &str, expression: String, reason: &str, instructions: &str| pb::RuleDefinition {
             name: name.to_owned(),
             expression,
             action: pb::Channel::Scan.into(),
@@ -261,14 +263,14 @@ impl Showcase {
             ignore_unknown: true,
             ..Default::default()
         };
-        let mut rules = vec![scan(
+        let mut rules = vec![scan_rule(
             "fruit-latin-america",
             format!("goods.exists(g, g.hs_code.startsWith(\"08\") && g.origin in {FRUIT_ORIGINS:?})"),
             "Cocaine was found in fruit on this route twice last quarter.",
             "Check the reefer unit, the floor and the pallets behind the first row.",
         )];
         let numbers = Vec::from_iter(self.for_image_review.iter().map(|visit| visit.equipment.as_str()));
-        rules.push(scan(
+        rules.push(scan_rule(
             IMAGE_REVIEW_RULE,
             format!("container.number in {numbers:?}"),
             "An image analyst reads these scans before the release.",
@@ -281,7 +283,7 @@ impl Showcase {
                 .map(|visit| visit.equipment.as_str())
                 .collect();
             let expression = format!("container.number in {numbers:?}");
-            rules.push(scan(
+            rules.push(scan_rule(
                 "demo-cases",
                 expression,
                 "The demo scans its prepared cases whatever the budget.",
@@ -354,8 +356,8 @@ async fn start_shadow(nodes: &Nodes, active: &Policy) -> Result<(), tonic::Statu
     nodes.write(&start).await
 }
 
-/// Returns whether the visit is free of distractions: it has a valid number, an accurate declared mass and at most one
-/// threat.
+/// Returns whether the visit is free of distractions: it has a valid number that matches the one painted on the
+/// container, an accurate declared mass and at most one threat.
 fn is_clear_example(visit: &Visit) -> bool {
     let truth = &visit.truth;
     visit.equipment.findings().is_empty()

@@ -28,8 +28,8 @@ const FLEET: [(&str, &str); 5] = [
 const PORT: &str = "NLRTM";
 /// Interval between vessel calls, in port time.
 const CALL_INTERVAL_MS: u64 = 3_600_000;
-/// The calls of the vessels at sea, due 3 and 5 days after the demo starts, each with the number of containers that
-/// have a manifest.
+/// For each vessel at sea: its port call, and how many of its containers have a manifest. The vessels are due 3 and 5
+/// days after the demo starts.
 const AT_SEA: [(CallIndex, usize); 2] = [(CallIndex(72), 9), (CallIndex(123), 0)];
 const CONTAINERS_PER_VESSEL: usize = 12;
 /// Total number of containers on the vessels at sea.
@@ -58,7 +58,8 @@ impl CallIndex {
         }
     }
 
-    /// Builds an interchange with one message about this call. `place` is the qualifier of the port's LOC segment.
+    /// Builds an EDIFACT interchange with one message about this call. `kind` is the message type, `document` holds the
+    /// BGM segment's document code and number, and `place` is the qualifier of the port's LOC segment.
     fn message(self, start: Timestamp, (kind, document, place): (&str, &str, u8), body: &str) -> String {
         let call = self.details(start);
         let arrival = call.arrives_at.and_then(|at| i64::try_from(at.0).ok());
@@ -95,8 +96,8 @@ pub(super) fn with_vessel_call(mut visit: Visit, start: Timestamp) -> Visit {
 pub(super) fn documents_at_sea(visits: &[Visit], start: Timestamp) -> Vec<String> {
     let mut documents = Vec::new();
     for ((call, declared), visits) in AT_SEA.into_iter().zip(visits.chunks(CONTAINERS_PER_VESSEL)) {
-        let stowed = |(slot, visit)| format!("LOC+147+001{slot:02}82'LOC+11+{PORT}'{}", equipment_segment(visit));
-        let plan = String::from_iter((1..).zip(visits).map(stowed));
+        let stowage_segments = |(slot, visit)| format!("LOC+147+001{slot:02}82'LOC+11+{PORT}'{}", equipment_segment(visit));
+        let plan = String::from_iter((1..).zip(visits).map(stowage_segments));
         documents.push(call.message(start, ("BAPLIE", &format!("+PLAN{}", call.0), 61), &plan));
         let declared = &visits[..declared.min(visits.len())];
         if !declared.is_empty() {
@@ -111,8 +112,8 @@ pub(super) fn documents_at_sea(visits: &[Visit], start: Timestamp) -> Vec<String
 
 fn equipment_segment(visit: &Visit) -> String {
     let manifest = &visit.announcement.manifest;
-    let load = if manifest.empty { 4 } else { 5 };
-    format!("EQD+CN+{}+{}++3+{load}'", visit.equipment, manifest.size_type)
+    let full_or_empty_code = if manifest.empty { 4 } else { 5 };
+    format!("EQD+CN+{}+{}++3+{full_or_empty_code}'", visit.equipment, manifest.size_type)
 }
 
 /// Builds the segments of one bill of lading, using the parties of its first container.
@@ -158,8 +159,8 @@ pub(super) struct VesselReporter {
 }
 
 impl VesselReporter {
-    /// Spawns the background task. Containers in `early_arrivals` are reported with the first call, regardless of the
-    /// plan.
+    /// Spawns the background task. Containers in `early_arrivals` are reported as discharged from the first vessel,
+    /// whenever the plan has them arrive.
     pub(super) fn start(port: Arc<SimulatedPort>, documents: Vec<String>, early_arrivals: BTreeSet<String>) -> Self {
         let (discharged, mut queue) = mpsc::unbounded_channel::<(CallIndex, String)>();
         tokio::spawn(async move {

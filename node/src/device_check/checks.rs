@@ -41,6 +41,7 @@ impl Grade {
 pub(super) struct Check {
     pub(super) name: String,
     pub(super) grade: Grade,
+    /// A description of what the check observed.
     pub(super) found: String,
     /// The suggested fix, or empty if none is needed.
     pub(super) fix: String,
@@ -265,11 +266,12 @@ fn check_clock(readings: &[(&RecordedReading, &pb::ReadingBody)]) -> Check {
     let skew_ms = captured.abs_diff(now);
     let side = if captured > now { "ahead of" } else { "behind" };
     let found = format!("at most {:.1} s {side} the port's clock", skew_ms as f64 / 1000.0);
-    let near = |other: u64| other.abs_diff(now) <= CAPTURE_SKEW_MAX_MS;
+    let is_near_now = |other: u64| other.abs_diff(now) <= CAPTURE_SKEW_MAX_MS;
+    // The skew, rounded to half hours. A whole number of half hours, up to 14 hours, suggests a time zone offset.
     let half_hours = (skew_ms + 15 * 60_000) / (30 * 60_000);
-    let (grade, fix) = if near(captured.saturating_mul(1000)) {
+    let (grade, fix) = if is_near_now(captured.saturating_mul(1000)) {
         (Grade::Failed, "these are seconds; send milliseconds since 1970")
-    } else if near(captured / 1000) {
+    } else if is_near_now(captured / 1000) {
         (Grade::Failed, "these are microseconds; send milliseconds since 1970")
     } else if skew_ms > CAPTURE_SKEW_MAX_MS
         && half_hours <= 28
@@ -365,6 +367,7 @@ fn check_pass_report(transcript: &Transcript) -> Vec<Check> {
         let fix = "make sure that the driver ends the pass, and check its log";
         return vec![Check::failed("report", "the pass did not end in time", fix)];
     };
+    // `ability` rates how well the sensor could inspect the container. `Shielded` means inconclusive.
     let view = match report.ability() {
         pb::Ability::Clear => "the lane saw clearly",
         pb::Ability::Degraded => "the lane's view was degraded",

@@ -39,7 +39,8 @@ const CONTAINER: &str = "MSKU1234565";
 /// Time limit for the node to start and accept the container's announcement.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
 const RPC_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long to wait after the pass for the barrier order, which the driver may be expecting.
+/// How long to wait after the pass for the lane to send its order to the barrier. The driver may be waiting for that
+/// message.
 const BARRIER_ORDER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Checks a driver.
@@ -99,7 +100,8 @@ pub(crate) async fn run(global: &GlobalOptions, args: DeviceCheckArgs) -> anyhow
             phantom_file.as_deref(),
             phantom.as_ref(),
         );
-        wait_for_pass(&tap, args.patience).await;
+        let driver_timeout = args.patience;
+        wait_for_pass(&tap, driver_timeout).await;
         anyhow::Ok(checks::run_checks(&tap.transcript(), &key, phantom.as_ref()))
     };
     let outcome = tokio::select! {
@@ -214,6 +216,7 @@ fn print(global: &GlobalOptions, args: &DeviceCheckArgs, checks: &[Check]) -> an
         global,
         || {
             let rows = checks.iter().map(|check| {
+                // The "mend" key holds the suggested fix.
                 json!({ "check": check.name, "result": check.grade.as_str(), "found": check.found, "mend": check.fix })
             });
             json!({

@@ -170,11 +170,11 @@ fn check_value(field: &str, found: f64, expected: f64, unit: &str, wrong_units: 
 }
 
 fn check_radiation<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
-    let (mut samples, mut background) = (Vec::new(), false);
+    let (mut samples, mut has_background) = (Vec::new(), false);
     for content in contents {
         match content {
             Content::Radiation(sample) => samples.push(sample),
-            Content::RadiationBackground(_) => background = true,
+            Content::RadiationBackground(_) => has_background = true,
             _ => {}
         }
     }
@@ -195,14 +195,14 @@ fn check_radiation<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check
         (sum.0 + f64::from(gamma), sum.1 + f64::from(neutron))
     });
     let time_us: u64 = samples.iter().map(|sample| sample.real_time_us).sum();
-    let time_units = [(1e-6, "seconds"), (1e-3, "milliseconds"), (1e3, "nanoseconds")];
-    let rate_units = [(1.0 / SLICE_S, "counts in a second instead of in the slice")];
+    let wrong_time_units = [(1e-6, "seconds"), (1e-3, "milliseconds"), (1e3, "nanoseconds")];
+    let wrong_count_units = [(1.0 / SLICE_S, "counts in a second instead of in the slice")];
     let mut checks = vec![check_value(
         "real_time_us",
         time_us as f64 / samples.len() as f64,
         SLICE_S * 1e6,
         "microseconds",
-        &time_units,
+        &wrong_time_units,
     )];
     if gamma < neutron {
         let found = format!("{gamma} gamma rays and {neutron} neutrons: they are mixed up");
@@ -218,17 +218,17 @@ fn check_radiation<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check
             gamma,
             expected.0,
             "counts of the slice",
-            &rate_units,
+            &wrong_count_units,
         ));
         checks.push(check_value(
             "counts (neutron)",
             neutron,
             expected.1,
             "counts of the slice",
-            &rate_units,
+            &wrong_count_units,
         ));
     }
-    checks.push(match background {
+    checks.push(match has_background {
         true => Check::passed("background", "received before the pass"),
         false => Check::new(
             "background",
@@ -278,13 +278,13 @@ fn check_radiography<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Che
     checks.push(check_extent("column_um", columns, first.column_um, picture::WIDTH));
     checks.push(check_extent("row_um", first.height, first.row_um, picture::HEIGHT));
     let endpoint = first.energies.first().map_or(0, |energy| energy.endpoint_kev);
-    let energies = [(1e-3, "MeV"), (1e3, "eV")];
+    let wrong_energy_units = [(1e-3, "MeV"), (1e3, "eV")];
     checks.push(check_value(
         "endpoint_kev",
         f64::from(endpoint),
         6_000.0,
         "keV",
-        &energies,
+        &wrong_energy_units,
     ));
     checks.push(match &first.container_rows {
         Some(rows) => Check::passed("container_rows", format!("{} to {}", rows.first, rows.end)),
@@ -299,14 +299,14 @@ fn check_radiography<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Che
 }
 
 /// Checks the physical length or height of the image, at any resolution.
-fn check_extent(field: &str, pixels: u32, um: u32, expected: usize) -> Check {
+fn check_extent(field: &str, pixels: u32, pixel_um: u32, expected: usize) -> Check {
     let wrong_units = [(1e-3, "millimetres"), (1e-4, "centimetres"), (1e3, "nanometres")];
     let expected = expected as f64 * f64::from(picture::PIXEL_UM);
     let unit = "micrometres at the middle of the container";
-    let check = check_value(field, f64::from(pixels) * f64::from(um), expected, unit, &wrong_units);
+    let check = check_value(field, f64::from(pixels) * f64::from(pixel_um), expected, unit, &wrong_units);
     let found = match check.grade {
-        Grade::Passed => format!("{pixels} pixels of {um}"),
-        _ => format!("{pixels} pixels of {um} make {}", check.found),
+        Grade::Passed => format!("{pixels} pixels of {pixel_um}"),
+        _ => format!("{pixels} pixels of {pixel_um} make {}", check.found),
     };
     Check { found, ..check }
 }
@@ -334,19 +334,19 @@ fn check_weighing<'a>(mut contents: impl Iterator<Item = &'a Content>) -> Vec<Ch
     let Some(weighing) = weighing else {
         return missing_readings("weighing");
     };
-    let masses = [
+    let wrong_mass_units = [
         (2.204_62, "pounds"),
         (1e-3, "tonnes"),
         (1e3, "grams"),
         (9.81, "newtons"),
     ];
-    let speeds = [(3.6e-3, "km/h"), (1e-3, "m/s"), (0.1, "centimetres a second")];
+    let wrong_speed_units = [(3.6e-3, "km/h"), (1e-3, "m/s"), (0.1, "centimetres a second")];
     let mut checks = vec![check_value(
         "gross_mass_kg",
         weighing.gross_mass_kg as f64,
         GROSS_KG as f64,
         "kilograms",
-        &masses,
+        &wrong_mass_units,
     )];
     if let Some(vehicle) = weighing.vehicle_mass_kg {
         checks.push(check_value(
@@ -354,17 +354,18 @@ fn check_weighing<'a>(mut contents: impl Iterator<Item = &'a Content>) -> Vec<Ch
             vehicle as f64,
             VEHICLE_KG as f64,
             "kilograms",
-            &masses,
+            &wrong_mass_units,
         ));
     }
-    // An integer speed in m/s or km/h may be rounded beyond `TOLERANCE`, so that case is detected separately.
+    // A speed wrongly sent in m/s or km/h is a small integer. Its rounding error can exceed `TOLERANCE`, so that
+    // `check_value` does not recognise the unit. That mistake is detected separately below.
     let speed = f64::from(weighing.speed_mm_s);
     let mut check = check_value(
         "speed_mm_s",
         speed,
         f64::from(SPEED_MM_S),
         "millimetres a second",
-        &speeds,
+        &wrong_speed_units,
     );
     if check.grade == Grade::Failed && speed <= 5.0 {
         check.found = format!("{speed}, which looks like m/s or km/h; expected {SPEED_MM_S}");

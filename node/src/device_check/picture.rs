@@ -168,7 +168,8 @@ impl Picture {
                 cells.iter_mut().for_each(|cell| *cell = 1.0 - *cell);
             }
             let similarity = correlation(&phantom, &cells);
-            // Simpler explanations are tried first, so a mistake is reported only if it clearly improves the match.
+            // Each set of mistakes is tried after its subsets and must beat the best match by a margin. A mistake is
+            // therefore reported only if assuming it clearly improves the match.
             if best
                 .as_ref()
                 .is_none_or(|(best_similarity, ..)| similarity > best_similarity + CORRELATION_MARGIN)
@@ -193,18 +194,19 @@ impl Picture {
 fn downsample(width: usize, height: usize, transmission: impl Fn(usize, usize) -> Option<f32>) -> Option<Vec<f32>> {
     const SAMPLES_PER_AXIS: usize = 4;
     let (columns, rows) = GRID_SIZE;
-    let pixel = |index: usize, count: usize, size: usize| (2 * index + 1) * size / (2 * count);
+    // Splits `size` pixels into `count` equal intervals, and returns the middle pixel of interval `index`.
+    let sample_position = |index: usize, count: usize, size: usize| (2 * index + 1) * size / (2 * count);
     let mut cells = Vec::with_capacity(columns * rows);
     for column in 0..columns {
         for row in 0..rows {
             let mut sum = 0.0;
             for sample in 0..SAMPLES_PER_AXIS * SAMPLES_PER_AXIS {
-                let x = pixel(
+                let x = sample_position(
                     column * SAMPLES_PER_AXIS + sample / SAMPLES_PER_AXIS,
                     columns * SAMPLES_PER_AXIS,
                     width,
                 );
-                let y = pixel(
+                let y = sample_position(
                     row * SAMPLES_PER_AXIS + sample % SAMPLES_PER_AXIS,
                     rows * SAMPLES_PER_AXIS,
                     height,
@@ -224,7 +226,7 @@ fn downsample_strips(strips: &[&pb::ImageStrip], little_endian: bool, row_major:
     let height = strips.first()?.height as usize;
     let end = |strip: &&pb::ImageStrip| strip.first_column as usize + strip.width as usize;
     let width = strips.iter().map(end).max()?;
-    let word = |bytes: &[u8], index: usize| {
+    let read_u16 = |bytes: &[u8], index: usize| {
         let pair = [*bytes.get(2 * index)?, *bytes.get(2 * index + 1)?];
         Some(f32::from(match little_endian {
             true => u16::from_le_bytes(pair),
@@ -232,8 +234,8 @@ fn downsample_strips(strips: &[&pb::ImageStrip], little_endian: bool, row_major:
         }))
     };
     downsample(width, height, |column, row| {
-        let after = strips.partition_point(|strip| strip.first_column as usize <= column);
-        let strip = strips.get(after.checked_sub(1)?)?;
+        let next_strip_index = strips.partition_point(|strip| strip.first_column as usize <= column);
+        let strip = strips.get(next_strip_index.checked_sub(1)?)?;
         let strip_column = column - strip.first_column as usize;
         if strip_column >= strip.width as usize {
             // Treat gaps between strips as open beam, which distorts the comparison least.
@@ -244,10 +246,10 @@ fn downsample_strips(strips: &[&pb::ImageStrip], little_endian: bool, row_major:
             true => row * strip.width as usize + strip_column,
             false => strip_column * height + row,
         };
-        let raw = word(&image.pixels, index)?;
+        let raw = read_u16(&image.pixels, index)?;
         Some(match &image.references {
             Some(references) => {
-                let (dark, air) = (word(&references.dark, row)?, word(&references.air, row)?);
+                let (dark, air) = (read_u16(&references.dark, row)?, read_u16(&references.air, row)?);
                 (raw - dark) / (air - dark).max(1.0)
             }
             None => raw / OPEN_BEAM as f32,

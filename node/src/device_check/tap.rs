@@ -27,8 +27,8 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::CONTAINER;
 
-/// If the driver has not reported the container's arrival after this delay, the tap reports it. Sensors may leave that
-/// to the lane's controller.
+/// If the driver has not reported the container's arrival after this delay, the tap reports it. A sensor's driver need
+/// not report arrivals, because on a real lane the controller can do so.
 const AUTO_ARRIVAL_DELAY: Duration = Duration::from_secs(3);
 /// Number of messages buffered in each direction.
 const CHANNEL_CAPACITY: usize = 64;
@@ -59,6 +59,7 @@ pub(super) struct Transcript {
     /// Whether the lane has sent an order to the barrier.
     pub(super) barrier_ordered: bool,
     pub(super) slowest_pong: Duration,
+    /// The nonce and send time of a ping that the driver has not answered yet.
     pub(super) pending_ping: Option<(u64, Instant)>,
 }
 

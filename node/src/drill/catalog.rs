@@ -7,7 +7,7 @@ use portcullis_domain::drill::PLAN_MAX;
 
 use crate::failure::{Exit, Failure};
 
-/// No valid plan is larger than this in any text encoding.
+/// `PLAN_MAX` limits a drill's text in UTF-8. The file may use another encoding, with up to four bytes per character.
 const MAX_FILE_BYTES: usize = 4 * PLAN_MAX;
 
 /// Returns the built-in drills.

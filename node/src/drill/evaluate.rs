@@ -38,6 +38,7 @@ pub(super) fn fault_report(record: &FaultRecord, probes: &ProbeResults, logs: &[
         new_leader_ms: record.new_leader_at.map(since_injection),
         first_answer_ms: record.node.and(probes.time_to_first_ack(injected_ms)),
         back_ms: record.recovered_at.map(since_injection),
+        // Evidence that the fault had an effect, or else the reason why there is none.
         proof: record.observed_effect.clone().ok(),
         why_not: record.observed_effect.clone().err(),
     }
@@ -45,7 +46,8 @@ pub(super) fn fault_report(record: &FaultRecord, probes: &ProbeResults, logs: &[
 
 /// Checks the longest gap between acknowledged writes against the drill's limit.
 pub(super) fn check_availability(drill: &DrillFile, (gap_ms, gap_start_ms): (u64, u64)) -> Check {
-    let limit = u64::from(drill.holds.silent_at_most_ms);
+    let invariants = &drill.holds;
+    let limit = u64::from(invariants.silent_at_most_ms);
     let found = format!(
         "at most {} without a response, starting at {}; the limit is {}",
         format_seconds(gap_ms),
@@ -58,7 +60,7 @@ pub(super) fn check_availability(drill: &DrillFile, (gap_ms, gap_start_ms): (u64
 pub(super) fn check_recovery(drill: &DrillFile, recovery: &Result<Duration, String>) -> Check {
     let found = match recovery {
         Ok(time) => format!("{} after the last fault", format_seconds(to_millis(*time))),
-        Err(missing) => format!("{missing}; the limit is {} s", drill.holds.back_within_s),
+        Err(unmet_condition) => format!("{unmet_condition}; the limit is {} s", drill.holds.back_within_s),
     };
     Check::new("Every node is back and has no fault", recovery.is_ok(), found)
 }
@@ -81,9 +83,9 @@ pub(super) fn check_steady_state(drill: &DrillFile, phase: &str, median_ms: Opti
 pub(super) fn check_disk_failures(records: &[FaultRecord]) -> Option<Check> {
     let failed = records
         .iter()
-        .filter(|records| records.kind == FaultAction::FailingDisk && records.observed_effect.is_ok())
+        .filter(|record| record.kind == FaultAction::FailingDisk && record.observed_effect.is_ok())
         .count();
-    let kept_running = records.iter().filter(|records| records.ignored_disk_failure).count();
+    let kept_running = records.iter().filter(|record| record.ignored_disk_failure).count();
     (failed > 0).then(|| {
         Check::new(
             "No node went on without its disk",
@@ -93,12 +95,12 @@ pub(super) fn check_disk_failures(records: &[FaultRecord]) -> Option<Check> {
     })
 }
 
-/// Checks that no personal data was lost (invariant P21). Returns `None` if no node reports a personal data store.
-/// `lost_before` is the number of records already lost when the drill started.
+/// Checks that no personal data was lost. Returns `None` if no node reports a personal data store. `lost_before` is the
+/// number of records already lost when the drill started.
 pub(super) fn check_personal_data(lost_before: u64, after: &v1::GetPersonalDataCopiesResponse) -> Option<Check> {
     let responding = after.nodes.iter().filter(|node| node.answered);
-    // A record missing from every node may not count as lost yet, because that requires a node to have queried all its
-    // peers.
+    // `after.lost` alone may be too low, because a record counts as lost only once a node has asked all its peers for
+    // it. So also count the records that even the most complete node is missing.
     let missing_everywhere = responding.map(|node| node.missing + after.lost).min()?;
     let found = match missing_everywhere.saturating_sub(lost_before) {
         0 => personal_data_replication::summary(after),
@@ -113,7 +115,7 @@ pub(super) fn check_personal_data(lost_before: u64, after: &v1::GetPersonalDataC
 
 /// Checks that an alarm of `kind` was raised. Except for lane alarms, it must concern a node that the drill targeted.
 pub(super) fn check_alarm(kind: &str, alarms: &[String], records: &[FaultRecord]) -> Check {
-    let was_targeted = |node: &str| records.iter().any(|records| records.node == node.parse().ok());
+    let was_targeted = |node: &str| records.iter().any(|record| record.node == node.parse().ok());
     let is_expected =
         |(alarm_kind, subject): (&str, &str)| alarm_kind == kind && (kind == "lane" || was_targeted(subject));
     let raised = alarms

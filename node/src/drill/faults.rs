@@ -87,6 +87,7 @@ impl<'a> FaultInjector<'a> {
     pub(super) async fn inject_all(&self, drill: &DrillFile, trigger_timeout: Duration) -> Instant {
         let injections = drill.faults.iter().map(async |fault| {
             let ended_at = self.inject_planned(fault, trigger_timeout).await;
+            // `during` is an event on the simulated lanes that triggers the fault. The simulation pauses at that event.
             if fault.during.is_some() {
                 self.coordinator.resume();
             }
@@ -130,7 +131,8 @@ impl<'a> FaultInjector<'a> {
             _ => None,
         };
         let ids = || self.members.0.iter().map(|member| member.id);
-        let outage_guard = match fault.does.makes_unavailable() {
+        let action = fault.does;
+        let outage_guard = match action.makes_unavailable() {
             true => Some(self.outage_lock.lock().await),
             false => None,
         };
@@ -276,12 +278,12 @@ impl<'a> FaultInjector<'a> {
             let observed_effect = if fault.does.ends_process() && self.wait_for_restart(node, status).await {
                 Ok("the process was restarted".to_owned())
             } else {
-                let hits: u64 = join_all(leases.into_iter().map(FaultLease::renew_until_end))
+                let affected_operations: u64 = join_all(leases.into_iter().map(FaultLease::renew_until_end))
                     .await
                     .into_iter()
                     .sum();
-                record().ignored_disk_failure = fault.does == FaultAction::FailingDisk && hits > 0;
-                match hits {
+                record().ignored_disk_failure = fault.does == FaultAction::FailingDisk && affected_operations > 0;
+                match affected_operations {
                     0 if fault.does.ends_process() => Err("the process was not restarted".to_owned()),
                     0 => Err("it had no effect".to_owned()),
                     1 => Ok("it took effect once".to_owned()),
@@ -359,10 +361,10 @@ impl<'a> FaultLease<'a> {
         })
     }
 
-    /// Renews the lease until the fault is due to end. Returns the last observed count of operations that the fault
-    /// affected, because a node loses the count when it exits.
+    /// Renews the lease until the fault is due to end. Returns the number of operations that the fault affected. That
+    /// count is fetched at every renewal, because the node loses it if its process exits.
     async fn renew_until_end(mut self) -> u64 {
-        let mut hits = 0;
+        let mut affected_operations = 0;
         loop {
             sleep_until(match self.renewable {
                 true => self.until.min(Instant::now() + LEASE_RENEW_INTERVAL),
@@ -383,9 +385,9 @@ impl<'a> FaultLease<'a> {
             let leased = faults
                 .iter()
                 .find(|fault| (fault.number, fault.drill) == (self.request.number, self.request.drill));
-            hits = leased.map_or(hits, |fault| fault.touched);
+            affected_operations = leased.map_or(affected_operations, |fault| fault.touched);
             if remaining_ms == 0 {
-                return hits;
+                return affected_operations;
             }
         }
     }
@@ -395,8 +397,11 @@ impl<'a> FaultLease<'a> {
 fn node_faults(kind: FaultAction, node: u64) -> (Option<Kind>, Option<Kind>) {
     let (from_all, from_target) = (v1::CutOff::default(), v1::CutOff { from: vec![node] });
     let target_fault = match kind {
+        // `Kind::CutOff` drops a node's outgoing requests. No request may reach a `Deaf` node, so its peers get the
+        // fault.
         FaultAction::Deaf => return (None, Some(Kind::CutOff(from_target))),
         FaultAction::CutOff => return (Some(Kind::CutOff(from_all)), Some(Kind::CutOff(from_target))),
+        // Simulates an expired certificate.
         FaultAction::CertificateOver => {
             return (
                 Some(Kind::CertificateOver(from_all)),

@@ -49,8 +49,8 @@ impl SimulatedGateway<'_> {
             }),
         };
         self.members.write(&define).await?;
-        // A heartbeat needs the same role as a submission, so its success proves that the forgery is refused for its
-        // signature.
+        // Heartbeats and scan submissions require the same role. If this heartbeat succeeds, a refusal of the forged
+        // submission below must be due to its signature, not to a missing role.
         self.send_heartbeat(false).await?;
         let mut checks = vec![self.submit_forgery().await?];
         for (state, description) in STEPS {
@@ -103,6 +103,7 @@ impl SimulatedGateway<'_> {
                 self.send_heartbeat(state == ScannerState::FolderUnreadable).await?;
             }
             let all_alarms = list_alarms(self.members).await;
+            // `returned_at_ms` is set once the alarm's cause has cleared.
             let is_raised = all_alarms
                 .iter()
                 .any(|alarm| alarm.name == name && alarm.returned_at_ms.is_none());

@@ -33,8 +33,9 @@ pub(super) async fn wait_for_abort(drill: &DrillFile, injector: &FaultInjector<'
 
 /// Trips if no probe write is acknowledged for too long, or if the cluster refuses probe writes.
 async fn watch_availability(drill: &DrillFile, writers: &ProbeWriters) -> String {
-    let limit = Duration::from_millis(drill.holds.silent_at_most_ms.into())
-        + Duration::from_secs(drill.guards.patience_s.into());
+    let allowed_outage = Duration::from_millis(drill.holds.silent_at_most_ms.into());
+    let grace_period = Duration::from_secs(drill.guards.patience_s.into());
+    let limit = allowed_outage + grace_period;
     while writers.time_since_last_ack() < limit {
         if let Some(reason) = &writers.results().last_refusal {
             return format!("the cluster refuses further probe writes: {reason}");
@@ -44,7 +45,8 @@ async fn watch_availability(drill: &DrillFile, writers: &ProbeWriters) -> String
     format!("nothing was acknowledged for {:.1} s", limit.as_secs_f64())
 }
 
-/// Trips if an invariant is violated, or if a container leaves without a release, which is more urgent than the drill.
+/// Trips if an invariant is violated, or if a container leaves without a release. Dealing with such a container takes
+/// priority over the drill.
 async fn watch_log(injector: &FaultInjector<'_>, writers: &ProbeWriters) -> String {
     let mut log = LogReader::from_entry(injector.drill_entry);
     let request = v1::GetHeadRequest {
@@ -72,8 +74,8 @@ async fn watch_log(injector: &FaultInjector<'_>, writers: &ProbeWriters) -> Stri
     }
 }
 
-/// Trips if a user stops the drill through this node, or if the node goes down independently of the drill, which uses
-/// up the cluster's fault tolerance.
+/// Trips if a user stops the drill through this node, or if the node goes down independently of the drill. With a node
+/// already down, an injected fault could cost the cluster its quorum.
 async fn watch_node(member: &Member, injector: &FaultInjector<'_>) -> String {
     let mut unreachable_since = None;
     loop {

@@ -17,8 +17,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Default)]
 pub(super) struct LaneStallMonitor {
-    /// When each open lane was last seen with a node and all of its devices. Lanes that were never healthy are omitted,
-    /// because the drill did not cause their outage.
+    /// When each open lane was last seen healthy: hosted by a node, with all of its devices attached. Lanes that were
+    /// never healthy are omitted, because the drill did not cause their outage.
     last_healthy: BTreeMap<u32, Instant>,
     /// The longest stall so far, and its lane.
     longest_stall: Option<(Duration, u32)>,
@@ -60,7 +60,7 @@ impl LaneStallMonitor {
         else {
             return;
         };
-        // A quiet scanner may just have no traffic.
+        // `ScannerState::Quiet` does not count as down, because the scanner may just have no traffic.
         let is_down = |scanner: &v1::LaneScanner| {
             matches!(
                 scanner.state(),
@@ -80,19 +80,19 @@ impl LaneStallMonitor {
 
     /// Checks the longest stall against the drill's limit. Returns `None` if the port has no working lane.
     pub(super) fn check(&self, limits: &DrillInvariants) -> Option<Check> {
-        let limit_s = limits.lane_stands_at_most_s;
-        let (held, found) = match self.longest_stall {
+        let max_stall_s = limits.lane_stands_at_most_s;
+        let (passed, found) = match self.longest_stall {
             None if self.last_healthy.is_empty() => return None,
             None => (true, format!("none of {} was seen without", self.last_healthy.len())),
             Some((time, lane)) => (
-                time <= Duration::from_secs(limit_s.into()),
+                time <= Duration::from_secs(max_stall_s.into()),
                 format!(
-                    "lane-{lane} was without for {}; {limit_s} s are allowed",
+                    "lane-{lane} was without for {}; {max_stall_s} s are allowed",
                     format_seconds(to_millis(time))
                 ),
             ),
         };
-        Some(Check::new("The port's lanes had a node and their devices", held, found))
+        Some(Check::new("The port's lanes had a node and their devices", passed, found))
     }
 }
 

@@ -27,6 +27,7 @@ impl LaneSimulation {
         let thread = std::thread::spawn({
             let (config, coordinator, stop) = (config.clone(), Arc::clone(coordinator), stop.clone());
             move || {
+                // Cancelling `over` signals that the simulation has finished.
                 let _finished_guard = coordinator.over.clone().drop_guard();
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
                 runtime.block_on(run_drill_containers(&addresses, &config, coordinator, stop))
@@ -45,8 +46,9 @@ impl LaneSimulation {
         self.stop.cancel();
         self.coordinator.resume();
         self.coordinator.over.cancelled().await;
+        let has_faulty_detector = self.config.wrong.is_some();
         match self.thread.join() {
-            Ok(Ok(_)) if self.config.wrong.is_some() && self.coordinator.faulty_passes() == 0 => {
+            Ok(Ok(_)) if has_faulty_detector && self.coordinator.faulty_passes() == 0 => {
                 Err("the faulty detector took part in no scan".to_owned())
             }
             Ok(Ok(outcomes)) => Ok(check_outcomes(

@@ -1,5 +1,5 @@
-//! Reads the decision log from the start of a drill and checks the invariants against it. The same checks guard the
-//! running drill and determine its verdict.
+//! Reads the decision log from the start of a drill and checks the invariants against it. The checks run during the
+//! drill, to abort it on a violation, and again at the end, to determine its verdict.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -60,7 +60,8 @@ pub(super) struct LogReader {
     /// Whether the node's log ends before the last expected entry.
     truncated: bool,
     audit: Audit,
-    /// Some entries were confidential, so selections and the release gate cannot be audited.
+    /// Whether any entry was confidential. If so, the invariants on selections and on release conditions (the release
+    /// gate) cannot be checked.
     redacted: bool,
     conclusions: usize,
     began_at: Option<Timestamp>,
@@ -133,11 +134,12 @@ impl LogReader {
     fn ingest_redacted(&mut self, event: &v1::Event, hash: &[u8]) -> Result<(), Status> {
         let invalid = |field: &str| Status::data_loss(format!("its {field} is invalid"));
         let hash = Digest(hash.try_into().map_err(|_| invalid("hash"))?);
-        let observed = matches!(event.details, Some(v1::event::Details::Observed(_)));
-        if observed {
+        // `Observed` is the result of a scan on an observe-only lane, which does not decide the container.
+        let is_observe_only_result = matches!(event.details, Some(v1::event::Details::Observed(_)));
+        if is_observe_only_result {
             self.conclusions += 1;
         }
-        if let (Some(may_leave), [inspection]) = (event.may_leave.or(observed.then_some(false)), &event.inspections[..])
+        if let (Some(may_leave), [inspection]) = (event.may_leave.or(is_observe_only_result.then_some(false)), &event.inspections[..])
         {
             let inspection = InspectionNo(*inspection);
             let equipment = event.equipment_id.parse().map_err(|_| invalid("container"))?;
@@ -147,7 +149,7 @@ impl LogReader {
                 actor: Actor::Cluster,
                 event: match may_leave {
                     // The verdict is a placeholder; the audit ignores it.
-                    _ if observed => Event::Observed {
+                    _ if is_observe_only_result => Event::Observed {
                         inspection,
                         equipment,
                         policy: hash,
@@ -286,6 +288,7 @@ pub(super) fn check_invariants(
     });
     checks.extend(audited.map(|(invariant, description)| {
         let mut breaches = logs.iter().flat_map(|log| log.audit.violations());
+        // `promise` is the invariant that was violated.
         let breach = breaches
             .find(|breach| breach.promise == invariant)
             .map(|breach| breach.what.clone());

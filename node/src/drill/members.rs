@@ -40,6 +40,7 @@ impl Members {
         let status = without_standbys(cluster.status().await?);
         let staying = status.nodes.iter().filter(|node| !node.leaving);
         let member = |node: &v1::Node| {
+            // `found_at` is set if the responding node reaches this node at an address other than `address`.
             let address = match node.found_at.is_empty() {
                 true => &node.address,
                 false => &node.found_at,

@@ -4,8 +4,9 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::report::{FaultReport, Report, Summary};
 
-/// The chart's dimensions exclude its labels.
+/// Width of the chart, excluding its labels.
 const WIDTH: f64 = 900.0;
+/// Height of the chart, excluding its labels.
 const HEIGHT: f64 = 100.0;
 
 impl Report {
@@ -23,8 +24,8 @@ impl Report {
                     h1 { (self.drill) ": " span class=(self.verdict) { (self.verdict) } }
                     p { (self.about) }
                     table {
-                        @for (what, fact) in self.overview_rows().iter().skip(1).filter(|(_, fact)| !fact.is_empty()) {
-                            tr { th scope="row" { (what) } td { (fact) } }
+                        @for (label, value) in self.overview_rows().iter().skip(1).filter(|row| !row.1.is_empty()) {
+                            tr { th scope="row" { (label) } td { (value) } }
                         }
                     }
                     h2 { "Writes acknowledged in each second" }
@@ -63,10 +64,10 @@ impl Report {
     /// Draws a bar chart of acknowledged writes per second, with the fault periods shaded in the background.
     fn chart(&self) -> Markup {
         // Drop the last second, which is incomplete.
-        let counts = self.writes.each_second.split_last().map_or(&[][..], |(_, whole)| whole);
+        let counts = self.writes.each_second.split_last().map_or(&[][..], |(_, complete_seconds)| complete_seconds);
         let max_count = counts.iter().copied().fold(1, u32::max);
-        let step = WIDTH / counts.len().max(1) as f64;
-        let x = |ms: u64| ms as f64 / 1000.0 * step;
+        let bar_spacing = WIDTH / counts.len().max(1) as f64;
+        let x = |ms: u64| ms as f64 / 1000.0 * bar_spacing;
         let legend = format!("The highest bar is {max_count} writes. Red: from a fault until its node recovered.");
         html! {
             svg viewBox={ "0 0 " (WIDTH) " " (HEIGHT + 20.0) } role="img" aria-label=(legend) {
@@ -74,8 +75,10 @@ impl Report {
                     rect.fault x=(x(fault.after_ms)) width=(fault.back_ms.map_or(WIDTH, x)) height=(HEIGHT) {}
                 }
                 @for (second, count) in counts.iter().enumerate() {
-                    @let (left, bar_height) = (second as f64 * step, 0.9 * HEIGHT * f64::from(*count) / f64::from(max_count));
-                    rect x=(left + 0.15 * step) y=(HEIGHT - bar_height) width=(0.7 * step) height=(bar_height) {}
+                    @let left = second as f64 * bar_spacing;
+                    @let bar_height = 0.9 * HEIGHT * f64::from(*count) / f64::from(max_count);
+                    rect x=(left + 0.15 * bar_spacing) y=(HEIGHT - bar_height)
+                        width=(0.7 * bar_spacing) height=(bar_height) {}
                     @if second % (5 * counts.len().div_ceil(50)) == 0 {
                         text x=(left) y=(HEIGHT + 16.0) { (second) " s" }
                     }

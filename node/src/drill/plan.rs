@@ -29,8 +29,9 @@ pub(crate) fn interrupts_port(drill: &DrillFile) -> bool {
         }
         kind => kind.makes_unavailable() && fault.on == FaultTarget::EveryNode,
     };
-    drill.faults.iter().any(halts_port)
-        || drill.holds.silent_at_most_ms / 1000 + drill.guards.patience_s > MAX_TOLERABLE_OUTAGE_S
+    let allowed_outage_s = drill.holds.silent_at_most_ms / 1000;
+    let grace_period_s = drill.guards.patience_s;
+    drill.faults.iter().any(halts_port) || allowed_outage_s + grace_period_s > MAX_TOLERABLE_OUTAGE_S
 }
 
 /// Returns the reasons why the principal in `context` cannot start the drill now.
@@ -41,22 +42,22 @@ pub(crate) async fn blockers(
     context: &Context,
 ) -> Vec<String> {
     let mut reasons = Vec::new();
-    let mut add = |reason: String| {
+    let mut add_reason = |reason: String| {
         if !reason.is_empty() && !reasons.contains(&reason) {
             reasons.push(reason);
         }
     };
     if !status.has_quorum {
-        add("the cluster has no quorum".to_owned());
+        add_reason("the cluster has no quorum".to_owned());
     }
     if drill.gateway && status.cluster_version < Version::V6.number() {
-        add("gateway drills need cluster version 6 (see `portcullis cluster upgrade`)".to_owned());
+        add_reason("gateway drills need cluster version 6 (see `portcullis cluster upgrade`)".to_owned());
     }
     for fault in &drill.faults {
         if let FaultTarget::Node(node) = fault.on
             && members.0.iter().all(|member| member.id != node)
         {
-            add(format!("the cluster has no node-{node}"));
+            add_reason(format!("the cluster has no node-{node}"));
         }
     }
     let has_fault = |predicate: fn(FaultAction) -> bool| drill.faults.iter().any(|fault| predicate(fault.does));
@@ -69,13 +70,15 @@ pub(crate) async fn blockers(
         let node = format!("node-{}", member.id);
         match state {
             Err(status) if status.code() == Code::Unimplemented => {
-                add(format!("{node} runs an older version that does not support drills"))
+                add_reason(format!("{node} runs an older version that does not support drills"))
             }
-            Err(_) => add(format!("{node} at {} does not respond", member.address)),
+            Err(_) => add_reason(format!("{node} at {} does not respond", member.address)),
             Ok(state) => {
-                add(state.not_now);
+                // The node's own reason why no drill can start, or empty if it has none.
+                add_reason(state.not_now);
+                // Simulating an expired certificate requires the node to have a certificate.
                 if !state.certified && has_fault(|kind| kind == FaultAction::CertificateOver) {
-                    add("the nodes have no certificates (those of `demo --tls` do)".to_owned());
+                    add_reason("the nodes have no certificates (those of `demo --tls` do)".to_owned());
                 }
                 if !state.supervised && has_fault(FaultAction::ends_process) {
                     unsupervised.push(node);
@@ -84,7 +87,7 @@ pub(crate) async fn blockers(
         }
     }
     if !unsupervised.is_empty() {
-        add(format!(
+        add_reason(format!(
             "no supervisor is known to restart {} (if there is one, set PORTCULLIS_SUPERVISED=1 in the nodes' environment)",
             unsupervised.join(", ")
         ));
@@ -93,17 +96,18 @@ pub(crate) async fn blockers(
         && let Ok(list) = member.call(&v1::ListLanesRequest::default()).await
     {
         if list.lanes.iter().any(is_used_by_exercise) {
-            add("the simulated lanes are in use by an exercise".to_owned());
+            add_reason("the simulated lanes are in use by an exercise".to_owned());
         }
-        if drill.lanes.as_ref().is_some_and(|lanes| lanes.wrong.is_some()) && has_only_file_sensors(&list.lanes) {
-            add("it tests live detectors, and all sensors of this port write files (use `portcullis drill run gateway-faults`)".to_owned());
+        let has_detector_fault = drill.lanes.as_ref().is_some_and(|lanes| lanes.wrong.is_some());
+        if has_detector_fault && has_only_file_sensors(&list.lanes) {
+            add_reason("it tests live detectors, and all sensors of this port write files (use `portcullis drill run gateway-faults`)".to_owned());
         }
     }
     reasons.extend(missing_roles(members, drill).await);
     reasons
 }
 
-/// Whether the port has installed scanners and no live sensor.
+/// Returns whether the port has scanners that write files, and no sensor that streams its readings to a lane.
 fn has_only_file_sensors(lanes: &[v1::Lane]) -> bool {
     let definitions = lanes.iter().filter_map(|lane| lane.definition.as_ref());
     let mut devices = definitions

@@ -1,5 +1,6 @@
-//! Probe writes to the decision log throughout a drill, and reads that must see them. They measure how long the cluster was
-//! unavailable, and record what the log must contain afterwards. Times are milliseconds since the start of the drill.
+//! Sends test writes (probes) to the decision log throughout a drill, and checks that reads see them. The probes
+//! measure how long the cluster was unavailable, and record what the log must contain afterwards. Times are
+//! milliseconds since the start of the drill.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -21,9 +22,10 @@ use tonic::{Code, Status};
 use super::members::Members;
 use super::to_millis;
 
-/// The initial timeout of a request to one node, before the next node is tried. Each round adds the same amount.
+/// The initial timeout of a request to one node, before the next node is tried. The timeout grows by this amount after
+/// each round through all nodes.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
-/// The timeout stops growing at this round.
+/// The timeout grows to at most this multiple of `REQUEST_TIMEOUT`.
 const MAX_TIMEOUT_FACTOR: u32 = 5;
 /// The delay between two attempts of one write.
 const RETRY_DELAY: Duration = Duration::from_millis(25);
@@ -37,6 +39,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// A write that was acknowledged.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct AcknowledgedWrite {
+    /// The write's unique ID, which is stored in its log entry.
     pub(super) mark: u64,
     pub(super) entry: u64,
     pub(super) sent_at: u64,
@@ -235,7 +238,7 @@ impl Shared {
         }
     }
 
-    /// A node may refuse a linearizable read, but its response must include every acknowledged write.
+    /// A node may refuse a linearizable read, but a successful response must include every acknowledged write.
     async fn read_loop(self: Arc<Self>, node_index: usize) {
         let (id, node) = &self.nodes[node_index];
         for consistency in [v1::Consistency::Quorum, v1::Consistency::Lease].into_iter().cycle() {

@@ -1,4 +1,4 @@
-//! Checks invariant P18 during a drill: a node that the leader has declared down must stop reporting itself as ready.
+//! Checks during a drill that a node that the leader has declared down stops reporting itself as ready.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,8 +12,8 @@ use super::report::Check;
 use super::to_millis;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The node and the leader detect a failure at about the same time. The margin allows for a poll delayed by an
-/// unresponsive node.
+/// How long a node may still report itself as ready after being declared down. The node and the leader detect a failure
+/// at about the same time, so this period only allows for a poll delayed by an unresponsive node.
 const GRACE_PERIOD: Duration = Duration::from_secs(5);
 
 /// Tracks how long nodes report themselves as ready after being declared down.
@@ -21,7 +21,8 @@ const GRACE_PERIOD: Duration = Duration::from_secs(5);
 pub(super) struct ReadinessMonitor {
     /// When each down node was first seen to report itself as ready.
     ready_since: BTreeMap<u64, Instant>,
-    /// The longest false-ready period and its node ID. `None` until a down node has responded.
+    /// The longest time for which a down node kept reporting itself as ready, and that node's ID. `None` until a down
+    /// node has responded.
     longest_false_ready: Option<(Duration, u64)>,
 }
 
@@ -48,11 +49,11 @@ impl ReadinessMonitor {
             .iter()
             .filter_map(|view| view.nodes.iter().find(|node| node.id == view.answering_node));
         // A binary before 0.3.0 does not report whether it is ready.
-        let reporting = self_reports
+        let down_node_reports = self_reports
             .filter(|node| down.contains(&node.id) && !(node.program_version.is_empty() && node.not_ready.is_empty()));
-        let before = std::mem::take(&mut self.ready_since);
-        for node in reporting {
-            let since = before
+        let previous_ready_since = std::mem::take(&mut self.ready_since);
+        for node in down_node_reports {
+            let since = previous_ready_since
                 .get(&node.id)
                 .copied()
                 .filter(|_| node.not_ready.is_empty())

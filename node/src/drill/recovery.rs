@@ -15,12 +15,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Waits until every node is up and fault-free, has the log through `entry` and has all personal data, and until no
 /// fault alarm raised since `baseline` is active.
 ///
-/// Returns the time elapsed since `since`, or the unmet condition if `time_limit` is exceeded.
+/// Returns the time elapsed since `started_at`, or the unmet condition if `time_limit` is exceeded.
 pub(super) async fn wait_for_recovery(
     members: &Members,
     entry: u64,
     baseline: &AlarmCounts,
-    since: Instant,
+    started_at: Instant,
     time_limit: Duration,
 ) -> Result<Duration, String> {
     loop {
@@ -29,9 +29,9 @@ pub(super) async fn wait_for_recovery(
             problem => problem,
         };
         match problem {
-            None if since.elapsed() <= time_limit => return Ok(since.elapsed()),
-            None => return Err(format!("it took {:.0} s", since.elapsed().as_secs_f64())),
-            Some(problem) if since.elapsed() >= time_limit => return Err(problem),
+            None if started_at.elapsed() <= time_limit => return Ok(started_at.elapsed()),
+            None => return Err(format!("it took {:.0} s", started_at.elapsed().as_secs_f64())),
+            Some(problem) if started_at.elapsed() >= time_limit => return Err(problem),
             Some(_) => sleep(POLL_INTERVAL).await,
         }
     }
@@ -42,6 +42,7 @@ async fn active_fault_alarm(members: &Members, baseline: &AlarmCounts) -> Option
     let new = new_alarms(members, baseline).await.into_iter();
     let mut active = new.filter(|alarm| {
         let kind = alarm.name.split(':').next().unwrap_or_default();
+        // `returned_at_ms` is set once the alarm's cause has cleared.
         alarm.returned_at_ms.is_none() && FAULT_ALARMS.contains(&kind)
     });
     active

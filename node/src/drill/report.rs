@@ -81,6 +81,7 @@ impl WriteStats {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct FaultReport {
     pub(super) node: Option<u64>,
+    /// A description of the fault, such as "has a full disk".
     pub(super) what: String,
     /// When the fault took effect, relative to the start of the drill.
     pub(super) after_ms: u64,
@@ -155,7 +156,8 @@ impl Check {
         }
     }
 
-    /// Creates a check that fails with `violation` if there is one, and otherwise passes with `coverage` as its result.
+    /// Creates a check that fails with `violation` if there is one, and otherwise passes. A passing check reports
+    /// `coverage`, which says how much was checked, such as "40 reads".
     pub(super) fn from_violation(description: &str, violation: Option<String>, coverage: String) -> Self {
         Self::new(description, violation.is_none(), violation.unwrap_or(coverage))
     }
@@ -200,10 +202,10 @@ impl FaultReport {
 impl Report {
     /// Attaches the most recent runs of the same drill on the same cluster.
     pub(crate) fn set_earlier_runs(&mut self, runs: &[Summary]) {
-        let same = runs
+        let matching_runs = runs
             .iter()
             .filter(|run| run.drill == self.drill && run.cluster == self.cluster);
-        self.earlier = same.rev().take(MAX_EARLIER_RUNS).cloned().collect();
+        self.earlier = matching_runs.rev().take(MAX_EARLIER_RUNS).cloned().collect();
     }
 
     fn summary(self) -> Summary {

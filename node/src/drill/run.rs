@@ -52,12 +52,12 @@ impl DrillRun {
     pub(crate) async fn run(self) -> Result<Report, Failure> {
         let (members, drill) = (&self.members, &self.drill);
         let shutdown_signal = shutdown_signal();
-        let before: AlarmCounts = list_alarms(members)
+        let alarms_before: AlarmCounts = list_alarms(members)
             .await
             .into_iter()
             .map(|alarm| (alarm.name, alarm.times))
             .collect();
-        let personal_before = members.personal_data_replication().await.ok().flatten();
+        let personal_data_before = members.personal_data_replication().await.ok().flatten();
         let entry = self.begin().await?;
         let (started, began_at) = (Instant::now(), format_rfc3339(now()));
         print_stderr(format!(
@@ -65,9 +65,8 @@ impl DrillRun {
             drill.name
         ));
         let writers = ProbeWriters::start(members, &drill.load, entry, &self.context, started);
-        let coordinator = Arc::new(DrillCoordinator::new(
-            drill.lanes.as_ref().and_then(|lanes| lanes.wrong),
-        ));
+        let detector_fault = drill.lanes.as_ref().and_then(|lanes| lanes.wrong);
+        let coordinator = Arc::new(DrillCoordinator::new(detector_fault));
         let injector = FaultInjector::new(members, &coordinator, entry, started, self.recovery_timeout());
         let (mut observations, mut lanes) = (Observations::default(), None);
         let simulated_gateway = drill.gateway.then_some(SimulatedGateway {
@@ -98,12 +97,12 @@ impl DrillRun {
             }
             let faults_ended_at = injector.inject_all(drill, self.screening_timeout()).await;
             let newest = writers.results().newest_entry();
-            let recovery = wait_for_recovery(members, newest, &before, faults_ended_at, self.recovery_timeout()).await;
+            let recovery = wait_for_recovery(members, newest, &alarms_before, faults_ended_at, self.recovery_timeout()).await;
             observations
                 .expectations
                 .push(evaluate::check_recovery(drill, &recovery));
             if lanes.is_some() {
-                // Containers that take longer are reported as undecided.
+                // Wait for the lane simulation to finish. Containers that miss the timeout are reported as undecided.
                 let _ = tokio::time::timeout(self.screening_timeout(), coordinator.over.cancelled()).await;
             }
             observations.expectations.push(check_steady_state("afterwards").await);
@@ -111,6 +110,7 @@ impl DrillRun {
         };
         let mut stall_monitor = LaneStallMonitor::default();
         let mut readiness = ReadinessMonitor::default();
+        // The stall that the drill's invariants (`holds`) allow, plus a grace period before the drill is aborted.
         let max_lane_stall = Duration::from_secs((drill.holds.lane_stands_at_most_s + drill.guards.patience_s).into());
         observations.abort_reason = tokio::select! {
             abort_reason = scenario => abort_reason,
@@ -125,7 +125,7 @@ impl DrillRun {
         members.end_faults(Some(entry)).await;
         if let Some(cause) = &observations.abort_reason {
             print_stderr(format!("Reverting all faults: {cause}. Ctrl-C exits without a report."));
-            let recovery = wait_for_recovery(members, entry, &before, Instant::now(), self.recovery_timeout()).await;
+            let recovery = wait_for_recovery(members, entry, &alarms_before, Instant::now(), self.recovery_timeout()).await;
             observations
                 .expectations
                 .push(evaluate::check_recovery(drill, &recovery));
@@ -155,10 +155,10 @@ impl DrillRun {
             .expectations
             .insert(0, evaluate::check_availability(drill, longest_gap));
         let alarms = self
-            .run_final_checks(&mut observations, &injector, &probes, &before)
+            .run_final_checks(&mut observations, &injector, &probes, &alarms_before)
             .await;
         observations.invariants.extend(readiness.check());
-        if let (Some(before), Ok(Some(after))) = (personal_before, members.personal_data_replication().await) {
+        if let (Some(before), Ok(Some(after))) = (personal_data_before, members.personal_data_replication().await) {
             observations
                 .invariants
                 .extend(evaluate::check_personal_data(before.lost, &after));
@@ -216,7 +216,7 @@ impl DrillRun {
         observations.acknowledged_writes = probes.acknowledged.len();
         observations.faults = records
             .iter()
-            .map(|records| evaluate::fault_report(records, probes, &logs, self.port_clock_speed()))
+            .map(|record| evaluate::fault_report(record, probes, &logs, self.port_clock_speed()))
             .collect();
         let mut alarms: Vec<String> = new_alarms(&self.members, alarms_before)
             .await
@@ -226,7 +226,7 @@ impl DrillRun {
         alarms.extend(logs.iter().flat_map(log::LogReader::acknowledged_alarms));
         alarms.sort();
         alarms.dedup();
-        // A fault without effect cannot be expected to raise an alarm.
+        // Expect alarms only if there is evidence (`proof`) that every fault had an effect.
         if observations.abort_reason.is_none() && observations.faults.iter().all(|fault| fault.proof.is_some()) {
             observations.expectations.extend(
                 self.drill

@@ -93,7 +93,8 @@ impl Exercise {
             ..pb::GetInspectionRequest::default()
         };
         let inspection = self.call(&query).await?.inspection.unwrap_or_default();
-        // If the policy requires four-eyes approval, the ruling stays sealed in `awaited`.
+        // If the policy requires a second officer, the ruling is not yet in `adjudications`. It stays hidden, and its
+        // author is listed in the pending approval (`awaited.by`).
         Ok(inspection.adjudications.len() + inspection.awaited.map_or(0, |awaited| awaited.by.len()))
     }
 }

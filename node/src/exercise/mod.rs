@@ -49,7 +49,7 @@ pub(crate) struct Options {
     pub(crate) containers: u32,
     /// Interval between containers, on the port's clock.
     pub(crate) interval: Duration,
-    /// Officers do not see that a container is simulated until they have decided.
+    /// Whether to hide from officers that a container is simulated, until they have decided it.
     pub(crate) unmarked: bool,
     /// The system that announces the containers.
     pub(crate) source: String,
@@ -98,9 +98,11 @@ fn port_plan(exercise: &Options, starts_at: Timestamp) -> anyhow::Result<PortPla
     options.arrivals = Arrivals::Constant {
         every_ms: u64::try_from(exercise.interval.as_millis())?.max(1_000),
     };
-    // Make all threat families equally likely, so that officers encounter each of them.
+    // Make all threat families equally likely, so that officers encounter each of them. A container is compliant only
+    // if it has none of the six families, hence the sixth root.
     let compliant_share = 1.0 - f64::from(exercise.threat_percent) / 100.0;
     options.threat_permille = [((1.0 - compliant_share.powf(1.0 / 6.0)) * 1000.0) as u32; 6];
+    // Every container carries the number under which it was announced.
     options.swapped_permille = 0;
     Ok(PortPlan::new(exercise.seed, exercise.containers, options))
 }
@@ -301,7 +303,7 @@ impl Exercise {
             ..pb::ListInspectionsRequest::default()
         };
         let open = self.call(&request).await?;
-        // Count further pages as one remaining case, so that the caller runs another round.
+        // If the list has more pages, start the count at 1, so that the caller calls this function again.
         let mut remaining = usize::from(!open.next_page_token.is_empty());
         for case in open.inspections {
             match case.stage() {
@@ -357,6 +359,7 @@ impl Exercise {
         let deadline = Instant::now() + MAX_CLUSTER_OUTAGE;
         loop {
             match self.nodes.call(request).await {
+                // `unknown` means that a node may have accepted the request without responding.
                 Err(error)
                     if (error.unknown || read_retry_delay(&error.status).is_some()) && Instant::now() < deadline =>
                 {

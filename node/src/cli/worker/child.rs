@@ -83,11 +83,11 @@ fn parse_progress(line: &str) -> Option<Progress> {
 }
 
 /// Shortens an error message to a single line within the ledger's length limit. Keeps the first line and as many
-/// trailing lines as fit, because they contain the advice.
+/// trailing lines as fit, because the first line gives the cause and the last lines suggest a fix.
 pub(super) fn summarize_error(message: &str) -> String {
     let lines = message.trim_start_matches(ERROR_PREFIX).lines().map(str::trim);
     let mut lines =
-        Vec::from_iter(lines.filter_map(|line| without_flags(line.trim_start_matches("next:").trim_start())));
+        Vec::from_iter(lines.filter_map(|line| reword_without_flags(line.trim_start_matches("next:").trim_start())));
     while lines.len() > 2 && lines.join("; ").len() > TEXT_MAX {
         lines.remove(1);
     }
@@ -99,7 +99,7 @@ pub(super) fn summarize_error(message: &str) -> String {
 }
 
 /// Rewords or drops a line that mentions a command-line flag, because users request jobs through the web console.
-fn without_flags(line: &str) -> Option<String> {
+fn reword_without_flags(line: &str) -> Option<String> {
     if line.is_empty() || line.starts_with("where: --") || line.ends_with("--release-unseen") {
         return None;
     }

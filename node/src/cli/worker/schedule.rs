@@ -8,9 +8,9 @@ const BACKUP_RETRY_MS: u64 = HOUR_MS;
 /// Slightly less than a week, so that every seventh nightly backup is tested even if backup durations vary.
 const TEST_INTERVAL_MS: u64 = (7 * 24 - 12) * HOUR_MS;
 
-/// Returns the job to request now, if any. `slot_ms` is the most recent scheduled backup time, and `started_ms` is this
-/// worker's start time.
-pub(super) fn due_job(jobs: &v1::ListJobsResponse, slot_ms: u64, started_ms: u64) -> Option<JobKind> {
+/// Returns the job to request now, if any. `scheduled_ms` is the most recent scheduled backup time, and
+/// `worker_started_ms` is this worker's start time.
+pub(super) fn due_job(jobs: &v1::ListJobsResponse, scheduled_ms: u64, worker_started_ms: u64) -> Option<JobKind> {
     let latest = |kind: JobKind| jobs.jobs.iter().find(|job| job.kind() == kind);
     let (backup, test) = (latest(JobKind::Backup), latest(JobKind::TestRestore));
     if backup
@@ -21,14 +21,16 @@ pub(super) fn due_job(jobs: &v1::ListJobsResponse, slot_ms: u64, started_ms: u64
         return None;
     }
     let last_good = jobs.last_good_backup.as_ref();
-    let Some(last_good) = last_good.filter(|job| job.finished_at_ms >= slot_ms) else {
-        let retry_before = jobs.now_ms.saturating_sub(BACKUP_RETRY_MS).max(slot_ms).max(started_ms);
+    let Some(last_good) = last_good.filter(|job| job.finished_at_ms >= scheduled_ms) else {
+        // No backup has succeeded since the scheduled time. Request one unless the last attempt is too recent.
+        let attempt_cutoff_ms = jobs.now_ms.saturating_sub(BACKUP_RETRY_MS).max(scheduled_ms).max(worker_started_ms);
         return backup
-            .is_none_or(|job| job.requested_at_ms.max(job.finished_at_ms) < retry_before)
+            .is_none_or(|job| job.requested_at_ms.max(job.finished_at_ms) < attempt_cutoff_ms)
             .then_some(JobKind::Backup);
     };
     let needs_test = test.is_none_or(|test| match test.state() {
         JobState::Succeeded => last_good.finished_at_ms.saturating_sub(test.finished_at_ms) > TEST_INTERVAL_MS,
+        // An unsuccessful test is repeated once there is a newer backup.
         _ => test.id < last_good.id,
     });
     needs_test.then_some(JobKind::TestRestore)

@@ -83,8 +83,8 @@ impl Client {
         Ok(self.call(&request).await?.entries)
     }
 
-    /// Activates a policy that releases containers on their documents, so that only holds, image verdicts and the
-    /// post-recovery release freeze can stop one.
+    /// Activates a policy that releases containers based on their documents alone. A container can then be stopped only
+    /// by a hold, an analyst's image verdict, or the freeze on releases that follows a recovery.
     pub(super) async fn activate_policy(&self, with_scans: bool) -> anyhow::Result<()> {
         let mut policy = Policy {
             selection: Some(SelectionPolicy::with_budget(0)),

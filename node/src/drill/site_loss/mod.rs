@@ -24,8 +24,9 @@ use self::terminal::{DETAINED, RELEASED, Terminal};
 use super::to_millis;
 use crate::output::print_stderr;
 
-/// The recovery point and recovery time objectives.
+/// The recovery point objective: the maximum age of a write that may be lost.
 pub(crate) const RECOVERY_POINT_MAX_MS: u64 = 2_000;
+/// The recovery time objective: the maximum time until writes are accepted again.
 pub(crate) const RECOVERY_TIME_MAX_MS: u64 = 60_000;
 const STEP_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -33,7 +34,9 @@ const OFFICERS: [&str; 2] = ["person-officer-1", "person-officer-2"];
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Options {
+    /// Latency of the link between the sites.
     pub(crate) delay: Duration,
+    /// Bandwidth of the link in Mbit/s, or `None` for no limit.
     pub(crate) bandwidth: Option<f64>,
     pub(crate) containers: usize,
     /// Use one node and its backup instead of three nodes and a standby.
@@ -56,8 +59,9 @@ pub(crate) struct Report {
     pub(crate) writes_lost: usize,
     /// These writes are lost deliberately, to test the release freeze that follows a promotion.
     pub(crate) writes_after_link_failure: usize,
-    /// Lost holds that had reached the terminal. An officer reports the other lost holds.
+    /// Lost holds that had already reached the terminal, so that the EDI gateway can report them to the new cluster.
     pub(crate) holds_reported_by_gateway: usize,
+    /// The remaining lost holds, which an officer reports.
     pub(crate) holds_reported_by_officer: usize,
     pub(crate) containers_stopped: usize,
     pub(crate) containers_released: usize,
@@ -238,7 +242,8 @@ impl Drill {
             .stopped
             .extend(containers_matching(main_client, |write| write.is_hold));
 
-        // Statuses arrive in order, so once the terminal has this hold, it would also have any release of `ordinary`.
+        // Check that the freeze keeps `ordinary` from being released. The terminal receives statuses in order, so a
+        // wrong release of `ordinary` would arrive before the hold on `held` that is placed here.
         wait_until_screened(standby_client, &ordinary).await?;
         standby_client.announce(&held).await?;
         standby_client.hold(&held).await?;
@@ -263,7 +268,7 @@ impl Drill {
     }
 
     /// Tests fencing. While the link is down, the restarted old site forms a quorum and releases a container that the
-    /// new cluster holds. Once the link is up, the old site must shut down.
+    /// new cluster has put on hold. Once the link is up, the old site must shut down.
     async fn bring_back_old_site(&mut self) -> anyhow::Result<()> {
         let Self {
             sites,
@@ -307,7 +312,8 @@ impl Drill {
         Ok(())
     }
 
-    /// Checks that the terminal ends with every acknowledged hold, and with a release for all other cargo.
+    /// Checks the final statuses at the terminal: every container with an acknowledged hold is detained, and all other
+    /// cargo is released.
     async fn finish(mut self) -> anyhow::Result<Report> {
         let (mut stopped, mut ordinary) = (BTreeSet::new(), BTreeSet::new());
         for client in [&self.main_client, &self.standby_client] {

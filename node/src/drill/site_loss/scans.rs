@@ -29,13 +29,15 @@ enum LossCase {
     Suspicious,
     /// The container is cleared and departs, but the record of its exit is lost.
     Departed,
+    /// The image survives only on the main site's disks.
     OnlyOnOldDisk,
+    /// The image survives only in the scanner's folder.
     OnlyInFolder,
     /// No copy of the image survives.
     ImageLost,
     /// The container is released on its documents while its suspicious scan is still in the scanner's folder.
     ScanNotSubmitted,
-    /// The scan is recorded too late to reach the standby or backup.
+    /// The scan is recorded too late to reach the standby or backup, so the gateway has to submit it again.
     Resubmitted,
 }
 
@@ -98,7 +100,7 @@ pub(super) struct Scans {
     containers: [String; CASES.len()],
     gateway: Server,
     dir: PathBuf,
-    /// A client of the main site, whose writes do not count as load.
+    /// A separate client of the main site, so that its writes are left out of the report's write counts.
     main_client: Client,
 }
 
@@ -165,10 +167,10 @@ impl Scans {
     pub(super) async fn reconcile(&mut self, sites: &Sites, standby_client: &Client) -> anyhow::Result<()> {
         use recovery_entry::Check;
         let is_scanner = |check: Check| check == Check::Scanner;
-        let premature = confirm_command(&open_recovery_entries(standby_client, |check| !is_scanner(check)).await?);
+        let premature_confirm_command = confirm_command(&open_recovery_entries(standby_client, |check| !is_scanner(check)).await?);
         ensure!(
             !open_recovery_entries(standby_client, is_scanner).await?.is_empty()
-                && sites.run_cli(&sites.standby, OFFICERS[0], &premature).await.is_err(),
+                && sites.run_cli(&sites.standby, OFFICERS[0], &premature_confirm_command).await.is_err(),
             "the freeze does not wait for the scanner's gateway"
         );
         self.gateway.start()?;

@@ -205,7 +205,8 @@ impl Sites {
     pub(super) async fn fail_over(&mut self) -> anyhow::Result<u64> {
         let (live, saved) = self.reading_directories(STANDBY_ID);
         if saved.exists() {
-            // Cutting the link between a log entry and its image would be a race, so the later images are removed instead.
+            // The drill needs log entries whose images never reached the standby. The link cannot be cut reliably
+            // between an entry and its image, so roll the standby's images back to the saved copy instead.
             self.standby.kill().await?;
             fs::remove_dir_all(&live)?;
             fs::rename(saved, live)?;
@@ -251,8 +252,8 @@ fn identity_path(dir: &Path, principal: &str) -> PathBuf {
     dir.join(format!("certificates/{principal}.pem"))
 }
 
-/// Runs this binary with `args` followed by `file`, and parses the JSON output. Accepts the degraded exit code, which
-/// lost images cause.
+/// Runs this binary with `args` followed by `file`, and parses the JSON output. Treats `Exit::Degraded` as success,
+/// because commands exit with that code when images are lost.
 async fn run_binary(dir: &Path, args: &str, file: &Path) -> anyhow::Result<Value> {
     let mut command = Command::new(std::env::current_exe()?);
     command.current_dir(dir).args(args.split(' ')).arg(file).args([

@@ -1,4 +1,5 @@
-//! A simulated terminal that tracks the holds and releases in the EDI gateway's CUSRES messages.
+//! A simulated terminal that tracks the holds and releases in the EDI gateway's CUSRES (EDIFACT customs response)
+//! messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -9,8 +10,9 @@ use portcullis_local::simulated_port::TERMINAL;
 
 use super::retry_until;
 
-/// Default status codes of the GIS segment.
+/// The gateway's default status code for a release, sent in the GIS segment.
 pub(super) const RELEASED: &str = "4";
+/// The gateway's default status code for a hold.
 pub(super) const DETAINED: &str = "7";
 
 /// Writes the gateway's partner file and returns its path.
@@ -28,7 +30,7 @@ pub(super) fn write_partners(dir: &Path) -> anyhow::Result<PathBuf> {
 pub(super) struct Terminal {
     outbox: PathBuf,
     files_read: BTreeSet<PathBuf>,
-    /// The last code of each container.
+    /// The latest status code of each container.
     codes: BTreeMap<String, String>,
     /// Containers that must not be released from now on, since the drill never lifts a hold.
     pub(super) stopped: BTreeSet<String>,
