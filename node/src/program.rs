@@ -1,5 +1,5 @@
 //! The entry point of the `portcullis` binary. It is in the library because a future is compiled in the crate that
-//! awaits it: in `main.rs`, the whole program would be compiled twice.
+//! awaits it. If this code were in `main.rs`, the whole program would be compiled twice.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -171,6 +171,7 @@ fn serve(mut config: NodeConfig, args: &NodeRunArgs) -> anyhow::Result<()> {
         let hangups = signal(SignalKind::hangup())?;
         tokio::spawn(reload_on_sighup(hangups, args.clone(), log_filter, sender.clone()));
         let platform = Platform {
+            // The routes of the web console.
             pages: Arc::new(portcullis_console::router),
             ..Platform::real()
         };
@@ -204,8 +205,9 @@ async fn reload_on_sighup(
     }
 }
 
-/// Returns half the number of CPUs. The Raft log, bundles and index have dedicated threads, and surplus workers wake
-/// each other needlessly, which costs more per commit than any of the commit's real work.
+/// Returns half the number of CPUs. Fewer workers suffice because the Raft log, the decision log's bundle files and the
+/// index have dedicated threads. Surplus workers would wake each other needlessly, and those wake-ups cost more than
+/// any of the real work of a commit.
 fn worker_thread_count() -> usize {
     std::thread::available_parallelism().map_or(1, |processors| processors.get().div_ceil(2))
 }

@@ -31,8 +31,8 @@ pub(crate) async fn run_watchdog() {
     }
 }
 
-/// Reports each change in the node's readiness. Sends `READY=1` once the node can serve, or if it is only waiting for
-/// `cluster init`, so `systemctl restart` returns when the node has caught up.
+/// Reports each change in the node's readiness. Sends `READY=1` once the node can serve, so that `systemctl restart`
+/// returns only when the node has caught up. A node that is just waiting for `cluster init` also counts as ready.
 pub(crate) fn report_readiness(process: &Process) {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else {
         return;

@@ -61,13 +61,13 @@ pub(super) fn check(installation: &Installation, settings: &Settings, args: &Set
         );
     } else if settings.provisioned {
         let authority = open_ca(installation)?;
-        let mut others = authority.records()?;
-        others.retain(|record| !record.revoked && HOLDERS.iter().all(|holder| holder.name != record.name));
+        let mut other_certificates = authority.records()?;
+        other_certificates.retain(|record| !record.revoked && HOLDERS.iter().all(|holder| holder.name != record.name));
         ensure!(
-            others.is_empty() || authority.permits(address) || !allowed.is_empty(),
+            other_certificates.is_empty() || authority.permits(address) || !allowed.is_empty(),
             "--address: the CA's name constraints exclude {address}, so {} would reject this node; add --allow {address}, \
              and then renew the other certificates that `portcullis pki ls` lists",
-            others[0].name
+            other_certificates[0].name
         );
     }
     Ok(())
@@ -101,14 +101,14 @@ pub(super) fn install(installation: &Installation, settings: &Settings, allow: &
             "The CA now covers more hosts. Import it into the browsers again, and renew other machines' certificates.",
         );
     }
-    issue_due(installation, settings, SystemTime::now()).map(drop)
+    issue_due_certificates(installation, settings, SystemTime::now()).map(drop)
 }
 
 /// Renews the certificates that are due, and returns their names. Needs no running node.
 pub(super) async fn renew(installation: &Installation, settings: &Settings) -> anyhow::Result<Vec<&'static str>> {
-    let renewed = issue_due(installation, settings, SystemTime::now())?;
-    // Present each new certificate to every node. A node keeps warning about a client's expiry until it sees the new
-    // certificate, which never happens on an existing connection.
+    let renewed = issue_due_certificates(installation, settings, SystemTime::now())?;
+    // A node keeps warning that a client's certificate expires until it sees the renewed one. Running services keep
+    // their connections and so never present it. Make one call to every node with each new certificate instead.
     for holder in renewed.iter().filter(|holder| **holder != NODE_IDENTITY) {
         for endpoint in settings.endpoints() {
             let mut command = commands::command_as(installation, settings, *holder);
@@ -130,7 +130,7 @@ pub(super) async fn renew_forever(installation: &Installation, settings: &Settin
     }
 }
 
-fn issue_due(
+fn issue_due_certificates(
     installation: &Installation,
     settings: &Settings,
     now: SystemTime,
@@ -174,8 +174,8 @@ fn is_current(installation: &Installation, holder: CertificateHolder, hosts: &[S
         })
 }
 
-/// Refreshes the copy of the user-supplied web certificate, whose files the service user may be unable to read. Keeps
-/// the previous copy if the files are missing or invalid.
+/// Copies the user-supplied web certificate into the configuration directory, because the service user may be unable to
+/// read the original files. Keeps the previous copy if the files are missing or invalid.
 fn copy_web_certificate(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {
     let Some((certificate, key)) = settings.certificate.as_ref().filter(|(_, key)| key.exists()) else {
         return Ok(());
@@ -205,7 +205,7 @@ mod tests {
         install(installation, &settings, &[]).unwrap();
         let due = |settings: &Settings, days: u64| {
             let now = SystemTime::now() + Duration::from_secs(days * 24 * 3600);
-            issue_due(installation, settings, now).unwrap()
+            issue_due_certificates(installation, settings, now).unwrap()
         };
         assert!(due(&settings, 59).is_empty());
         assert_eq!(due(&settings, 61), HOLDERS);

@@ -24,7 +24,7 @@ pub(super) fn command_as(installation: &Installation, settings: &Settings, holde
     command
 }
 
-/// Runs commands under root's identity.
+/// Runs commands with the certificate of `system/root`, the cluster identity of the machine's root user.
 pub(super) struct RootShell<'a>(pub(super) &'a Installation, pub(super) &'a Settings);
 
 impl RootShell<'_> {

@@ -24,7 +24,8 @@ use crate::ownership::SERVICE_USER;
 /// The name under which the scanner is registered.
 pub(super) const SCANNER: &str = "scanner-1";
 
-/// Refuses to take over a node that setup did not configure, or to replace lost data with an empty cluster.
+/// Fails if the machine has a node that setup did not configure. Also fails if an installation's data is missing,
+/// because setup would replace it with an empty cluster.
 pub(super) fn check_existing(installation: &Installation, saved: Option<&Settings>) -> anyhow::Result<()> {
     let (config, data) = (installation.config_path(NODE_CONFIG), data_directory(installation)?);
     ensure!(
@@ -97,7 +98,8 @@ pub(super) fn create_directories(
     }
     let is_new_store = saved.is_none_or(|saved| saved.backup_to != settings.backup_to);
     if let Some(backups) = backup_directory(&settings.backup_to) {
-        // On a new machine, the default directory is missing, or root has copied the backups into it.
+        // Always prepare the default directory. If the installation was moved to a new machine, that directory is
+        // either missing or holds backups that root copied there and still owns.
         let is_default = backups == installation.default_backups;
         if is_new_store || is_default {
             create_directory(&backups, 0o700).context("--backup-to")?;
@@ -119,7 +121,8 @@ pub(super) fn create_directories(
     Ok(())
 }
 
-/// Checks a permission, given as an option of test(1), as the user who runs the services.
+/// Checks that the user who runs the services can access `directory`. `option` is a flag of test(1), such as `-r`, and
+/// `verb` names that access in the error message.
 pub(super) fn check_access(
     installation: &Installation,
     directory: &Path,
@@ -174,7 +177,7 @@ pub(super) fn write(installation: &Installation, settings: &Settings, use_system
         ("access.administrator", text(ROOT_IDENTITY.name)),
     ];
     if !use_systemd && !settings.provisioned {
-        // Routine log lines would scroll the invitation off the terminal.
+        // Routine log lines would scroll the administrator's invitation link off the terminal.
         keys.push(("log.filter", text("warn")));
     }
     update_config(installation, NODE_CONFIG, keys)?;
@@ -218,7 +221,8 @@ pub(super) fn write_gateway_environment(installation: &Installation, settings: &
     Ok(())
 }
 
-/// Sets or removes dotted keys, and keeps all others. A change loses the comments, so the previous file is kept as `NAME.old`.
+/// Sets or removes dotted keys, and keeps all others. Rewriting the file drops its comments, so the previous file is
+/// kept as `NAME.old`.
 pub(super) fn update_config(
     installation: &Installation,
     name: &str,

@@ -13,8 +13,9 @@ use crate::output::print_stderr;
 /// Matches the default backup retention, so that the gateway can resubmit documents lost in a restore.
 const KEEP_PROCESSED_DAYS: i64 = 15;
 
-/// Validates the document folder. It must not overlap other directories, because the gateway removes its files. It
-/// cannot be enabled or disabled if other partners are configured, because that would break them.
+/// Validates the document folder. It must not overlap other directories, because the gateway removes the files that it
+/// finds there. The folder cannot be enabled or disabled if the gateway also serves EDI partners that setup did not
+/// configure, because the change would break their service.
 pub(super) fn check(installation: &Installation, settings: &Settings, previous: Option<&Path>) -> anyhow::Result<()> {
     if settings.document_folder.is_some() != previous.is_some() {
         let config = read_config(installation, PARTNERS_CONFIG)?;

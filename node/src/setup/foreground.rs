@@ -40,7 +40,7 @@ impl Children {
         match service {
             NODE_IDENTITY => command
                 .args(["node", "run", "--config", NODE_CONFIG])
-                // Drills terminate only nodes that will be restarted.
+                // Tells the node that it is restarted if it exits. Without this, drills refuse to terminate it.
                 .env("PORTCULLIS_SUPERVISED", "1")
                 .env_remove("PORTCULLIS_IDENTITY"),
             GATEWAY_IDENTITY => command.args(["scanner", "run", "--config", GATEWAY_CONFIG, "--output=table"]),

@@ -92,12 +92,12 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
         return Box::pin(run_in_foreground(global, args, installation, settings)).await;
     }
     systemd::start_node()?;
-    let provisioned = provision::run(installation, &mut settings).await;
+    let provision_result = provision::run(installation, &mut settings).await;
     // Start the services of an existing installation even if it currently has no quorum.
     if settings.provisioned {
         systemd::start_clients(&settings)?;
     }
-    provisioned.context("setup is incomplete; see `journalctl -u portcullis`, and run it again")?;
+    provision_result.context("setup is incomplete; see `journalctl -u portcullis`, and run it again")?;
     let link = provision::invite_administrator(installation, &mut settings).await?;
     summary::print(global, args, installation, &settings, link.as_deref())
 }
@@ -113,7 +113,8 @@ async fn run_in_foreground(
     let serve = async {
         children.start(installation, &settings, NODE_IDENTITY);
         match provision::run(installation, &mut settings).await {
-            // The other nodes may still be down, and need this one for a quorum.
+            // Keep running despite the error. The other nodes may still be down, and they will need this node to form a
+            // quorum.
             Err(error) if settings.provisioned => print_stderr(format!("The cluster could not be checked: {error:#}")),
             result => result.context("setup is incomplete; run it again")?,
         }

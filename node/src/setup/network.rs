@@ -30,10 +30,10 @@ pub(super) fn parse_host(text: &str) -> anyhow::Result<String> {
 
 /// This machine's IPv4 addresses, without loopback.
 pub(super) fn local_addresses() -> Vec<IpAddr> {
-    addresses_in(&std::fs::read_to_string("/proc/net/fib_trie").unwrap_or_default())
+    parse_local_addresses(&std::fs::read_to_string("/proc/net/fib_trie").unwrap_or_default())
 }
 
-fn addresses_in(routes: &str) -> Vec<IpAddr> {
+fn parse_local_addresses(routes: &str) -> Vec<IpAddr> {
     let (mut found, mut leaf) = (BTreeSet::new(), None::<IpAddr>);
     for line in routes.lines().map(str::trim) {
         if let Some(address) = line.strip_prefix("|-- ") {
@@ -66,7 +66,7 @@ pub(super) fn listen_address(host: &str) -> anyhow::Result<IpAddr> {
                 .into_iter()
                 .flatten()
                 .map(|address| address.ip());
-            // Debian resolves a machine's own name to loopback. IPv4 sorts first.
+            // Skip loopback, to which Debian resolves a machine's own name. `min` prefers IPv4 over IPv6.
             resolved
                 .filter(|address| !address.is_loopback() && is_local(*address))
                 .min()
@@ -107,6 +107,6 @@ mod tests {
     fn only_host_routes_count_as_own_addresses() {
         let routes =
             " |-- 10.0.0.0\n /24 link UNICAST\n |-- 10.0.0.5\n /32 host LOCAL\n |-- 127.0.0.1\n /32 host LOCAL\n";
-        assert_eq!(addresses_in(&routes.repeat(2)), [IpAddr::from([10_u8, 0, 0, 5])]);
+        assert_eq!(parse_local_addresses(&routes.repeat(2)), [IpAddr::from([10_u8, 0, 0, 5])]);
     }
 }

@@ -21,7 +21,7 @@ const START_POLL_INTERVAL: Duration = Duration::from_millis(300);
 pub(super) async fn run(installation: &Installation, settings: &mut Settings) -> anyhow::Result<()> {
     let shell = RootShell(installation, settings);
     let deadline = Instant::now() + START_TIMEOUT;
-    // The first write also shows that the node has a quorum.
+    // Retry this first write until it succeeds, which shows that the node is up and has a quorum.
     while let Err(error) = shell
         .run("access grant", &[ROOT_IDENTITY.name, "operator", REASON])
         .await
@@ -78,8 +78,8 @@ async fn activate_policy(shell: &RootShell<'_>) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Registers the scanner. The key is set last, so a scanner with a key is fully registered, even in restored data, and
-/// its lane's mode is left unchanged.
+/// Registers the scanner. Setting its key is the last step, so a scanner that has a key is fully registered. For such a
+/// scanner, including one restored from a backup, the lane is not switched back to observe-only mode.
 async fn register_scanner(shell: &RootShell<'_>) -> anyhow::Result<()> {
     let RootShell(installation, settings) = shell;
     let key = shell.run("scanner key --config", &[GATEWAY_CONFIG]).await?;
@@ -124,7 +124,7 @@ async fn add_observe_only_scanner(shell: &RootShell<'_>, terminal: &str) -> anyh
     let lane = added["lane"].as_u64().context("the scanner has no lane")?;
     shell.run("lane observe", &[&lane.to_string(), REASON]).await?;
     if lane == 1 {
-        // `scanner add --lane` creates a scheduled lane.
+        // `scanner add --lane` creates a lane to which the scheduler sends containers. Redefine it as unscheduled.
         let terminal = toml::Value::from(terminal);
         let definition = format!("[[lanes]]\nid = 1\nterminal = {terminal}\nusual_pass_s = 60\nscheduled = false\n");
         shell.0.write_config(LANE_FILE, &definition)?;

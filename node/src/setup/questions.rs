@@ -16,7 +16,7 @@ use crate::output::print_stderr;
 
 const DEFAULT_PORT: u16 = 7401;
 
-/// Reads interactive answers. With `None`, every question gets its default.
+/// Reads interactive answers. If there is no input (`None`), every question gets its default.
 struct Prompt(Option<Box<dyn BufRead>>);
 
 impl Prompt {

@@ -153,16 +153,16 @@ fn unit_overrides(installation: &Installation, settings: &Settings) -> Vec<(&'st
             sandbox_exception(&backups)
         );
     }
-    let mut all = vec![
+    let mut overrides = vec![
         (NODE, node.to_owned()),
         (GATEWAY, sandbox_exception(&settings.scanner_folder).to_owned()),
         (WORKER, worker),
     ];
     if let Some(folder) = &settings.document_folder {
         let writable = quote(&format!("-{}", folder.display()));
-        all.push((EDI, format!("ReadWritePaths={writable}\n{}", sandbox_exception(folder))));
+        overrides.push((EDI, format!("ReadWritePaths={writable}\n{}", sandbox_exception(folder))));
     }
-    all
+    overrides
 }
 
 /// Returns the directive that makes `directory` visible in the unit's sandbox, if one is needed.
@@ -177,7 +177,7 @@ fn sandbox_exception(directory: &Path) -> &'static str {
     }
 }
 
-/// Quotes text without control characters as one word of systemd.syntax(7).
+/// Quotes `text` as one word, following systemd.syntax(7). `text` must not contain control characters.
 fn quote(text: &str) -> String {
     format!(
         "\"{}\"",

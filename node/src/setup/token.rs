@@ -10,7 +10,8 @@ use crate::cli::{GlobalOptions, NodeSetupArgs, print_document};
 use crate::invitation::Invitation;
 use crate::ownership::Owner;
 
-/// The default configuration installed by the package. No other configuration may be overwritten.
+/// The default configuration installed by the package. An existing `node.toml` may be overwritten only if it still has
+/// this content.
 pub(super) const PACKAGED_CONFIG: &str = include_str!("../../../deploy/debian/node.toml");
 
 pub(crate) fn run(global: &GlobalOptions, args: &NodeSetupArgs) -> anyhow::Result<()> {

@@ -14,7 +14,8 @@ use crate::activity::Activity;
 use crate::incoming::on_progress;
 use crate::outgoing::PacedBody;
 
-/// Well below the two seconds after which a server pings a silent client.
+/// How often a download sends a probe, a small request that shows that the client is alive. Well below the two seconds
+/// after which a server pings a silent client.
 const DOWNLOAD_PROBE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A channel for calls with large payloads. Use [`Activity::track`] to track their progress.

@@ -15,7 +15,7 @@ const MIN_PROGRESS_BYTES: usize = 4 << 10;
 
 struct ProgressBody<F> {
     body: Body,
-    unreported: usize,
+    unreported_bytes: usize,
     report: F,
 }
 
@@ -28,7 +28,7 @@ pub fn watch_body(body: Body, activity: &Activity) -> Body {
 pub(crate) fn on_progress(body: Body, report: impl FnMut() + Send + Unpin + 'static) -> Body {
     Body::new(ProgressBody {
         body,
-        unreported: 0,
+        unreported_bytes: 0,
         report,
     })
 }
@@ -41,9 +41,9 @@ impl<F: FnMut() + Unpin> http_body::Body for ProgressBody<F> {
         let this = self.get_mut();
         let next = ready!(Pin::new(&mut this.body).poll_frame(cx));
         if let Some(Ok(frame)) = &next {
-            this.unreported += frame.data_ref().map_or(0, Bytes::len);
-            if this.unreported >= MIN_PROGRESS_BYTES {
-                this.unreported = 0;
+            this.unreported_bytes += frame.data_ref().map_or(0, Bytes::len);
+            if this.unreported_bytes >= MIN_PROGRESS_BYTES {
+                this.unreported_bytes = 0;
                 (this.report)();
             }
         }

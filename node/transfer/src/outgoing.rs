@@ -1,4 +1,5 @@
-//! Sends a body in slices, as fast as the receiver acknowledges them.
+//! Sends a body in slices, as fast as the receiver acknowledges them. Each slice is followed by a probe: a small
+//! request on the same connection, whose response acknowledges the slice.
 //!
 //! As in LEDBAT (RFC 6817), the window of unacknowledged slices grows until queueing delay appears.
 
@@ -14,12 +15,14 @@ use tonic::Status;
 use tonic::body::Body;
 
 const SLICE_BYTES: usize = 32 << 10;
-/// Window sizes are in slices.
+/// Initial limit on the number of unacknowledged slices.
 const INITIAL_WINDOW: usize = 2;
+/// The window never grows beyond this many slices.
 const MAX_WINDOW: usize = 64;
 /// How long a slice may queue before the window shrinks.
 const TARGET_DELAY: Duration = Duration::from_millis(200);
-/// The round-trip time of a satellite link. Any excess is treated as queueing delay.
+/// The longest round trip expected on an idle link, which is that of a satellite link. Time beyond this is treated as
+/// queueing delay.
 const MAX_ROUND_TRIP: Duration = Duration::from_millis(700);
 
 /// A probe in flight. Resolves to its round-trip time, or to `None` if it failed.
@@ -54,7 +57,7 @@ impl<F: FnMut() -> Probe> PacedBody<F> {
     fn has_room(&mut self, cx: &mut Context<'_>) -> bool {
         while let Some(Poll::Ready(result)) = self.probes.front_mut().map(|probe| Pin::new(probe).poll(cx)) {
             self.probes.pop_front();
-            // The call itself reports a broken connection.
+            // Ignore a failed probe. If the connection is broken, the gRPC call that is being uploaded fails too.
             let Ok(Some(round_trip)) = result else { continue };
             self.min_round_trip = self.min_round_trip.min(round_trip);
             self.window = match round_trip <= self.min_round_trip + TARGET_DELAY {
@@ -88,7 +91,8 @@ impl<F: FnMut() -> Probe + Unpin> http_body::Body for PacedBody<F> {
                 },
                 Poll::Ready(end) => return Poll::Ready(end),
                 Poll::Pending => {
-                    // Shrink an unused window: it is untested on this link, and would let a later burst flood the link.
+                    // The body has no data ready, so part of the window goes unused. Shrink the window: the link has
+                    // not been shown to carry that much, and a later burst could flood it.
                     this.window = this.window.min(2 * this.probes.len() + INITIAL_WINDOW);
                     return Poll::Pending;
                 }

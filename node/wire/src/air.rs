@@ -20,8 +20,8 @@ const MOLAR_VOLUME: f64 = 24.45;
 const NEGATIVE_NOISE_FACTOR: f64 = 3.0;
 /// The abbreviations that gas meters use for the lower explosive limit (LEL), without the percent sign.
 const LEL_UNITS: [&str; 4] = ["lel", "lfl", "ueg", "lie"];
-/// Labels of a meter's flammability channel, including its calibration gases. Toxic gases are left out: 1 %LEL is far above
-/// their exposure limits.
+/// Names under which gas meters report flammability, including the gases that they are calibrated with. Toxic gases are
+/// left out, because even 1 %LEL of such a gas is far above its exposure limit.
 const FLAMMABLE_NAMES: &str = "flammability flammable flammables flammable_gas flammable_gases combustible combustibles \
     combustible_gas comb ex methane ch4 propane c3h8 butane c4h10 pentane c5h12 hydrogen h2";
 
@@ -42,7 +42,7 @@ fn resolve_gas_and_unit(gas: Gas, unit: &str) -> Result<(Gas, f64), InvalidField
 
 fn ppm_per_unit(unit: &str, gas: Gas) -> Result<f64, InvalidField> {
     let refuse = |reason: String| InvalidField::new("unit", format!("{gas}: {reason}"));
-    let milligrams = match unit.trim().to_lowercase().replace('³', "3").as_str() {
+    let mg_per_m3 = match unit.trim().to_lowercase().replace('³', "3").as_str() {
         "ppm" | "ppmv" | "ml/m3" => return Ok(1.0),
         "ppb" | "ppbv" => return Ok(1e-3),
         "%" | "vol%" | "%vol" => return Ok(1e4),
@@ -55,10 +55,10 @@ fn ppm_per_unit(unit: &str, gas: Gas) -> Result<f64, InvalidField> {
             ));
         }
     };
-    let mass = gas
+    let molar_mass = gas
         .molar_mass()
         .ok_or_else(|| refuse("its molar mass is not known; use ppm or ppb".to_owned()))?;
-    Ok(milligrams * MOLAR_VOLUME * 100.0 / f64::from(mass))
+    Ok(mg_per_m3 * MOLAR_VOLUME * 100.0 / f64::from(molar_mass))
 }
 
 fn decode_gas(reading: pb::GasReading) -> Result<GasReading, InvalidField> {
@@ -157,6 +157,7 @@ pub(crate) fn encode_air(case: &Inspection, policy: &Policy, now: Timestamp) -> 
         reading: item.reading.map(|(reading, _)| encode_gas(&reading)),
         by: item.reading.map_or("", |(_, measurement)| measurement.by).to_owned(),
         measured_at_ms: item.reading.map(|(_, measurement)| measurement.at.0),
+        // The threat family that this gas indicates, if any.
         marker_of: item.marker_of.map_or(0, |family| encode_family(family).into()),
         weight_milli_decibans: item.weight,
     };

@@ -63,6 +63,7 @@ pub fn encode_alarm(key: &AlarmKey, alarm: &Alarm, now: Timestamp, audience: Aud
         entry: alarm.entry.0,
         raised_at_ms: alarm.raised_at.0,
         times: alarm.times,
+        // When the alarm's cause cleared, if it has.
         returned_at_ms: alarm.returned_at.map(|at| at.0),
         acknowledged: alarm.acknowledged.as_ref().map(encode_response),
         shelved: shelved.map(|(_, action)| encode_response(action)),

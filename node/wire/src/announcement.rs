@@ -20,10 +20,10 @@ use crate::vocabulary::{decode_finding, encode_finding};
 /// # Errors
 /// Fails with the path of the first invalid field relative to the announcement, such as `manifest.goods[3].origin`.
 pub fn decode_announcement(announcement: pb::Announcement, salt: &[u8; 16]) -> Result<Announcement, InvalidField> {
-    let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::timestamp(field, ms)).transpose();
+    let decode_time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::timestamp(field, ms)).transpose();
     let (ready_at, due_at) = (
-        time("ready_at_ms", announcement.ready_at_ms)?,
-        time("due_at_ms", announcement.due_at_ms)?,
+        decode_time("ready_at_ms", announcement.ready_at_ms)?,
+        decode_time("due_at_ms", announcement.due_at_ms)?,
     );
     if ready_at.zip(due_at).is_some_and(|(ready_at, due_at)| due_at < ready_at) {
         let reason = "the container would have to leave before it can be called up (ready_at_ms)";
@@ -63,7 +63,8 @@ pub fn encode_announcement(announcement: &Announcement) -> pb::Announcement {
     encode_announcement_inner(announcement, true)
 }
 
-/// Encodes an announcement with party names sealed, so that it is safe to show to any reader.
+/// Encodes an announcement with party names sealed (replaced by salted hashes), so that it is safe to show to any
+/// reader.
 pub(crate) fn encode_sealed_announcement(announcement: &Announcement) -> pb::Announcement {
     encode_announcement_inner(announcement, false)
 }

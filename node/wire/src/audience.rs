@@ -1,12 +1,14 @@
-//! Keeps targeting confidential by deciding how much of each event is disclosed to a caller.
+//! Keeps targeting (how and why containers are selected for checks) confidential by deciding how much of each event is
+//! disclosed to a caller.
 
 use portcullis_domain::access::Role;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::event::{Event, Subjects, events_in};
 use portcullis_domain::inspection::{Inspection, Stage};
 
-/// As a filter, matches every event that decides whether a container may leave. Also reported as the kind of such an
-/// event when only its clearance is disclosed.
+/// A synthetic event kind for changes to a container's clearance, that is, whether it may leave. In a filter, it
+/// matches every event that sets the clearance. It also replaces an event's real kind if the caller may see only the
+/// clearance.
 pub const CLEARANCE_CHANGED: &str = "clearance_changed";
 /// The event kind reported when only the log position and time are disclosed.
 pub const WITHHELD: &str = "withheld";
@@ -24,16 +26,19 @@ pub enum Audience {
     Customs,
 }
 
-/// How much of an event is disclosed to an audience. Only [`Disclosure::Whole`] includes the bytes of the leaf.
+/// How much of an event is disclosed to an audience. Only [`Disclosure::Whole`] includes the raw bytes of the log entry
+/// (the leaf).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Disclosure {
     /// Everything.
     Whole,
-    /// Everything but a policy's selection rates, thresholds and differences, or an alarm's text.
+    /// Everything except an alarm's text and the confidential parts of a policy: selection rates, thresholds and
+    /// responses to conflicting reports (`differences`).
     Redacted,
-    /// Kind, container, clearance, and where the container has to go or who took it. No actor, reason or screening result.
+    /// The event's kind, the container, its clearance, and where it has to go or who picked it up. Omits the actor,
+    /// reasons and screening results.
     PublicFields,
-    /// Container and clearance.
+    /// Only the container and its clearance.
     Clearance,
     /// Only the existence of the entry.
     Withheld,

@@ -70,14 +70,14 @@ pub struct CallPage {
     pub progress: Option<pb::CallProgress>,
     /// Selects only containers with this search key in their number, goods or bills.
     pub text: String,
-    /// `status`, `container`, `goods`, or empty for the inspection number.
+    /// The sort key: `status`, `container` or `goods`. If empty, containers are sorted by inspection number.
     pub order_by: String,
 }
 
 impl CallPage {
     /// The containers that pass the filters, in order, and the position at which the page starts.
     pub fn select<'a>(&self, ledger: &'a Ledger, call: &Call) -> (Vec<(CallContainer, &'a Inspection)>, usize) {
-        let mut all: Vec<(CallContainer, &Inspection)> = Vec::new();
+        let mut matching: Vec<(CallContainer, &Inspection)> = Vec::new();
         for container in &call.containers {
             let Some(case) = ledger.inspection(container.inspection) else {
                 continue;
@@ -87,11 +87,11 @@ impl CallPage {
                 .is_none_or(|wanted| wanted == encode_progress(container.progress))
                 && self.matches(case)
             {
-                all.push((*container, case));
+                matching.push((*container, case));
             }
         }
         match self.order_by.as_str() {
-            "status" => all.sort_by_key(|(container, case)| {
+            "status" => matching.sort_by_key(|(container, case)| {
                 (
                     case.stage != Stage::Seized,
                     container.progress != ClearanceProgress::Held,
@@ -99,16 +99,16 @@ impl CallPage {
                 )
             }),
             "container" => {
-                all.sort_by(|(_, container), (_, other)| container.equipment.as_str().cmp(other.equipment.as_str()))
+                matching.sort_by(|(_, container), (_, other)| container.equipment.as_str().cmp(other.equipment.as_str()))
             }
-            "goods" => all.sort_by_cached_key(|(_, case)| goods_summary(case).to_lowercase()),
+            "goods" => matching.sort_by_cached_key(|(_, case)| goods_summary(case).to_lowercase()),
             _ => {}
         }
         let start = match self.order_by.is_empty() {
-            true => all.partition_point(|(container, _)| Some(container.inspection) <= self.after),
-            false => self.after.map_or(0, |before| all.len().min(before.0 as usize)),
+            true => matching.partition_point(|(container, _)| Some(container.inspection) <= self.after),
+            false => self.after.map_or(0, |before| matching.len().min(before.0 as usize)),
         };
-        (all, start)
+        (matching, start)
     }
 
     /// Returns the `after` cursor for the next page, given all containers up to the end of this page.
@@ -154,7 +154,8 @@ pub fn decode_call_page(request: &pb::GetVesselCallRequest, cluster: ClusterId) 
         return Err(InvalidField::new("text", "give at least one letter or digit").into());
     }
     let mut conditions = vec!["call".to_owned(), request.vessel.clone(), request.terminal.clone()];
-    // Add the newer conditions only when they are used, so that nodes of older releases accept the token otherwise.
+    // Older releases do not know these conditions. Hash them only if they are set, so that a page token for a query
+    // without them stays valid on older nodes.
     if progress.is_some() || !text.is_empty() || !request.order_by.is_empty() {
         conditions.extend([request.progress.to_string(), text.clone(), request.order_by.clone()]);
     }
@@ -193,6 +194,7 @@ pub fn encode_summary(call: &Call) -> pb::VesselCallSummary {
     for container in &call.containers {
         summary.containers += 1;
         summary.expected += u32::from(container.expected);
+        // Shortlanded: missing from the discharge report. Overlanded: discharged, but unannounced or undeclared.
         summary.shortlanded += u32::from(container.shortlanded);
         summary.overlanded += u32::from(container.overlanded);
         *match container.progress {

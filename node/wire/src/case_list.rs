@@ -24,18 +24,20 @@ pub fn encode_waiting_case(
     let policy = case
         .explained_policy()
         .and_then(|digest| ledger.policy_by_digest(digest));
-    let explained = policy.and_then(|policy| explain(policy, case));
-    let headline = encode_headline(audience, case, explained.as_ref());
+    let explanation = policy.and_then(|policy| explain(policy, case));
+    let headline = encode_headline(audience, case, explanation.as_ref());
     pb::WaitingCase {
+        // One sentence on why the case is waiting.
         because: headline.sentence.clone(),
         inspection: Some(pb::Inspection {
             headline: Some(headline),
             ..encode_with_policy(ledger, now, case, InspectionView::Basic, audience)
         }),
         decide_by_ms: deadline.map_or(0, |at| at.0),
-        worst: explained
+        // The score breakdown of the threat family that is furthest above its threshold, or closest to it.
+        worst: explanation
             .as_ref()
-            .and_then(|explained| Some(encode_family_explanation(explained.sums.first()?))),
+            .and_then(|explanation| Some(encode_family_explanation(explanation.sums.first()?))),
         goods: goods_summary(case),
         radiation: case.radiation_alarm().map(encode_radiation_alarm),
         images_cleared: audience == Audience::Customs && case.are_image_reviews_clear(),

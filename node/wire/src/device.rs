@@ -21,7 +21,7 @@ pub struct Hello {
     pub device: DeviceId,
     /// The boot ID, which increases each time the device starts.
     pub boot: u64,
-    /// If another node runs the lane, refuse the attachment and report that node.
+    /// Opts out of relaying. If another node runs the lane, the connection is refused with that node's address.
     pub home_only: bool,
     /// Requests a report on the device's readings after each pass.
     pub pass_reports: bool,
@@ -226,7 +226,9 @@ fn decode_pass_report(report: pb::PassReport) -> Result<PassReport, InvalidField
     Ok(PassReport {
         inspection: InspectionNo(report.inspection),
         pass: PassNo(report.pass),
+        // Whether the pass was aborted.
         broke_off: report.broke_off,
+        // The number of accepted readings.
         taken: report.taken,
         refused: invalid::bounded_list("refused", report.refused, REASONS_MAX, |refused| {
             Ok(RefusedReadings {
@@ -235,6 +237,7 @@ fn decode_pass_report(report: pb::PassReport) -> Result<PassReport, InvalidField
                 detail: refused.detail,
             })
         })?,
+        // How well the sensor could inspect the container.
         ability: match report.ability {
             0 => None,
             code => Some(decode_ability("ability", code)?),

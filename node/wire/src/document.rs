@@ -37,7 +37,7 @@ pub struct Submission {
     pub content: Bytes,
     /// The terminal at which the containers arrive.
     pub terminal: TerminalId,
-    /// The earliest time at which the containers can be called up.
+    /// The earliest time at which the containers can be called to a lane.
     pub ready_at: Option<Timestamp>,
     /// The time by which the containers must leave.
     pub due_at: Option<Timestamp>,
@@ -71,10 +71,10 @@ pub fn decode_submission(request: pb::SubmitDocumentRequest) -> Result<Submissio
         let reason = format!("the mapping has more than {} KiB", MAPPING_BYTES_MAX >> 10);
         return Err(InvalidField::new("column_mapping", reason));
     }
-    let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::timestamp(field, ms)).transpose();
+    let decode_time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::timestamp(field, ms)).transpose();
     let (ready_at, due_at) = (
-        time("ready_at_ms", request.ready_at_ms)?,
-        time("due_at_ms", request.due_at_ms)?,
+        decode_time("ready_at_ms", request.ready_at_ms)?,
+        decode_time("due_at_ms", request.due_at_ms)?,
     );
     if ready_at.zip(due_at).is_some_and(|(ready_at, due_at)| due_at < ready_at) {
         return Err(InvalidField::new("due_at_ms", "it is before ready_at_ms"));
@@ -95,7 +95,8 @@ pub fn decode_submission(request: pb::SubmitDocumentRequest) -> Result<Submissio
 }
 
 impl Submission {
-    /// The command that binds the caller's request id to this request. `document` is the digest of the content.
+    /// Returns the command that records a digest of this whole request under the caller's request id, so that the id
+    /// cannot be reused for a different request. `document` is the digest of the content.
     pub fn begin_command(&self, document: Digest) -> DocumentCommand {
         let mut bytes = document.0.to_vec();
         self.ready_at.put(&mut bytes);
@@ -109,8 +110,8 @@ impl Submission {
         }
     }
 
-    /// Returns the text that the column mapping contributes to the request ID of each step. Empty if there is no
-    /// mapping.
+    /// Returns a tag that identifies the column mapping. A document is applied as a series of commands, and the tag
+    /// goes into the request ID of each. Empty if there is no mapping.
     pub fn mapping_tag(&self) -> String {
         match self.mapping.is_empty() {
             true => String::new(),
@@ -147,7 +148,8 @@ pub fn record_step_outcome(
     first_command: CommandNo,
     is_declare: bool,
 ) {
-    // A restow is always reported as skipped, because its log entry would reveal a hold to the sender.
+    // A restow (a container that stays with its vessel) is already marked as skipped, and must stay so. Reporting its
+    // log entry would reveal to the sender that the container is on hold.
     if result.outcome() == Effect::Skipped {
         return;
     }

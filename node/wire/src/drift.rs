@@ -35,24 +35,28 @@ pub fn decode_drift_baseline(baseline: pb::PolicyWatch) -> Result<DriftBaseline,
             "weights",
             baseline.weights,
             Modality::ALL.len() + SENSOR_KINDS_MAX,
-            |reference| {
+            |entry| {
                 Ok(WeightBaseline {
-                    modality: decode_any_modality(reference.modality, &reference.sensor_kind)?,
-                    low: reference.low_milli_decibans,
-                    high: reference.high_milli_decibans,
-                    mean: reference.mean_milli_decibans,
-                    deviation: reference.deviation_milli_decibans,
-                    rise_toll: reference.rise_toll_micro_nats,
-                    fall_toll: reference.fall_toll_micro_nats,
+                    modality: decode_any_modality(entry.modality, &entry.sensor_kind)?,
+                    low: entry.low_milli_decibans,
+                    high: entry.high_milli_decibans,
+                    mean: entry.mean_milli_decibans,
+                    deviation: entry.deviation_milli_decibans,
+                    // A drift chart is a cumulative sum (CUSUM). A toll is the allowance subtracted from it per
+                    // container.
+                    rise_toll: entry.rise_toll_micro_nats,
+                    fall_toll: entry.fall_toll_micro_nats,
                 })
             },
         )?,
-        shares: invalid::bounded_list("shares", baseline.shares, Share::ALL.len(), |reference| {
+        // The expected fraction of containers in each monitored category, such as held or examined.
+        shares: invalid::bounded_list("shares", baseline.shares, Share::ALL.len(), |entry| {
             Ok(ShareBaseline {
-                share: decode_share("share", reference.share)?,
-                ppm: reference.ppm,
-                hit: reference.hit_micro_nats,
-                toll: reference.toll_micro_nats,
+                share: decode_share("share", entry.share)?,
+                ppm: entry.ppm,
+                // The amount that a container in this category adds to the sum.
+                hit: entry.hit_micro_nats,
+                toll: entry.toll_micro_nats,
             })
         })?,
         device_tier: decode_tier("device_tier", baseline.device_tier)?,
@@ -62,21 +66,21 @@ pub fn decode_drift_baseline(baseline: pb::PolicyWatch) -> Result<DriftBaseline,
 
 /// Encodes a policy's drift baseline.
 pub fn encode_drift_baseline(baseline: &DriftBaseline) -> pb::PolicyWatch {
-    let weight = |reference: &WeightBaseline| pb::PolicyWeightReference {
-        modality: encode_modality(reference.modality).into(),
-        sensor_kind: encode_sensor_kind(reference.modality),
-        low_milli_decibans: reference.low,
-        high_milli_decibans: reference.high,
-        mean_milli_decibans: reference.mean,
-        deviation_milli_decibans: reference.deviation,
-        rise_toll_micro_nats: reference.rise_toll,
-        fall_toll_micro_nats: reference.fall_toll,
+    let weight = |entry: &WeightBaseline| pb::PolicyWeightReference {
+        modality: encode_modality(entry.modality).into(),
+        sensor_kind: encode_sensor_kind(entry.modality),
+        low_milli_decibans: entry.low,
+        high_milli_decibans: entry.high,
+        mean_milli_decibans: entry.mean,
+        deviation_milli_decibans: entry.deviation,
+        rise_toll_micro_nats: entry.rise_toll,
+        fall_toll_micro_nats: entry.fall_toll,
     };
-    let share = |reference: &ShareBaseline| pb::PolicyShareReference {
-        share: encode_share(reference.share).into(),
-        ppm: reference.ppm,
-        hit_micro_nats: reference.hit,
-        toll_micro_nats: reference.toll,
+    let share = |entry: &ShareBaseline| pb::PolicyShareReference {
+        share: encode_share(entry.share).into(),
+        ppm: entry.ppm,
+        hit_micro_nats: entry.hit,
+        toll_micro_nats: entry.toll,
     };
     pb::PolicyWatch {
         shift_permille: baseline.shift_permille,
@@ -93,7 +97,9 @@ fn decode_share(field: &str, value: i32) -> Result<Share, InvalidField> {
         pb::DriftShare::Unspecified => None,
         pb::DriftShare::Held => Some(Share::Held),
         pb::DriftShare::Examined => Some(Share::Examined),
+        // A required sensor was inconclusive.
         pb::DriftShare::Unseen => Some(Share::Unseen),
+        // Inconclusive, and the remaining evidence indicates a threat.
         pb::DriftShare::Hiding => Some(Share::Hiding),
     })
 }
@@ -128,8 +134,8 @@ pub fn encode_charts(ledger: &Ledger) -> Vec<pb::DriftChart> {
         .collect()
 }
 
-/// Returns the lane of a chart's device. The chart's own `lane` is that of the last conclusion, which differs after a
-/// rescan.
+/// Returns the lane of a chart's device. `Chart::lane` is not used, because it is the lane where the last container was
+/// concluded. After a rescan, that need not be the device's lane.
 fn device_lane(ledger: &Ledger, key: &ChartKey) -> Option<u32> {
     let ChartKey::Device(device) = key else { return None };
     let mut lanes = ledger.lanes();
@@ -159,7 +165,9 @@ fn encode_chart(
         falls_micro_nats: chart.falls.nats,
         alarm: active.map(|active| pb::DriftAlarm {
             trend: encode_trend(active.alarm.trend).into(),
+            // The number of containers that the chart had counted when the alarm was raised.
             after: active.alarm.after,
+            // The number of containers since the sum was last zero.
             run: active.alarm.run,
             since_ms: active.alarm.since.0,
             inspection: active.alarm.inspection.0,

@@ -35,7 +35,7 @@ use crate::audience::{Audience, DisclosedSummary, Disclosure};
 use crate::json::event_json;
 use crate::vocabulary::encode_actor_key;
 
-/// Encodes a leaf with only the information that any reader of the log may see.
+/// Encodes a leaf (a decision log entry) with only the information that any reader of the log may see.
 pub fn encode_event(entry: EntryNo, leaf: &Leaf) -> pb::Event {
     encode_event_for(Audience::default(), entry, leaf)
 }
@@ -82,8 +82,9 @@ pub fn encode_event_for(audience: Audience, entry: EntryNo, leaf: &Leaf) -> pb::
 
 /// Converts an event to its kind-specific protobuf message.
 ///
-/// Each area of the event table has its own module. Their `match` expressions end with `events_outside!` instead of a
-/// wildcard, so that an event without a conversion is a compile error.
+/// Event kinds are grouped into areas, such as `Cluster` or `Lane`, and each area has its own module. Those modules'
+/// `match` expressions end with `events_outside!` instead of a wildcard, so that an event without a conversion is a
+/// compile error.
 fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<pb::event::Details> {
     let event = &leaf.event;
     match event {

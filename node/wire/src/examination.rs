@@ -35,8 +35,8 @@ fn examined_at(record: &ExaminationRecord) -> Timestamp {
     record.examination.examined_at.unwrap_or(record.at)
 }
 
-/// Decodes an examination, and returns its notes separately for the caller to store. The time, duration and seal
-/// default to those of the `corrected` record.
+/// Decodes an examination, and returns its notes separately for the caller to store. If the result corrects an earlier
+/// record, `corrected` is that record, and supplies the defaults for the time, duration and seal.
 ///
 /// # Errors
 /// Fails on the first invalid field.

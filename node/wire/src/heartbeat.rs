@@ -30,7 +30,8 @@ pub struct Heartbeat {
     pub applied: CommandNo,
     /// The current size and root of the sender's decision log.
     pub head: LogPoint,
-    /// Roots at sizes where logs of different length can be compared, newest first.
+    /// Earlier roots of the sender's log, newest first. They let nodes compare their logs at a common size even if one
+    /// log is longer.
     pub checkpoints: Vec<LogPoint>,
     /// The port's clock on the sender.
     pub port_time: Timestamp,
@@ -46,7 +47,7 @@ pub struct Heartbeat {
     pub address: String,
     /// Relative capacity for actors.
     pub capacity: u32,
-    /// The incarnation of the sender's data directory.
+    /// Identifies the sender's data directory. A recreated directory has a different incarnation.
     pub incarnation: Incarnation,
     /// The highest cluster version that the sender supports.
     pub version: u32,

@@ -67,7 +67,8 @@ pub fn encode_inspection(
     encode_inspection_for(Audience::default(), inspection, policy, view, now)
 }
 
-/// Like [`encode_inspection_for`], with the policy and the release gate looked up in the ledger.
+/// Like [`encode_inspection_for`], with the policy and the release gate (the unmet conditions for release) looked up in
+/// the ledger.
 pub fn encode_with_policy(
     ledger: &Ledger,
     now: Timestamp,
@@ -193,6 +194,7 @@ pub fn encode_inspection_for(
             .filter(|_| full)
             .map(|declaration| encode_manifest(declaration, false))
             .collect(),
+        // The number of the last command that changed anything relevant to a decision.
         facts: inspection.facts_version().0,
         reservation: inspection.active_reservation(now).map(|item| pb::Reservation {
             by: item.by.to_string(),
@@ -252,8 +254,8 @@ fn required_sensors(inspection: &Inspection, policy: &Policy) -> Vec<Modality> {
     required.filter(|modality| modality.is_measured()).collect()
 }
 
-/// Encodes an adjudication for `audience`. A seizure reversal is listed among the rulings, but its reason comes from an
-/// approval and is visible only to customs.
+/// Encodes an adjudication for `audience`. The reversal of a seizure is stored as a ruling whose reason is "seizure
+/// reversed", followed by the reason given in its approval. Only customs may see that second part.
 fn encode_adjudication_for(adjudication: &Adjudication, audience: Audience) -> pb::Adjudication {
     const REVERSED: &str = "seizure reversed";
     let mut encoded = encode_adjudication(adjudication);
@@ -263,8 +265,8 @@ fn encode_adjudication_for(adjudication: &Adjudication, audience: Audience) -> p
     encoded
 }
 
-/// Encodes a verdict computed without a cluster as an inspection that has no number, stage, timestamps or log entries.
-/// `digest` identifies the policy that `policy` was derived from.
+/// Wraps a verdict that was computed offline, without a cluster, in an inspection message. The message has no number,
+/// stage, timestamps or log entries. `digest` identifies the policy that `policy` was derived from.
 pub fn encode_verdict(
     policy: &Policy,
     digest: Digest,
@@ -315,7 +317,8 @@ fn encode_rescan(rescan: &GrantedRescan) -> pb::SecondLook {
     }
 }
 
-/// Encodes the exercise, withholding its details while it is undecided so that officers treat it like any other case.
+/// Encodes the details of a simulated training case (an exercise). They are withheld until the case is decided, so that
+/// officers treat it like any other.
 fn encode_visible_exercise(inspection: &Inspection) -> Option<pb::Exercise> {
     let exercise = Exercise::from_findings(&inspection.findings).filter(|_| inspection.is_disclosed_exercise())?;
     Some(match inspection.is_undecided() {
@@ -369,6 +372,7 @@ pub(crate) fn encode_evidence(evidence: &Evidence, entry: EntryNo, pass: PassNo,
             .collect(),
         total: evidence.final_step().map(|step| pb::EvidenceStep {
             sample: step.sample.0,
+            // How well the sensor could inspect the container.
             ability: encode_ability(step.ability) as i32,
             weights: Some(encode_weights(step.weights)),
         }),
@@ -384,6 +388,7 @@ pub(crate) fn encode_conclusion(conclusion: &Conclusion) -> pb::Conclusion {
         tier: encode_tier(verdict.tier) as i32,
         scores: Some(encode_weights(verdict.scores)),
         at_sample: verdict.at_sample.0,
+        // Whether the evidence was sufficient before the pass ended.
         stopped: verdict.stopped,
         reasons: verdict.reasons.iter().map(encode_reason).collect(),
         policy_sha256: encode_digest(&conclusion.policy),
@@ -450,7 +455,7 @@ pub(crate) fn encode_adjudication(adjudication: &Adjudication) -> pb::Adjudicati
 }
 
 /// Encodes the prior and the contributions that add up to a threat family's score.
-pub fn encode_family_explanation(sum: &ScoreBreakdown) -> pb::FamilyExplanation {
+pub fn encode_family_explanation(breakdown: &ScoreBreakdown) -> pb::FamilyExplanation {
     let contribution = |term: &ScoreTerm| pb::Contribution {
         source: term.source.clone(),
         modality: encode_modality(term.modality) as i32,
@@ -459,16 +464,16 @@ pub fn encode_family_explanation(sum: &ScoreBreakdown) -> pb::FamilyExplanation 
         adds_milli_decibans: term.adds,
     };
     pb::FamilyExplanation {
-        family: encode_family(sum.family) as i32,
-        custom_family: encode_custom_family(sum.family),
-        prior_milli_decibans: sum.prior,
-        contributions: sum.terms.iter().map(contribution).collect(),
-        score_milli_decibans: sum.score,
-        probability_ppm: sum.probability_ppm,
-        review_milli_decibans: sum.review,
-        exam_milli_decibans: sum.exam,
-        review_probability_ppm: sum.review_ppm,
-        exam_probability_ppm: sum.exam_ppm,
+        family: encode_family(breakdown.family) as i32,
+        custom_family: encode_custom_family(breakdown.family),
+        prior_milli_decibans: breakdown.prior,
+        contributions: breakdown.terms.iter().map(contribution).collect(),
+        score_milli_decibans: breakdown.score,
+        probability_ppm: breakdown.probability_ppm,
+        review_milli_decibans: breakdown.review,
+        exam_milli_decibans: breakdown.exam,
+        review_probability_ppm: breakdown.review_ppm,
+        exam_probability_ppm: breakdown.exam_ppm,
     }
 }
 
@@ -476,7 +481,9 @@ fn encode_explanation(explanation: &Explanation) -> pb::Explanation {
     pb::Explanation {
         sentence: explanation.sentence.clone(),
         families: explanation.sums.iter().map(encode_family_explanation).collect(),
+        // Sentences on what the detectors could not see.
         unseen: explanation.unseen.clone(),
+        // Sentences on what would have led to a different recommendation.
         would_change: explanation.would_change.clone(),
         sources: explanation
             .views

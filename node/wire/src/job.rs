@@ -70,11 +70,12 @@ pub fn decode_set_backup_schedule(request: pb::SetBackupScheduleRequest) -> Comm
     command(request.context, JobChange::Schedule(request.nightly))
 }
 
-/// Decodes a worker's update. `commit` receives the training report, if any, and returns its commitment.
+/// Decodes a worker's update. `hash_report` receives the training report, if any, and returns the hash that the log
+/// records in place of the report.
 ///
 /// # Errors
 /// Returns the first invalid field.
-pub fn decode_update_job(request: pb::UpdateJobRequest, commit: impl FnOnce(&[u8]) -> Digest) -> CommandResult {
+pub fn decode_update_job(request: pb::UpdateJobRequest, hash_report: impl FnOnce(&[u8]) -> Digest) -> CommandResult {
     let update = match invalid::required("update", request.update)? {
         Update::Claim(true) => JobUpdate::Claim,
         Update::Claim(false) => return Err(InvalidField::new("claim", "must be true if set")),
@@ -84,13 +85,13 @@ pub fn decode_update_job(request: pb::UpdateJobRequest, commit: impl FnOnce(&[u8
         },
         Update::Failure(cause) => JobUpdate::Failure(invalid::bounded_text("failure", cause, TEXT_MAX)?),
         Update::Success(success) if success == Success::default() => JobUpdate::Success(None),
-        Update::Success(success) => JobUpdate::Success(Some(decode_result(success, commit).within("success")?)),
+        Update::Success(success) => JobUpdate::Success(Some(decode_result(success, hash_report).within("success")?)),
     };
     let job = EntryNo(request.job);
     command(request.context, JobChange::Update { job, update })
 }
 
-fn decode_result(success: Success, commit: impl FnOnce(&[u8]) -> Digest) -> Result<TrainingResult, InvalidField> {
+fn decode_result(success: Success, hash_report: impl FnOnce(&[u8]) -> Digest) -> Result<TrainingResult, InvalidField> {
     if !(1..=REPORT_BYTES_MAX).contains(&success.report_html.len()) {
         return Err(InvalidField::new(
             "report_html",
@@ -102,7 +103,7 @@ fn decode_result(success: Success, commit: impl FnOnce(&[u8]) -> Digest) -> Resu
     Ok(TrainingResult {
         policy: invalid::digest("result.policy_sha256", &result.policy_sha256)?,
         evaluation: decode_evaluation(&evaluation).within("result")?,
-        report: commit(&success.report_html),
+        report: hash_report(&success.report_html),
     })
 }
 

@@ -69,6 +69,7 @@ pub(crate) fn event_json(event: &Event) -> Value {
         Event::PolicyAdopted { policy, reason } => json!({
             "policy_sha256": policy.digest().to_string(), "policy": policy_json(policy), "reason": reason,
         }),
+        // `after` counts all containers on the chart, and `run` those since its cumulative sum was last zero.
         Event::DriftAlarmed { alarm } => json!({
             "chart": alarm.chart.to_string(), "trend": alarm.trend.as_str(), "lane": alarm.lane.map(|lane| lane.0),
             "modality": alarm.modality.as_ref().map(Modality::name), "after": alarm.after, "run": alarm.run,
@@ -261,6 +262,7 @@ fn goods_json(item: &GoodsItem) -> Value {
     })
 }
 
+/// `ability` rates how well the sensor could inspect the container.
 fn step_json(step: &Step) -> Value {
     json!({
         "sample": step.sample.0, "ability": step.ability.as_str(), "weights_milli_decibans": weights_json(step.weights),
@@ -402,6 +404,8 @@ fn policy_json(policy: &Policy) -> Value {
     value
 }
 
+/// Renders the parameters of the drift charts, which are cumulative sums. `shares` holds the expected fraction of
+/// containers in each monitored category. A `hit` is added to a sum, and a `toll` is subtracted from it.
 fn drift_baseline_json(baseline: &DriftBaseline) -> Value {
     json!({
         "shift_permille": baseline.shift_permille,

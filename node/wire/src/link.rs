@@ -137,7 +137,7 @@ pub enum NackReason {
 /// A request to start relaying a device.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeviceOpen {
-    /// The attachment id, unique within the stream.
+    /// Identifies this device connection (attachment) in later frames. Unique within the stream.
     pub attachment: u64,
     /// The device's lane.
     pub lane: LaneId,
@@ -327,7 +327,9 @@ fn decode_envelope(envelope: pb::LinkEnvelope) -> Result<Envelope, InvalidField>
         from: decode_actor_key(invalid::required("from", envelope.from)?).within("from")?,
         traceparent: invalid::bounded_text("traceparent", envelope.traceparent, TRACEPARENT_MAX)?,
         message: match invalid::required("message", envelope.message)? {
+            // One sensor's evidence so far, sent by a lane to the fusion actor that combines all evidence.
             Kind::Feature(feature) => Message::Feature(decode_feature(feature).within("feature")?),
+            // The fusion actor's reply: whether there is enough evidence to stop the scan.
             Kind::Steer(steer) => Message::Steer(Steer {
                 inspection: InspectionNo(steer.inspection),
                 pass: PassNo(steer.pass),
@@ -351,6 +353,7 @@ fn encode_envelope(envelope: &Envelope) -> pb::LinkEnvelope {
             modality: encode_modality(feature.modality) as i32,
             sensor_kind: encode_sensor_kind(feature.modality),
             sample: feature.sample.0,
+            // How well the sensor could inspect the container.
             ability: encode_ability(feature.ability) as i32,
             weights: Some(encode_weights(feature.weights)),
             last: feature.last,
@@ -365,6 +368,7 @@ fn encode_envelope(envelope: &Envelope) -> pb::LinkEnvelope {
         Message::LaneLoad(load) => Kind::LaneLoad(pb::LinkLaneLoad {
             lane: load.lane.0,
             epoch: load.epoch.0,
+            // The modalities whose sensors are attached.
             live: load
                 .live
                 .iter()

@@ -13,6 +13,7 @@ use crate::invalid::{self, InvalidField};
 pub fn decode_rotate_log_key(request: pb::RotateLogKeyRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::RetireLogKey {
+        // Whether the old private key is lost, so that it cannot endorse the new key.
         lost: request.lost,
         reason: invalid::reason(request.reason)?,
     }))

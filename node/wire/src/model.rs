@@ -48,6 +48,7 @@ pub fn encode_model_record(ledger: &Ledger, digest: &Digest, model: &Model, name
         sha256: encode_digest(digest),
         size: model.bytes().len() as u64,
         name,
+        // The threat families that the active policy scores with this model.
         weighs: ThreatFamily::ALL
             .into_iter()
             .filter(scores_family)
@@ -56,15 +57,15 @@ pub fn encode_model_record(ledger: &Ledger, digest: &Digest, model: &Model, name
     }
 }
 
-/// Returns the modalities whose evidence was scored by one of the `simulated` models, for
-/// `Inspection.simulated_models`.
+/// Returns the modalities whose evidence was scored by a model trained on simulated data. `simulated` lists the digests
+/// of those models. The result goes into `Inspection.simulated_models`.
 pub fn modalities_with_simulated_models(
     evidence: &[pb::Evidence],
     policy: Option<&Policy>,
     simulated: &[Digest],
 ) -> Vec<i32> {
     let mut manifest_models = policy.into_iter().flat_map(|policy| &policy.manifest_models);
-    let is_in_policy = manifest_models.any(|item| simulated.contains(&item.model));
+    let policy_uses_simulated_model = manifest_models.any(|item| simulated.contains(&item.model));
     let is_simulated = |item: &&pb::Evidence| match item.modality() {
         // Findings from 0.5.0 lack the `SIMULATED_MODEL_MARKER` marker, so also check the policy.
         pb::Modality::Manifest => item
@@ -73,9 +74,10 @@ pub fn modalities_with_simulated_models(
             .filter_map(|noted| noted.finding.as_ref())
             .any(|finding| {
                 finding.code == FindingCode::DeclarationWeighed.as_str()
-                    && (is_in_policy || finding.detail.contains(SIMULATED_MODEL_MARKER))
+                    && (policy_uses_simulated_model || finding.detail.contains(SIMULATED_MODEL_MARKER))
             }),
-        // The interpreter's name ends with a prefix of its model's digest.
+        // `interpreter` names the algorithm that scored the image. The part after the colon is the start of the model's
+        // digest.
         pb::Modality::Radiography | pb::Modality::RadiographyAbove => item
             .interpreter
             .split_once(':')

@@ -2,7 +2,7 @@
 
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::event::{Event, events_outside};
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::audience::{Audience, WITHHELD_TEXT, is_confidential_alarm};
 use crate::drift::encode_trend;
@@ -15,34 +15,36 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
         if withheld { WITHHELD_TEXT } else { text }.to_owned()
     };
     Some(match event {
-        Event::DriftAlarmed { alarm } => Details::DriftAlarmed(of::DriftAlarmed {
+        Event::DriftAlarmed { alarm } => Details::DriftAlarmed(pb_event::DriftAlarmed {
             chart: alarm.chart.to_string(),
             trend: encode_trend(alarm.trend) as i32,
             lane: alarm.lane.map(|lane| lane.0),
             modality: alarm.modality.map_or(0, |modality| encode_modality(modality) as i32),
             sensor_kind: alarm.modality.map(encode_sensor_kind).unwrap_or_default(),
+            // The number of containers that the chart had counted when the alarm was raised.
             after: alarm.after,
+            // The number of containers since the chart's cumulative sum was last zero.
             run: alarm.run,
             since_ms: alarm.since.0,
             inspection: alarm.inspection.0,
         }),
-        Event::ChartReset { chart, lane, reason } => Details::ChartReset(of::ChartReset {
+        Event::ChartReset { chart, lane, reason } => Details::ChartReset(pb_event::ChartReset {
             chart: chart.to_string(),
             lane: lane.map(|lane| lane.0),
             reason: reason.clone(),
         }),
-        Event::AlarmRaised { alarm, detail } => Details::AlarmRaised(of::AlarmRaised {
+        Event::AlarmRaised { alarm, detail } => Details::AlarmRaised(pb_event::AlarmRaised {
             alarm: alarm.to_string(),
             detail: alarm_text(alarm, detail),
         }),
-        Event::AlarmCleared { alarm } => Details::AlarmCleared(of::AlarmCleared {
+        Event::AlarmCleared { alarm } => Details::AlarmCleared(pb_event::AlarmCleared {
             alarm: alarm.to_string(),
         }),
-        Event::AlarmAcknowledged { alarm, reason } => Details::AlarmAcknowledged(of::AlarmAcknowledged {
+        Event::AlarmAcknowledged { alarm, reason } => Details::AlarmAcknowledged(pb_event::AlarmAcknowledged {
             alarm: alarm.to_string(),
             reason: alarm_text(alarm, reason),
         }),
-        Event::AlarmShelved { alarm, until, reason } => Details::AlarmShelved(of::AlarmShelved {
+        Event::AlarmShelved { alarm, until, reason } => Details::AlarmShelved(pb_event::AlarmShelved {
             alarm: alarm.to_string(),
             until_ms: until.0,
             reason: alarm_text(alarm, reason),

@@ -1,7 +1,7 @@
 //! Encodes the details of events about notes, reassignments, rejected requests and the safety instruction.
 
 use portcullis_domain::event::{Event, events_outside};
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::encode_digest;
 use crate::casework::encode_mark;
@@ -14,7 +14,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             equipment,
             text,
             mark,
-        } => Details::NoteAdded(of::NoteAdded {
+        } => Details::NoteAdded(pb_event::NoteAdded {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             text_sha256: text.as_ref().map(encode_digest).unwrap_or_default(),
@@ -24,7 +24,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             inspection,
             equipment,
             note,
-        } => Details::NoteRetracted(of::NoteRetracted {
+        } => Details::NoteRetracted(pb_event::NoteRetracted {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             note: note.0,
@@ -33,28 +33,28 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             inspection,
             equipment,
             to,
-            ends,
-        } => Details::Reassigned(of::Reassigned {
+            ends: expires_at,
+        } => Details::Reassigned(pb_event::Reassigned {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             to: to.as_ref().map(ToString::to_string).unwrap_or_default(),
-            ends_at_ms: ends.0,
+            ends_at_ms: expires_at.0,
         }),
         Event::SafetyInstructionSet { text } => {
-            Details::SafetyInstructionSet(of::SafetyInstructionSet { text: text.clone() })
+            Details::SafetyInstructionSet(pb_event::SafetyInstructionSet { text: text.clone() })
         }
         Event::RequestRejected {
             inspection,
             equipment,
             request,
-            first,
+            first: requester,
             reason,
-        } => Details::RequestRejected(of::RequestRejected {
+        } => Details::RequestRejected(pb_event::RequestRejected {
             inspection: inspection.map(|no| no.0),
             equipment_id: equipment.as_ref().map(ToString::to_string).unwrap_or_default(),
             action: request.kind().to_owned(),
             request: request.to_string(),
-            requested_by: first.to_string(),
+            requested_by: requester.to_string(),
             reason: reason.clone(),
         }),
         events_outside!(Casework) => return None,

@@ -2,7 +2,7 @@
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::id::InspectionNo;
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::encode_digest;
 use crate::audience::Audience;
@@ -11,9 +11,10 @@ use crate::vocabulary::encode_actor_key;
 
 /// Encodes an event of the `Cluster` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
-    let numbers = |inspections: &[InspectionNo]| inspections.iter().map(|inspection| inspection.0).collect();
+    let inspection_numbers = |inspections: &[InspectionNo]| inspections.iter().map(|inspection| inspection.0).collect();
     Some(match event {
-        Event::Founded { cluster, policy } => Details::Founded(of::Founded {
+        // The cluster was bootstrapped.
+        Event::Founded { cluster, policy } => Details::Founded(pb_event::Founded {
             cluster_id: cluster.to_string(),
             policy: Some(encode_policy_for(audience, policy)),
             policy_sha256: encode_digest(&policy.digest()),
@@ -24,17 +25,17 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             capacity,
             version,
             aborted,
-        } => Details::NodeUp(of::NodeUp {
+        } => Details::NodeUp(pb_event::NodeUp {
             node: node.0,
             boot: boot.0,
             capacity: *capacity,
             version: *version,
-            aborted: numbers(aborted),
+            aborted: inspection_numbers(aborted),
         }),
-        Event::NodeDown { node, boot, aborted } => Details::NodeDown(of::NodeDown {
+        Event::NodeDown { node, boot, aborted } => Details::NodeDown(pb_event::NodeDown {
             node: node.0,
             boot: boot.0,
-            aborted: numbers(aborted),
+            aborted: inspection_numbers(aborted),
         }),
         Event::Placed {
             key,
@@ -42,19 +43,20 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             node,
             boot,
             aborted,
-        } => Details::Placed(of::Placed {
+        } => Details::Placed(pb_event::Placed {
             key: Some(encode_actor_key(key)),
             epoch: epoch.0,
             node: node.0,
             boot: boot.0,
-            aborted: numbers(aborted),
+            aborted: inspection_numbers(aborted),
         }),
-        Event::VersionActivated { version } => Details::VersionActivated(of::VersionActivated { version: *version }),
+        Event::VersionActivated { version } => Details::VersionActivated(pb_event::VersionActivated { version: *version }),
+        // `incarnation` identifies the node's data directory.
         Event::NodeEnrolled {
             node,
             incarnation,
             address,
-        } => Details::NodeEnrolled(of::NodeEnrolled {
+        } => Details::NodeEnrolled(pb_event::NodeEnrolled {
             node: node.0,
             incarnation: incarnation.0.to_vec().into(),
             address: address.clone(),
@@ -63,26 +65,26 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             node,
             incarnation,
             address,
-        } => Details::StandbyEnrolled(of::StandbyEnrolled {
+        } => Details::StandbyEnrolled(pb_event::StandbyEnrolled {
             node: node.0,
             incarnation: incarnation.0.to_vec().into(),
             address: address.clone(),
         }),
-        Event::NodeDrained { node } => Details::NodeDrained(of::NodeDrained { node: node.0 }),
-        Event::NodeUndrained { node } => Details::NodeUndrained(of::NodeUndrained { node: node.0 }),
-        Event::NodeRemoved { node } => Details::NodeRemoved(of::NodeRemoved { node: node.0 }),
+        Event::NodeDrained { node } => Details::NodeDrained(pb_event::NodeDrained { node: node.0 }),
+        Event::NodeUndrained { node } => Details::NodeUndrained(pb_event::NodeUndrained { node: node.0 }),
+        Event::NodeRemoved { node } => Details::NodeRemoved(pb_event::NodeRemoved { node: node.0 }),
         Event::Restored {
             cluster,
             former,
             size,
             root,
-        } => Details::Restored(of::Restored {
+        } => Details::Restored(pb_event::Restored {
             cluster_id: cluster.to_string(),
             former_cluster_id: former.to_string(),
             former_size: *size,
             former_root: encode_digest(root),
         }),
-        Event::NodeZoneSet { node, zone } => Details::NodeZoneSet(of::NodeZoneSet {
+        Event::NodeZoneSet { node, zone } => Details::NodeZoneSet(pb_event::NodeZoneSet {
             node: node.0,
             zone: zone.clone(),
         }),

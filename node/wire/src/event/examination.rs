@@ -3,7 +3,7 @@
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::examination::Find;
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::encode_digest;
 use crate::vocabulary::{encode_custom_family, encode_family};
@@ -16,9 +16,9 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             equipment,
             examination,
             correction,
-            found_before,
+            found_before: previous_record_had_finds,
             rules,
-        } => Details::ExaminationRecorded(of::ExaminationRecorded {
+        } => Details::ExaminationRecorded(pb_event::ExaminationRecorded {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             method: examination.method.as_str().to_owned(),
@@ -29,14 +29,14 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             new_seal: examination.new_seal.clone(),
             notes_sha256: examination.notes.as_ref().map(encode_digest).unwrap_or_default(),
             correction: correction.clone(),
-            found_before: *found_before,
+            found_before: *previous_record_had_finds,
             rules: rules.iter().map(|rule| rule.0).collect(),
         }),
         Event::PhotoAdded {
             inspection,
             equipment,
             photo,
-        } => Details::PhotoAdded(of::PhotoAdded {
+        } => Details::PhotoAdded(pb_event::PhotoAdded {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             photo_sha256: encode_digest(photo),
@@ -45,8 +45,8 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
     })
 }
 
-fn encode_find(find: &Find) -> of::Find {
-    of::Find {
+fn encode_find(find: &Find) -> pb_event::Find {
+    pb_event::Find {
         family: encode_family(find.family).into(),
         custom_family: encode_custom_family(find.family),
         goods: find.goods.clone(),

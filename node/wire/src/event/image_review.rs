@@ -2,40 +2,40 @@
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::id::EntryNo;
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::inspection::image_reviews::{encode_image_verdict, encode_round};
 
 /// Encodes an event of the `ImageReview` area, or returns `None` for other events. Omits the analyst's report, so that
-/// second readings stay blind.
+/// a second analyst cannot see the first analyst's verdict.
 pub(super) fn encode_details(entry: EntryNo, event: &Event) -> Option<Details> {
     Some(match event {
         Event::ImageReviewOpened {
             inspection,
             equipment,
             task,
-            revokes,
-        } => Details::ImageReviewOpened(of::ImageReviewOpened {
+            revokes: revokes_release,
+        } => Details::ImageReviewOpened(pb_event::ImageReviewOpened {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             review: entry.0,
             ground: task.ground.as_str().to_owned(),
-            revokes: *revokes,
+            revokes: *revokes_release,
         }),
-        Event::DutyStarted { analyst, terminals } => Details::DutyStarted(of::DutyStarted {
+        Event::DutyStarted { analyst, terminals } => Details::DutyStarted(pb_event::DutyStarted {
             analyst: analyst.to_string(),
             terminals: terminals.iter().map(ToString::to_string).collect(),
         }),
         Event::DutyEnded {
             analyst,
             cause,
-            returned,
-        } => Details::DutyEnded(of::DutyEnded {
+            returned: requeued_reviews,
+        } => Details::DutyEnded(pb_event::DutyEnded {
             analyst: analyst.to_string(),
             cause: cause.as_str().to_owned(),
-            returned: returned.iter().map(|review| review.0).collect(),
+            returned: requeued_reviews.iter().map(|review| review.0).collect(),
         }),
-        Event::ImageAllocated { review, analyst } => Details::ImageAllocated(of::ImageAllocated {
+        Event::ImageAllocated { review, analyst } => Details::ImageAllocated(pb_event::ImageAllocated {
             review: review.0,
             analyst: analyst.to_string(),
         }),
@@ -45,7 +45,7 @@ pub(super) fn encode_details(entry: EntryNo, event: &Event) -> Option<Details> {
             review,
             reading,
             ..
-        } => Details::ImageRead(of::ImageRead {
+        } => Details::ImageRead(pb_event::ImageRead {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             review: review.0,
@@ -57,7 +57,7 @@ pub(super) fn encode_details(entry: EntryNo, event: &Event) -> Option<Details> {
             review,
             outcome,
             stage,
-        } => Details::ImageReviewSettled(of::ImageReviewSettled {
+        } => Details::ImageReviewSettled(pb_event::ImageReviewSettled {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             review: review.0,

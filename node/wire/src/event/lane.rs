@@ -1,24 +1,24 @@
 //! Encodes the details of events about lanes.
 
 use portcullis_domain::event::{Event, events_outside};
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::lane::encode_lane_spec;
 
 /// Encodes an event of the `Lane` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
-        Event::LaneDefined { spec } => Details::LaneDefined(of::LaneDefined {
+        Event::LaneDefined { spec } => Details::LaneDefined(pb_event::LaneDefined {
             definition: Some(encode_lane_spec(spec)),
         }),
-        Event::LaneOpened { lane } => Details::LaneOpened(of::LaneOpened { lane: lane.0 }),
-        Event::LaneClosed { lane } => Details::LaneClosed(of::LaneClosed { lane: lane.0 }),
-        Event::LaneSwitched { lane, open, reason } => Details::LaneSwitched(of::LaneSwitched {
+        Event::LaneOpened { lane } => Details::LaneOpened(pb_event::LaneOpened { lane: lane.0 }),
+        Event::LaneClosed { lane } => Details::LaneClosed(pb_event::LaneClosed { lane: lane.0 }),
+        Event::LaneSwitched { lane, open, reason } => Details::LaneSwitched(pb_event::LaneSwitched {
             lane: lane.0,
             open: *open,
             reason: reason.clone(),
         }),
-        Event::LaneRemoved { lane } => Details::LaneRemoved(of::LaneRemoved { lane: lane.0 }),
+        Event::LaneRemoved { lane } => Details::LaneRemoved(pb_event::LaneRemoved { lane: lane.0 }),
         events_outside!(Lane) => return None,
     })
 }

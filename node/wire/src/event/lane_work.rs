@@ -2,7 +2,7 @@
 
 use portcullis_domain::event::{Event, Leaf, events_outside};
 use portcullis_domain::id::EntryNo;
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::inspection::scans::encode_verdict;
 
@@ -13,7 +13,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             inspection,
             equipment,
             lane,
-        } => Details::LaneAdvised(of::LaneAdvised {
+        } => Details::LaneAdvised(pb_event::LaneAdvised {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             lane: lane.map(|lane| lane.0),
@@ -22,7 +22,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             inspection,
             equipment,
             reason,
-        } => Details::RescanOrdered(of::RescanOrdered {
+        } => Details::RescanOrdered(pb_event::RescanOrdered {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             reason: reason.clone(),
@@ -34,7 +34,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             evidence,
             verdict,
             ..
-        } => Details::EvidenceCompleted(of::EvidenceCompleted {
+        } => Details::EvidenceCompleted(pb_event::EvidenceCompleted {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             verdict: Some(encode_verdict(verdict, *policy, evidence.clone(), (entry, leaf.at))),

@@ -1,7 +1,8 @@
-//! Encodes the details of events about arrivals, permits to move, collectors and closed visits.
+//! Encodes the details of events about arrivals, permits to move, collectors (those who pick up a container) and closed
+//! visits.
 
 use portcullis_domain::event::{Event, events_outside};
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::air::encode_gases;
 use crate::audience::Audience;
@@ -23,7 +24,7 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             arrived,
             planned_mass_g,
             released: _,
-        } => Details::Moved(of::Moved {
+        } => Details::Moved(pb_event::Moved {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             planned_mass_g: *planned_mass_g,
@@ -37,21 +38,21 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             equipment,
             destination,
             within_ms,
-            returns,
+            returns: covers_return_trip,
             reason,
-        } => Details::MovePermitted(of::MovePermitted {
+        } => Details::MovePermitted(pb_event::MovePermitted {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             destination: destination.to_string(),
             within_ms: *within_ms,
-            returns: *returns,
+            returns: *covers_return_trip,
             reason: for_customs(reason),
         }),
         Event::PermitCancelled {
             inspection,
             equipment,
             reason,
-        } => Details::PermitCancelled(of::PermitCancelled {
+        } => Details::PermitCancelled(pb_event::PermitCancelled {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             reason: for_customs(reason),
@@ -60,7 +61,7 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             inspection,
             equipment,
             check,
-        } => Details::AirMeasured(of::AirMeasured {
+        } => Details::AirMeasured(pb_event::AirMeasured {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             gases: encode_gases(&check.gases),
@@ -71,7 +72,7 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             inspection,
             equipment,
             status,
-        } => Details::NqrReported(of::NqrReported {
+        } => Details::NqrReported(pb_event::NqrReported {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             status: encode_nqr_status(*status).into(),
@@ -80,7 +81,7 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             inspection,
             equipment,
             gate,
-        } => Details::MoveStarted(of::MoveStarted {
+        } => Details::MoveStarted(pb_event::MoveStarted {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             gate: gate.clone(),
@@ -89,7 +90,7 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             inspection,
             equipment,
             collector,
-        } => Details::Collected(of::Collected {
+        } => Details::Collected(pb_event::Collected {
             inspection: inspection.map(|no| no.0),
             equipment_id: equipment.to_string(),
             collector: Some(encode_collector(audience, collector)),
@@ -98,12 +99,12 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             inspection,
             equipment,
             closure,
-            cleared,
-        } => Details::VisitClosed(of::VisitClosed {
+            cleared: was_free_to_leave,
+        } => Details::VisitClosed(pb_event::VisitClosed {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             closure: Some(encode_closure(audience, closure)),
-            cleared: *cleared,
+            cleared: *was_free_to_leave,
         }),
         events_outside!(Movement) => return None,
     })

@@ -1,7 +1,7 @@
 //! Encodes the details of events about policies and models.
 
 use portcullis_domain::event::{Event, events_outside};
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::encode_digest;
 use crate::audience::Audience;
@@ -10,18 +10,18 @@ use crate::policy::encode_policy_for;
 /// Encodes an event of the `Policy` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
     Some(match event {
-        Event::PolicyAdded { policy } => Details::PolicyAdded(of::PolicyAdded {
+        Event::PolicyAdded { policy } => Details::PolicyAdded(pb_event::PolicyAdded {
             policy: Some(encode_policy_for(audience, policy)),
             policy_sha256: encode_digest(&policy.digest()),
         }),
-        Event::ModelAdded { model, size } => Details::ModelAdded(of::ModelAdded {
+        Event::ModelAdded { model, size } => Details::ModelAdded(pb_event::ModelAdded {
             model_sha256: encode_digest(model),
             size: *size,
         }),
-        Event::PolicyActivated { policy } => Details::PolicyActivated(of::PolicyActivated {
+        Event::PolicyActivated { policy } => Details::PolicyActivated(pb_event::PolicyActivated {
             policy_sha256: encode_digest(policy),
         }),
-        Event::PolicyAdopted { policy, reason } => Details::PolicyAdopted(of::PolicyAdopted {
+        Event::PolicyAdopted { policy, reason } => Details::PolicyAdopted(pb_event::PolicyAdopted {
             policy: Some(encode_policy_for(audience, policy)),
             policy_sha256: encode_digest(&policy.digest()),
             reason: reason.clone(),

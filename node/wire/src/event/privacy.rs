@@ -2,14 +2,14 @@
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::privacy::Record;
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::encode_digest;
 
 /// Encodes an event of the `Privacy` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
-        Event::PersonalDataErased { records, reason } => Details::PersonalDataErased(of::PersonalDataErased {
+        Event::PersonalDataErased { records, reason } => Details::PersonalDataErased(pb_event::PersonalDataErased {
             records: records.iter().map(encode_record).collect(),
             reason: reason.clone(),
         }),
@@ -17,13 +17,14 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             inspection,
             held,
             reason,
-        } => Details::LegalHoldSet(of::LegalHoldSet {
+        } => Details::LegalHoldSet(pb_event::LegalHoldSet {
             inspection: inspection.0,
             held: *held,
             reason: reason.clone(),
         }),
-        Event::PrivacyRetentionSet { retention, reason } => Details::PrivacyRetentionSet(of::PrivacyRetentionSet {
+        Event::PrivacyRetentionSet { retention, reason } => Details::PrivacyRetentionSet(pb_event::PrivacyRetentionSet {
             days: retention.days,
+            // The retention period for cases with a contraband find or a seizure.
             found_days: retention.found_days,
             reason: reason.clone(),
         }),
@@ -31,9 +32,9 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
     })
 }
 
-fn encode_record((inspection, commitment): &Record) -> of::ErasedRecord {
-    of::ErasedRecord {
+fn encode_record((inspection, record_hash): &Record) -> pb_event::ErasedRecord {
+    pb_event::ErasedRecord {
         inspection: inspection.map(|no| no.0),
-        sha256: encode_digest(commitment),
+        sha256: encode_digest(record_hash),
     }
 }

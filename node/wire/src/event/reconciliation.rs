@@ -1,7 +1,7 @@
 //! Encodes the details of events about reports, standing permits, withdrawals and deliveries.
 
 use portcullis_domain::event::{Event, events_outside};
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::audience::Audience;
 use crate::inspection::reports::encode_report;
@@ -14,19 +14,19 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             inspection,
             equipment,
             report,
-            selects_again,
-        } => Details::Reported(of::Reported {
+            selects_again: repeats_selection,
+        } => Details::Reported(pb_event::Reported {
             inspection: inspection.map(|no| no.0),
             equipment_id: equipment.to_string(),
             report: Some(encode_report(report)),
-            selects_again: *selects_again,
+            selects_again: *repeats_selection,
         }),
         Event::StandingPermitSet {
             from,
             to,
             within_ms,
             reason,
-        } => Details::StandingPermitSet(of::StandingPermitSet {
+        } => Details::StandingPermitSet(pb_event::StandingPermitSet {
             origin: from.to_string(),
             destination: to.to_string(),
             within_ms: *within_ms,
@@ -35,14 +35,15 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
                 Audience::Logistics => String::new(),
             },
         }),
-        Event::WithdrawalRequested { cause, reason, ends } => Details::WithdrawalRequested(of::WithdrawalRequested {
+        // A cause is the reason why containers were stopped, such as a contraband find or a watch list.
+        Event::WithdrawalRequested { cause, reason, ends } => Details::WithdrawalRequested(pb_event::WithdrawalRequested {
             cause: Some(encode_cause(cause)),
             reason: reason.clone(),
             ends_at_ms: ends.0,
         }),
-        Event::CauseWithdrawn { cause, first, reason } => Details::CauseWithdrawn(of::CauseWithdrawn {
+        Event::CauseWithdrawn { cause, first: first_officer, reason } => Details::CauseWithdrawn(pb_event::CauseWithdrawn {
             cause: Some(encode_cause(cause)),
-            first: first.to_string(),
+            first: first_officer.to_string(),
             reason: reason.clone(),
         }),
         Event::CauseRemoved {
@@ -51,13 +52,13 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             cause,
             controls: _,
             stage,
-        } => Details::CauseRemoved(of::CauseRemoved {
+        } => Details::CauseRemoved(pb_event::CauseRemoved {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             cause: Some(encode_cause(cause)),
             stage: stage.map_or("", |stage| stage.as_str()).to_owned(),
         }),
-        Event::DeliveryConfirmed { terminal, log_size } => Details::DeliveryConfirmed(of::DeliveryConfirmed {
+        Event::DeliveryConfirmed { terminal, log_size } => Details::DeliveryConfirmed(pb_event::DeliveryConfirmed {
             terminal: terminal.to_string(),
             log_size: *log_size,
         }),

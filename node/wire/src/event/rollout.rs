@@ -3,7 +3,7 @@
 use portcullis_domain::event::{Event, Leaf, events_outside};
 use portcullis_domain::id::{EntryNo, PassNo};
 use portcullis_domain::rollout::Side;
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::encode_digest;
 use crate::audience::Audience;
@@ -18,30 +18,30 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) ->
             lane,
             observe_only,
             reason,
-        } => Details::LaneModeSet(of::LaneModeSet {
+        } => Details::LaneModeSet(pb_event::LaneModeSet {
             lane: lane.0,
             observe_only: *observe_only,
             reason: reason.clone(),
         }),
-        Event::PolicyProposed { policy, evaluation } => Details::PolicyProposed(of::PolicyProposed {
+        Event::PolicyProposed { policy, evaluation } => Details::PolicyProposed(pb_event::PolicyProposed {
             policy: Some(encode_policy_for(audience, policy)),
             policy_sha256: encode_digest(&policy.digest()),
             evaluation: evaluation.as_ref().map(encode_evaluation),
         }),
-        Event::PolicyApproved { policy, reason } => Details::PolicyApproved(of::PolicyApproved {
+        Event::PolicyApproved { policy, reason } => Details::PolicyApproved(pb_event::PolicyApproved {
             policy_sha256: encode_digest(policy),
             reason: reason.clone(),
         }),
-        Event::RolloutStarted { policy, canary, reason } => Details::RolloutStarted(of::RolloutStarted {
+        Event::RolloutStarted { policy, canary, reason } => Details::RolloutStarted(pb_event::RolloutStarted {
             policy_sha256: encode_digest(policy),
             canary: canary.as_ref().map(encode_canary),
             reason: reason.clone(),
         }),
-        Event::RolloutStopped { policy, reason } => Details::RolloutStopped(of::RolloutStopped {
+        Event::RolloutStopped { policy, reason } => Details::RolloutStopped(pb_event::RolloutStopped {
             policy_sha256: encode_digest(policy),
             reason: reason.clone(),
         }),
-        Event::ShadowCompared { policy, comparisons } => Details::ShadowCompared(of::ShadowCompared {
+        Event::ShadowCompared { policy, comparisons } => Details::ShadowCompared(pb_event::ShadowCompared {
             policy_sha256: encode_digest(policy),
             comparisons: comparisons.iter().map(encode_comparison).collect(),
         }),
@@ -50,7 +50,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) ->
             evidence,
             comparison,
             ..
-        } => Details::CanaryAssessed(of::CanaryAssessed {
+        } => Details::CanaryAssessed(pb_event::CanaryAssessed {
             policy_sha256: encode_digest(policy),
             comparison: Some(encode_comparison(comparison)),
             evidence: Vec::from_iter(
@@ -62,20 +62,21 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) ->
         Event::CanaryRolledBack {
             policy,
             side,
-            held,
+            held: held_count,
             containers,
-        } => Details::CanaryRolledBack(of::CanaryRolledBack {
+        } => Details::CanaryRolledBack(pb_event::CanaryRolledBack {
             policy_sha256: encode_digest(policy),
+            // Whether the candidate's hold rate was above the allowed range, as opposed to below it.
             above: *side == Side::Above,
-            held: *held,
+            held: *held_count,
             containers: *containers,
         }),
-        Event::FairnessChecked { policy, check } => Details::FairnessChecked(of::FairnessChecked {
+        Event::FairnessChecked { policy, check } => Details::FairnessChecked(pb_event::FairnessChecked {
             policy_sha256: encode_digest(policy),
             check: Some(encode_fairness(*check)),
         }),
         Event::RolloutRequirementsSet { requirements, reason } => {
-            Details::RolloutRequirementsSet(of::RolloutRequirementsSet {
+            Details::RolloutRequirementsSet(pb_event::RolloutRequirementsSet {
                 requirements: Some(encode_requirements(*requirements)),
                 reason: reason.clone(),
             })

@@ -3,7 +3,7 @@
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::ruling::FirstRuling;
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::encode_digest;
 use crate::inspection::encode_adjudication;
@@ -17,7 +17,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             equipment,
             ruling,
             reason,
-        } => Details::Adjudicated(of::Adjudicated {
+        } => Details::Adjudicated(pb_event::Adjudicated {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             ruling: encode_ruling(*ruling) as i32,
@@ -27,17 +27,18 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             inspection,
             equipment,
             ends,
-        } => Details::Reserved(of::Reserved {
+        } => Details::Reserved(pb_event::Reserved {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             ends_at_ms: ends.0,
         }),
+        // The first of two officers has ruled. Only a hash (the seal) is shown until the second officer has ruled.
         Event::RulingSealed {
             inspection,
             equipment,
             seal,
             ends,
-        } => Details::RulingSealed(of::RulingSealed {
+        } => Details::RulingSealed(pb_event::RulingSealed {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             seal_sha256: encode_digest(seal),
@@ -46,14 +47,14 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
         Event::RulingsDiffer {
             inspection,
             equipment,
-            first,
+            first: first_ruling,
             ruling,
             reason,
             ends,
-        } => Details::RulingsDiffer(of::RulingsDiffer {
+        } => Details::RulingsDiffer(pb_event::RulingsDiffer {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
-            first: Some(encode_first_ruling(first)),
+            first: Some(encode_first_ruling(first_ruling)),
             ruling: encode_ruling(*ruling) as i32,
             reason: reason.clone(),
             ends_at_ms: ends.0,
@@ -63,16 +64,16 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             equipment,
             ruling,
             reason,
-            first,
-        } => Details::Ruled(of::Ruled {
+            first: first_ruling,
+        } => Details::Ruled(pb_event::Ruled {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             ruling: encode_ruling(*ruling) as i32,
             reason: reason.clone(),
-            first: first.as_ref().map(encode_first_ruling),
+            first: first_ruling.as_ref().map(encode_first_ruling),
         }),
         Event::RemovalAuthorized { reason, .. } => {
-            Details::RemovalAuthorized(of::RemovalAuthorized { reason: reason.clone() })
+            Details::RemovalAuthorized(pb_event::RemovalAuthorized { reason: reason.clone() })
         }
         events_outside!(Ruling) => return None,
     })

@@ -1,4 +1,5 @@
-//! Encodes the details of events about call-ups, passes, evidence and conclusions.
+//! Encodes the details of events about lane assignments, passes (a container's trips through a lane), evidence and
+//! conclusions.
 
 use portcullis_domain::command::AbortCause;
 use portcullis_domain::event::{Event, Leaf, events_outside};
@@ -6,7 +7,7 @@ use portcullis_domain::evidence::Evidence;
 use portcullis_domain::id::{EntryNo, PassNo};
 use portcullis_domain::inspection::Conclusion;
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::inspection::{encode_conclusion, encode_evidence, encode_reason};
 use crate::vocabulary::{encode_modality, encode_tier};
@@ -14,9 +15,10 @@ use crate::vocabulary::{encode_modality, encode_tier};
 /// Encodes only the fields that any reader of the log may see. Returns `None` if the event has no public subset.
 pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
     match event {
+        // The result of a scan on an observe-only lane, which neither releases nor holds the container.
         Event::Observed {
             inspection, equipment, ..
-        } => Some(Details::Observed(of::Observed {
+        } => Some(Details::Observed(pb_event::Observed {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             proposal: None,
@@ -29,28 +31,29 @@ pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
 pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
     let encode_item = |evidence: &Evidence, pass: PassNo| encode_evidence(evidence, entry, pass, leaf.at);
     Some(match &leaf.event {
+        // The manifest's risk was assessed.
         Event::Profiled {
             inspection,
             evidence,
             queued,
-        } => Details::Profiled(of::Profiled {
+        } => Details::Profiled(pb_event::Profiled {
             inspection: inspection.0,
             evidence: Some(encode_item(evidence, PassNo(0))),
             queued: *queued,
         }),
-        Event::Enqueued { inspection } => Details::Enqueued(of::Enqueued {
+        Event::Enqueued { inspection } => Details::Enqueued(pb_event::Enqueued {
             inspection: inspection.0,
         }),
         Event::Assigned {
             inspection,
             lane,
-            claimed,
-        } => Details::Assigned(of::Assigned {
+            claimed: claimed_on_arrival,
+        } => Details::Assigned(pb_event::Assigned {
             inspection: inspection.0,
             lane: lane.0,
-            claimed: *claimed,
+            claimed: *claimed_on_arrival,
         }),
-        Event::PassStarted { inspection, lane, pass } => Details::PassStarted(of::PassStarted {
+        Event::PassStarted { inspection, lane, pass } => Details::PassStarted(pb_event::PassStarted {
             inspection: inspection.0,
             lane: lane.0,
             pass: pass.0,
@@ -60,7 +63,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             pass,
             evidence,
             completes_pass,
-        } => Details::EvidenceRecorded(of::EvidenceRecorded {
+        } => Details::EvidenceRecorded(pb_event::EvidenceRecorded {
             inspection: inspection.0,
             pass: pass.0,
             evidence: evidence.iter().map(|item| encode_item(item, *pass)).collect(),
@@ -70,7 +73,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             inspection,
             lane,
             cause,
-        } => Details::Aborted(of::Aborted {
+        } => Details::Aborted(pb_event::Aborted {
             inspection: inspection.0,
             lane: lane.0,
             cause: encode_cause(*cause) as i32,
@@ -78,13 +81,13 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
         Event::SecondLookGranted {
             inspection,
             equipment,
-            with,
+            with: rescan_modality,
             verdict,
             ends,
-        } => Details::SecondLookGranted(of::SecondLookGranted {
+        } => Details::SecondLookGranted(pb_event::SecondLookGranted {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
-            with: encode_modality(*with) as i32,
+            with: encode_modality(*rescan_modality) as i32,
             tier: encode_tier(verdict.tier) as i32,
             reasons: verdict.reasons.iter().map(encode_reason).collect(),
             ends_at_ms: ends.0,
@@ -95,7 +98,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             policy,
             evidence,
             verdict,
-        } => Details::Concluded(of::Concluded {
+        } => Details::Concluded(pb_event::Concluded {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             conclusion: Some(encode_conclusion(&Conclusion {
@@ -112,7 +115,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             policy,
             evidence,
             verdict,
-        } => Details::Observed(of::Observed {
+        } => Details::Observed(pb_event::Observed {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             proposal: Some(encode_conclusion(&Conclusion {
@@ -127,7 +130,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             inspection,
             evidence,
             reopened,
-        } => Details::EvidenceAfterConclusion(of::EvidenceAfterConclusion {
+        } => Details::EvidenceAfterConclusion(pb_event::EvidenceAfterConclusion {
             inspection: inspection.0,
             evidence: evidence.iter().map(|item| encode_item(item, PassNo(0))).collect(),
             reopened: *reopened,

@@ -4,7 +4,7 @@ use portcullis_domain::event::{Event, Leaf, events_outside};
 use portcullis_domain::id::{EntryNo, PassNo};
 use portcullis_domain::inspection::Stage;
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::encode_digest;
 use crate::inspection::encode_evidence;
@@ -16,7 +16,7 @@ use crate::vocabulary::encode_tier;
 pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
     let stage_name = |stage: Option<Stage>| stage.map_or("", |stage| stage.as_str()).to_owned();
     Some(match &leaf.event {
-        Event::ScannerDefined { spec } => Details::ScannerDefined(of::ScannerDefined {
+        Event::ScannerDefined { spec } => Details::ScannerDefined(pb_event::ScannerDefined {
             definition: Some(encode_definition(spec, None)),
         }),
         Event::ScannerInstalled {
@@ -24,24 +24,24 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             lane,
             sensors,
             timing,
-        } => Details::ScannerInstalled(of::ScannerInstalled {
+        } => Details::ScannerInstalled(pb_event::ScannerInstalled {
             definition: Some(encode_definition(spec, Some((*lane, sensors, *timing)))),
         }),
-        Event::ScannerRemoved { scanner } => Details::ScannerRemoved(of::ScannerRemoved {
+        Event::ScannerRemoved { scanner } => Details::ScannerRemoved(pb_event::ScannerRemoved {
             name: scanner.to_string(),
         }),
         Event::RecordReceived {
             inspection,
             equipment,
             scan,
-            numbers,
-            same_plate,
-        } => Details::RecordReceived(of::RecordReceived {
+            numbers: container_numbers,
+            same_plate: records_with_same_plate,
+        } => Details::RecordReceived(pb_event::RecordReceived {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             scan: Some(encode_scan(scan)),
-            numbers: numbers.iter().map(ToString::to_string).collect(),
-            same_plate: same_plate.iter().map(encode_digest).collect(),
+            numbers: container_numbers.iter().map(ToString::to_string).collect(),
+            same_plate: records_with_same_plate.iter().map(encode_digest).collect(),
         }),
         Event::ScanRecorded {
             inspection,
@@ -49,7 +49,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             scan,
             analysis,
             result,
-        } => Details::ScanRecorded(of::ScanRecorded {
+        } => Details::ScanRecorded(pb_event::ScanRecorded {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             scan: Some(pb::Scan {
@@ -77,7 +77,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             scan,
             stage,
             ..
-        } => Details::ScanDetached(of::ScanDetached {
+        } => Details::ScanDetached(pb_event::ScanDetached {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             scan: encode_digest(scan),

@@ -3,7 +3,7 @@
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::selection::{Ground, Selection};
 use portcullis_domain::targeting::Action;
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::encode_digest;
 use crate::selection::{encode_channel, encode_sensors};
@@ -11,17 +11,17 @@ use crate::selection::{encode_channel, encode_sensors};
 /// Encodes only the fields that any reader of the log may see. Returns `None` if the event has no public subset.
 pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
     Some(match encode_details(event)? {
-        Details::Selected(full) => Details::Selected(of::Selected {
+        Details::Selected(full) => Details::Selected(pb_event::Selected {
             inspection: full.inspection,
             equipment_id: full.equipment_id,
             channel: full.channel,
             sensors: full.sensors,
-            ..of::Selected::default()
+            ..pb_event::Selected::default()
         }),
-        Details::HoldPlaced(full) => Details::HoldPlaced(of::HoldPlaced {
+        Details::HoldPlaced(full) => Details::HoldPlaced(pb_event::HoldPlaced {
             inspection: full.inspection,
             equipment_id: full.equipment_id,
-            ..of::HoldPlaced::default()
+            ..pb_event::HoldPlaced::default()
         }),
         _ => return None,
     })
@@ -42,17 +42,18 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             hold,
             reason,
             ..
-        } => Details::Selected(of::Selected {
+        } => Details::Selected(pb_event::Selected {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             channel: encode_channel(selection.channel()).into(),
+            // `passive` lists the sensors that every container passes, whether or not it is selected.
             sensors: encode_sensors(selection.passive.iter().chain(&selection.controls.sensors).copied()),
             selection: Some(encode_selection(selection)),
             stage: stage.as_str().to_owned(),
             hold_entry: hold.as_ref().map(|hold| hold.entry.0),
             reason: reason.clone(),
         }),
-        Event::RuleAdded { rule, spec } => Details::RuleAdded(of::RuleAdded {
+        Event::RuleAdded { rule, spec } => Details::RuleAdded(pb_event::RuleAdded {
             rule: rule.0,
             name: spec.name.to_string(),
             condition: spec.source.clone(),
@@ -64,18 +65,18 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             until_ms: spec.until.map(|at| at.0),
             note_sha256: encode_digest(&spec.note),
         }),
-        Event::RuleRetired { rule, reason } => Details::RuleRetired(of::RuleRetired {
+        Event::RuleRetired { rule, reason } => Details::RuleRetired(pb_event::RuleRetired {
             rule: rule.0,
             reason: reason.clone(),
         }),
-        Event::ListImported { list } => Details::ListImported(of::ListImported {
+        Event::ListImported { list } => Details::ListImported(pb_event::ListImported {
             name: list.name.to_string(),
             version_sha256: encode_digest(&list.version),
             record_sha256: encode_digest(&list.record),
             entries: list.entries,
             max_age_days: list.max_age_days,
         }),
-        Event::ListRemoved { name, reason } => Details::ListRemoved(of::ListRemoved {
+        Event::ListRemoved { name, reason } => Details::ListRemoved(pb_event::ListRemoved {
             name: name.to_string(),
             reason: reason.clone(),
         }),
@@ -83,7 +84,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             inspection,
             equipment,
             note,
-        } => Details::HoldPlaced(of::HoldPlaced {
+        } => Details::HoldPlaced(pb_event::HoldPlaced {
             inspection: inspection.map(|no| no.0),
             equipment_id: equipment.to_string(),
             note_sha256: encode_digest(note),
@@ -94,7 +95,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             action,
             reason,
             ends,
-        } => Details::ApprovalRequested(of::ApprovalRequested {
+        } => Details::ApprovalRequested(pb_event::ApprovalRequested {
             inspection: inspection.map(|no| no.0),
             equipment_id: equipment.to_string(),
             action: action.kind().to_owned(),
@@ -106,19 +107,20 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             inspection,
             equipment,
             action,
-            first,
+            first: requester,
             reason,
             stage,
-        } => Details::Approved(of::Approved {
+        } => Details::Approved(pb_event::Approved {
             inspection: inspection.map(|no| no.0),
             equipment_id: equipment.to_string(),
             action: action.kind().to_owned(),
             hit_sha256: hit_digest(action),
-            requested_by: first.to_string(),
+            requested_by: requester.to_string(),
             reason: reason.clone(),
             stage: stage.map(|stage| stage.as_str().to_owned()),
         }),
-        Event::DrawKeySet { public, secret } => Details::DrawKeySet(of::DrawKeySet {
+        // The key from which containers are selected at random.
+        Event::DrawKeySet { public, secret } => Details::DrawKeySet(pb_event::DrawKeySet {
             public_key: public.to_vec().into(),
             secret_sha256: encode_digest(secret),
         }),
@@ -126,9 +128,9 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
     })
 }
 
-fn encode_selection(selection: &Selection) -> of::Selection {
+fn encode_selection(selection: &Selection) -> pb_event::Selection {
     let proof = selection.draw.as_ref().map(|draw| draw.proof.to_vec());
-    of::Selection {
+    pb_event::Selection {
         document_check: selection.controls.review,
         scan: selection.controls.scan,
         examination: selection.controls.examine,
@@ -141,7 +143,8 @@ fn encode_selection(selection: &Selection) -> of::Selection {
     }
 }
 
-fn encode_ground(ground: &Ground) -> of::Ground {
+/// Encodes one of the reasons for which a container was selected.
+fn encode_ground(ground: &Ground) -> pb_event::Ground {
     let kind = match ground {
         Ground::Everything => "everything",
         Ground::Rule(_) => "rule",
@@ -157,9 +160,9 @@ fn encode_ground(ground: &Ground) -> of::Ground {
         Ground::Carried(_) => "carried",
         Ground::NotChecked(_) => "not_checked",
     };
-    let mut encoded = of::Ground {
+    let mut encoded = pb_event::Ground {
         kind: kind.to_owned(),
-        ..of::Ground::default()
+        ..pb_event::Ground::default()
     };
     match ground {
         Ground::Rule(rule) | Ground::RuleUnknown(rule) => encoded.rule = Some(rule.0),

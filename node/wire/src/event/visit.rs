@@ -2,42 +2,42 @@
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::finding::Finding;
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::{encode_digest, encode_manifest, encode_sealed_announcement};
 use crate::vocabulary::encode_finding;
 
 /// Encodes an event of the `Visit` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
-    let findings = |findings: &[Finding]| findings.iter().map(encode_finding).collect();
+    let encode_findings = |findings: &[Finding]| findings.iter().map(encode_finding).collect();
     Some(match event {
         Event::Announced {
             inspection,
             announcement,
             findings: event_findings,
-        } => Details::Announced(of::Announced {
+        } => Details::Announced(pb_event::Announced {
             inspection: inspection.0,
             announcement: Some(encode_sealed_announcement(announcement)),
-            findings: findings(event_findings),
+            findings: encode_findings(event_findings),
         }),
         Event::AnnouncedAgain {
             inspection,
             equipment,
             findings: event_findings,
-        } => Details::AnnouncedAgain(of::AnnouncedAgain {
+        } => Details::AnnouncedAgain(pb_event::AnnouncedAgain {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
-            findings: findings(event_findings),
+            findings: encode_findings(event_findings),
         }),
         Event::Amended {
             inspection,
             equipment,
             amendment,
             declaration,
-            replaces,
+            replaces: replaced_declaration_index,
             findings: event_findings,
             reopened,
-        } => Details::Amended(of::Amended {
+        } => Details::Amended(pb_event::Amended {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             terminal: amendment.terminal.as_ref().map(ToString::to_string),
@@ -45,29 +45,30 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             due_at_ms: amendment.due_at.map(|at| at.0),
             priority: amendment.priority.map(u32::from),
             declaration: declaration.as_ref().map(|manifest| encode_manifest(manifest, false)),
-            replaces: *replaces,
-            findings: findings(event_findings),
+            replaces: *replaced_declaration_index,
+            findings: encode_findings(event_findings),
             reopened: *reopened,
         }),
+        // A released container was announced again with different goods.
         Event::Disputed {
             inspection,
             equipment,
             findings: dispute_findings,
-        } => Details::Disputed(of::Disputed {
+        } => Details::Disputed(pb_event::Disputed {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
-            findings: findings(dispute_findings),
+            findings: encode_findings(dispute_findings),
         }),
         Event::Withdrawn {
             inspection,
             equipment,
             reason,
-        } => Details::Withdrawn(of::Withdrawn {
+        } => Details::Withdrawn(pb_event::Withdrawn {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             reason: reason.clone(),
         }),
-        Event::Departed { inspection, equipment } => Details::Departed(of::Departed {
+        Event::Departed { inspection, equipment } => Details::Departed(pb_event::Departed {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
         }),
@@ -75,12 +76,12 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             inspection,
             equipment,
             gate,
-        } => Details::LeftUnreleased(of::LeftUnreleased {
+        } => Details::LeftUnreleased(pb_event::LeftUnreleased {
             inspection: inspection.map(|inspection| inspection.0),
             equipment_id: equipment.to_string(),
             gate: gate.clone(),
         }),
-        Event::DocumentStored(document) => Details::DocumentStored(of::DocumentStored {
+        Event::DocumentStored(document) => Details::DocumentStored(pb_event::DocumentStored {
             sha256: encode_digest(&document.digest),
             inspections: document.inspections.iter().map(|(no, _)| no.0).collect(),
         }),

@@ -9,7 +9,7 @@ use crate::audience::Audience;
 pub(super) fn encode_gate(audience: Audience, blockers: &[Blocker]) -> Vec<pb::GateEntry> {
     match audience {
         Audience::Customs => blockers.iter().map(encode_entry).collect(),
-        // A freeze is public information.
+        // The port-wide freeze on releases that follows a restore is not confidential.
         Audience::Logistics if blockers == [Blocker::Frozen] => vec![encode_entry(&Blocker::Frozen)],
         Audience::Logistics => Vec::from_iter(blockers.first().map(|_| pb::GateEntry {
             kind: "customs".to_owned(),
@@ -24,6 +24,7 @@ fn encode_entry(blocker: &Blocker) -> pb::GateEntry {
     pb::GateEntry {
         kind: blocker.as_str().to_owned(),
         description: blocker.description().to_owned(),
+        // The party that can resolve this condition.
         closed_by: blocker.closed_by().as_str().to_owned(),
         next_step: blocker.next_step().to_owned(),
         emergency_overrides: blocker.is_overridable_in_emergency(),

@@ -20,7 +20,7 @@ pub fn encode_headline(audience: Audience, case: &Inspection, explanation: Optio
     encode(&headline(case, explanation, reader))
 }
 
-/// Encodes a headline with the case's status and control, omitting the evidence.
+/// Encodes a headline with the case's status and circumstance (such as a hold or a referral), omitting the evidence.
 pub(crate) fn encode_status_headline(case: &Inspection) -> pb::Headline {
     encode(&Headline {
         cause: None,
@@ -40,17 +40,17 @@ pub(super) fn encode(headline: &Headline) -> pb::Headline {
         reason: headline.reason(),
         status: encode_status(headline.status).into(),
         cause: cause.map(|cause| encode_reason(&cause.reason)),
-        decisive: cause.and_then(|cause| cause.decisive.as_ref()).map(encode_decisive),
+        decisive: cause.and_then(|cause| cause.decisive.as_ref()).map(encode_cited_evidence),
         key_facts: cause
             .iter()
             .flat_map(|item| &item.key_facts)
-            .map(encode_decisive)
+            .map(encode_cited_evidence)
             .collect(),
         unmet: cause.iter().flat_map(|item| &item.unmet).map(encode_reason).collect(),
         opaque_percent: cause.and_then(|item| item.opaque_percent),
         also_flagged: other_families.map(flagged).collect(),
         nuclides: cause.map(|cause| cause.nuclides.clone()).unwrap_or_default(),
-        control: headline.control.map_or(0, |control| encode_control(control).into()),
+        control: headline.control.map_or(0, |circumstance| encode_circumstance(circumstance).into()),
         grounds: headline.grounds.iter().map(ToString::to_string).collect(),
         finds: Vec::from_iter(headline.finds.iter().map(|find| pb::headline::Find {
             family: encode_family(find.family) as i32,
@@ -62,16 +62,16 @@ pub(super) fn encode(headline: &Headline) -> pb::Headline {
     }
 }
 
-fn encode_decisive(decisive: &CitedEvidence) -> pb::DecisiveEvidence {
+fn encode_cited_evidence(evidence: &CitedEvidence) -> pb::DecisiveEvidence {
     let mut encoded = pb::DecisiveEvidence {
-        sentence: decisive.sentence(),
-        source: decisive.source.clone(),
-        modality: encode_modality(decisive.modality) as i32,
-        sensor_kind: encode_sensor_kind(decisive.modality),
-        finding: decisive.finding.as_ref().map(encode_finding),
+        sentence: evidence.sentence(),
+        source: evidence.source.clone(),
+        modality: encode_modality(evidence.modality) as i32,
+        sensor_kind: encode_sensor_kind(evidence.modality),
+        finding: evidence.finding.as_ref().map(encode_finding),
         ..pb::DecisiveEvidence::default()
     };
-    match &decisive.observed {
+    match &evidence.observed {
         SourceObservation::ExcessMass(kg) => encoded.excess_kg = Some(*kg),
         SourceObservation::Nuclides(names) => encoded.nuclides.clone_from(names),
         SourceObservation::Substances(names) => encoded.substances.clone_from(names),
@@ -85,48 +85,49 @@ fn encode_decisive(decisive: &CitedEvidence) -> pb::DecisiveEvidence {
 }
 
 fn encode_status(status: Status) -> pb::headline::Status {
-    use pb::headline::Status as To;
+    use pb::headline::Status as Proto;
     match status {
-        Status::Announced => To::Announced,
-        Status::AwaitingScan => To::AwaitingScan,
-        Status::Scanning => To::Scanning,
-        Status::Released => To::Released,
-        Status::ReleasedByOfficer => To::ReleasedByOfficer,
-        Status::Review => To::Review,
-        Status::Examination => To::Examination,
-        Status::Examined => To::Examined,
-        Status::OnHold => To::OnHold,
-        Status::Seized => To::Seized,
-        Status::Departed => To::Departed,
-        Status::Withdrawn => To::Withdrawn,
-        Status::Observed => To::Observed,
-        Status::Removed => To::Removed,
-        Status::Closed => To::Closed,
+        Status::Announced => Proto::Announced,
+        Status::AwaitingScan => Proto::AwaitingScan,
+        Status::Scanning => Proto::Scanning,
+        Status::Released => Proto::Released,
+        Status::ReleasedByOfficer => Proto::ReleasedByOfficer,
+        Status::Review => Proto::Review,
+        Status::Examination => Proto::Examination,
+        Status::Examined => Proto::Examined,
+        Status::OnHold => Proto::OnHold,
+        Status::Seized => Proto::Seized,
+        Status::Departed => Proto::Departed,
+        Status::Withdrawn => Proto::Withdrawn,
+        Status::Observed => Proto::Observed,
+        Status::Removed => Proto::Removed,
+        Status::Closed => Proto::Closed,
     }
 }
 
-fn encode_control(control: Circumstance) -> pb::headline::Control {
-    use pb::headline::Control as To;
-    match control {
-        Circumstance::Hold => To::Hold,
-        Circumstance::Examination => To::Examination,
-        Circumstance::DocumentCheck => To::DocumentCheck,
-        Circumstance::Found => To::Found,
-        Circumstance::RelatedFind => To::RelatedFind,
-        Circumstance::NothingFound => To::NothingFound,
-        Circumstance::Referred => To::Referred,
-        Circumstance::GoodsChanged => To::GoodsChanged,
-        Circumstance::Ended => To::Ended,
-        Circumstance::NotScanned => To::NotScanned,
-        Circumstance::LeftUnreleased => To::LeftUnreleased,
-        Circumstance::SeizureReversed => To::SeizureReversed,
-        Circumstance::Unannounced => To::Unannounced,
-        Circumstance::Unidentified => To::Unidentified,
-        Circumstance::ScanUploaded => To::ScanUploaded,
-        Circumstance::ScanRevised => To::ScanRevised,
-        Circumstance::AwaitsReading => To::AwaitsReading,
-        Circumstance::ReadSuspicious => To::ReadSuspicious,
-        Circumstance::ReadUnreadable => To::ReadUnreadable,
-        Circumstance::ScanDetached => To::ScanDetached,
+fn encode_circumstance(circumstance: Circumstance) -> pb::headline::Control {
+    use pb::headline::Control as Proto;
+    match circumstance {
+        Circumstance::Hold => Proto::Hold,
+        Circumstance::Examination => Proto::Examination,
+        Circumstance::DocumentCheck => Proto::DocumentCheck,
+        Circumstance::Found => Proto::Found,
+        Circumstance::RelatedFind => Proto::RelatedFind,
+        Circumstance::NothingFound => Proto::NothingFound,
+        Circumstance::Referred => Proto::Referred,
+        Circumstance::GoodsChanged => Proto::GoodsChanged,
+        // The reason for stopping the container no longer applies, but the case still needs a decision.
+        Circumstance::Ended => Proto::Ended,
+        Circumstance::NotScanned => Proto::NotScanned,
+        Circumstance::LeftUnreleased => Proto::LeftUnreleased,
+        Circumstance::SeizureReversed => Proto::SeizureReversed,
+        Circumstance::Unannounced => Proto::Unannounced,
+        Circumstance::Unidentified => Proto::Unidentified,
+        Circumstance::ScanUploaded => Proto::ScanUploaded,
+        Circumstance::ScanRevised => Proto::ScanRevised,
+        Circumstance::AwaitsReading => Proto::AwaitsReading,
+        Circumstance::ReadSuspicious => Proto::ReadSuspicious,
+        Circumstance::ReadUnreadable => Proto::ReadUnreadable,
+        Circumstance::ScanDetached => Proto::ScanDetached,
     }
 }

@@ -1,5 +1,5 @@
-//! Encodes an inspection's image reviews. Only this module discloses analysts' readings, so it must ensure that second
-//! readings stay blind.
+//! Encodes an inspection's image reviews. A reading is one analyst's verdict on an image. Only this module discloses
+//! readings, so it must ensure that a second analyst cannot see the first analyst's reading.
 
 use portcullis_domain::image_review::{ImageReading, ImageReview, ImageSource, ImageVerdict, Round};
 use portcullis_domain::inspection::Inspection;
@@ -53,6 +53,7 @@ pub(crate) fn encode_reading(reading: &ImageReading) -> pb::ImageReading {
         marks: marks.collect(),
         remark: String::new(),
         viewing_ms: reading.report.viewing_ms,
+        // Whether the goods had not been declared yet when the image was read.
         undeclared: reading.undeclared,
     }
 }

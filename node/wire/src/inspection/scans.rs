@@ -25,7 +25,8 @@ pub(crate) fn encode_verdict(
 }
 
 pub(crate) fn encode_scans(case: &Inspection) -> Vec<pb::Scan> {
-    let leading = case.leading_scan().map(|scan| scan.pass);
+    // The scan that the case's headline and explanation describe, if any.
+    let leading_pass = case.leading_scan().map(|scan| scan.pass);
     let scans = case.scans.iter().map(|recorded| pb::Scan {
         verdict: Some(encode_verdict(
             &recorded.verdict,
@@ -36,8 +37,9 @@ pub(crate) fn encode_scans(case: &Inspection) -> Vec<pb::Scan> {
         suspicion: encode_tier(recorded.suspicion).into(),
         copy_of: recorded.copy_of.map(|no| no.0),
         pass: recorded.pass.0,
+        // Why this scan does not count as a required scan, or empty if it counts.
         flaw: case.flaw_of(recorded).map_or("", |flaw| flaw.as_str()).to_owned(),
-        leading: leading == Some(recorded.pass),
+        leading: leading_pass == Some(recorded.pass),
         inconclusive: case.is_inconclusive(recorded),
         ..encode_scan(&recorded.scan)
     });
