@@ -23,8 +23,8 @@ const ADDED_METHODS: [&str; 11] = [
     "withdraw_cause",
 ];
 
-/// Messages that were released with `Eq` and `Hash`. prost stops deriving these once a message gains a repeated message
-/// field.
+/// Messages that were released with `Eq` and `Hash`. prost stops deriving these traits once a message gains a repeated
+/// message field, so this script adds the derives to keep the Rust API compatible.
 const RELEASED_WITH_EQ: [&str; 2] = ["DriftSpectrum", "Node"];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {

@@ -1,4 +1,5 @@
-//! Conversions for a pilot's reference results and progress.
+//! Conversions for a pilot deployment's progress and reference results. A reference result is the outcome that the
+//! port's existing process reached for a container.
 
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
@@ -82,7 +83,7 @@ pub fn encode_progress(progress: Progress, shipments: u64) -> pb::GetPilotProgre
     }
 }
 
-/// Encodes the containers that enforcement would put under review.
+/// Encodes the containers that would come under review if an observe-only lane began to enforce its recommendations.
 pub fn encode_enforcement(cases: &[&Inspection]) -> pb::PreviewEnforcementResponse {
     let containers = cases.iter().map(|case| pb::preview_enforcement_response::Container {
         inspection: case.no.0,

@@ -73,6 +73,7 @@ pub fn decode_policy_digest(sha256: &[u8]) -> Result<Option<Digest>, InvalidFiel
 /// # Errors
 /// Returns the first invalid field, with a path relative to the policy.
 pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
+    // `differences` is the policy's table of responses to discrepancies between reports.
     if policy.differences_redacted() {
         let reason = "this copy lacks its table of differences; get the policy with a customs role";
         return Err(InvalidField::new("differences_redacted", reason));
@@ -190,9 +191,13 @@ fn decode_differences(rows: Vec<pb::PolicyDifference>) -> Result<Vec<(Difference
 
 fn decode_rescan_policy(rescan: pb::PolicyLookAgain) -> Result<RescanPolicy, InvalidField> {
     Ok(RescanPolicy {
+        // The sensor that performs the rescan.
         with: decode_modality("with", rescan.with)?,
+        // The score at which a rescan is triggered.
         from: rescan.from_milli_decibans,
+        // How much the review thresholds are lowered after a rescan.
         lowers: rescan.lowers_milli_decibans,
+        // The required sensor that the rescan can replace if that sensor was inconclusive.
         makes_up_for: decode_modality("makes_up_for", rescan.makes_up_for)?,
         wait_s: rescan.wait_s,
     })
@@ -211,6 +216,7 @@ fn decode_requirement(requirement: pb::PolicyRequirement) -> Result<Requirement,
             Wire::CommodityCodePrefix(prefix) => Scope::Commodity(prefix),
         },
         degraded_is_enough: requirement.degraded_is_enough,
+        // The recommendation if the required evidence is missing.
         otherwise: decode_tier("otherwise", requirement.otherwise)?,
     })
 }

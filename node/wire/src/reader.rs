@@ -1,7 +1,7 @@
 //! Read permissions of a caller: its audience, its terminals, and whether it is limited to container status.
 //!
-//! A [`Reader`] further restricts the data visible to its [`Audience`]. Handlers and webhooks use it to filter
-//! inspections, events and alarms.
+//! An [`Audience`] only distinguishes customs from everyone else. A [`Reader`] adds the limits of an individual caller.
+//! Handlers and webhooks use it to filter inspections, events and alarms.
 
 mod custody;
 mod events;
@@ -28,7 +28,8 @@ const LOGISTICS_ROLES: [Role; 4] = [Role::System, Role::Operator, Role::Observer
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reader {
     audience: Audience,
-    /// Whether the caller has no read role other than `system` or `clerk`.
+    /// Whether the caller sees only a container's status, without evidence or reasons. This applies if it has no read
+    /// role other than `system` or `clerk`.
     status_only: bool,
     /// The visible terminals, or `None` for the whole port.
     terminals: Option<BTreeSet<TerminalId>>,
@@ -107,12 +108,12 @@ impl Reader {
         if !self.status_only {
             return encoded;
         }
-        let ruling = |full: &pb::Adjudication| pb::Adjudication {
+        let redact_ruling = |full: &pb::Adjudication| pb::Adjudication {
             ruling: full.ruling,
             adjudicated_at_ms: full.adjudicated_at_ms,
             ..Default::default()
         };
-        let rescan = |full: &pb::SecondLook| pb::SecondLook {
+        let redact_rescan = |full: &pb::SecondLook| pb::SecondLook {
             with: full.with,
             after_pass: full.after_pass,
             granted_at_ms: full.granted_at_ms,
@@ -129,8 +130,8 @@ impl Reader {
             reservation: None,
             awaited: None,
             conclusion: encoded.conclusion.as_ref().map(tier_only),
-            adjudications: encoded.adjudications.iter().map(ruling).collect(),
-            second_look: encoded.second_look.as_ref().map(rescan),
+            adjudications: encoded.adjudications.iter().map(redact_ruling).collect(),
+            second_look: encoded.second_look.as_ref().map(redact_rescan),
             headline: encoded.headline.as_ref().map(|_| encode_status_headline(case)),
             ..encoded
         }
@@ -147,6 +148,7 @@ impl Reader {
             decide_by_ms: encoded.decide_by_ms,
             goods: encoded.goods,
             call: encoded.call,
+            // Omit the score breakdown of the most serious threat.
             worst: None,
             radiation: None,
             notes: 0,
@@ -181,14 +183,14 @@ impl Reader {
     }
 
     /// Returns whether the reader may see the alarm's free text. Readers limited to terminals see it only for alarms
-    /// about one container or about equipment, because other alarms can mention containers at any terminal.
+    /// about one container or about infrastructure, because other alarms can mention containers at any terminal.
     fn can_read_alarm_texts(&self, key: &AlarmKey) -> bool {
         use AlarmKey as A;
         let about_one_container = matches!(
             key,
             A::Exit(_) | A::Alone(_) | A::Radiation(_) | A::Manifest(_) | A::Storage(_) | A::Transit(_)
         );
-        let about_equipment = matches!(
+        let about_infrastructure = matches!(
             key,
             A::Node(_)
                 | A::Clock(_)
@@ -199,7 +201,7 @@ impl Reader {
                 | A::Witness(_)
                 | A::Scanner(_)
         );
-        !self.status_only && (self.terminals.is_none() || about_one_container || about_equipment)
+        !self.status_only && (self.terminals.is_none() || about_one_container || about_infrastructure)
     }
 }
 

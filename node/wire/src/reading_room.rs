@@ -15,8 +15,9 @@ use crate::inspection::image_reviews::encode_reading;
 use crate::invalid::{self, InvalidField, Within as _};
 use crate::scan::encode_scan;
 
-/// A reading's note consists of its remark followed by each mark's comment, separated by form feeds. The note is plain
-/// text so that personal data erasure can search it and it is readable in an audit pack.
+/// An analyst's remark and the comments on each image mark are stored as one note, in that order, separated by this
+/// form feed. The note is plain text, so that the erasure of personal data can search it and auditors can read it in an
+/// exported audit pack.
 const SEPARATOR: &str = "\u{c}";
 const DISPUTES_MAX: usize = 100;
 
@@ -106,18 +107,19 @@ pub fn encode_analyst_work(
 ) -> pb::ImageWork {
     let (duty, backlog) = (ledger.duty(analyst), ledger.review_backlog());
     let timeout_ms = u64::from(ledger.image_review_policy().timeout_s) * 1000;
-    let busy = duty.filter(|duty| !duty.held.is_empty());
+    let duty_with_assigned_images = duty.filter(|duty| !duty.held.is_empty());
     pb::ImageWork {
         analyst: analyst.to_string(),
         on_duty: duty.is_some(),
         tasks,
-        expires_at_ms: busy.map(|duty| duty.current_since.plus_millis(timeout_ms).0),
+        expires_at_ms: duty_with_assigned_images.map(|duty| duty.current_since.plus_millis(timeout_ms).0),
+        // Images that await a first or second reading, plus those already assigned to an analyst.
         waiting: saturating_u32(backlog.first + backlog.second + backlog.allocated),
         port_time_ms: now.0,
     }
 }
 
-/// Encodes the state of the reading room, without a read point.
+/// Encodes the state of the reading room. The caller fills in `read_point`.
 pub fn encode_reading_room(ledger: &Ledger, now: Timestamp, with_disputes: bool) -> pb::GetReadingRoomResponse {
     let backlog = ledger.review_backlog();
     let analysts = ledger.analysts_on_duty().map(|(name, duty)| Analyst {

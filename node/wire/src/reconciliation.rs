@@ -47,7 +47,7 @@ pub fn decode_cancel_vessel_call(request: pb::CancelVesselCallRequest) -> Result
     )
 }
 
-/// Decodes a request to add a standing permit.
+/// Decodes a request to add a standing permit, which allows all routine moves from one terminal to another.
 ///
 /// # Errors
 /// Returns the first invalid field.
@@ -101,7 +101,7 @@ pub fn decode_retire_gateway(request: pb::RetireGatewayRequest) -> Result<Extern
     })))
 }
 
-/// Decodes a request to withdraw a find or watch list as a cause for stopping containers.
+/// Decodes a request to withdraw a cause for stopping containers. A cause is a contraband find or a watch list.
 ///
 /// # Errors
 /// Returns the first invalid field.
@@ -162,7 +162,7 @@ pub fn encode_pending_withdrawals(ledger: &Ledger) -> Vec<pb::PendingWithdrawal>
     )
 }
 
-/// Encodes the standing permits from or to a reader's terminals.
+/// Encodes the standing permits whose origin or destination is a terminal that the caller (`reader`) may see.
 pub fn encode_standing_permits(ledger: &Ledger, reader: &Reader) -> Vec<pb::StandingPermit> {
     let for_customs = |text: &str| match reader.audience() {
         Audience::Customs => text.to_owned(),

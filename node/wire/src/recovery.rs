@@ -1,5 +1,5 @@
-//! Conversions for disaster recovery requests and state, and masking of events during the freeze that follows a
-//! restore.
+//! Conversions for disaster recovery requests and state. After a restore, releases are frozen until officers confirm
+//! the recovery. This module also masks events, so that they do not report a release during that freeze.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand, RecoveryCommand};
 use portcullis_domain::event::Event;
@@ -16,7 +16,7 @@ use crate::audience::{Audience, CLEARANCE_CHANGED, WITHHELD};
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
 
-/// Decodes a report of stopped containers.
+/// Decodes a report of containers that were held or under review before the restore, which may have lost that state.
 ///
 /// # Errors
 /// Returns the first invalid field.
@@ -78,7 +78,7 @@ fn decode_entry_numbers(field: &str, numbers: Vec<u32>) -> Result<Vec<u16>, Inva
     numbers.into_iter().map(decode).collect()
 }
 
-/// Encodes the parts of the recovery state that `audience` may see. The caller adds the read point.
+/// Encodes the parts of the recovery state that `audience` may see. The caller adds `read_point`.
 pub fn encode_recovery(
     cluster: ClusterId,
     ledger: &Ledger,
@@ -142,8 +142,8 @@ fn encode_entry(ledger: &Ledger, number: u16, entry: &Entry, state: EntryState) 
         encoded.set_check(recovery_entry::Check::Verdict);
         "was under review; its image is the only known cause and takes two readers".clone_into(&mut encoded.detail);
     }
-    let checked = check.and_then(Check::equipment).cloned().map(StopTarget::Container);
-    let stage = match entry.lost.target().or(checked) {
+    let check_target = check.and_then(Check::equipment).cloned().map(StopTarget::Container);
+    let stage = match entry.lost.target().or(check_target) {
         Some(StopTarget::Container(equipment)) => ledger.open_inspection(&equipment).map(|case| case.stage),
         _ => None,
     };
@@ -197,8 +197,8 @@ pub(crate) fn encode_lost_entry(lost: &Lost) -> pb::RecoveryEntry {
     }
 }
 
-/// Sets `may_leave` to false if the freeze overrides the event's clearance. The details remain as a record of the
-/// decision.
+/// Sets `may_leave` to false if the freeze overrides the event's permission to leave. The details remain as a record of
+/// the decision.
 pub fn mask_frozen_clearance(ledger: &Ledger, encoded: &mut pb::Event) {
     if encoded.may_leave == Some(true) && ledger.is_frozen_at(EntryNo(encoded.entry)) {
         encoded.may_leave = Some(false);

@@ -62,16 +62,16 @@ pub fn decode_report_request(request: GetReportRequest, now: Timestamp) -> Resul
         ));
     }
     // The end is exclusive, so add 1 ms to include events at `now`.
-    let end = now.plus_millis(1);
+    let latest_end = now.plus_millis(1);
     let main_period = |default: &dyn Fn(Timestamp) -> Period| {
         decode_period(
             [("since_ms", request.since_ms), ("until_ms", request.until_ms)],
-            end,
-            end,
+            latest_end,
+            latest_end,
             default,
         )
     };
-    let period_or_last_days = |period_or_last_days| main_period(&|until| Period::last_days(period_or_last_days, until));
+    let period_or_last_days = |default_days| main_period(&|until| Period::last_days(default_days, until));
     Ok(match kind {
         ReportKind::Unspecified => {
             return Err(InvalidField::new(
@@ -84,7 +84,7 @@ pub fn decode_report_request(request: GetReportRequest, now: Timestamp) -> Resul
             ReportRequest::Kpi(kpi::Request {
                 period,
                 lanes: decode_lanes("lanes", &request.lanes)?,
-                comparison: decode_comparison(&request, period, end)?,
+                comparison: decode_comparison(&request, period, latest_end)?,
             })
         }
         ReportKind::Today if request.since_ms.or(request.until_ms).is_some() => {
@@ -114,27 +114,27 @@ pub fn decode_report_request(request: GetReportRequest, now: Timestamp) -> Resul
 fn decode_period(
     [since, until]: [(&str, Option<u64>); 2],
     default_until: Timestamp,
-    end: Timestamp,
+    latest_end: Timestamp,
     default: &dyn Fn(Timestamp) -> Period,
 ) -> Result<Period, InvalidField> {
-    let time = |(field, ms): (&str, Option<u64>)| match ms {
+    let decode_time = |(field, ms): (&str, Option<u64>)| match ms {
         Some(ms) if ms > MAX_TIMESTAMP.0 => Err(InvalidField::new(
             field,
             "it is after the year 9999; give milliseconds since 1970",
         )),
         ms => ms.map(|ms| invalid::timestamp(field, ms)).transpose(),
     };
-    let until = time(until)?.unwrap_or(default_until).min(end);
-    match time(since)? {
+    let until = decode_time(until)?.unwrap_or(default_until).min(latest_end);
+    match decode_time(since)? {
         None => Ok(default(until)),
         Some(from) if from < until => Ok(Period { from, until }),
         Some(from) => {
-            let bound_name = if from >= end {
+            let bound_name = if from >= latest_end {
                 "the current port time"
             } else {
                 "the end of the period"
             };
-            let bound = format_time(if from >= end { end } else { until });
+            let bound = format_time(if from >= latest_end { latest_end } else { until });
             Err(InvalidField::new(
                 since.0,
                 format!(
@@ -149,7 +149,7 @@ fn decode_period(
 fn decode_comparison(
     request: &GetReportRequest,
     main: Period,
-    end: Timestamp,
+    latest_end: Timestamp,
 ) -> Result<Option<Comparison>, InvalidField> {
     let mut comparisons = Vec::new();
     if request.compare_since_ms.or(request.compare_until_ms).is_some() {
@@ -159,12 +159,12 @@ fn decode_comparison(
         ];
         // By default, the comparison period is as long as the main period, but stops where the main period begins.
         let since = Timestamp(request.compare_since_ms.unwrap_or(0));
-        let limit = if since < main.from { main.from } else { end };
+        let limit = if since < main.from { main.from } else { latest_end };
         let same_length = |until: Timestamp| Period {
             from: Timestamp(until.0.saturating_sub(main.millis())),
             until,
         };
-        let period = decode_period(fields, since.plus_millis(main.millis()).min(limit), end, &same_length)?;
+        let period = decode_period(fields, since.plus_millis(main.millis()).min(limit), latest_end, &same_length)?;
         comparisons.push(("compare_since_ms", Comparison::Period(period)));
     }
     if !request.compare_lanes.is_empty() {

@@ -16,6 +16,7 @@ use crate::invalid::{self, InvalidField};
 pub fn decode_set_retention(request: pb::SetRetentionRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let rules = request.retention.ok_or_else(|| InvalidField::missing("retention"))?;
+    // The rules that the caller expects to be active. The write is refused if they have changed.
     let replaces = request.replaces.as_ref().map(decode_retention).transpose();
     Ok(context.command(ExternalBody::SetRetention {
         rules: decode_retention(&rules).map_err(|invalid| invalid.within("retention"))?,

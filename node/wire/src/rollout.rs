@@ -37,6 +37,7 @@ pub fn decode_propose_policy(request: pb::ProposePolicyRequest) -> CommandResult
 pub(crate) fn decode_evaluation(evaluation: &pb::PolicyEvaluation) -> Result<Evaluation, InvalidField> {
     Ok(Evaluation {
         report: invalid::digest("evaluation.report_sha256", &evaluation.report_sha256)?,
+        // The number of compliant containers in the test. `held` counts those of them that the policy held.
         honest: evaluation.honest,
         held: evaluation.held,
         interval: decode_band("evaluation.interval", evaluation.interval)?,
@@ -57,7 +58,8 @@ pub fn decode_approve_policy(request: pb::ApprovePolicyRequest) -> CommandResult
     })))
 }
 
-/// Decodes a request to run a candidate policy as a shadow or canary.
+/// Decodes a request to run a candidate policy as a shadow (only compared with the active policy) or as a canary
+/// (deciding a share of the containers).
 ///
 /// # Errors
 /// Returns the first invalid field.
@@ -176,12 +178,13 @@ pub(crate) fn encode_comparison(comparison: &Comparison) -> pb::PolicyComparison
         at_ms: comparison.at.0,
         active: encode_tier(comparison.active).into(),
         candidate: comparison.candidate.map_or(pb::Tier::Unspecified, encode_tier).into(),
+        // Whether the active policy holds the container as a nuclear threat while the candidate is more lenient.
         nuclear: comparison.nuclear,
         because: comparison.reason.as_ref().map(describe_reason).unwrap_or_default(),
     }
 }
 
-/// Encodes the state of the rollout at `now`, without the read point.
+/// Encodes the state of the rollout at `now`. The caller fills in `read_point`.
 pub fn encode_rollout(ledger: &Ledger, now: Timestamp) -> pb::GetRolloutResponse {
     let rollout = ledger.rollout();
     let name = |digest: &Digest| {

@@ -17,13 +17,13 @@ pub(crate) fn decode_routing(routing: pb::Routing) -> Result<Routing, InvalidFie
         return Err(InvalidField::new("arrived", reason));
     }
     let direction = (routing.direction != 0).then(|| decode_direction("direction", routing.direction));
-    let texts = |field, values| {
+    let decode_texts = |field, values| {
         invalid::bounded_list(field, values, REFERENCES_MAX, |text| {
             invalid::bounded_text::<Text>("", text, NAME_MAX)
         })
     };
     let references = BTreeSet::from_iter(
-        texts("references", routing.references)?
+        decode_texts("references", routing.references)?
             .iter()
             .map(|reference| search_key(reference)),
     );
@@ -41,6 +41,7 @@ pub(crate) fn decode_routing(routing: pb::Routing) -> Result<Routing, InvalidFie
         bills: invalid::bounded_list("bills", routing.bills, BILLS_MAX, |bill| {
             Ok(Bill {
                 number: invalid::parse("number", &bill.number)?,
+                // Whether this is a forwarder's house bill, as opposed to the carrier's master bill.
                 house: bill.house,
             })
         })?,
@@ -48,7 +49,7 @@ pub(crate) fn decode_routing(routing: pb::Routing) -> Result<Routing, InvalidFie
         full: routing.full,
         details: Details {
             references,
-            vessels: texts("vessels", routing.vessels)?,
+            vessels: decode_texts("vessels", routing.vessels)?,
             ..Details::default()
         },
     })
@@ -61,13 +62,13 @@ pub(crate) fn decode_vessel_call(call: pb::VesselCall) -> Result<VesselCall, Inv
         let reason = "a call needs vessel_id, vessel_name or voyage; leave it out if none is known";
         return Err(InvalidField::new("vessel_name", reason));
     }
-    let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::timestamp(field, ms)).transpose();
+    let decode_time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::timestamp(field, ms)).transpose();
     Ok(VesselCall {
         vessel_id: invalid::bounded_text("vessel_id", call.vessel_id, NAME_MAX)?,
         vessel_name: invalid::bounded_text("vessel_name", call.vessel_name, NAME_MAX)?,
         voyage: invalid::bounded_text("voyage", call.voyage, NAME_MAX)?,
-        arrives_at: time("arrives_at_ms", call.arrives_at_ms)?,
-        departs_at: time("departs_at_ms", call.departs_at_ms)?,
+        arrives_at: decode_time("arrives_at_ms", call.arrives_at_ms)?,
+        departs_at: decode_time("departs_at_ms", call.departs_at_ms)?,
     })
 }
 
@@ -90,7 +91,8 @@ pub(crate) fn encode_routing(routing: &Routing) -> Option<pb::Routing> {
         full: routing.full,
         ..Default::default()
     });
-    // A routing that has only `details`, which are not encoded, also yields an empty message.
+    // `details` are not encoded, so a routing that has nothing else produces an empty message. Return `None` for it
+    // too.
     encoded.filter(|encoded| *encoded != pb::Routing::default())
 }
 

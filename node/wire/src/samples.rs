@@ -675,6 +675,7 @@ pub(crate) fn reasons() -> Vec<Reason> {
         },
         Reason::NotSeen {
             modality: Modality::Radiation,
+            // The sensor's result was inconclusive.
             ability: Ability::Shielded,
             tier,
         },
@@ -717,6 +718,7 @@ pub(crate) fn concluded_inspection(policy: &Policy) -> Inspection {
             evidence: &all,
             passes: 1,
             now,
+            // No drift alarm is active.
             adrift: &[],
             findings: &[],
         },
@@ -777,8 +779,8 @@ pub(crate) fn concluded_inspection(policy: &Policy) -> Inspection {
     }
 }
 
-/// Returns at least one event of each kind. New kinds are covered automatically by their golden leaves in
-/// `portcullis-domain`.
+/// Returns at least one event of each kind. New kinds are included automatically, because `golden_events` returns the
+/// fixtures with which `portcullis-domain` tests the storage format of every kind.
 pub(crate) fn events() -> Vec<Event> {
     [
         events_with_json_form(),
@@ -956,7 +958,7 @@ fn events_with_json_form() -> Vec<Event> {
     ]
 }
 
-/// Returns events whose optional fields or enum values differ from those of their golden leaves.
+/// Returns events whose optional fields or enum values differ from those in `golden_events`.
 fn event_variations() -> Vec<Event> {
     let (inspection, lane, node) = (InspectionNo(9), LaneId(3), NodeId(2));
     vec![

@@ -23,7 +23,8 @@ use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
 use crate::vocabulary::{decode_modality, encode_finding, encode_modality};
 
-/// Leaves room in a device id for the suffix that is added for portal readings.
+/// Shorter than the limit for device ids, because a scanner's radiation portal readings use its name plus a suffix as
+/// their device id.
 const SCANNER_NAME_MAX: usize = 56;
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
@@ -86,6 +87,7 @@ pub fn decode_define_scanner(request: pb::DefineScannerRequest) -> Result<Extern
         public_key: key
             .map(|key| invalid::array("definition.public_key", key))
             .transpose()?,
+        // An alarm is raised after this long without a scan.
         quiet_ms: definition.quiet_ms,
     };
     let lane = definition.lane.map(LaneId);
@@ -181,8 +183,8 @@ pub fn encode_scanner(scanner: &Scanner, now: Timestamp) -> pb::list_scanners_re
     }
 }
 
-/// Encodes the inspection that one container of a submitted record was assigned to. `known` is true if that part of the
-/// record was already stored before this request.
+/// Encodes one part of a submitted record: a container, and the inspection that its scan was assigned to. `known` is
+/// true if that part of the record was already stored before this request.
 pub fn encode_record_part(no: InspectionNo, equipment: &EquipmentId, known: bool) -> pb::submit_scan_response::Part {
     pb::submit_scan_response::Part {
         equipment_id: equipment.to_string(),
@@ -208,11 +210,13 @@ pub(crate) fn encode_scan(scan: &Scan) -> pb::Scan {
         id: encode_digest(&scan.id),
         scanner: scan.origin.scanner().map(ToString::to_string).unwrap_or_default(),
         lane: lane.filter(|_| !is_installed),
+        // Whether the scan had no container number and was matched to the container by time and order.
         joined: scan.is_joined(),
         scanner_lane: lane.filter(|_| is_installed),
         signed_by_gateway: scan.origin.is_signed_by_gateway(),
         uploaded_by: scan.uploader().unwrap_or_default().to_owned(),
         captured_at_ms: scan.captured_at.0,
+        // The container number as the scanner read it.
         named: scan.named.to_string(),
         containers: scan.containers.into(),
         files: scan.files.iter().map(encode_file).collect(),

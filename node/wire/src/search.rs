@@ -62,6 +62,7 @@ pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) 
         vessel: decode_term("vessel", request.vessel)?,
         voyage: decode_term("voyage", request.voyage)?,
         seal: decode_term("seal", request.seal)?,
+        // Match only declared seals, not those applied after an examination.
         examiners_seals: false,
         reference: decode_term("reference", request.reference)?,
         find: decode_words("find", &request.find)?,
@@ -101,7 +102,8 @@ pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) 
     let bill = query.bill.as_ref().map(ToString::to_string).unwrap_or_default();
     let mut routing = vec![bill, query.vessel.clone(), query.voyage.clone()];
     routing.extend(query.directions.iter().map(|value| value.as_str().to_owned()));
-    // Omit these conditions when unused, so that nodes on older releases still accept the token.
+    // Older releases do not know the following conditions. Hash them only if they are set, so that a page token for a
+    // search without them stays valid on older nodes.
     if routing.iter().any(|value| !value.is_empty()) {
         conditions.push(routing);
     }

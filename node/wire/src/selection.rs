@@ -12,7 +12,7 @@ use crate::audience::Audience;
 use crate::invalid::{self, InvalidField};
 use crate::vocabulary::{decode_modality, encode_modality};
 
-/// Encodes a channel.
+/// Encodes a customs channel: the level of checking for which a container is selected.
 pub fn encode_channel(channel: Channel) -> pb::Channel {
     match channel {
         Channel::Release => pb::Channel::Release,
@@ -55,6 +55,7 @@ pub(crate) fn encode_examination_result(inspection: &Inspection, audience: Audie
 }
 
 pub(crate) fn encode_selection_policy(section: &SelectionPolicy, audience: Audience) -> pb::PolicySelection {
+    // Passive sensors are those that every container passes, whether or not it is selected.
     let passive = section
         .passive
         .iter()

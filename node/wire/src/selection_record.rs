@@ -1,4 +1,5 @@
-//! Encodes a container's selection, including its grounds and random draw, and scan budget usage.
+//! Encodes how a container was selected for checks, including the reasons (grounds) and the random draw. Also encodes
+//! how much of the scan budget is used.
 
 use portcullis_domain::id::{RuleNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
@@ -9,8 +10,8 @@ use prost::bytes::Bytes;
 
 use crate::selection::{encode_channel, encode_sensor_list};
 
-/// Encodes a selection, with its grounds in order. The caller adds each ground's `rule`, whose note is in the personal
-/// data store.
+/// Encodes a selection, with its grounds in order. The caller fills in each ground's `rule`, because a rule's note has
+/// to be read from the personal data store.
 pub fn encode_selection(ledger: &Ledger, case: &Inspection, selection: &Selection) -> pb::SelectionRecord {
     let (controls, targeting) = (&selection.controls, &case.targeting);
     let scan_due = controls.scan && case.conclusion.is_none();
@@ -18,6 +19,7 @@ pub fn encode_selection(ledger: &Ledger, case: &Inspection, selection: &Selectio
         channel: encode_channel(selection.channel()).into(),
         controls: encode_controls([controls.review, controls.scan, controls.examine]),
         sensors: encode_sensor_list(&controls.sensors),
+        // The sensors that every container passes, whether or not it is selected.
         passive: encode_sensor_list(&selection.passive),
         grounds: selection
             .grounds
@@ -37,7 +39,7 @@ pub fn encode_selection(ledger: &Ledger, case: &Inspection, selection: &Selectio
     }
 }
 
-/// Encodes the selection settings and budget usage. The caller adds the read point.
+/// Encodes the selection settings and budget usage. The caller adds `read_point`.
 pub fn encode_selection_status(ledger: &Ledger, now: Timestamp) -> pb::GetSelectionStatusResponse {
     let policy = ledger.policy().map(|(_, policy)| policy);
     let section = policy.and_then(|policy| policy.selection.as_ref());
@@ -61,12 +63,12 @@ pub fn encode_selection_status(ledger: &Ledger, now: Timestamp) -> pb::GetSelect
 }
 
 /// Converts the flags `[document check, scan, examination]` to a list of the enabled channels.
-fn encode_controls(set: [bool; 3]) -> Vec<i32> {
+fn encode_controls(enabled: [bool; 3]) -> Vec<i32> {
     let controls = [pb::Channel::DocumentCheck, pb::Channel::Scan, pb::Channel::Examination]
         .into_iter()
-        .zip(set);
+        .zip(enabled);
     controls
-        .filter_map(|(control, set)| set.then_some(control.into()))
+        .filter_map(|(control, enabled)| enabled.then_some(control.into()))
         .collect()
 }
 
@@ -87,7 +89,7 @@ fn encode_ground(ledger: &Ledger, case: &Inspection, ground: &Ground) -> pb::Sel
 
 /// Returns a ground's API kind and a one-sentence description.
 fn describe(ledger: &Ledger, case: &Inspection, ground: &Ground) -> (&'static str, String) {
-    let name = |no: &RuleNo| {
+    let rule_name = |no: &RuleNo| {
         ledger
             .rule(*no)
             .map_or_else(|| no.to_string(), |rule| format!("{} ({no})", rule.spec.name))
@@ -100,11 +102,11 @@ fn describe(ledger: &Ledger, case: &Inspection, ground: &Ground) -> (&'static st
     };
     match ground {
         Ground::Everything => ("everything", "The policy scans every container.".to_owned()),
-        Ground::Rule(no) => ("rule", format!("Rule {} matches.", name(no))),
+        Ground::Rule(no) => ("rule", format!("Rule {} matches.", rule_name(no))),
         Ground::RuleUnknown(no) => {
             let text = format!(
                 "Rule {} has no result, for instance because a field is not declared.",
-                name(no)
+                rule_name(no)
             );
             ("rule_unknown", text)
         }
@@ -159,18 +161,19 @@ fn encode_draw(ledger: &Ledger, case: &Inspection, draw: &Draw) -> pb::DrawProof
         inspection: draw.visit.0,
         input: String::from_utf8_lossy(&draw::input(&case.equipment, draw.visit)).into_owned(),
         proof: Bytes::copy_from_slice(&draw.proof),
+        // The random value that decides whether the container is sampled.
         number: draw.lot,
         tie_break: draw.tie,
     }
 }
 
-/// Returns the counts for today and yesterday. `counted` holds the last two days that had selections, which may be
-/// older.
-fn today_and_yesterday(counted: [DailyCounts; 2], now: Timestamp) -> [DailyCounts; 2] {
+/// Returns the counts for today and yesterday. `recent_days` holds the two most recent days on which containers were
+/// selected. Those days may be earlier than yesterday, and are then ignored.
+fn today_and_yesterday(recent_days: [DailyCounts; 2], now: Timestamp) -> [DailyCounts; 2] {
     let today = DailyCounts::for_day(now);
     let yesterday = DailyCounts::for_day(Timestamp(today.start.0.saturating_sub(1)));
     [today, yesterday].map(|empty| {
-        counted
+        recent_days
             .into_iter()
             .find(|day| day.start == empty.start)
             .unwrap_or(empty)
@@ -196,11 +199,11 @@ mod tests {
     #[test]
     fn counts_of_earlier_days_are_not_shown_as_todays() {
         let noon = |day: u64| Timestamp((day * 24 + 12) * 3_600_000);
-        let counted = [(10, 70), (8, 50)].map(|(day, containers)| DailyCounts {
+        let recent_days = [(10, 70), (8, 50)].map(|(day, containers)| DailyCounts {
             containers,
             ..DailyCounts::for_day(noon(day))
         });
-        let containers = |day| today_and_yesterday(counted, noon(day)).map(|day| day.containers);
+        let containers = |day| today_and_yesterday(recent_days, noon(day)).map(|day| day.containers);
         assert_eq!([10, 11, 12].map(containers), [[70, 0], [0, 70], [0, 0]]);
     }
 }

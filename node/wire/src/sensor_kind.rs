@@ -85,6 +85,7 @@ pub(crate) fn encode_gas_rule(rule: &GasRule) -> pb::PolicyGas {
 }
 
 pub(crate) fn decode_score(reading: pb::ScoreReading) -> Result<ScoreReading, InvalidField> {
+    // `ability` rates how well the sensor could measure. `Shielded` means that it could not measure at all.
     let ability = match reading.ability {
         0 => Ability::Clear,
         given => decode_ability("ability", given)?,

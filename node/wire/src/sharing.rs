@@ -1,4 +1,5 @@
-//! Conversions for sharing watch lists with partner agencies.
+//! Conversions for sharing watch lists with partner agencies. A share lets another agency (the grantee) query one of
+//! our watch lists. A partner is an agency whose list we query.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use portcullis_domain::id::{InspectionNo, ListName, Principal, Timestamp};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::sharing::{Change, ChangeKind, Partner, SharedList};
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::event::{self as of, Details};
+use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::InvalidField;
 use crate::context::decode_context;
@@ -80,11 +81,11 @@ pub fn encode_partner(name: &ListName, partner: &Partner, not_checked: u32, prob
 }
 
 pub(crate) fn encode_change(change: &Change) -> Details {
-    let mut encoded = of::SharingChanged {
+    let mut encoded = pb_event::SharingChanged {
         change: change.kind.as_str().to_owned(),
         name: change.name.to_string(),
         reason: change.reason.clone(),
-        ..of::SharingChanged::default()
+        ..pb_event::SharingChanged::default()
     };
     match &change.kind {
         ChangeKind::Grant(terms) => {
@@ -100,7 +101,7 @@ pub(crate) fn encode_change(change: &Change) -> Details {
 }
 
 pub(crate) fn encode_query(share: &ListName, grantee: &Principal, identifiers: u32) -> Details {
-    Details::ShareQueried(of::ShareQueried {
+    Details::ShareQueried(pb_event::ShareQueried {
         share: share.to_string(),
         grantee: grantee.to_string(),
         identifiers,
@@ -123,8 +124,8 @@ pub fn encode_partners(ledger: &Ledger) -> Vec<pb::Partner> {
     }
     let encoded = ledger.partners().map(|(name, partner)| {
         let alarm = ledger.alarms().get(&AlarmKey::Partner(name.clone()));
-        let problem = alarm.filter(|alarm| alarm.returned_at.is_none());
-        let problem = problem.map(|alarm| alarm.detail.clone()).unwrap_or_default();
+        let active_alarm = alarm.filter(|alarm| alarm.returned_at.is_none());
+        let problem = active_alarm.map(|alarm| alarm.detail.clone()).unwrap_or_default();
         encode_partner(name, partner, unchecked.get(name).copied().unwrap_or(0), problem)
     });
     encoded.collect()

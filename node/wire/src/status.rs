@@ -23,13 +23,13 @@ pub const DOMAIN: &str = "portcullis";
 pub const OUTCOME_UNKNOWN: &str = "OUTCOME_UNKNOWN";
 /// Error reason: the requested entry is beyond the end of the log.
 pub const ENTRY_BEYOND_HEAD: &str = "ENTRY_BEYOND_HEAD";
-/// Error reason: no node has the readings, or a request for a local copy reached a node without one.
+/// Error reason: no node has the readings, or the request asked for this node's own copy and this node has none.
 pub const READING_MISSING: &str = "READING_MISSING";
 /// Error reason: another node runs the lane, and the device opted out of relaying.
 pub const LANE_ELSEWHERE: &str = "LANE_ELSEWHERE";
 /// Error reason: the report cannot finish within the call's deadline, even on a retry.
 pub const REPORT_TIMEOUT: &str = "REPORT_TIMEOUT";
-/// The metadata key with the id of the only cluster that may serve a call.
+/// The request metadata key in which a client can name a cluster id. Any other cluster rejects the call.
 pub const CLUSTER_KEY: &str = "portcullis-cluster";
 /// Error reason: the call's [`CLUSTER_KEY`] identifies another cluster.
 pub const OTHER_CLUSTER: &str = "OTHER_CLUSTER";
@@ -181,8 +181,8 @@ pub fn invalid_token(field: &str, error: TokenError) -> Status {
 }
 
 /// Returns the status for an invalid watch or list request. `token_field` is the name of the request's token field.
-pub fn invalid_query(token_field: &str, unusable: &InvalidQuery) -> Status {
-    match unusable {
+pub fn invalid_query(token_field: &str, query_error: &InvalidQuery) -> Status {
+    match query_error {
         InvalidQuery::Field(field) => invalid(field),
         InvalidQuery::Token(error) => invalid_token(token_field, *error),
     }
@@ -224,6 +224,7 @@ pub fn timed_out(reason: &str, detail: &str) -> Status {
 /// Returns the status for a write that may have taken effect or may still do so.
 pub fn outcome_unknown(detail: &str) -> Status {
     let detail = truncate(detail);
+    // In production, `mutant!` evaluates to its last argument. The middle one is a deliberate bug for mutation tests.
     let outcome = portcullis_domain::mutant!(UnknownIsRefused, REFUSED, UNKNOWN);
     let text = format!("{OUTCOME_UNKNOWN}: {detail}; retry with the same request id and body");
     Status::with_error_details(Code::Unknown, text, details(OUTCOME_UNKNOWN, &[(WRITE_KEY, outcome)]))
@@ -355,8 +356,8 @@ pub enum WriteFailure {
 
 impl WriteFailure {
     /// Classifies a status. The outcome is unknown unless the details mark it as a refusal, so DEADLINE_EXCEEDED,
-    /// CANCELLED and a bare UNAVAILABLE are unknown. Without details, only codes that are returned before a node
-    /// processes the request count as refusals.
+    /// CANCELLED and a bare UNAVAILABLE are unknown. A status without details counts as a refusal only if its code
+    /// shows that no node processed the request, as with `Unauthenticated`.
     pub fn from_status(status: &Status) -> Self {
         let details = status.get_error_details();
         let our_info = details.error_info().filter(|info| info.domain == DOMAIN);

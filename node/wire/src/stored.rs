@@ -9,7 +9,7 @@ use crate::announcement::decode_manifest;
 use crate::invalid::{self, InvalidField};
 use crate::vocabulary::{decode_ability, decode_any_modality, decode_finding, decode_weights};
 
-/// Decodes a manifest without its parties, whose names are sealed.
+/// Decodes a manifest without its parties, because responses contain only hashes of their names.
 ///
 /// # Errors
 /// Fails if a field is invalid.
@@ -18,8 +18,8 @@ pub fn decode_stored_manifest(mut manifest: pb::Manifest) -> Result<Manifest, In
     decode_manifest(manifest, &[0; 16])
 }
 
-/// Decodes evidence, using the total at the end of the pass as its only step. Skips findings with codes from a newer
-/// version.
+/// Decodes evidence. Responses contain only the final total, not the running total after each sample, so the result has
+/// a single step. Skips findings with codes from a newer version.
 ///
 /// # Errors
 /// Fails if a field is invalid or has an unknown value.
@@ -33,7 +33,7 @@ pub fn decode_stored_evidence(evidence: pb::Evidence) -> Result<Evidence, Invali
             last: range.last,
         })
     });
-    let noted = |noted: pb::NotedFinding| {
+    let decode_sample_finding = |noted: pb::NotedFinding| {
         Some(SampleFinding {
             sample: SampleNo(noted.sample),
             finding: decode_finding(noted.finding?).ok()?,
@@ -51,9 +51,10 @@ pub fn decode_stored_evidence(evidence: pb::Evidence) -> Result<Evidence, Invali
             crate::air::decode_gases(evidence.gases.clone())?
         },
         captured_at: Timestamp(evidence.captured_at_ms),
-        findings: evidence.findings.into_iter().filter_map(noted).collect(),
+        findings: evidence.findings.into_iter().filter_map(decode_sample_finding).collect(),
         steps: vec![Step {
             sample: SampleNo(total.sample),
+            // How well the sensor could inspect the container.
             ability: decode_ability("total.ability", total.ability)?,
             weights: decode_weights(total.weights.unwrap_or_default()),
         }],

@@ -79,8 +79,8 @@ pub fn encode_success(kind: WriteKind, applied: &Applied) -> pb::SubmitResult {
     pb::SubmitResult { result: Some(result) }
 }
 
-/// Like [`encode_success`], but attaches `warning` if the write was applied without its text. In a stream, this can
-/// only happen to a ruling.
+/// Like [`encode_success`], but attaches `warning`, which reports that the write was applied but its free text was
+/// withheld or not stored durably. Among the writes of a `Submit` stream, only a ruling can have this warning.
 pub fn encode_success_with_warning(
     kind: WriteKind,
     applied: &Applied,

@@ -32,7 +32,7 @@ pub fn check_note(field: &str, text: &str, required: bool) -> Result<(), Invalid
     }
 }
 
-/// Decodes a rule. The caller stores its reason and instructions, and sets `note` to their commitment.
+/// Decodes a rule. The caller stores its reason and instructions, and sets `note` to the hash of the stored record.
 ///
 /// # Errors
 /// Returns the first invalid field, using the same field names as ledger refusals, or the error from `compile`.
@@ -64,6 +64,7 @@ pub fn decode_rule(
         condition: compile(&rule.expression)?,
         source: rule.expression.clone(),
         sensors,
+        // Whether a container gets a document check if the condition cannot be evaluated for it.
         review_unknown: !rule.ignore_unknown,
         owner,
         from: rule.from_ms.map(Timestamp),

@@ -1,4 +1,4 @@
-//! Resume tokens for watches and page tokens for listings.
+//! Resume tokens for event streams (watches) and page tokens for listings.
 //!
 //! A token is the unpadded base64url encoding of a version byte, a kind byte, the cluster id, the position, a hash of
 //! the filters, and a checksum. The checksum detects typos and is the first four bytes of the SHA-256 of the preceding

@@ -28,6 +28,7 @@ pub fn encode_upgrade(ledger: &Ledger, members: impl IntoIterator<Item = NodeId>
 fn encode_blocker(blocker: &UpgradeBlocker) -> pb::MemberBehind {
     pb::MemberBehind {
         node: blocker.node.0,
+        // The newest cluster version that the node's binary supports.
         version: blocker.knows,
         detail: blocker.to_string(),
     }
@@ -53,6 +54,7 @@ mod tests {
             assert_eq!(ledger.apply(command).outcome.refusal(), None);
             ledger.clone()
         };
+        // Bootstrap the cluster.
         apply(CommandBody::Cluster(ClusterCommand::Found {
             cluster: ClusterId([1; 16]),
             policy: Policy::initial().into(),

@@ -70,6 +70,7 @@ pub fn encode_gate_out_row(equipment: &EquipmentId, preview: ExitPreview) -> pb:
         gate_out: Some(pb::GateOut {
             equipment_id: equipment.to_string(),
             inspection: preview.inspection.map(|no| no.0),
+            // Whether an earlier exit of this container is on record.
             left_before: preview.left_before,
         }),
         may_leave: preview.may_leave,
@@ -142,7 +143,7 @@ mod tests {
             principal,
         }))
         .unwrap();
-        let returned = ExitPreview {
+        let returned_container = ExitPreview {
             inspection: Some(InspectionNo(9)),
             may_leave: true,
             left_before: true,
@@ -159,7 +160,7 @@ mod tests {
                 left_before,
             };
             assert_eq!(
-                decode_gate_out(&context, &previewed, |_| returned).unwrap().is_some(),
+                decode_gate_out(&context, &previewed, |_| returned_container).unwrap().is_some(),
                 is_sent,
                 "{previewed:?}"
             );

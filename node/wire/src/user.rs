@@ -67,7 +67,8 @@ pub fn decode_invite_user(request: pb::InviteUserRequest, lasts_ms: u64) -> Resu
     command(request.context, &request.name, change, roles)
 }
 
-/// Decodes a reset whose invitation lasts for `lasts_ms` of port time.
+/// Decodes a request to reset a user's account. The user gets a new invitation, which lasts for `lasts_ms` of port
+/// time.
 ///
 /// # Errors
 /// Returns the first invalid field.
@@ -117,6 +118,7 @@ pub fn encode_users(ledger: &Ledger, caller: Option<&Name>, now: Timestamp) -> V
                 .filter(|(_, ends)| now < *ends)
                 .map_or(0, |(_, ends)| ends.0),
             confirmed: ledger.is_enrolled(name) && user.sponsors.is_empty(),
+            // Until the account is confirmed, four-eyes rules treat the user and these sponsors as the same person.
             counts_as: user.sponsors.clone(),
             recovery_codes_left: ledger.recovery_codes_left(name).unwrap_or(0),
             revision: user.revision,

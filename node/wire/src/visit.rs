@@ -1,4 +1,5 @@
-//! Conversions for container visits: arrivals, permits to move, collectors and closures.
+//! Conversions for container visits: arrivals, permits to move, collectors and the closing of visits. A collector is
+//! the haulier, driver and vehicle that pick up a container.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand, VisitCommand};
 use portcullis_domain::event::Event;
@@ -47,6 +48,7 @@ pub fn decode_permit_move(request: pb::PermitMoveRequest) -> Result<ExternalComm
         inspection: InspectionNo(invalid::positive("inspection", request.inspection)?),
         destination: invalid::parse("destination", &request.destination)?,
         within_ms: invalid::positive("within_ms", request.within_ms)?,
+        // Whether the permit also covers the return trip.
         returns: request.returns,
         reason: invalid::reason(request.reason)?,
     })))
@@ -76,7 +78,7 @@ pub fn decode_close_visit(request: pb::CloseVisitRequest) -> Result<ExternalComm
     })))
 }
 
-/// Decodes a request that orders an NQR check or reports its result.
+/// Decodes a request that orders a nuclear quadrupole resonance (NQR) check or reports its result.
 ///
 /// # Errors
 /// Returns the first invalid field.
@@ -154,6 +156,7 @@ pub(crate) fn encode_visit(audience: Audience, case: &Inspection, all_bills: boo
     let (visit, is_customs) = (&case.visit, audience == Audience::Customs);
     let mut routing = case.routing();
     if !all_bills {
+        // Put master bills first, so that house bills are the first to be dropped.
         routing.bills.sort_by_key(|bill| bill.house);
         routing.bills.truncate(BASIC_VIEW_BILLS_MAX);
     }
@@ -190,7 +193,7 @@ pub(crate) fn encode_visit(audience: Audience, case: &Inspection, all_bills: boo
     (encoded != pb::Visit::default()).then_some(encoded)
 }
 
-/// Encodes a collector with sealed names. Only customs receives the watch list screening result.
+/// Encodes a collector with its names replaced by salted hashes. Only customs receives the watch list screening result.
 pub(crate) fn encode_collector(audience: Audience, collector: &Collector) -> pb::Collector {
     let is_customs = audience == Audience::Customs;
     let check = match collector.identity_check {

@@ -1,5 +1,5 @@
-//! Conversions for types shared by many messages: threat families, modalities, abilities, tiers, weights, findings and
-//! actor keys.
+//! Conversions for types shared by many messages: threat families, modalities, abilities (how well a sensor could
+//! inspect a container), decision tiers, evidence weights, findings and actor keys.
 
 use portcullis_domain::evidence::{Ability, Modality, ThreatFamily, Weights};
 use portcullis_domain::explanation::{Appearance, ImageRegion};
@@ -201,31 +201,31 @@ pub fn encode_finding(finding: &Finding) -> pb::Finding {
         field: finding.field.clone(),
         detail: finding.detail.clone(),
         meaning: finding.code.meaning().to_owned(),
-        place: ImageRegion::parse(&finding.detail).map(encode_place),
+        place: ImageRegion::parse(&finding.detail).map(encode_image_region),
         about_container: finding.code.is_about_the_container(),
     }
 }
 
-fn encode_place(place: ImageRegion) -> pb::ImagePlace {
-    use pb::image_place::Appearance as To;
-    let appearance = match place.appearance {
-        Appearance::Dense => To::Dense,
-        Appearance::Opaque => To::Opaque,
-        Appearance::Denser => To::Denser,
-        Appearance::Lighter => To::Lighter,
-        Appearance::Person => To::Person,
-        Appearance::Load => To::Load,
-        Appearance::InReeferUnit => To::InReeferUnit,
-        Appearance::Other => To::Unspecified,
+fn encode_image_region(region: ImageRegion) -> pb::ImagePlace {
+    use pb::image_place::Appearance as Proto;
+    let appearance = match region.appearance {
+        Appearance::Dense => Proto::Dense,
+        Appearance::Opaque => Proto::Opaque,
+        Appearance::Denser => Proto::Denser,
+        Appearance::Lighter => Proto::Lighter,
+        Appearance::Person => Proto::Person,
+        Appearance::Load => Proto::Load,
+        Appearance::InReeferUnit => Proto::InReeferUnit,
+        Appearance::Other => Proto::Unspecified,
     };
     pb::ImagePlace {
-        from_front_mm: place.from_front_mm,
-        below_roof_mm: place.below_roof_mm,
-        width_mm: place.width_mm,
-        height_mm: place.height_mm,
-        mass_kg: place.mass_kg,
-        from_above: place.from_above,
-        pixels: place.pixels.map(|[column, row, width, height]| pb::PixelBox {
+        from_front_mm: region.from_front_mm,
+        below_roof_mm: region.below_roof_mm,
+        width_mm: region.width_mm,
+        height_mm: region.height_mm,
+        mass_kg: region.mass_kg,
+        from_above: region.from_above,
+        pixels: region.pixels.map(|[column, row, width, height]| pb::PixelBox {
             column,
             row,
             width,

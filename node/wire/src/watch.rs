@@ -1,4 +1,4 @@
-//! Decodes and evaluates the filters of event watches and inspection listings.
+//! Decodes and evaluates the filters of watches (event stream subscriptions) and inspection listings.
 
 use std::collections::BTreeSet;
 
@@ -97,9 +97,9 @@ impl WatchFilter {
         self.matches_summary(&event.kind, &subjects, event.may_leave.is_some(), equipment_of)
     }
 
-    /// Returns whether an event could match after being rewritten for a terminal, even if the original does not. A move
-    /// between terminals sets the clearance for both, and any event that ends a permit appears as `permit_cancelled` to
-    /// the destination.
+    /// Returns whether an event could match in the form that a terminal receives, even if the original does not. Events
+    /// are rewritten for terminals in two ways. A move between terminals becomes a clearance change for the old and the
+    /// new terminal. Any event that ends a permit to move reaches the permit's destination as `permit_cancelled`.
     pub fn may_match_at_terminal(&self, event: &Event) -> bool {
         match event {
             Event::Amended { amendment, .. } | Event::Moved { amendment, .. } if amendment.terminal.is_some() => true,
@@ -124,15 +124,16 @@ impl WatchFilter {
         sets_clearance: bool,
         equipment_of: impl Fn(InspectionNo) -> Option<EquipmentId>,
     ) -> bool {
-        let kind = self.matches_kind(kind) || (sets_clearance && self.includes_clearance_changes());
-        let lane = self.lanes.is_empty() || subjects.lane.is_some_and(|lane| self.lanes.contains(&lane));
-        let inspection = self.inspections.is_empty()
+        let kind_matches = self.matches_kind(kind) || (sets_clearance && self.includes_clearance_changes());
+        let lane_matches = self.lanes.is_empty() || subjects.lane.is_some_and(|lane| self.lanes.contains(&lane));
+        let inspection_matches = self.inspections.is_empty()
             || subjects
                 .inspections
                 .iter()
                 .any(|inspection| self.inspections.contains(inspection));
-        kind && lane
-            && inspection
+        kind_matches
+            && lane_matches
+            && inspection_matches
             && (self.equipment.is_empty()
                 || subjects
                     .equipment
@@ -280,10 +281,10 @@ pub fn decode_list(request: pb::ListInspectionsRequest, cluster: ClusterId) -> R
     })?
     .into_iter()
     .collect();
-    let closed =
+    let closed_stages_requested =
         [pb::Stage::Departed, pb::Stage::Withdrawn, pb::Stage::Closed].map(|stage| stages.contains(&(stage as i32)));
-    let has_open_stages = stages.len() > closed.iter().filter(|requested| **requested).count();
-    let closed = closed.contains(&true);
+    let has_open_stages = stages.len() > closed_stages_requested.iter().filter(|requested| **requested).count();
+    let closed = closed_stages_requested.contains(&true);
     if closed && has_open_stages {
         let reason =
             "DEPARTED, WITHDRAWN and CLOSED cannot be requested together with other stages; list them separately";
@@ -395,19 +396,19 @@ mod tests {
         });
         for event in samples::targeting_events() {
             let (kind, sets_clearance) = (event.kind(), event.clearance_change().is_some());
-            let public =
+            let matches_for_logistics =
                 |filter: &WatchFilter| filter.matches(&event, Audience::default(), |_| Some(samples::equipment()));
             assert!(
                 kind_filter(kind).matches(&event, Audience::Customs, no_equipment),
                 "{kind}"
             );
             assert_eq!(
-                public(&kind_filter(kind)),
+                matches_for_logistics(&kind_filter(kind)),
                 sets_clearance && matches!(kind, "selected" | "hold_placed"),
                 "{kind}"
             );
             for filter in [&kind_filter(CLEARANCE_CHANGED), &container_filter, &inspection_filter] {
-                assert_eq!(public(filter), sets_clearance, "{kind}");
+                assert_eq!(matches_for_logistics(filter), sets_clearance, "{kind}");
             }
         }
     }

@@ -171,7 +171,7 @@ pub fn encode_webhook(
     }
 }
 
-/// Encodes the details of the event at `entry`, omitting the commitments to secrets.
+/// Encodes the details of the event at `entry`, omitting the hashes of secrets.
 pub(crate) fn encode_change(entry: EntryNo, name: &WebhookName, change: &WebhookChange) -> Details {
     let base = |action: &str| pb::WebhookChange {
         name: name.to_string(),
@@ -253,8 +253,8 @@ pub(crate) mod tests {
                 Event::Selected { stage, .. } => *stage = Stage::Released,
                 _ => {}
             }
-            // Moves are exempt: they only transfer an existing release, which is withheld from receivers that would
-            // miss a later hold.
+            // Moves are exempt, because they only pass an existing release on to another terminal. That release is not
+            // sent to a receiver whose filter would miss a later hold.
             if event.clearance_change() == Some(true) && !matches!(event, Event::Moved { .. }) {
                 assert_eq!(target(&[event.kind()]).unwrap_err().field, "target.kinds");
                 assert!(target(&[event.kind(), CLEARANCE_CHANGED]).is_ok());

@@ -48,7 +48,9 @@ pub fn decode_adjudicate(
             inspection,
             ruling,
             reason,
+            // The version of the case that the officer saw. The ruling is refused if the case has changed since.
             facts: CommandNo(request.facts),
+            // An emergency override of the rule that a second officer must agree.
             alone: request.alone,
             salt,
         },
@@ -84,14 +86,14 @@ pub fn decode_amend_announcement(
     salt: &[u8; 16],
 ) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
-    let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::timestamp(field, ms)).transpose();
+    let decode_time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::timestamp(field, ms)).transpose();
     let amendment = Amendment {
         terminal: request
             .terminal
             .map(|terminal| invalid::parse("terminal", terminal.as_str()))
             .transpose()?,
-        ready_at: time("ready_at_ms", request.ready_at_ms)?,
-        due_at: time("due_at_ms", request.due_at_ms)?,
+        ready_at: decode_time("ready_at_ms", request.ready_at_ms)?,
+        due_at: decode_time("due_at_ms", request.due_at_ms)?,
         priority: request.priority.map(decode_priority).transpose()?,
     };
     let declaration = request.manifest.map(|manifest| decode_manifest(manifest, salt));
@@ -202,8 +204,8 @@ pub fn encode_applied(applied: &Applied) -> pb::Applied {
 
 /// Encodes the response to an announcement.
 pub fn encode_announce(applied: &Applied) -> pb::AnnounceResponse {
-    // The ledger always returns an inspection for an announcement. The fallback 0 is not a valid number.
-    let (inspection, known) = applied.answer.announced().unwrap_or((InspectionNo(0), false));
+    // The ledger always returns an inspection for an announcement. The fallback 0 is not a valid inspection number.
+    let (inspection, already_announced) = applied.answer.announced().unwrap_or((InspectionNo(0), false));
     let (stage, findings) = stage_and_findings(&applied.answer);
     let unchanged: &[AnnouncedField] = match &applied.answer {
         Answer::Announced { unchanged, .. } | Answer::Amended { unchanged, .. } => unchanged,
@@ -211,7 +213,7 @@ pub fn encode_announce(applied: &Applied) -> pb::AnnounceResponse {
     };
     pb::AnnounceResponse {
         inspection: inspection.0,
-        known,
+        known: already_announced,
         applied: Some(encode_applied(applied)),
         stage,
         findings,
@@ -257,7 +259,8 @@ fn stage_and_findings(answer: &Answer) -> (i32, Vec<pb::Finding>) {
     }
 }
 
-/// Like [`encode_applied`], but attaches `warning` if the write was applied without its text.
+/// Like [`encode_applied`], but attaches `warning`, which reports that the write was applied but its free text was
+/// withheld or not stored durably.
 pub fn encode_applied_with_warning(applied: &Applied, warning: Option<pb::WriteWarning>) -> pb::Applied {
     pb::Applied {
         warning: warning.map(Into::into),

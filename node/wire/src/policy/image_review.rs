@@ -21,6 +21,7 @@ pub(super) fn decode(section: pb::PolicyImageReview) -> Result<ImageReviewPolicy
         second_read_ppm: section.second_read_ppm,
         timeout_s: section.timeout_s,
         overdue_s: section.overdue_s,
+        // Whether a released container stays released while an additional image of it is reviewed.
         drive_on: section.drive_on,
     })
 }

@@ -1,4 +1,5 @@
-//! Tracks which terminal had custody of a container at a given log entry.
+//! Tracks which terminal had custody of a container at a given log entry. This decides which events are shown to a
+//! [`Reader`]: an API caller or webhook subscriber, who may be limited to certain terminals.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
@@ -12,7 +13,7 @@ pub fn container_of(event: &Event) -> Option<EquipmentId> {
     event.subjects().equipment
 }
 
-/// How a container relates to a reader's terminals at one entry.
+/// Where a container is at one log entry, relative to the terminals that a [`Reader`] may see.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Custody {
     /// The container is at one of the reader's terminals.
@@ -21,7 +22,8 @@ pub enum Custody {
     Foreign,
     /// The entry moves the container to one of the reader's terminals.
     MovedIn {
-        /// The container's current clearance. The reader did not receive the events that set it.
+        /// Whether the container may leave the port. Included because the reader did not receive the earlier events
+        /// that decided this.
         may_leave: bool,
     },
     /// The entry moves the container from the reader's terminals to another terminal.
@@ -78,11 +80,13 @@ impl Whereabouts {
     }
 
     fn update_permit(&mut self, entry: EntryNo, event: &Event) {
-        let ended = match event {
+        let ended_permit = match event {
             Event::MovePermitted {
-                destination, returns, ..
+                destination,
+                returns: covers_return_trip,
+                ..
             } => {
-                let former = self.permit.replace((destination.clone(), *returns));
+                let former = self.permit.replace((destination.clone(), *covers_return_trip));
                 former.filter(|(former, _)| former != destination)
             }
             Event::MoveStarted { .. } => {
@@ -97,8 +101,8 @@ impl Whereabouts {
                 Some(to) if *to == self.terminal => None,
                 Some(_) => {
                     self.in_transit = false;
-                    let returns = self.permit.take().is_some_and(|(_, returns)| returns);
-                    self.permit = returns.then(|| (self.terminal.clone(), false));
+                    let covers_return_trip = self.permit.take().is_some_and(|(_, covers_return_trip)| covers_return_trip);
+                    self.permit = covers_return_trip.then(|| (self.terminal.clone(), false));
                     None
                 }
                 // The container has returned to its origin.
@@ -109,7 +113,7 @@ impl Whereabouts {
             _ if event.closed_inspection().is_some() || (voids_permit(event) && !self.in_transit) => self.permit.take(),
             _ => None,
         };
-        if let Some((destination, _)) = ended {
+        if let Some((destination, _)) = ended_permit {
             self.cancelled_permit = Some((entry, destination));
         }
     }
@@ -121,11 +125,11 @@ impl Whereabouts {
 
     /// Returns the custody at `entry`. All of the inspection's events up to that entry must have been applied.
     pub fn custody(&self, reader: &Reader, entry: EntryNo) -> Custody {
-        let before = match &self.last_move {
+        let previous_terminal = match &self.last_move {
             Some((at, from)) if *at == entry => from,
             _ => &self.terminal,
         };
-        match (reader.covers_terminal(before), reader.covers_terminal(&self.terminal)) {
+        match (reader.covers_terminal(previous_terminal), reader.covers_terminal(&self.terminal)) {
             (true, true) => Custody::Own,
             (false, false) => match (&self.permit, &self.cancelled_permit) {
                 (Some((to, _)), _) if reader.covers_terminal(to) => Custody::Expected,

@@ -1,5 +1,6 @@
-//! Redacts events for restricted readers. Event kinds not listed here are withheld, unless they change the clearance of
-//! a container at one of the reader's terminals.
+//! Redacts events for restricted readers: callers that may see only certain terminals, or only container status. Event
+//! kinds not listed here are withheld, unless they change the clearance of a container at one of the reader's
+//! terminals.
 
 use portcullis_domain::event::{Event, Leaf, events_in};
 use portcullis_domain::id::{EntryNo, InspectionNo};
@@ -12,11 +13,12 @@ use crate::audience::{WITHHELD, WITHHELD_TEXT};
 use crate::event::encode_event_for;
 
 impl Reader {
-    /// Encodes the parts of a leaf that the reader may see. The raw leaf bytes may be sent along only if `redacted` is
-    /// not set on the result.
+    /// Encodes the parts of a leaf (a log entry) that the reader may see. The raw leaf bytes may be sent along only if
+    /// `redacted` is not set on the result.
     ///
-    /// `custody` covers the event's inspections or, if the event has none, its container's latest inspection. For a
-    /// reader limited to terminals, an inspection missing from `custody` counts as foreign.
+    /// `custody` says where the container of each of the event's inspections is. If the event names no inspection, it
+    /// describes the latest inspection of the event's container. For a reader limited to terminals, an inspection
+    /// missing from `custody` counts as being at another terminal.
     pub fn encode_event(&self, entry: EntryNo, leaf: &Leaf, custody: &[(InspectionNo, Custody)]) -> pb::Event {
         let mut encoded = encode_event_for(self.audience, entry, leaf);
         if !self.is_restricted() || encoded.kind == WITHHELD {
@@ -36,7 +38,7 @@ impl Reader {
                 .retain(|no| visible.iter().any(|(own, _)| own.0 == *no));
             match visible.first() {
                 None => return withheld_placeholder(&encoded),
-                // The former terminal will not be notified of later holds, so revoke any release.
+                // The former terminal will not be notified of later holds, so tell it that the container may not leave.
                 Some((_, Custody::MovedOut)) => {
                     encoded.may_leave = Some(false);
                     return without_details(encoded);

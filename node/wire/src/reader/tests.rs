@@ -64,7 +64,7 @@ fn only_read_roles_widen_access() {
 }
 
 #[test]
-fn events_hide_foreign_containers_and_include_own_clearances() {
+fn terminal_sees_clearances_of_its_containers_and_nothing_of_others() {
     for reader in [terminal_reader("T1"), reader(&[(Role::Operator, Some("T1"))])] {
         let alarms = [
             "exit",
@@ -99,10 +99,10 @@ fn system_role_sees_no_officers_reasons_weights_or_policies() {
         detail: SECRET.to_owned(),
     };
     for event in [ruling(Ruling::Seize), alarm] {
-        let public = encode_for(&system, &event, Custody::Own);
-        let text = format!("{public:?}");
+        let visible = encode_for(&system, &event, Custody::Own);
+        let text = format!("{visible:?}");
         assert!(!text.contains(SECRET) && !text.contains(OFFICER), "{text}");
-        assert!(public.kind == event.kind() && public.details.is_some() && public.redacted());
+        assert!(visible.kind == event.kind() && visible.details.is_some() && visible.redacted());
     }
     for event in samples::events() {
         let text = format!("{:?}", encode_for(&system, &event, Custody::Own));
@@ -114,14 +114,14 @@ fn system_role_sees_no_officers_reasons_weights_or_policies() {
     let policy = Policy::initial();
     let case = samples::concluded_inspection(&policy);
     let full = encode_inspection(&case, Some(&policy), InspectionView::Full, Timestamp(0));
-    let public = system.redact_inspection(&case, full.clone());
-    let text = format!("{public:?}");
+    let visible = system.redact_inspection(&case, full.clone());
+    let text = format!("{visible:?}");
     assert!(
         !text.to_lowercase().contains("decibans") && !text.contains("Reason {"),
         "{text}"
     );
-    assert_eq!((public.stage, &public.manifest), (full.stage, &full.manifest));
-    assert_eq!(public.conclusion.unwrap().tier, full.conclusion.unwrap().tier);
+    assert_eq!((visible.stage, &visible.manifest), (full.stage, &full.manifest));
+    assert_eq!(visible.conclusion.unwrap().tier, full.conclusion.unwrap().tier);
 }
 
 #[test]
@@ -149,9 +149,9 @@ fn move_transfers_the_release_to_the_new_terminal() {
     let mut clearances = |entry, event: &Event| {
         tracker.apply(EntryNo(entry), event);
         ["T1", "T2", "T3"].map(terminal_reader).map(|reader| {
-            let public = encode_for(&reader, event, tracker.custody(&reader, EntryNo(entry)));
-            assert_eq!(public.kind == WITHHELD, public.may_leave.is_none());
-            public.may_leave
+            let visible = encode_for(&reader, event, tracker.custody(&reader, EntryNo(entry)));
+            assert_eq!(visible.kind == WITHHELD, visible.may_leave.is_none());
+            visible.may_leave
         })
     };
     assert_eq!(clearances(1, &ruling(Ruling::Release)), [Some(true), None, None]);
@@ -203,11 +203,11 @@ fn destination_receives_permit_events_and_clearance_on_arrival() {
         for _ in 0..2 {
             tracker.apply(entry, &event);
             let received = ["T1", "T2", "T3"].map(terminal_reader).map(|reader| {
-                let public = encode_for(&reader, &event, tracker.custody(&reader, entry));
-                assert!(!format!("{public:?}").contains(SECRET));
-                match public.may_leave {
-                    Some(may_leave) => format!("{} {may_leave}", public.kind),
-                    None => public.kind.replace(WITHHELD, ""),
+                let visible = encode_for(&reader, &event, tracker.custody(&reader, entry));
+                assert!(!format!("{visible:?}").contains(SECRET));
+                match visible.may_leave {
+                    Some(may_leave) => format!("{} {may_leave}", visible.kind),
+                    None => visible.kind.replace(WITHHELD, ""),
                 }
             });
             assert_eq!(received, [expected_t1, expected_t2, ""], "{entry}");
@@ -221,8 +221,8 @@ fn collector_alarms_are_hidden_from_terminals() {
     let key = AlarmKey::Collector(samples::equipment());
     assert_eq!(terminal_reader("T1").redact_alarm(&key, pb::Alarm::default()), None);
     let cleared = Event::AlarmCleared { alarm: key };
-    let public = terminal_reader("T1").encode_event(EntryNo(3), &leaf(cleared), &[(INSPECTION, Custody::Own)]);
-    assert_eq!(public.kind, WITHHELD);
+    let visible = terminal_reader("T1").encode_event(EntryNo(3), &leaf(cleared), &[(INSPECTION, Custody::Own)]);
+    assert_eq!(visible.kind, WITHHELD);
 }
 
 #[test]

@@ -9,10 +9,10 @@ pub(super) fn decode_description(
     material: i32,
     fwhm_662_kev: Option<f64>,
 ) -> Result<DetectorDescription, InvalidField> {
-    if let Some(width) = fwhm_662_kev.filter(|width| !(*width > 0.0 && *width <= 662.0)) {
+    if let Some(peak_width_kev) = fwhm_662_kev.filter(|width| !(*width > 0.0 && *width <= 662.0)) {
         return Err(InvalidField::new(
             "fwhm_662_kev",
-            format!("it is {width}; give a width above 0 and up to 662 keV, or none"),
+            format!("it is {peak_width_kev}; give a width above 0 and up to 662 keV, or none"),
         ));
     }
     // Drivers written for 0.2.0 do not send this field.

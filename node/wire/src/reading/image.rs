@@ -66,16 +66,16 @@ fn decode_energy(energy: &pb::EnergyImage, pixels: usize, height: u32) -> Result
         references: match &energy.references {
             None => None,
             Some(references) => Some(FlatFieldCalibration {
-                dark: decode_words("references.dark", &references.dark, rows)?,
-                air: decode_words("references.air", &references.air, rows)?,
+                dark: decode_u16_values("references.dark", &references.dark, rows)?,
+                air: decode_u16_values("references.air", &references.air, rows)?,
             }),
         },
-        pixels: decode_words("pixels", &energy.pixels, pixels)?,
+        pixels: decode_u16_values("pixels", &energy.pixels, pixels)?,
     })
 }
 
 /// Decodes exactly `count` big-endian 16-bit values.
-fn decode_words(field: &str, bytes: &[u8], count: usize) -> Result<Vec<u16>, InvalidField> {
+fn decode_u16_values(field: &str, bytes: &[u8], count: usize) -> Result<Vec<u16>, InvalidField> {
     if bytes.len() != count.saturating_mul(2) {
         return Err(InvalidField::new(
             field,
@@ -86,7 +86,7 @@ fn decode_words(field: &str, bytes: &[u8], count: usize) -> Result<Vec<u16>, Inv
     Ok(words.iter().map(|word| u16::from_be_bytes(*word)).collect())
 }
 
-fn encode_words(words: &[u16]) -> Vec<u8> {
+fn encode_u16_values(words: &[u16]) -> Vec<u8> {
     // Avoids iterators, which are many times slower in the unoptimised build that runs the demo.
     let mut bytes = vec![0; 2 * words.len()];
     let (mut from, mut to) = (words, &mut bytes[..]);
@@ -116,10 +116,10 @@ pub fn encode_strip(strip: &ImageStrip) -> pb::ImageStrip {
             .map(|energy| pb::EnergyImage {
                 endpoint_kev: energy.endpoint_kev,
                 references: energy.references.as_ref().map(|references| pb::References {
-                    dark: encode_words(&references.dark).into(),
-                    air: encode_words(&references.air).into(),
+                    dark: encode_u16_values(&references.dark).into(),
+                    air: encode_u16_values(&references.air).into(),
                 }),
-                pixels: encode_words(&energy.pixels).into(),
+                pixels: encode_u16_values(&energy.pixels).into(),
             })
             .collect(),
     }
@@ -167,7 +167,8 @@ fn decode_object(object: pb::ThreatObject) -> Result<ThreatObject, InvalidField>
             pb::ThreatCategory::Anomaly => Some(ThreatCategory::Anomaly),
             pb::ThreatCategory::Other => Some(ThreatCategory::Other),
         })?,
-        // Deliberately required: an existing toolkit defaults to "no interference", which must never be assumed.
+        // `ability` states whether anything, such as shielding, interfered with the assessment. It is deliberately
+        // required. An existing toolkit defaults it to "no interference", which must never be assumed.
         ability: invalid::known_enum("ability", object.ability, |ability| match ability {
             pb::AbilityAssessment::Unspecified => None,
             pb::AbilityAssessment::NoInterference => Some(AbilityAssessment::NoInterference),

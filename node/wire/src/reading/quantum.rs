@@ -72,16 +72,16 @@ fn decode_samples(field: &str, numbers: &[i32], samples_max: usize) -> Result<Ve
 }
 
 pub(super) fn decode_profile(profile: pb::MagneticProfile) -> Result<MagneticProfile, InvalidField> {
-    let samples = profile.positions_mm.len();
-    let values = profile
+    let position_count = profile.positions_mm.len();
+    let value_count = profile
         .sensors
         .iter()
         .map(|sensor| sensor.field_pt.len())
-        .fold(samples, usize::saturating_add);
-    if values > MAGNETIC_VALUES_MAX {
+        .fold(position_count, usize::saturating_add);
+    if value_count > MAGNETIC_VALUES_MAX {
         return Err(InvalidField::new(
             "sensors",
-            format!("they have {values} values with the positions; at most {MAGNETIC_VALUES_MAX} are allowed"),
+            format!("they have {value_count} values with the positions; at most {MAGNETIC_VALUES_MAX} are allowed"),
         ));
     }
     Ok(MagneticProfile {
@@ -89,7 +89,7 @@ pub(super) fn decode_profile(profile: pb::MagneticProfile) -> Result<MagneticPro
         box_length_mm: profile.box_length_mm,
         positions_mm: profile.positions_mm,
         sensors: invalid::bounded_list("sensors", profile.sensors, MAGNETIC_SENSORS_MAX, |sensor| {
-            if sensor.field_pt.len() == samples {
+            if sensor.field_pt.len() == position_count {
                 return Ok(MagneticSensor {
                     x_mm: sensor.x_mm,
                     y_mm: sensor.y_mm,
@@ -100,7 +100,7 @@ pub(super) fn decode_profile(profile: pb::MagneticProfile) -> Result<MagneticPro
             }
             Err(InvalidField::new(
                 "field_pt",
-                format!("it has {} values for {samples} positions", sensor.field_pt.len()),
+                format!("it has {} values for {position_count} positions", sensor.field_pt.len()),
             ))
         })?,
     })

@@ -54,12 +54,12 @@ fn decode_spectrum(spectrum: pb::DriftSpectrum) -> Result<DriftSpectrum, Invalid
 }
 
 fn decode_alarm(alarm: pb::TraceAlarm) -> Result<TraceAlarm, InvalidField> {
-    let rate = |field: &str, rate: Option<u32>| rate.map(|rate| at_most(field, rate, MILLION)).transpose();
+    let decode_rate = |field: &str, rate: Option<u32>| rate.map(|rate| at_most(field, rate, MILLION)).transpose();
     Ok(TraceAlarm {
         substance: invalid::bounded_text("substance", alarm.substance, NAME_MAX)?,
         channel: invalid::bounded_text("channel", alarm.channel, NAME_MAX)?,
-        true_alarm_ppm: rate("true_alarm_ppm", alarm.true_alarm_ppm)?,
-        false_alarm_ppm: rate("false_alarm_ppm", alarm.false_alarm_ppm)?,
+        true_alarm_ppm: decode_rate("true_alarm_ppm", alarm.true_alarm_ppm)?,
+        false_alarm_ppm: decode_rate("false_alarm_ppm", alarm.false_alarm_ppm)?,
     })
 }
 

@@ -18,11 +18,11 @@ pub(crate) fn reconciliation_events() -> Vec<Event> {
         content: announcement().manifest.sealed(),
         remark: SECRET.to_owned(),
     };
-    let reported = |selects_again| Event::Reported {
+    let reported = |repeats_selection| Event::Reported {
         inspection: Some(inspection),
         equipment: equipment(),
         report: report.clone().into(),
-        selects_again,
+        selects_again: repeats_selection,
     };
     let removed = |stage| Event::CauseRemoved {
         inspection,

@@ -26,6 +26,7 @@ pub(crate) fn scan_events() -> Vec<Event> {
         },
         limited_to: None,
         captured_at: Timestamp(900),
+        // The container number as the scanner read it.
         named: equipment(),
         position: 0,
         containers: 1,
@@ -98,6 +99,7 @@ pub(crate) fn scan_events() -> Vec<Event> {
                 copy_of: None,
                 suspicion: tier,
                 stage: Some(Stage::UnderReview),
+                // The scan revokes an earlier release.
                 revokes: true,
             },
         },

@@ -18,6 +18,7 @@ use super::{concluded_inspection, equipment, with_golden_events};
 
 /// A marker included in every confidential text, so that tests can detect leaks.
 pub(crate) const SECRET: &str = "tip-off";
+/// Stands in for the hash that the log records in place of a note, photo or other personal data.
 const COMMITMENT: Digest = Digest([0xc0; 32]);
 
 pub(crate) fn selective_policy() -> Policy {

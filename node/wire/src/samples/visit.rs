@@ -59,6 +59,7 @@ pub(crate) fn visit_events() -> Vec<Event> {
             equipment: equipment(),
             gate: "out-1".to_owned(),
         },
+        // The collector is the haulier, driver and vehicle that picked up the container.
         Event::Collected {
             inspection: Some(inspection),
             equipment: equipment(),

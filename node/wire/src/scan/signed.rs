@@ -8,9 +8,10 @@ use portcullis_domain::scan::{FileKind, ImageSetup};
 
 use super::submission::{SIGNING_CONTEXT, Submission, revision_of};
 
+/// `(file names, (signed message, signature))`.
 type StoredRecord = (Vec<String>, (Vec<u8>, Vec<u8>));
 
-/// The content that `Scan::record` commits to.
+/// A scan record's signed bytes and signature. The log holds only a hash of this content, in `Scan::record`.
 #[derive(Debug, Clone, Default)]
 pub struct SignedRecord {
     /// The names of the record's files, in order.
@@ -63,13 +64,13 @@ impl SignedRecord {
 
     /// Decodes the signed message. Returns `None` if it is malformed.
     pub fn fields(&self) -> Option<SignedFields> {
-        let (names_digest, public) = self.message.strip_prefix(SIGNING_CONTEXT)?.split_first_chunk::<32>()?;
-        decode_fields(public, Digest(*names_digest)).ok()
+        let (names_digest, public_fields) = self.message.strip_prefix(SIGNING_CONTEXT)?.split_first_chunk::<32>()?;
+        decode_fields(public_fields, Digest(*names_digest)).ok()
     }
 }
 
-fn decode_fields(public: &[u8], names_digest: Digest) -> Result<SignedFields, CodecError> {
-    let reader = &mut Reader::new(public);
+fn decode_fields(public_fields: &[u8], names_digest: Digest) -> Result<SignedFields, CodecError> {
+    let reader = &mut Reader::new(public_fields);
     let id = Digest::take(reader)?;
     let _captured_at_ms = u64::take(reader)?;
     let containers = Canonical::take(reader)?;
@@ -85,7 +86,7 @@ fn decode_fields(public: &[u8], names_digest: Digest) -> Result<SignedFields, Co
     }
     Ok(SignedFields {
         id,
-        revision: revision_of(public, names_digest),
+        revision: revision_of(public_fields, names_digest),
         containers,
         findings,
         files,

@@ -18,10 +18,10 @@ use crate::invalid::{self, InvalidField};
 pub const REQUEST_BYTES_MAX: usize = 64 << 20;
 /// The maximum size of a file.
 pub const FILE_BYTES_MAX: usize = 30 << 20;
-/// The maximum number of files per record for each interpreted kind, such as images.
+/// The maximum number of files of one kind per record. Applies only to kinds whose content is analysed, such as images.
 pub const INTERPRETED_FILES_MAX: usize = 4;
 
-/// The maximum length of each of a record's lists of alarms, failures and problems.
+/// The maximum number of entries in each of a record's three lists: alarms, failures and problems.
 pub const REMARKS_MAX: usize = 8;
 /// The maximum length of a licence plate, staff name or remark.
 pub const NAME_BYTES_MAX: usize = 256;
@@ -73,14 +73,14 @@ pub fn decode_record(record: pb::ScanRecord) -> Result<Submission, InvalidField>
     }
     let record_id: String = invalid::bounded_text("record_id", record.record_id, FILE_NAME_MAX)?;
     let id = Digest::of(&to_bytes(&(scanner.clone(), record_id)));
-    let texts = |field, texts, max| {
+    let decode_texts = |field, texts, max| {
         invalid::bounded_list(field, texts, max, |text| {
             invalid::bounded_text::<String>("", text, NAME_BYTES_MAX)
         })
     };
 
     let mut containers = Vec::new();
-    for text in texts("containers", record.containers, CONTAINERS_MAX)? {
+    for text in decode_texts("containers", record.containers, CONTAINERS_MAX)? {
         // OCR systems mark uncertain characters, as in MSKU12?4565.
         let legible: String = text
             .chars()
@@ -88,15 +88,16 @@ pub fn decode_record(record: pb::ScanRecord) -> Result<Submission, InvalidField>
             .take(EQUIPMENT_ID_MAX)
             .collect();
         let number = EquipmentId::new(&text).or_else(|_| EquipmentId::new(&legible)).ok();
-        // Merge only valid duplicates: a repeated NOREAD may denote two containers on one trailer.
+        // Drop a repeated number only if it is valid. A repeated marker such as NOREAD may stand for two containers on
+        // one trailer.
         match number {
             Some(number) if !containers.contains(&number) => containers.push(number),
             Some(number) if number.findings().is_empty() => {}
             _ => containers.push(placeholder_number(id, containers.len() as u8)),
         }
     }
-    let plates = texts("plates", record.plates, NAMES_MAX)?;
-    let staff = texts("staff", record.staff, NAMES_MAX - plates.len())?;
+    let plates = decode_texts("plates", record.plates, NAMES_MAX)?;
+    let staff = decode_texts("staff", record.staff, NAMES_MAX - plates.len())?;
     let plates = plates.into_iter().map(|plate| (PartyRole::Vehicle, plate));
     let names = plates.chain(staff.into_iter().map(|name| (PartyRole::Other, name)));
 
@@ -106,7 +107,7 @@ pub fn decode_record(record: pb::ScanRecord) -> Result<Submission, InvalidField>
         ("failures", record.failures, FindingCode::RecognitionIncomplete),
         ("problems", record.problems, FindingCode::ScanUnreadable),
     ] {
-        let remarks = texts(field, remarks, REMARKS_MAX)?.into_iter();
+        let remarks = decode_texts(field, remarks, REMARKS_MAX)?.into_iter();
         findings.extend(remarks.map(|remark| Finding::new(code, "record", remark)));
     }
     let advice = "export the record again, or scan the container again";
@@ -200,33 +201,33 @@ fn decode_setup(setup: pb::ScanSetup) -> Result<ImageSetup, InvalidField> {
     })
 }
 
-pub(super) fn revision_of(public: &[u8], names_digest: Digest) -> Digest {
-    Digest::of(&[public, &names_digest.0[..2]].concat())
+pub(super) fn revision_of(public_fields: &[u8], names_digest: Digest) -> Digest {
+    Digest::of(&[public_fields, &names_digest.0[..2]].concat())
 }
 
 impl Submission {
     /// Returns the canonical encoding of the public fields, and a digest of the plates, staff names and file names.
     fn public_bytes_and_names_digest(&self) -> (Vec<u8>, Digest) {
-        let (mut public, mut names) = (Vec::new(), to_bytes(&self.names));
-        self.id.put(&mut public);
-        self.captured_at_ms.put(&mut public);
-        self.containers.put(&mut public);
-        self.setup.put(&mut public);
-        self.findings.put(&mut public);
+        let (mut public_fields, mut names) = (Vec::new(), to_bytes(&self.names));
+        self.id.put(&mut public_fields);
+        self.captured_at_ms.put(&mut public_fields);
+        self.containers.put(&mut public_fields);
+        self.setup.put(&mut public_fields);
+        self.findings.put(&mut public_fields);
         for file in &self.files {
-            file.kind.put(&mut public);
-            file.size.put(&mut public);
-            file.content.as_ref().map(|(_, digest)| *digest).put(&mut public);
+            file.kind.put(&mut public_fields);
+            file.size.put(&mut public_fields);
+            file.content.as_ref().map(|(_, digest)| *digest).put(&mut public_fields);
             file.name.put(&mut names);
         }
-        (public, Digest::of(&names))
+        (public_fields, Digest::of(&names))
     }
 
-    /// Returns a digest that changes when the record does. It is stored permanently in the log, so it covers only 16
-    /// bits of the names' digest, which is too little to recover a name.
+    /// Returns a digest that changes when the record does. The digest stays in the log forever, so it must not reveal
+    /// personal data. It therefore depends on only 16 bits of the names' digest, too few to recover a name.
     pub fn revision(&self) -> Digest {
-        let (public, names) = self.public_bytes_and_names_digest();
-        revision_of(&public, names)
+        let (public_fields, names) = self.public_bytes_and_names_digest();
+        revision_of(&public_fields, names)
     }
 
     /// Combines the record's findings with `content_findings` and findings about missing files. The vendor's alarms
@@ -234,28 +235,28 @@ impl Submission {
     pub fn all_findings(&self, content_findings: &[Finding]) -> Vec<Finding> {
         let mut findings = [&self.findings[..], content_findings].concat();
         let absent = self.files.iter().filter(|file| file.content.is_none());
-        let (needed, others): (Vec<_>, Vec<_>) = absent.partition(|file| file.kind.is_interpreted());
-        let is_explained = findings
+        let (missing_interpreted, missing_others): (Vec<_>, Vec<_>) = absent.partition(|file| file.kind.is_interpreted());
+        let has_unreadable_finding = findings
             .iter()
             .any(|finding| finding.code == FindingCode::ScanUnreadable);
         let mut add_finding = |code, detail: String| findings.push(Finding::new(code, "files", detail));
-        if !needed.is_empty() {
+        if !missing_interpreted.is_empty() {
             add_finding(
                 FindingCode::ScanUnreadable,
-                format!("it lacks {} of its images or portal records", needed.len()),
+                format!("it lacks {} of its images or portal records", missing_interpreted.len()),
             );
-        } else if !is_explained && !self.files.iter().any(|file| file.kind.is_interpreted()) {
+        } else if !has_unreadable_finding && !self.files.iter().any(|file| file.kind.is_interpreted()) {
             add_finding(
                 FindingCode::ScanUnreadable,
                 "the record has no X-ray image and no portal record".to_owned(),
             );
         }
-        if !others.is_empty() {
+        if !missing_others.is_empty() {
             add_finding(
                 FindingCode::ElementUnused,
                 format!(
                     "{} of its other files are missing, or stayed at the scanner",
-                    others.len()
+                    missing_others.len()
                 ),
             );
         }
@@ -265,8 +266,8 @@ impl Submission {
 
     /// Returns the bytes that a gateway signs.
     pub fn signed_bytes(&self) -> Vec<u8> {
-        let (public, names) = self.public_bytes_and_names_digest();
-        [SIGNING_CONTEXT, &names.0, &public].concat()
+        let (public_fields, names) = self.public_bytes_and_names_digest();
+        [SIGNING_CONTEXT, &names.0, &public_fields].concat()
     }
 }
 
