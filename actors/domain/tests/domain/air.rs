@@ -44,7 +44,7 @@ fn saturated(name: &str, value: f64) -> GasReading {
     }
 }
 
-fn goods(code: &str, text: &str) -> Manifest {
+fn manifest_with_goods(code: &str, text: &str) -> Manifest {
     let mut manifest = cuscar("M1", code, 12);
     manifest.goods[0].description = text.into();
     manifest
@@ -57,8 +57,9 @@ fn port_with(version: Version, manifest: Manifest) -> Port {
     port
 }
 
+/// Returns a port with one released container of pumps, a cargo that emits no gas.
 fn port_with_pumps(version: Version) -> Port {
-    port_with(version, goods("841370", "pumps"))
+    port_with(version, manifest_with_goods("841370", "pumps"))
 }
 
 fn measure(port: &mut Port, gases: &[GasReading], vented: bool) -> CommandResult {
@@ -113,7 +114,7 @@ fn air_is_within_limits_only_if_every_required_gas_is_ruled_out(version: Version
     ] {
         let (mut port, mut gases) = (port_with_pumps(version), clean_air());
         assert_eq!(exposure(&port, 0), Exposure::NotMeasured);
-        gases.retain(|one| one.gas != reading.gas);
+        gases.retain(|clean_reading| clean_reading.gas != reading.gas);
         gases.push(reading);
         measure(&mut port, &gases, false).unwrap();
         assert_eq!(
@@ -124,7 +125,7 @@ fn air_is_within_limits_only_if_every_required_gas_is_ruled_out(version: Version
     }
     for missing in ["phosphine", "oxygen", "flammability"] {
         let (mut port, mut gases) = (port_with_pumps(version), clean_air());
-        gases.retain(|one| one.gas.as_str() != missing);
+        gases.retain(|clean_reading| clean_reading.gas.as_str() != missing);
         measure(&mut port, &gases, false).unwrap();
         assert_eq!(exposure(&port, 0), Exposure::NotMeasured, "{missing}");
     }
@@ -204,7 +205,7 @@ fn a_rule_that_relies_on_a_new_default_needs_version_6() {
 #[apply(from_v5!)]
 fn later_fumigation_remark_warns_without_blocking_release(version: Version) {
     for (mut document, role, warns) in [
-        (goods("841370", "pumps"), PartyRole::Other, true),
+        (manifest_with_goods("841370", "pumps"), PartyRole::Other, true),
         (stowage_plan("P1", 12), PartyRole::Other, true),
         (stowage_plan("P1", 12), PartyRole::Consignee, false),
     ] {
@@ -233,9 +234,9 @@ fn later_fumigation_remark_warns_without_blocking_release(version: Version) {
 
 #[apply(from_v5!)]
 fn lists_only_gas_emitting_dangerous_goods(version: Version) {
-    for (number, expected) in [(2211, vec![2211]), (3359, vec![]), (3480, vec![])] {
-        let mut manifest = goods("390311", "beads");
-        manifest.goods[0].dangerous_goods = Some(number);
+    for (un_number, expected) in [(2211, vec![2211]), (3359, vec![]), (3480, vec![])] {
+        let mut manifest = manifest_with_goods("390311", "beads");
+        manifest.goods[0].dangerous_goods = Some(un_number);
         assert_eq!(
             Vec::from_iter(port_with(version, manifest).case(CONTAINER).gas_emitting_goods()),
             expected
@@ -301,14 +302,14 @@ fn previously_recorded_reading_does_not_clear_backdated_hazard(version: Version)
 
 #[apply(from_v5!)]
 fn fumigation_is_read_from_the_un_number_or_the_description(version: Version) {
-    let declared = |manifest| {
+    let declares_fumigation = |manifest| {
         let case = port_with(version, manifest).case(CONTAINER);
         case.assess_air(&Policy::initial(), case.announced_at)
             .fumigation_declared
     };
-    let mut numbered = goods("100630", "rice");
-    numbered.goods[0].dangerous_goods = Some(3359);
-    assert!(declared(numbered));
+    let mut with_un_number = manifest_with_goods("100630", "rice");
+    with_un_number.goods[0].dangerous_goods = Some(3359);
+    assert!(declares_fumigation(with_un_number));
     for text in [
         "RICE, UNDER FUMIGATION",
         "Reis (begast)",
@@ -331,7 +332,7 @@ fn fumigation_is_read_from_the_un_number_or_the_description(version: Version) {
         "훈증처리",
         "免熏蒸托盘货物已熏蒸",
     ] {
-        assert!(declared(goods("100630", text)), "{text}");
+        assert!(declares_fumigation(manifest_with_goods("100630", text)), "{text}");
     }
     for text in [
         "rice, order 3359",
@@ -346,7 +347,7 @@ fn fumigation_is_read_from_the_un_number_or_the_description(version: Version) {
         "免熏蒸托盘",
         "燻蒸不要",
     ] {
-        assert!(!declared(goods("100630", text)), "{text}");
+        assert!(!declares_fumigation(manifest_with_goods("100630", text)), "{text}");
     }
 }
 
@@ -359,12 +360,12 @@ fn carbon_dioxide_stops_a_container_unless_its_goods_emit_it(version: Version) {
         ("440131", "pellets", 8_000.0, Stage::Released),
         ("", "yellow onions", 8_000.0, Stage::Released),
     ] {
-        let mut port = port_with(version, goods(code, text));
+        let mut port = port_with(version, manifest_with_goods(code, text));
         measure(&mut port, &[gas("CO2", level, 50.0)], false).unwrap();
         assert_eq!(port.stage(CONTAINER), stage, "{text}");
         port.assert_consistent();
     }
-    let mut carton = goods("080390", "bananas");
+    let mut carton = manifest_with_goods("080390", "bananas");
     carton.goods[0].gross_mass_g = Some(18_000);
     assert!(CarbonDioxideResult::assess(&[gas("CO2", 3_000.0, 50.0)], &carton).suggests_people());
     let (mut unselected, breath) = (port_with(version, stowage_plan("P1", 12)), [gas("CO2", 3_000.0, 50.0)]);
@@ -375,7 +376,7 @@ fn carbon_dioxide_stops_a_container_unless_its_goods_emit_it(version: Version) {
 
 #[test]
 fn lane_co2_always_counts_but_marker_gas_needs_calibration() {
-    let (name, manifest) = ("air".parse().unwrap(), goods("841370", "pumps"));
+    let (name, manifest) = ("air".parse().unwrap(), manifest_with_goods("841370", "pumps"));
     let gases = vec![gas("CO2", 2_450.0, 10.0), gas("methyl benzoate", 0.5, 0.1)];
     let evidence = Evidence {
         interpreter: GAS_INTERPRETER.to_owned(),
@@ -395,6 +396,7 @@ fn lane_co2_always_counts_but_marker_gas_needs_calibration() {
             evidence: &[&evidence],
             passes: 1,
             now: evidence.captured_at,
+            // No chart has an active drift alarm.
             adrift: &[],
             findings: &[],
         };
@@ -406,8 +408,8 @@ fn lane_co2_always_counts_but_marker_gas_needs_calibration() {
             added_weight(ThreatFamily::Narcotics),
         )
     };
-    let linear_calibration = |end| {
-        Vec::from([(0.0, 0), (end, 20_000)].map(|(score, weight)| ScorePoint {
+    let linear_calibration = |max_ppm| {
+        Vec::from([(0.0, 0), (max_ppm, 20_000)].map(|(score, weight)| ScorePoint {
             score: ppm(score),
             weight,
         }))

@@ -1,9 +1,12 @@
 //! Tests how plans and manifests are merged, replaced, cancelled and deduplicated.
+//!
+//! A plan is a vessel's stowage plan. A container's draw is the random value that decides whether it is sampled, and
+//! its controls are the checks ordered for it, such as a scan or an examination.
 
 use macro_rules_attribute::apply;
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::{
-    Command, CommandBody, DocumentCommand as D, ExternalBody, ExternalCommand, Revision, StoredDocument,
+    Command, CommandBody, DocumentCommand, ExternalBody, ExternalCommand, Revision, StoredDocument,
 };
 use portcullis_domain::document::MessageReference;
 use portcullis_domain::event::Leaf;
@@ -63,6 +66,7 @@ pub(crate) fn goods_document(format: &str, number: &str, code: &str, tonnes: u64
     with_document(format, number, manifest)
 }
 
+/// Returns a cargo manifest in the EDIFACT CUSCAR format, with one goods item under the commodity code `code`.
 pub(crate) fn cuscar(number: &str, code: &str, tonnes: u64) -> Manifest {
     goods_document("edifact/cuscar/d95b", number, code, tonnes, "BR")
 }
@@ -79,28 +83,29 @@ pub(crate) fn announcement(manifest: Manifest) -> Announcement {
     }
 }
 
-fn send(port: &mut Port, command: D) -> CommandResult {
+fn send(port: &mut Port, command: DocumentCommand) -> CommandResult {
     port.external("tos", ExternalBody::Document(command))
 }
 
 pub(crate) fn declare(port: &mut Port, manifest: Manifest, revision: Revision) -> CommandResult {
     let announcement = announcement(manifest);
-    send(port, D::Declare { announcement, revision })
+    send(port, DocumentCommand::Declare { announcement, revision })
 }
 
 pub(crate) fn cancel(port: &mut Port, number: &str) -> CommandResult {
     let (equipment, reference) = (id(CONTAINER), reference(number).into());
-    send(port, D::Cancel { equipment, reference })
+    send(port, DocumentCommand::Cancel { equipment, reference })
 }
 
 pub(crate) fn gate_out(port: &mut Port, empty: bool) -> CommandResult {
     let (equipment, gate) = (id(CONTAINER), "north".to_owned());
     send(
         port,
-        D::Exit {
+        DocumentCommand::Exit {
             equipment,
             gate,
             empty,
+            // The latest time at which the container can have passed the gate.
             latest: Some(Timestamp(1)),
         },
     )
@@ -126,10 +131,10 @@ fn declared_load(port: &Port) -> (Vec<String>, u64) {
 fn manifest_takes_precedence_over_plans(version: Version) {
     let mut port = Port::without_budget(version);
     declare(&mut port, stowage_plan("P1", 20), Revision::Original).unwrap();
-    let gated = port.ledger.is_rule_active(Rule::ReleasesAreGated);
+    let has_release_gate = port.ledger.is_rule_active(Rule::ReleasesAreGated);
     assert_eq!(
         port.profile_and_select(CONTAINER),
-        if gated { Stage::Profiled } else { Stage::Released }
+        if has_release_gate { Stage::Profiled } else { Stage::Released }
     );
     assert!(
         !port.case(CONTAINER).manifest.empty,
@@ -153,10 +158,10 @@ fn manifest_takes_precedence_over_plans(version: Version) {
         ((vec!["0901".into()], 18), "45G1")
     );
 
-    let entries = port.leaves.len();
+    let log_size_before = port.leaves.len();
     declare(&mut port, stowage_plan("P1", 21), Revision::Replacement).unwrap();
     cancel(&mut port, "P1").unwrap();
-    let logged = Vec::from_iter(port.leaves[entries..].iter().map(|leaf| leaf.event.kind()));
+    let logged = Vec::from_iter(port.leaves[log_size_before..].iter().map(|leaf| leaf.event.kind()));
     match port.ledger.is_rule_active(Rule::ReportsAreReconciled) {
         // The three events record the new mass, the plan (as a report) and its cancellation.
         true => assert_eq!(logged, ["announced_again", "reported", "announced_again"]),
@@ -170,7 +175,7 @@ fn manifest_takes_precedence_over_plans(version: Version) {
             .iter()
             .any(|finding| finding.code == FindingCode::PlanDiffers)
     );
-    let stage = if gated { Stage::UnderReview } else { Stage::Released };
+    let stage = if has_release_gate { Stage::UnderReview } else { Stage::Released };
     assert_eq!((declared_load(&port).1, port.stage(CONTAINER)), (18, stage));
     port.assert_consistent();
 }
@@ -231,8 +236,8 @@ fn only_replacements_change_goods_and_renumbering_preserves_release(version: Ver
     assert_eq!(declared_load(&port), (vec!["1806".into()], 12));
     port.profile_and_select(CONTAINER);
     if port.ledger.is_rule_active(Rule::ReleasesAreGated) {
-        let gate = port.ledger.release_blockers(&port.case(CONTAINER));
-        assert_eq!(gate, [Blocker::Contradiction, Blocker::Scan]);
+        let blockers = port.ledger.release_blockers(&port.case(CONTAINER));
+        assert_eq!(blockers, [Blocker::Contradiction, Blocker::Scan]);
         port.pass(CONTAINER, SCANNING_LANE).unwrap();
         port.adjudicate(CONTAINER, Ruling::Release).unwrap();
     }
@@ -254,7 +259,7 @@ fn rule_on_plan_goods_is_unknown_unless_it_matches(version: Version) {
         Revision::Original,
     )
     .unwrap();
-    let exists = |code: &str| {
+    let evaluate_hs_code_rule = |code: &str| {
         let equal = Expr::Binary(
             BinaryOp::Equal,
             Expr::Field(Field::HsCode).into(),
@@ -265,7 +270,7 @@ fn rule_on_plan_goods_is_unknown_unless_it_matches(version: Version) {
             .evaluate(&port.case(CONTAINER))
     };
     assert_eq!(
-        [exists("3604"), exists("9302")],
+        [evaluate_hs_code_rule("3604"), evaluate_hs_code_rule("9302")],
         [Evaluation::Match, Evaluation::Unknown(Unknown::GoodsMissing)]
     );
 }
@@ -292,6 +297,7 @@ fn reannouncement_preserves_draw_controls_and_hold(version: Version) {
     ));
     assert!(matches!(
         gate_out(&mut port, true),
+        // `free` is whether the container was cleared to leave.
         Ok(Answer::Exit { free: false, .. })
     ));
 
@@ -391,7 +397,7 @@ fn document_commands_and_events_need_v3_and_match_golden_files(version: Version)
     let (terminal, digest) = ("north".parse().unwrap(), Digest([7; 32]));
     send(
         &mut port,
-        D::Begin {
+        DocumentCommand::Begin {
             terminal,
             request: digest,
         },
@@ -403,20 +409,20 @@ fn document_commands_and_events_need_v3_and_match_golden_files(version: Version)
     gate_out(&mut port, true).unwrap();
     send(
         &mut port,
-        D::Store(StoredDocument {
+        DocumentCommand::Store(StoredDocument {
             digest,
             names: Some(Digest([8; 32])),
             inspections,
         }),
     )
     .unwrap();
-    send(&mut port, D::End).unwrap();
-    let named = (1..).zip(&port.commands[start..]).map(|(tag, command): (u8, _)| {
+    send(&mut port, DocumentCommand::End).unwrap();
+    let named_commands = (1..).zip(&port.commands[start..]).map(|(tag, command): (u8, _)| {
         assert_eq!(command.body.required_version(), Version::V3);
         assert_strict_decoding::<Command>("document", &to_bytes(command));
         (format!("document-{tag}"), command.clone())
     });
-    port.compare_golden(Version::V3, "document-commands.hex", &Vec::from_iter(named));
+    port.compare_golden(Version::V3, "document-commands.hex", &Vec::from_iter(named_commands));
     let leaf = port.leaves.last().unwrap();
     assert_strict_decoding::<Leaf>("document_stored", &leaf.bytes());
     port.compare_golden(
@@ -434,8 +440,8 @@ fn no_sequence_of_documents_changes_the_draw_or_lifts_a_control(version: Version
         declare(&mut port, goods_document("edifact/cuscar/d95b", "M0", "0803", 10, "CO"), Revision::Original).unwrap();
         port.profile_and_select(CONTAINER);
         let draw = port.case(CONTAINER).targeting.selection.clone().unwrap().draw.clone();
-        for (step, which, tonnes) in steps {
-            let (manifest, stowage) = (["M0", "M1"][which], ["P0", "P1"][which]);
+        for (step, document_index, tonnes) in steps {
+            let (manifest, stowage) = (["M0", "M1"][document_index], ["P0", "P1"][document_index]);
             let _ = match step {
                 0 => declare(&mut port, stowage_plan(stowage, tonnes), Revision::Replacement),
                 1 => declare(&mut port, cuscar(manifest, "0901", tonnes), Revision::Original),
@@ -453,7 +459,8 @@ fn no_sequence_of_documents_changes_the_draw_or_lifts_a_control(version: Version
                 }
             }
         }
-        // A selection deferred until goods are declared also inherits the draw and the examination.
+        // Selection may have been waiting for declared goods. When it runs, it must still keep the original draw and
+        // the examination order.
         declare(&mut port, cuscar("M9", "0901", 5), Revision::Original).unwrap();
         port.profile_and_select(CONTAINER);
         let targeting = port.case(CONTAINER).targeting.clone();

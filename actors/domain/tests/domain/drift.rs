@@ -1,4 +1,7 @@
 //! Drift detection in the ledger: raising alarms, their effect on verdicts, and resetting charts.
+//!
+//! A chart is a cumulative sum (CUSUM) that tracks how far one device, or the whole port, departs from its baseline.
+//! Weights are weights of evidence, not masses.
 
 use macro_rules_attribute::apply;
 use portcullis_domain::codec::{from_bytes, to_bytes};
@@ -26,6 +29,7 @@ fn chart(lane: LaneId) -> ChartKey {
     ChartKey::Device(build::device_id(lane, DeviceKind::Sensor(Modality::Radiation)))
 }
 
+/// Returns a policy that monitors drift. `port_tier` is the minimum tier of a verdict during a port-wide drift alarm.
 fn policy(port_tier: Tier) -> Policy {
     let weight = |modality, mean| WeightBaseline {
         modality,
@@ -33,6 +37,7 @@ fn policy(port_tier: Tier) -> Policy {
         high: 9_000,
         mean,
         deviation: 1_000,
+        // The tolls are CUSUM allowances: amounts that a drift chart subtracts for each container.
         rise_toll: 31_250,
         fall_toll: 31_250,
     };
@@ -46,6 +51,8 @@ fn policy(port_tier: Tier) -> Policy {
                 weight(Modality::Manifest, 0),
                 weight(Modality::Radiation, BASELINE_WEIGHT),
             ],
+            // Baseline rates of outcomes. A chart adds `hit` for a container with the outcome, and subtracts `toll` for
+            // any other container.
             shares: vec![ShareBaseline {
                 share: Share::Held,
                 ppm: 100_000,
@@ -165,7 +172,8 @@ fn only_a_drifting_device_alarms_and_triggers_reviews(version: Version) {
     assert_eq!(port.visits_until_alarm(LANES[0], BASELINE_WEIGHT, 2_000), None);
     assert_eq!(port.visit(LANES[0], BASELINE_WEIGHT).tier, Tier::Release);
 
-    // A shift of two standard deviations adds 0.25 x 2 - 0.03125 nats per container, reaching the 14-nat limit in 30
+    // After a shift of two standard deviations, each container adds 0.25 x 2 - 0.03125 nats to the chart:
+    // `shift_permille` times the shift, minus `fall_toll`. The chart therefore reaches its limit of 14 nats after 30
     // containers.
     let visits = port.visits_until_alarm(LANES[0], BASELINE_WEIGHT - 2_000, 60).unwrap();
     assert!((25..40).contains(&visits), "{visits}");
@@ -177,6 +185,7 @@ fn only_a_drifting_device_alarms_and_triggers_reviews(version: Version) {
         .unwrap()
         .clone();
     assert_eq!((drift.alarm.trend, drift.alarm.lane), (Trend::Falls, Some(LANES[0])));
+    // `after` is the number of containers that the chart had observed when it raised the alarm.
     assert_eq!(
         (drift.alarm.after, drift.alarm.modality),
         (2_001 + visits, Some(Modality::Radiation))

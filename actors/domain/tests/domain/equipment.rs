@@ -68,16 +68,16 @@ fn missing_check_digit_finding_reports_expected_digit() {
 
 proptest! {
     #[test]
-    fn id_encodes_and_sorts_like_its_string(one in "[A-Z0-9]{1,17}", other in "[A-Z0-9]{1,17}") {
-        let id = EquipmentId::new(&one).unwrap();
-        prop_assert_eq!(id.as_str(), &one);
-        prop_assert_eq!(to_bytes(&id), to_bytes(&one));
-        let read: EquipmentId = from_bytes(&to_bytes(&one)).unwrap();
-        prop_assert_eq!(&read, &id);
-        prop_assert_eq!(id.cmp(&EquipmentId::new(&other).unwrap()), one.cmp(&other));
-        let longer = format!("{one}{other}");
+    fn id_encodes_and_sorts_like_its_string(text in "[A-Z0-9]{1,17}", other_text in "[A-Z0-9]{1,17}") {
+        let id = EquipmentId::new(&text).unwrap();
+        prop_assert_eq!(id.as_str(), &text);
+        prop_assert_eq!(to_bytes(&id), to_bytes(&text));
+        let decoded: EquipmentId = from_bytes(&to_bytes(&text)).unwrap();
+        prop_assert_eq!(&decoded, &id);
+        prop_assert_eq!(id.cmp(&EquipmentId::new(&other_text).unwrap()), text.cmp(&other_text));
+        let longer = format!("{text}{other_text}");
         prop_assert_eq!(EquipmentId::new(&longer).is_ok(), longer.len() <= 17);
-        let lower = one.to_lowercase();
-        prop_assert_eq!(from_bytes::<EquipmentId>(&to_bytes(&lower)).is_err(), lower != one);
+        let lower = text.to_lowercase();
+        prop_assert_eq!(from_bytes::<EquipmentId>(&to_bytes(&lower)).is_err(), lower != text);
     }
 }

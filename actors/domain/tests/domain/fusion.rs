@@ -102,27 +102,28 @@ fn weights() -> impl Strategy<Value = Weights> {
     .prop_map(Weights)
 }
 
-fn abilities() -> impl Strategy<Value = Ability> {
+/// Generates how well a sensor could see the load. `Shielded` means that the result is inconclusive.
+fn detection_capabilities() -> impl Strategy<Value = Ability> {
     prop_oneof![6 => Just(Ability::Clear), 1 => Just(Ability::Degraded), 1 => Just(Ability::Shielded)]
 }
 
 /// Generates one source's evidence, with sample numbers up to 12. A sensor's first step is at sample 1 or 2.
 fn evidence(modality: Modality) -> impl Strategy<Value = Evidence> {
-    let step = (abilities(), weights());
-    let later = subsequence((3..=12_u32).collect::<Vec<_>>(), 0..4);
+    let step = (detection_capabilities(), weights());
+    let later_samples = subsequence((3..=12_u32).collect::<Vec<_>>(), 0..4);
     let findings = (select(CODES.to_vec()), 0..=12_u32);
     (
-        (1..=2_u32, later),
+        (1..=2_u32, later_samples),
         prop::collection::vec(step, 4),
         prop::collection::vec(findings, 0..2),
         0..7_200_000_u64,
         any::<u8>(),
     )
-        .prop_map(move |((first, later), steps, findings, age, device)| {
+        .prop_map(move |((first, later_samples), steps, findings, age_ms, device)| {
             let is_manifest = modality == Modality::Manifest;
             let samples: Vec<u32> = match is_manifest {
                 true => vec![0],
-                false => std::iter::once(first).chain(later).collect(),
+                false => std::iter::once(first).chain(later_samples).collect(),
             };
             Evidence {
                 modality,
@@ -136,7 +137,7 @@ fn evidence(modality: Modality) -> impl Strategy<Value = Evidence> {
                 interpreter: "any/1".to_owned(),
                 score: None,
                 gases: Vec::new(),
-                captured_at: Timestamp(NOW.0 - age),
+                captured_at: Timestamp(NOW.0 - age_ms),
                 findings: findings
                     .into_iter()
                     .map(|(code, sample)| SampleFinding {
@@ -189,6 +190,7 @@ fn verdict_at(policy: &Policy, manifest: &Manifest, evidence: &[Evidence], passe
             evidence: &evidence,
             passes,
             now,
+            // No chart has an active drift alarm.
             adrift: &[],
             findings: &[],
         },
@@ -270,7 +272,7 @@ fn weights_with_extremes() -> impl Strategy<Value = i32> {
 
 /// Reference implementation of `first_stop`, which recomputes the scores at each sample from the user-visible
 /// contributions.
-fn naive_first_stop(policy: &Policy, manifest: &Manifest, evidence: &[&Evidence], through: u32) -> Option<SampleNo> {
+fn naive_first_stop(policy: &Policy, manifest: &Manifest, evidence: &[&Evidence], last_sample: u32) -> Option<SampleNo> {
     let stopping = &policy.stopping;
     let has_step_at = |sample: u32| {
         evidence
@@ -282,8 +284,8 @@ fn naive_first_stop(policy: &Policy, manifest: &Manifest, evidence: &[&Evidence]
         let at = SampleNo(*sample);
         let mut scores = priors(policy);
         for contribution in contributions(policy, evidence, at) {
-            for (score, adds) in scores.0.iter_mut().zip(contribution.adds.0) {
-                *score = score.saturating_add(adds);
+            for (score, added_weight) in scores.0.iter_mut().zip(contribution.adds.0) {
+                *score = score.saturating_add(added_weight);
             }
         }
         let rules = || policy.families.iter();
@@ -299,7 +301,7 @@ fn naive_first_stop(policy: &Policy, manifest: &Manifest, evidence: &[&Evidence]
             || (rules().all(|rule| score(rule) <= i64::from(rule.review) - i64::from(stopping.release_margin))
                 && applicable_requirements(policy, manifest).all(is_met))
     };
-    (stopping.least_samples.max(1)..=through)
+    (stopping.least_samples.max(1)..=last_sample)
         .filter(|sample| *sample == stopping.least_samples || has_step_at(*sample))
         .find(can_stop)
         .map(SampleNo)
@@ -311,41 +313,43 @@ proptest! {
     #[test]
     fn generated_inputs_are_valid(policy in policies(), evidence in evidence_sets()) {
         prop_assert_eq!(policy.check(), Ok(()));
-        for one in &evidence {
-            let recordable = one.modality != Modality::Manifest || one.readings.is_none();
-            prop_assert!(recordable && one.check().is_ok(), "{:?}", one.check());
+        for item in &evidence {
+            let recordable = item.modality != Modality::Manifest || item.readings.is_none();
+            prop_assert!(recordable && item.check().is_ok(), "{:?}", item.check());
         }
     }
 
     #[test]
     fn first_stop_matches_reference_implementation(
-        policy in policies(), manifest in manifests(), evidence in evidence_sets(), through in 0..20_u32,
+        policy in policies(), manifest in manifests(), evidence in evidence_sets(), last_sample in 0..20_u32,
     ) {
         let evidence: Vec<&Evidence> = evidence.iter().collect();
         let case = FusionCase { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
-        let stop = first_stop(&policy, &case, SampleNo(through));
-        prop_assert_eq!(stop, naive_first_stop(&policy, &manifest, &evidence, through));
+        let stop = first_stop(&policy, &case, SampleNo(last_sample));
+        prop_assert_eq!(stop, naive_first_stop(&policy, &manifest, &evidence, last_sample));
     }
 
     #[test]
     fn overflowing_sums_saturate_in_evidence_order(
-        mut policy in policies(), manifest in manifests(), mut evidence in evidence_sets(), through in 0..20_u32,
+        mut policy in policies(), manifest in manifests(), mut evidence in evidence_sets(), last_sample in 0..20_u32,
         extreme_weights in prop::collection::vec(prop::array::uniform6(weights_with_extremes()), 24), permille in weights_with_extremes(),
-        exams in prop::collection::vec(weights_with_extremes(), 6), reviews in prop::collection::vec(weights_with_extremes(), 6),
+        exam_thresholds in prop::collection::vec(weights_with_extremes(), 6),
+        review_thresholds in prop::collection::vec(weights_with_extremes(), 6),
     ) {
-        for (rule, (exam, review)) in policy.families.iter_mut().zip(exams.into_iter().zip(reviews)) {
+        let thresholds = exam_thresholds.into_iter().zip(review_thresholds);
+        for (rule, (exam, review)) in policy.families.iter_mut().zip(thresholds) {
             (rule.exam, rule.review) = (exam, review);
         }
         if let Some(coefficient) = policy.coefficients.first_mut() {
             coefficient.permille = permille;
         }
-        for (step, weights) in evidence.iter_mut().flat_map(|one| &mut one.steps).zip(extreme_weights) {
+        for (step, weights) in evidence.iter_mut().flat_map(|item| &mut item.steps).zip(extreme_weights) {
             step.weights = Weights(weights);
         }
         let evidence: Vec<&Evidence> = evidence.iter().collect();
         let case = FusionCase { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
-        let stop = first_stop(&policy, &case, SampleNo(through));
-        prop_assert_eq!(stop, naive_first_stop(&policy, &manifest, &evidence, through));
+        let stop = first_stop(&policy, &case, SampleNo(last_sample));
+        prop_assert_eq!(stop, naive_first_stop(&policy, &manifest, &evidence, last_sample));
     }
 
     #[test]
@@ -375,7 +379,7 @@ proptest! {
         for family in ThreatFamily::ALL {
             let sum: i64 = contributions(&policy, &borrowed, verdict.at_sample)
                 .iter()
-                .map(|one| i64::from(one.adds.for_family(family)))
+                .map(|item| i64::from(item.adds.for_family(family)))
                 .sum();
             prop_assert_eq!(i64::from(priors(&policy).for_family(family)) + sum, i64::from(verdict.scores.for_family(family)));
         }
@@ -388,13 +392,13 @@ proptest! {
         let evidence: Vec<&Evidence> = evidence.iter().collect();
         let case = FusionCase { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
         let verdict = FusionRule::AllEvidence.judge(&policy, &case);
-        let all = contributions(&policy, &evidence, SampleNo(u32::MAX));
+        let all_contributions = contributions(&policy, &evidence, SampleNo(u32::MAX));
         for family in ThreatFamily::ALL {
-            let sum: i32 = all.iter().map(|one| one.adds.for_family(family)).sum();
+            let sum: i32 = all_contributions.iter().map(|item| item.adds.for_family(family)).sum();
             prop_assert_eq!(verdict.scores.for_family(family), priors(&policy).for_family(family) + sum);
         }
-        for noted in evidence.iter().flat_map(|one| &one.findings) {
-            prop_assert!(Some(verdict.tier) >= policy.tier_for_finding(noted.finding.code));
+        for sample_finding in evidence.iter().flat_map(|item| &item.findings) {
+            prop_assert!(Some(verdict.tier) >= policy.tier_for_finding(sample_finding.finding.code));
         }
     }
 
@@ -406,12 +410,13 @@ proptest! {
         let case = FusionCase { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
         if let Some(stop) = FusionRule::AllEvidence.first_stop(&policy, &case, SampleNo(20)) {
             prop_assert!(first_stop(&policy, &case, stop).is_some(), "the older rule stops no later");
-            for scan in evidence.iter().filter(|one| one.modality.needs_full_pass()) {
+            for scan in evidence.iter().filter(|item| item.modality.needs_full_pass()) {
                 prop_assert_eq!(scan.step_at(stop), scan.final_step());
             }
             let contributions_at_stop = contributions(&policy, &evidence, stop);
             for rule in &policy.families {
-                let score = rule.prior + contributions_at_stop.iter().map(|one| one.adds.for_family(rule.family)).sum::<i32>();
+                let score = rule.prior
+                    + contributions_at_stop.iter().map(|item| item.adds.for_family(rule.family)).sum::<i32>();
                 let EarlyStopping { release_margin, exam_margin, .. } = policy.stopping;
                 prop_assert!(score <= rule.review - release_margin || score >= rule.exam + exam_margin);
             }
@@ -436,7 +441,7 @@ proptest! {
     ) {
         let full_verdict = verdict(&policy, &manifest, &evidence, passes);
         // Early stopping applies only if there is sensor evidence.
-        let scanned = evidence.iter().any(|one| one.readings.is_some());
+        let scanned = evidence.iter().any(|item| item.readings.is_some());
         if full_verdict.stopped && scanned {
             for sample in full_verdict.at_sample.0.max(2)..=13 {
                 prop_assert_eq!(&verdict(&policy, &manifest, &truncate_after(&evidence, sample), passes), &full_verdict);
@@ -451,8 +456,9 @@ proptest! {
         let full_verdict = verdict(&policy, &manifest, &evidence, 1);
         let borrowed: Vec<&Evidence> = evidence.iter().collect();
         let case = FusionCase { manifest: &manifest, evidence: &borrowed, passes: 1, now: NOW, adrift: &[], findings: &[] };
-        let end = evidence.iter().filter_map(|one| one.final_step()).map(|step| step.sample).max().unwrap_or(SampleNo(0));
-        let incremental_stop = (1..=end.0).find_map(|through| first_stop(&policy, &case, SampleNo(through)));
+        let end = evidence.iter().filter_map(|item| item.final_step())
+            .map(|step| step.sample).max().unwrap_or(SampleNo(0));
+        let incremental_stop = (1..=end.0).find_map(|last_sample| first_stop(&policy, &case, SampleNo(last_sample)));
         match incremental_stop {
             Some(sample) => prop_assert_eq!((full_verdict.stopped, full_verdict.at_sample), (true, sample)),
             None => prop_assert!(!full_verdict.stopped || full_verdict.at_sample > end),
@@ -466,10 +472,10 @@ proptest! {
         let verdict = verdict(&policy, &manifest, &evidence, passes);
         for requirement in applicable_requirements(&policy, &manifest) {
             let limit = policy.maximum_age_s(requirement.modality).map_or(u64::MAX, u64::from);
-            let met = evidence.iter().any(|one| {
-                one.modality == requirement.modality
-                    && NOW.millis_since(one.captured_at) / 1000 <= limit
-                    && one.step_at(verdict.at_sample).is_some_and(|step| match step.ability {
+            let met = evidence.iter().any(|item| {
+                item.modality == requirement.modality
+                    && NOW.millis_since(item.captured_at) / 1000 <= limit
+                    && item.step_at(verdict.at_sample).is_some_and(|step| match step.ability {
                         Ability::Clear => true,
                         Ability::Degraded => requirement.degraded_is_enough,
                         Ability::Shielded => false,
@@ -490,7 +496,7 @@ proptest! {
     fn taking_required_evidence_away_never_leads_to_release(
         policy in policies(), manifest in manifests(), evidence in evidence_sets(), removed_modality in modalities(),
     ) {
-        let remaining: Vec<Evidence> = evidence.into_iter().filter(|one| one.modality != removed_modality).collect();
+        let remaining: Vec<Evidence> = evidence.into_iter().filter(|item| item.modality != removed_modality).collect();
         let required = applicable_requirements(&policy, &manifest).any(|requirement| requirement.modality == removed_modality);
         if required {
             prop_assert_ne!(verdict(&policy, &manifest, &remaining, 1).tier, Tier::Release);
@@ -499,13 +505,13 @@ proptest! {
 
     #[test]
     fn elapsed_time_never_lowers_the_tier(
-        policy in policies(), manifest in manifests(), evidence in evidence_sets(), wait in 0..10_000_000_u64,
+        policy in policies(), manifest in manifests(), evidence in evidence_sets(), wait_ms in 0..10_000_000_u64,
     ) {
-        let now = verdict(&policy, &manifest, &evidence, 1);
-        let later = verdict_at(&policy, &manifest, &evidence, 1, NOW.plus_millis(wait));
-        prop_assert!(later.tier >= now.tier);
-        prop_assert_eq!(later.scores, now.scores);
-        prop_assert_eq!(later.at_sample, now.at_sample);
+        let verdict_now = verdict(&policy, &manifest, &evidence, 1);
+        let verdict_later = verdict_at(&policy, &manifest, &evidence, 1, NOW.plus_millis(wait_ms));
+        prop_assert!(verdict_later.tier >= verdict_now.tier);
+        prop_assert_eq!(verdict_later.scores, verdict_now.scores);
+        prop_assert_eq!(verdict_later.at_sample, verdict_now.at_sample);
     }
 
     #[test]
@@ -521,15 +527,15 @@ proptest! {
 
     #[test]
     fn verdict_agreement_ignores_only_evidence_age(
-        policy in policies(), manifest in manifests(), evidence in evidence_sets(), wait in 0..10_000_u64,
+        policy in policies(), manifest in manifests(), evidence in evidence_sets(), wait_ms in 0..10_000_u64,
     ) {
-        let now = verdict(&policy, &manifest, &evidence, 1);
-        let later = verdict_at(&policy, &manifest, &evidence, 1, NOW.plus_millis(wait));
-        let same = now.reasons.len() == later.reasons.len() && now.tier == later.tier;
-        prop_assert_eq!(now.eq_ignoring_age(&later), same);
-        let mut other = now.clone();
+        let verdict_now = verdict(&policy, &manifest, &evidence, 1);
+        let verdict_later = verdict_at(&policy, &manifest, &evidence, 1, NOW.plus_millis(wait_ms));
+        let same = verdict_now.reasons.len() == verdict_later.reasons.len() && verdict_now.tier == verdict_later.tier;
+        prop_assert_eq!(verdict_now.eq_ignoring_age(&verdict_later), same);
+        let mut other = verdict_now.clone();
         other.scores.0[0] += 1;
-        prop_assert!(!now.eq_ignoring_age(&other));
+        prop_assert!(!verdict_now.eq_ignoring_age(&other));
     }
 }
 

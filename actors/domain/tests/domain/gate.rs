@@ -1,5 +1,5 @@
-//! The release gate (invariant P19): no code path releases a container with an unresolved blocker, regardless of the
-//! order of its documents.
+//! Tests the release gate, the check that precedes every release. No code path may release a container with an
+//! unresolved blocker, whatever the order of its documents (invariant P19).
 
 use macro_rules_attribute::apply;
 use portcullis_domain::access::{Grant, Role};
@@ -38,11 +38,11 @@ fn selective_port(version: Version) -> Port {
 
 /// Like `selective_port`, with a radiation portal that every container must pass.
 fn port_with_portal(version: Version) -> Port {
-    let section = SelectionPolicy {
+    let selection_policy = SelectionPolicy {
         passive: vec![Modality::Radiation],
         ..SelectionPolicy::with_budget(0)
     };
-    Port::at_version(version, Some(section))
+    Port::at_version(version, Some(selection_policy))
 }
 
 fn declare_and_select(port: &mut Port, manifest: Manifest) -> Stage {
@@ -273,6 +273,7 @@ fn emergency_release_lists_overrides_and_keeps_radiation_alarm(version: Version)
     .unwrap();
     port.release("ana", CONTAINER, true).unwrap();
     assert_eq!(port.stage(CONTAINER), Stage::Released);
+    // The `Alone` alarm reports that a single officer made a decision that needs two.
     let detail = alarm(&port, &AlarmKey::Alone(id(CONTAINER))).unwrap();
     assert!(detail.contains("overriding radiation, watchlist_hit"), "{detail}");
 
@@ -447,6 +448,7 @@ fn return_after_unreported_departure_does_not_inherit_release(version: Version) 
 
 #[apply(from_v4!)]
 fn hit_after_exit_raises_alarm_and_unreleased_exit_needs_review(version: Version) {
+    // The `Late` alarm reports a suspicion that arose after the container had left.
     let late = AlarmKey::Late(id(CONTAINER));
     let mut port = selective_port(version);
     declare_and_select(&mut port, stowage_plan("P1", 12));
@@ -485,6 +487,7 @@ fn exit_reported_by_wrong_terminal_only_raises_alarm(version: Version) {
             .unwrap();
     }
     declare_and_select(&mut port, coffee());
+    // `free` is whether the container was cleared to leave.
     let (before, inspection, free) = (port.case(CONTAINER), None, false);
     assert_eq!(exit(&mut port, "system/south"), Ok(Answer::Exit { inspection, free }));
     assert_eq!(port.case(CONTAINER), before);
@@ -541,6 +544,7 @@ fn overdue_visits_raise_up_to_twenty_unacknowledged_alarms(version: Version) {
     port.assert_consistent();
 }
 
+/// Reports the status of a nuclear quadrupole resonance (NQR) check of the container.
 fn report_nqr(port: &mut Port, status: NqrStatus) -> CommandResult {
     let inspection = port.case(CONTAINER).no;
     port.external(
@@ -641,7 +645,7 @@ fn upgrade_preserves_v3_releases_and_gates_pending_cases(version: Version) {
 /// Version 3 allowed each of these releases. The audit checks the gate independently, and must flag them once the log
 /// is relabelled with a later version.
 #[apply(from_v4!)]
-fn audit_detects_releases_that_bypass_the_gate(claimed: Version) {
+fn audit_detects_releases_that_bypass_the_gate(claimed_version: Version) {
     type Scenario = fn(&mut Port);
     let scenarios: [(&str, Scenario); 4] = [
         ("before its goods", |port| {
@@ -670,13 +674,14 @@ fn audit_detects_releases_that_bypass_the_gate(claimed: Version) {
         let mut audit = Audit::default();
         for (entry, mut leaf) in (0..).zip(port.leaves.clone()) {
             if let Event::VersionActivated { version } = &mut leaf.event {
-                *version = claimed.number();
+                *version = claimed_version.number();
             }
             audit.check_entry(entry, &leaf);
         }
         let [breach] = audit.violations() else {
             panic!("{expected}: {:?}", audit.violations());
         };
+        // `promise` is the violated invariant, and `what` describes the violation.
         assert!(
             breach.promise == AuditInvariant::ReleaseGate && breach.what.contains(expected),
             "{breach:?}"
@@ -685,14 +690,14 @@ fn audit_detects_releases_that_bypass_the_gate(claimed: Version) {
 }
 
 /// Returns how many of the 100 high-risk containers out of 2,000 are scanned under a 5 % budget.
-fn riskiest_scanned(version: Version, plans_first: bool) -> usize {
+fn count_high_risk_scanned(version: Version, plans_first: bool) -> usize {
     let mut port = Port::at_version(version, Some(SelectionPolicy::with_budget(50_000)));
     let numbers: Vec<String> = (0..2000).map(|n| format!("MSKU{n:07}")).collect();
     let is_risky = |n: usize| n % 20 == 7;
-    for plans in [plans_first, !plans_first] {
+    for is_sending_plans in [plans_first, !plans_first] {
         for (n, number) in numbers.iter().enumerate() {
             let country = if is_risky(n) { "CO" } else { "BR" };
-            let manifest = match plans {
+            let manifest = match is_sending_plans {
                 true => stowage_plan("P1", 12),
                 false => goods_document("edifact/cuscar/d95b", "M1", COFFEE, 12, country),
             };
@@ -710,9 +715,10 @@ fn riskiest_scanned(version: Version, plans_first: bool) -> usize {
 
 #[apply(from_v4!)]
 fn budget_selects_riskiest_containers_in_either_document_order(version: Version) {
-    let (first, last) = (riskiest_scanned(version, true), riskiest_scanned(version, false));
-    // Four fifths of the budget are allocated by risk, and the draw breaks ties.
-    assert!(first.min(last) >= 70, "{first} and {last} of 100");
+    let (with_plans_first, with_manifests_first) = (count_high_risk_scanned(version, true), count_high_risk_scanned(version, false));
+    // The budget allows 100 scans, and four fifths of them are allocated by risk. A random draw decides between
+    // containers of equal risk.
+    assert!(with_plans_first.min(with_manifests_first) >= 70, "{with_plans_first} and {with_manifests_first} of 100");
 }
 
 /// Each step sends one document, and optionally runs profiling and selection before the next step.
@@ -742,7 +748,10 @@ fn the_same_documents_give_the_same_controls_in_any_order(version: Version) {
                 let inputs = if on_watchlist && declared { watchlist_hit_inputs() } else { Default::default() };
                 port.select(CONTAINER, inputs);
             }
-            prop_assert!(declared || blockers(&port).iter().any(|one| matches!(one, Blocker::Manifest | Blocker::Screening)));
+            prop_assert!(
+                declared
+                    || blockers(&port).iter().any(|blocker| matches!(blocker, Blocker::Manifest | Blocker::Screening))
+            );
         }
         let contradicted = planned_tonnes == 30;
         let expected = [
@@ -751,7 +760,10 @@ fn the_same_documents_give_the_same_controls_in_any_order(version: Version) {
             (matches_rule || portal, Blocker::Scan),
             (on_watchlist, Blocker::DocumentCheck),
         ];
-        prop_assert_eq!(blockers(&port), Vec::from_iter(expected.into_iter().filter_map(|(open, one)| open.then_some(one))));
+        prop_assert_eq!(
+            blockers(&port),
+            Vec::from_iter(expected.into_iter().filter_map(|(open, blocker)| open.then_some(blocker)))
+        );
         if matches_rule || portal {
             port.pass(CONTAINER, SCANNING_LANE).unwrap();
         }

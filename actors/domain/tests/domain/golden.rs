@@ -1,4 +1,5 @@
-//! Golden bytes: one leaf of every event, one command of every kind and a small snapshot, pinned in `tests/golden/`.
+//! Pins encodings in `tests/golden/`: a leaf (an entry of the decision log) for every kind of event, a command of every
+//! kind, and a small snapshot.
 //!
 //! The decision log is permanent, so these bytes must never change: a new field needs a new variant or version byte.
 //! For an intentional change (before the first release), `PORTCULLIS_BLESS=1 cargo test -p portcullis-domain golden`
@@ -66,7 +67,8 @@ fn finding(code: FindingCode) -> Finding {
     Finding::new(code, "field", "what was found")
 }
 
-/// Written out instead of taken from `Policy::initial`, which may be tuned without changing the format.
+/// Returns a sample policy. It does not use `Policy::initial`, so that tuning that policy does not change the golden
+/// bytes.
 fn policy() -> Policy {
     let scopes = [Scope::Every, Scope::Laden, Scope::Commodity("8703".to_owned())];
     Policy {
@@ -116,6 +118,7 @@ fn policy() -> Policy {
         }],
         two_officers: vec![],
         image_model: None,
+        // No automatic rescans.
         look_again: None,
         exchange_rates: None,
         sensor_kinds: Vec::new(),
@@ -141,9 +144,12 @@ fn drift_baseline() -> DriftBaseline {
             high: 3_000,
             mean: -3_000,
             deviation: 1_500,
+            // The tolls are CUSUM allowances: amounts that a drift chart subtracts for each container.
             rise_toll: 31_250,
             fall_toll: 31_300,
         }],
+        // Baseline rates of outcomes. A chart adds `hit` for a container with the outcome, and subtracts `toll` for any
+        // other container.
         shares: vec![ShareBaseline {
             share: Share::Unseen,
             ppm: 10_000,
@@ -161,6 +167,7 @@ fn alarm() -> DriftAlarm {
         trend: Trend::Falls,
         lane: Some(LANE),
         modality: Some(Modality::Radiation),
+        // The chart had observed 2,411 containers, 312 of them since its sum was last zero.
         after: 2_411,
         run: 312,
         since: AT,
@@ -340,7 +347,8 @@ fn scheduler_key() -> ActorKey {
     ActorKey::Scheduler(TerminalId::new("north").expect("a label"))
 }
 
-/// One event of every kind that no other test pins. Append new ones: the position selects the actor of the leaf.
+/// Returns one event of every kind that no other test pins. Add new events at the end, because `leaves` chooses the
+/// actor of each leaf by the event's index.
 ///
 /// The tests of `portcullis-wire` read their sample events from the golden files.
 fn events() -> Vec<Event> {
@@ -732,6 +740,7 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
         },
         8 => ExternalBody::AddNode {
             wanted: Some(NodeId(4)),
+            // The exclusive lower bound for an allocated node id.
             above: NodeId(3),
             incarnation: INCARNATION,
             address: "127.0.0.1:7404".to_owned(),
@@ -811,7 +820,9 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
             inspection: INSPECTION,
             ruling: Ruling::Release,
             reason: "papers seen".to_owned(),
+            // The case version that the officer saw.
             facts: CommandNo(71),
+            // This is not an emergency release by a single officer.
             alone: false,
             salt: [9; 16],
         },
@@ -986,6 +997,7 @@ fn actor_body(index: usize) -> Option<(&'static str, ActorBody)> {
 fn cluster_command(index: usize) -> Option<(&'static str, ClusterCommand)> {
     let (node, boot) = (NodeId(1), BootId(101));
     let body = match index {
+        // `Found` bootstraps a new cluster.
         0 => ClusterCommand::Found {
             cluster: CLUSTER,
             policy: policy().into(),
@@ -1377,7 +1389,8 @@ fn snapshot_encoding_is_stable() {
 fn v2_snapshot_has_version_header_and_activation_trailer() {
     let ledger = upgraded_ledger();
     let bytes = to_bytes(&ledger);
-    // Format 7, version 2, "0.2.0".
+    // The header holds the snapshot format (7), the cluster version (2) and the first release that supports it
+    // ("0.2.0").
     assert_eq!(hex::encode(&bytes[..14]), "070000000200000005302e322e30");
     let activation = ledger.version_activation().cloned();
     assert!(activation.is_some());

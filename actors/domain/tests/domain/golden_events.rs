@@ -7,7 +7,8 @@ use portcullis_domain::event::{Event, Leaf};
 
 /// The events of all `*leaves.hex` files: at least one of every kind.
 pub(crate) fn golden_events() -> Vec<Event> {
-    // Both crates are two levels below the root of the workspace.
+    // This path works for `portcullis-domain` and `portcullis-wire`, because each is two levels below the workspace
+    // root.
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../actors/domain/tests/golden");
     let mut files = Vec::from_iter(std::fs::read_dir(directory).unwrap().map(|file| file.unwrap().path()));
     files.retain(|file| file.to_string_lossy().ends_with("leaves.hex"));

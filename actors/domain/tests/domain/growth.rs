@@ -93,7 +93,8 @@ fn closed_inspection_retains_only_deduplication_keys(version: Version) {
         if number % 100 == 99 {
             port.now = port.now.plus_millis(pause_ms);
         }
-        // The extra command spreads inspection numbers over all shards.
+        // An inspection's number is a command number, and determines its fusion shard. This extra command changes the
+        // gap between inspection numbers, so that they cover all shards.
         send_noop(&mut port);
     }
     let mut sizes = Vec::new();

@@ -29,7 +29,8 @@ use portcullis_domain::ruling::FourEyesRule;
 use portcullis_domain::version::Version;
 use proptest::prelude::*;
 
-/// The random input of one step: its kind, and three parameters (`a`, `b`, `c`) that select the target and variant.
+/// The random input of one step: `(kind, target, variant, detail)`. `kind` selects the operation. In most operations,
+/// `target` selects the container, lane or node, and `variant` and `detail` select the contents of the command.
 pub(crate) type StepSeed = (u8, u8, u8, u8);
 
 /// One applied command, with the ledger state before and after.
@@ -146,27 +147,27 @@ impl Driver {
     }
 
     /// Most seeds advance one container by a valid step; the rest inject faults or other changes.
-    fn step(&mut self, (kind, a, b, c): StepSeed) {
-        self.now += u64::from(c % 8) * 250;
+    fn step(&mut self, (kind, target, variant, detail): StepSeed) {
+        self.now += u64::from(detail % 8) * 250;
         match kind {
-            0..=149 => self.advance(a, b, c),
-            150..=164 => self.resend_earlier_command(a, b),
-            165..=172 => self.send_with_old_epoch(a, b, c),
-            173..=180 => self.delay_or_deliver(a),
-            181..=188 => self.stop_or_restart_node(a, b),
-            189..=196 => self.move_lane_actor(a, b),
-            197..=204 => self.abort(a, b),
-            205..=212 => self.send_extra_evidence(a, b, c),
-            213..=220 => self.send_wrong_conclusion(a, b, c),
-            221..=226 => self.announce(a, b, c),
-            227..=232 => self.change_lane(a, b),
-            233..=237 => self.change_policy(a),
-            238..=242 => self.adjudicate(a, b),
-            243..=245 => self.claim(a, b),
-            246 => self.change_announcement(a, b),
-            247..=249 => self.now += 3_600_000 * u64::from(b),
-            250..=251 => self.now = self.now.saturating_sub(u64::from(b) * 1000),
-            _ => self.send_arbitrary_command(a, b, c),
+            0..=149 => self.advance(target, variant, detail),
+            150..=164 => self.resend_earlier_command(target, variant),
+            165..=172 => self.send_with_old_epoch(target, variant, detail),
+            173..=180 => self.delay_or_deliver(target),
+            181..=188 => self.stop_or_restart_node(target, variant),
+            189..=196 => self.move_lane_actor(target, variant),
+            197..=204 => self.abort(target, variant),
+            205..=212 => self.send_extra_evidence(target, variant, detail),
+            213..=220 => self.send_wrong_conclusion(target, variant, detail),
+            221..=226 => self.announce(target, variant, detail),
+            227..=232 => self.change_lane(target, variant),
+            233..=237 => self.change_policy(target),
+            238..=242 => self.adjudicate(target, variant),
+            243..=245 => self.claim(target, variant),
+            246 => self.change_announcement(target, variant),
+            247..=249 => self.now += 3_600_000 * u64::from(variant),
+            250..=251 => self.now = self.now.saturating_sub(u64::from(variant) * 1000),
+            _ => self.send_arbitrary_command(target, variant, detail),
         }
     }
 
@@ -287,9 +288,9 @@ impl Driver {
 
     // Valid steps.
 
-    fn advance(&mut self, a: u8, b: u8, c: u8) {
-        let Some(case) = self.case(a) else {
-            return self.announce(a, b, c);
+    fn advance(&mut self, target: u8, variant: u8, detail: u8) {
+        let Some(case) = self.case(target) else {
+            return self.announce(target, variant, detail);
         };
         let inspection = case.no;
         let fusion = ActorKey::Fusion(shard_of(inspection));
@@ -297,7 +298,7 @@ impl Driver {
             Stage::Announced => {
                 let evidence = Evidence {
                     digest: case.manifest_digest(),
-                    ..evidence(Modality::Manifest, None, self.now, b, c)
+                    ..evidence(Modality::Manifest, None, self.now, variant, detail)
                 };
                 let body = ActorBody::Profile { inspection, evidence };
                 self.actor(fusion, body);
@@ -308,7 +309,7 @@ impl Driver {
                 if case.passes.0 >= max_passes {
                     return self.conclude(&case);
                 }
-                let lane = LaneId(1 + u32::from(b % 3));
+                let lane = LaneId(1 + u32::from(variant % 3));
                 let body = ActorBody::Assign {
                     inspection,
                     expect: case.version,
@@ -321,12 +322,12 @@ impl Driver {
                 self.actor(ActorKey::Lane(lane), ActorBody::StartPass { inspection });
             }
             Stage::InPass { lane } if !case.pass_complete => {
-                let evidence = self.lane_evidence(lane, b, c);
+                let evidence = self.lane_evidence(lane, variant, detail);
                 let body = ActorBody::RecordEvidence {
                     inspection,
                     pass: case.passes,
                     evidence,
-                    completes_pass: !c.is_multiple_of(4),
+                    completes_pass: !detail.is_multiple_of(4),
                 };
                 self.actor(ActorKey::Lane(lane), body);
             }
@@ -335,7 +336,7 @@ impl Driver {
                 let equipment = case.equipment;
                 self.external(0, ExternalBody::ReportDeparture { equipment });
             }
-            Stage::UnderReview | Stage::Held => self.adjudicate(a, b),
+            Stage::UnderReview | Stage::Held => self.adjudicate(target, variant),
             Stage::Departed | Stage::Withdrawn | Stage::Closed => {}
         }
     }
@@ -344,6 +345,7 @@ impl Driver {
         let Some((policy, active_policy)) = self.ledger.policy() else {
             return;
         };
+        // The verdict depends on the time. Advance a copy of the ledger to `self.now` with a command that it refuses.
         let mut ledger_at_now = self.ledger.clone();
         ledger_at_now.apply(Command {
             at: Timestamp(self.now),
@@ -368,47 +370,47 @@ impl Driver {
         self.actor(ActorKey::Fusion(shard_of(case.no)), body);
     }
 
-    fn announce(&mut self, a: u8, b: u8, c: u8) {
+    fn announce(&mut self, target: u8, variant: u8, detail: u8) {
         let party = Party {
             role: PartyRole::Importer,
             identity: Personal::Open {
-                salt: [b; 16],
+                salt: [variant; 16],
                 value: "Example Trading".to_owned(),
             },
         };
         let announcement = Announcement {
-            equipment: equipment(a),
+            equipment: equipment(target),
             terminal: TerminalId::new("north").expect("a label"),
-            ready_at: (c.is_multiple_of(3)).then(|| Timestamp(self.now + 60_000)),
+            ready_at: (detail.is_multiple_of(3)).then(|| Timestamp(self.now + 60_000)),
             due_at: None,
-            priority: b % 3,
+            priority: variant % 3,
             manifest: Manifest {
-                document: (b.is_multiple_of(2)).then(|| Document {
-                    digest: Digest::of(&[a, b]),
+                document: (variant.is_multiple_of(2)).then(|| Document {
+                    digest: Digest::of(&[target, variant]),
                     format: "wco-dm/3.6".into(),
                     reference: None,
                 }),
                 goods: vec![GoodsItem {
                     sequence: 1,
-                    commodity_code: ["870323", "240220"][usize::from(b % 2)].into(),
+                    commodity_code: ["870323", "240220"][usize::from(variant % 2)].into(),
                     gross_mass_g: Some(12_000_000),
                     ..GoodsItem::default()
                 }],
-                empty: b.is_multiple_of(5),
+                empty: variant.is_multiple_of(5),
                 parties: vec![party],
                 ..Manifest::default()
             }
             .into(),
             findings: Vec::new(),
         };
-        self.external(b, ExternalBody::Announce(announcement));
+        self.external(variant, ExternalBody::Announce(announcement));
     }
 
     /// Amends or withdraws an announcement, or reports a possibly unauthorised exit. Cluster version 1 refuses these
     /// commands.
-    fn change_announcement(&mut self, a: u8, b: u8) {
-        let equipment = equipment(a);
-        let body = match b % 4 {
+    fn change_announcement(&mut self, target: u8, variant: u8) {
+        let equipment = equipment(target);
+        let body = match variant % 4 {
             0 => ExternalBody::Withdraw {
                 equipment,
                 reason: "another ship".to_owned(),
@@ -420,14 +422,14 @@ impl Driver {
             _ => ExternalBody::Amend {
                 equipment,
                 amendment: Amendment {
-                    priority: Some(b % 9),
+                    priority: Some(variant % 9),
                     ..Amendment::default()
                 },
-                declaration: b.is_multiple_of(2).then(|| {
+                declaration: variant.is_multiple_of(2).then(|| {
                     Manifest {
                         goods: vec![GoodsItem {
                             sequence: 1,
-                            commodity_code: ["870323", "850760"][usize::from(b / 4 % 2)].into(),
+                            commodity_code: ["870323", "850760"][usize::from(variant / 4 % 2)].into(),
                             ..GoodsItem::default()
                         }],
                         ..Manifest::default()
@@ -438,14 +440,14 @@ impl Driver {
                 findings: Vec::new(),
             },
         };
-        self.external(b, body);
+        self.external(variant, body);
     }
 
-    fn adjudicate(&mut self, a: u8, b: u8) {
-        let Some(case) = self.case(a) else { return };
-        let ruling = [Ruling::Release, Ruling::Hold, Ruling::Seize][usize::from(b % 3)];
+    fn adjudicate(&mut self, target: u8, variant: u8) {
+        let Some(case) = self.case(target) else { return };
+        let ruling = [Ruling::Release, Ruling::Hold, Ruling::Seize][usize::from(variant % 3)];
         let (inspection, reason) = (case.no, "looked at it".to_owned());
-        let body = match b % 8 {
+        let body = match variant % 8 {
             // The legacy command that version 1 binaries send.
             0 => ExternalBody::Adjudicate {
                 inspection,
@@ -454,75 +456,77 @@ impl Driver {
             },
             1 => ExternalBody::Reserve {
                 inspection,
-                lasts_ms: u64::from(a) * 1000,
+                lasts_ms: u64::from(target) * 1000,
             },
             other => ExternalBody::Decide {
                 inspection,
                 ruling,
                 reason,
+                // The case version that the officer saw. 0 skips the staleness check.
                 facts: CommandNo(0),
+                // Whether a single officer decides in an emergency.
                 alone: other >= 6,
-                salt: [b; 16],
+                salt: [variant; 16],
             },
         };
         self.external(1, body);
     }
 
-    fn lane_evidence(&mut self, lane: LaneId, b: u8, c: u8) -> Vec<Evidence> {
+    fn lane_evidence(&mut self, lane: LaneId, variant: u8, detail: u8) -> Vec<Evidence> {
         let modalities = lane_spec(lane.0).modalities();
         let mut all = Vec::new();
         for (index, modality) in modalities.into_iter().enumerate() {
             // Occasionally a sensor produces no evidence.
             let sensor_index = u8::try_from(index).unwrap_or(0);
-            if b % 11 == sensor_index {
+            if variant % 11 == sensor_index {
                 continue;
             }
             let device = device(lane.0, modality);
-            let used = self.readings.entry(device.clone()).or_insert(0);
+            let last_reading = self.readings.entry(device.clone()).or_insert(0);
             // Occasionally a device replays old readings.
-            let from = if c % 29 == 3 { 0 } else { *used };
+            let from = if detail % 29 == 3 { 0 } else { *last_reading };
             let range = ReadingRange {
                 device,
                 boot: 1,
                 first: from + 1,
                 last: from + 5,
             };
-            *used = (*used).max(from + 5);
-            let captured = self
+            *last_reading = (*last_reading).max(from + 5);
+            let captured_ms = self
                 .now
-                .saturating_sub(if c.is_multiple_of(13) { 90_000_000 } else { 2000 });
-            all.push(evidence(modality, Some(range), captured, b ^ (sensor_index * 37), c));
+                .saturating_sub(if detail.is_multiple_of(13) { 90_000_000 } else { 2000 });
+            all.push(evidence(modality, Some(range), captured_ms, variant ^ (sensor_index * 37), detail));
         }
         all
     }
 
     // Fault injection.
 
-    fn resend_earlier_command(&mut self, a: u8, b: u8) {
-        let back = usize::from(a) * (1 + usize::from(b % 3));
+    fn resend_earlier_command(&mut self, target: u8, variant: u8) {
+        let commands_back = usize::from(target) * (1 + usize::from(variant % 3));
         let count = self.transitions.len();
-        if let Some(transition) = self.transitions.get(count.saturating_sub(1 + back)) {
+        if let Some(transition) = self.transitions.get(count.saturating_sub(1 + commands_back)) {
             let body = transition.command.body.clone();
             self.run(body);
         }
     }
 
-    fn send_with_old_epoch(&mut self, a: u8, b: u8, c: u8) {
-        let Some(case) = self.case(a) else { return };
+    fn send_with_old_epoch(&mut self, target: u8, variant: u8, detail: u8) {
+        let Some(case) = self.case(target) else { return };
         let keys = [
-            ActorKey::Lane(LaneId(1 + u32::from(b % 3))),
+            ActorKey::Lane(LaneId(1 + u32::from(variant % 3))),
             ActorKey::Fusion(shard_of(case.no)),
             scheduler(),
         ];
-        let key = keys[usize::from(b % 3)].clone();
-        let known = self.epochs.get(&key).cloned().unwrap_or_default();
-        let epoch = known
-            .get(usize::from(c) % known.len().max(1))
+        let key = keys[usize::from(variant % 3)].clone();
+        let past_epochs = self.epochs.get(&key).cloned().unwrap_or_default();
+        let epoch = past_epochs
+            .get(usize::from(detail) % past_epochs.len().max(1))
             .copied()
             .unwrap_or(Epoch::NONE);
         let inspection = case.no;
         let body = match &key {
-            ActorKey::Lane(lane) => match c % 4 {
+            ActorKey::Lane(lane) => match detail % 4 {
                 0 => ActorBody::StartPass { inspection },
                 1 => ActorBody::Claim { inspection },
                 2 => ActorBody::Abort {
@@ -532,13 +536,13 @@ impl Driver {
                 _ => ActorBody::RecordEvidence {
                     inspection,
                     pass: case.passes,
-                    evidence: self.lane_evidence(*lane, b, c),
+                    evidence: self.lane_evidence(*lane, variant, detail),
                     completes_pass: true,
                 },
             },
             ActorKey::Fusion(_) => ActorBody::Profile {
                 inspection,
-                evidence: evidence(Modality::Manifest, None, self.now, b, c),
+                evidence: evidence(Modality::Manifest, None, self.now, variant, detail),
             },
             _ => ActorBody::Enqueue { inspection },
         };
@@ -554,13 +558,13 @@ impl Driver {
     }
 
     /// Either queues a new command for later delivery, or delivers the oldest queued command.
-    fn delay_or_deliver(&mut self, a: u8) {
-        if a.is_multiple_of(2) && !self.delayed.is_empty() {
+    fn delay_or_deliver(&mut self, target: u8) {
+        if target.is_multiple_of(2) && !self.delayed.is_empty() {
             let body = self.delayed.remove(0);
             return self.run(body);
         }
-        let Some(case) = self.case(a) else { return };
-        let lane = LaneId(1 + u32::from(a % 3));
+        let Some(case) = self.case(target) else { return };
+        let lane = LaneId(1 + u32::from(target % 3));
         let body = ActorBody::Assign {
             inspection: case.no,
             expect: case.version,
@@ -571,28 +575,28 @@ impl Driver {
         self.delayed.push(CommandBody::Actor(command));
     }
 
-    fn stop_or_restart_node(&mut self, a: u8, b: u8) {
-        let node = NodeId(1 + u64::from(a % 3));
+    fn stop_or_restart_node(&mut self, target: u8, variant: u8) {
+        let node = NodeId(1 + u64::from(target % 3));
         let boot = self.ledger.node(node).map_or(BootId(0), |node| node.boot);
-        match b % 3 {
+        match variant % 3 {
             0 => self.node_up(node),
             1 => self.cluster(ClusterCommand::NodeDown { node, boot }),
             _ => self.cluster(ClusterCommand::NodeDown {
                 node,
-                boot: BootId(u64::from(b)),
+                boot: BootId(u64::from(variant)),
             }),
         }
     }
 
-    fn move_lane_actor(&mut self, a: u8, b: u8) {
-        let key = ActorKey::Lane(LaneId(1 + u32::from(a % 3)));
-        let node = NodeId(1 + u64::from(b % 3));
+    fn move_lane_actor(&mut self, target: u8, variant: u8) {
+        let key = ActorKey::Lane(LaneId(1 + u32::from(target % 3)));
+        let node = NodeId(1 + u64::from(variant % 3));
         let boot = self.ledger.node(node).map_or(BootId(0), |node| node.boot);
-        let expect = match a % 4 {
-            0 => Epoch(u64::from(b)),
+        let expect = match target % 4 {
+            0 => Epoch(u64::from(variant)),
             _ => self.epoch(&key),
         };
-        self.cluster(match b % 2 {
+        self.cluster(match variant % 2 {
             0 => ClusterCommand::Place {
                 key,
                 expect,
@@ -608,9 +612,9 @@ impl Driver {
         });
     }
 
-    fn abort(&mut self, a: u8, b: u8) {
-        let Some(case) = self.case(a) else { return };
-        let lane = case.stage.lane().unwrap_or(LaneId(1 + u32::from(b % 3)));
+    fn abort(&mut self, target: u8, variant: u8) {
+        let Some(case) = self.case(target) else { return };
+        let lane = case.stage.lane().unwrap_or(LaneId(1 + u32::from(variant % 3)));
         let body = ActorBody::Abort {
             inspection: case.no,
             cause: AbortCause::DeviceLost,
@@ -618,31 +622,31 @@ impl Driver {
         self.actor(ActorKey::Lane(lane), body);
     }
 
-    fn send_extra_evidence(&mut self, a: u8, b: u8, c: u8) {
-        let Some(case) = self.case(a) else { return };
-        let lane = LaneId(1 + u32::from(b % 3));
+    fn send_extra_evidence(&mut self, target: u8, variant: u8, detail: u8) {
+        let Some(case) = self.case(target) else { return };
+        let lane = LaneId(1 + u32::from(variant % 3));
         let body = ActorBody::RecordEvidence {
             inspection: case.no,
-            pass: PassNo(u32::from(c % 3)),
-            evidence: self.lane_evidence(lane, b, c),
-            completes_pass: b.is_multiple_of(2),
+            pass: PassNo(u32::from(detail % 3)),
+            evidence: self.lane_evidence(lane, variant, detail),
+            completes_pass: variant.is_multiple_of(2),
         };
         self.actor(ActorKey::Lane(lane), body);
     }
 
-    fn send_wrong_conclusion(&mut self, a: u8, b: u8, c: u8) {
-        let Some(case) = self.case(a) else { return };
+    fn send_wrong_conclusion(&mut self, target: u8, variant: u8, detail: u8) {
+        let Some(case) = self.case(target) else { return };
         let Some((digest, policy)) = self.ledger.policy() else {
             return;
         };
         let mut verdict = self.ledger.compute_verdict(&case, policy);
         let mut evidence = case.evidence_set();
         let mut policy = digest;
-        match b % 4 {
-            0 => verdict.tier = [Tier::Release, Tier::Review, Tier::Exam][usize::from(c % 3)],
-            1 => evidence.truncate(usize::from(c % 3)),
-            2 => policy = Digest::of(&[c]),
-            _ => verdict.scores.0[usize::from(c % 6)] += 1,
+        match variant % 4 {
+            0 => verdict.tier = [Tier::Release, Tier::Review, Tier::Exam][usize::from(detail % 3)],
+            1 => evidence.truncate(usize::from(detail % 3)),
+            2 => policy = Digest::of(&[detail]),
+            _ => verdict.scores.0[usize::from(detail % 6)] += 1,
         }
         let body = ActorBody::Conclude {
             inspection: case.no,
@@ -653,105 +657,106 @@ impl Driver {
         self.actor(ActorKey::Fusion(shard_of(case.no)), body);
     }
 
-    fn change_lane(&mut self, a: u8, b: u8) {
-        let lane = LaneId(1 + u32::from(a % 4));
-        let body = match b % 5 {
+    fn change_lane(&mut self, target: u8, variant: u8) {
+        let lane = LaneId(1 + u32::from(target % 4));
+        let body = match variant % 5 {
             0 => ExternalBody::CloseLane { lane },
             1 => {
-                let mut spec = lane_spec(1 + u32::from(a % 3));
-                spec.usual_pass_s = 100 + u32::from(b);
+                let mut spec = lane_spec(1 + u32::from(target % 3));
+                spec.usual_pass_s = 100 + u32::from(variant);
                 ExternalBody::DefineLane(spec)
             }
             _ => ExternalBody::OpenLane { lane },
         };
-        self.external(b, body);
+        self.external(variant, body);
     }
 
-    fn change_policy(&mut self, a: u8) {
-        if a % 5 == 4 {
+    fn change_policy(&mut self, seed: u8) {
+        if seed % 5 == 4 {
             let drifting = self.ledger.drift_charts().drifting();
             let chart = drifting.into_iter().next().unwrap_or(ChartKey::Declarations);
             let reason = "checked with a test source".to_owned();
             self.external(1, ExternalBody::ResetChart { chart, reason });
             return;
         }
-        let mut policy = policy(a % 3);
-        if a % 7 == 3 {
+        let mut policy = policy(seed % 3);
+        if seed % 7 == 3 {
             // The policy may refer to a model that was never added.
-            let bytes = [a % 4; 9];
-            if a.is_multiple_of(2) {
+            let bytes = [seed % 4; 9];
+            if seed.is_multiple_of(2) {
                 let model = Model::new(bytes.as_slice()).expect("a model");
                 self.external(1, ExternalBody::AddModel(model));
             }
             policy.manifest_models.push(ManifestModel {
                 family: ThreatFamily::Undeclared,
-                model: Digest::of(&[a % 4; 9]),
+                model: Digest::of(&[seed % 4; 9]),
             });
-            policy.image_model = (a % 5 == 1).then(|| Digest::of(&[a % 3; 9]));
+            policy.image_model = (seed % 5 == 1).then(|| Digest::of(&[seed % 3; 9]));
         }
         let adopt = ExternalBody::AdoptPolicy {
             policy: policy.into(),
-            reason: format!("because {a}"),
+            reason: format!("because {seed}"),
         };
         self.external(1, adopt);
     }
 
-    fn claim(&mut self, a: u8, b: u8) {
-        let Some(case) = self.case(a) else { return };
-        let lane = LaneId(1 + u32::from(b % 3));
+    fn claim(&mut self, target: u8, variant: u8) {
+        let Some(case) = self.case(target) else { return };
+        let lane = LaneId(1 + u32::from(variant % 3));
         let inspection = case.no;
         self.actor(ActorKey::Lane(lane), ActorBody::Claim { inspection });
     }
 
-    fn send_arbitrary_command(&mut self, a: u8, b: u8, c: u8) {
-        match b % 7 {
+    fn send_arbitrary_command(&mut self, target: u8, variant: u8, detail: u8) {
+        match variant % 7 {
             0 => self.external(
                 0,
                 ExternalBody::Adjudicate {
-                    inspection: portcullis_domain::id::InspectionNo(u64::from(a)),
+                    inspection: portcullis_domain::id::InspectionNo(u64::from(target)),
                     ruling: Ruling::Release,
                     reason: String::new(),
                 },
             ),
-            1 => self.cluster(ClusterCommand::ActivateVersion { version: u32::from(c) }),
+            1 => self.cluster(ClusterCommand::ActivateVersion { version: u32::from(detail) }),
             // These node ids do not collide with the running nodes.
             3 => self.external(
                 0,
                 ExternalBody::AddNode {
-                    wanted: (c > 128).then_some(NodeId(40 + u64::from(c % 4))),
+                    wanted: (detail > 128).then_some(NodeId(40 + u64::from(detail % 4))),
+                    // The exclusive lower bound for an allocated node id.
                     above: NodeId(40),
-                    incarnation: Incarnation([a % 5; 16]),
-                    address: format!("127.0.0.1:{a}"),
+                    incarnation: Incarnation([target % 5; 16]),
+                    address: format!("127.0.0.1:{target}"),
                 },
             ),
             4 => self.external(
                 0,
                 ExternalBody::DrainNode {
-                    node: NodeId(40 + u64::from(c % 4)),
+                    node: NodeId(40 + u64::from(detail % 4)),
                 },
             ),
             5 => self.external(
                 0,
                 ExternalBody::RemoveNode {
-                    node: NodeId(40 + u64::from(c % 8)),
+                    node: NodeId(40 + u64::from(detail % 8)),
                 },
             ),
             2 => self.external(
                 1,
                 ExternalBody::ReportDeparture {
-                    equipment: equipment(a),
+                    equipment: equipment(target),
                 },
             ),
             _ => {
                 let body = ActorBody::Assign {
-                    inspection: portcullis_domain::id::InspectionNo(u64::from(a)),
-                    expect: CommandNo(u64::from(c)),
-                    lane: LaneId(u32::from(b)),
-                    lane_epoch: Epoch(u64::from(c)),
+                    inspection: portcullis_domain::id::InspectionNo(u64::from(target)),
+                    expect: CommandNo(u64::from(detail)),
+                    lane: LaneId(u32::from(variant)),
+                    lane_epoch: Epoch(u64::from(detail)),
                 };
                 let mut command = self.next_actor_command(scheduler(), body);
                 // Reuse an earlier sequence number, which may be cached, evicted or unused.
-                command.sequence = Sequence(u64::from(c) % command.sequence.0);
+                command.sequence = Sequence(u64::from(detail) % command.sequence.0);
                 self.run(CommandBody::Actor(command));
             }
         }
@@ -810,6 +815,7 @@ fn policy(variant: u8) -> Policy {
             four_eyes(Tier::Exam, Ruling::Seize),
         ];
         policy.watch = Some(sensitive_drift_settings());
+        // Rescan a container once a score reaches `from`, and then reduce the review thresholds by `lowers`.
         policy.look_again = Some(RescanPolicy {
             with: Modality::Weighbridge,
             from: -20_000,
@@ -829,6 +835,7 @@ fn sensitive_drift_settings() -> DriftBaseline {
         high: 2_000,
         mean: -800,
         deviation: 500,
+        // The tolls are CUSUM allowances: amounts that a drift chart subtracts for each container.
         rise_toll: 500_000,
         fall_toll: 500_000,
     };
@@ -836,6 +843,8 @@ fn sensitive_drift_settings() -> DriftBaseline {
         shift_permille: 1_000,
         limit: 3_000_000,
         weights: Modality::ALL.map(weight).to_vec(),
+        // Baseline rates of outcomes. A chart adds `hit` for a container with the outcome, and subtracts `toll` for any
+        // other container.
         shares: vec![ShareBaseline {
             share: Share::Held,
             ppm: 500_000,
@@ -847,9 +856,10 @@ fn sensitive_drift_settings() -> DriftBaseline {
     }
 }
 
-/// Builds evidence whose weights, abilities, steps and findings are derived from `b` and `c`.
-fn evidence(modality: Modality, readings: Option<ReadingRange>, captured: u64, b: u8, c: u8) -> Evidence {
-    let ability = match b % 16 {
+/// Builds evidence whose weights, detection capability, steps and findings are derived from the random bytes `variant`
+/// and `detail`.
+fn evidence(modality: Modality, readings: Option<ReadingRange>, captured_ms: u64, variant: u8, detail: u8) -> Evidence {
+    let ability = match variant % 16 {
         0 => Ability::Shielded,
         1 | 2 => Ability::Degraded,
         _ => Ability::Clear,
@@ -857,14 +867,14 @@ fn evidence(modality: Modality, readings: Option<ReadingRange>, captured: u64, b
     let is_manifest = modality == Modality::Manifest;
     let samples: Vec<u32> = match is_manifest {
         true => vec![0],
-        false => (0..1 + u32::from(c % 4)).map(|i| 1 + i * 3).collect(),
+        false => (0..1 + u32::from(detail % 4)).map(|i| 1 + i * 3).collect(),
     };
     let steps = samples
         .into_iter()
         .map(|sample| {
             let scale = i32::try_from(sample).unwrap_or(0) + 1;
-            let family = ThreatFamily::ALL[usize::from(b % 6)];
-            let family_weight = if c.is_multiple_of(10) { 2600 } else { -300 };
+            let family = ThreatFamily::ALL[usize::from(variant % 6)];
+            let family_weight = if detail.is_multiple_of(10) { 2600 } else { -300 };
             Step {
                 sample: SampleNo(sample),
                 ability,
@@ -872,7 +882,7 @@ fn evidence(modality: Modality, readings: Option<ReadingRange>, captured: u64, b
             }
         })
         .collect();
-    let findings = match c % 17 {
+    let findings = match detail % 17 {
         0 => vec![SampleFinding {
             sample: SampleNo(u32::from(!is_manifest)),
             finding: Finding::new(FindingCode::OcrMismatch, "number", "another one"),
@@ -882,11 +892,11 @@ fn evidence(modality: Modality, readings: Option<ReadingRange>, captured: u64, b
     Evidence {
         modality,
         readings,
-        digest: Digest::of(&[b, c]),
+        digest: Digest::of(&[variant, detail]),
         interpreter: format!("{modality}/1"),
         score: None,
         gases: Vec::new(),
-        captured_at: Timestamp(captured),
+        captured_at: Timestamp(captured_ms),
         findings,
         steps,
     }

@@ -45,20 +45,20 @@ proptest! {
 
     #[test]
     fn resuming_from_snapshot_matches_uninterrupted_run(
-        history in histories(160), cut in any::<prop::sample::Index>(),
+        history in histories(160), snapshot_index in any::<prop::sample::Index>(),
     ) {
-        let cut = cut.index(history.transitions.len());
-        let bytes = to_bytes(&history.transitions[cut].after);
+        let snapshot_index = snapshot_index.index(history.transitions.len());
+        let bytes = to_bytes(&history.transitions[snapshot_index].after);
         let mut ledger: Ledger = from_bytes(&bytes).unwrap();
-        prop_assert_eq!(&ledger, &history.transitions[cut].after);
+        prop_assert_eq!(&ledger, &history.transitions[snapshot_index].after);
         prop_assert_eq!(&to_bytes(&ledger), &bytes);
-        for transition in &history.transitions[cut + 1..] {
+        for transition in &history.transitions[snapshot_index + 1..] {
             prop_assert_eq!(&ledger.apply(transition.command.clone()), &transition.result);
         }
-        let end = history.final_ledger();
-        prop_assert_eq!(ledger.log().root(), end.log().root());
-        prop_assert_eq!(to_bytes(&ledger), to_bytes(&end));
-        prop_assert_eq!(ledger, end);
+        let final_ledger = history.final_ledger();
+        prop_assert_eq!(ledger.log().root(), final_ledger.log().root());
+        prop_assert_eq!(to_bytes(&ledger), to_bytes(&final_ledger));
+        prop_assert_eq!(ledger, final_ledger);
     }
 
     #[test]
@@ -95,14 +95,14 @@ proptest! {
     #[test]
     fn replaying_the_log_rebuilds_the_state(history in histories(160)) {
         let leaves = history.leaves();
-        let end = history.final_ledger();
-        prop_assert_eq!(leaves.len() as u64, end.log().size());
-        prop_assert_eq!(root_of(leaves.iter().map(|bytes| leaf_hash(bytes))), end.log().root());
+        let final_ledger = history.final_ledger();
+        prop_assert_eq!(leaves.len() as u64, final_ledger.log().size());
+        prop_assert_eq!(root_of(leaves.iter().map(|bytes| leaf_hash(bytes))), final_ledger.log().root());
         for bytes in &leaves {
             prop_assert_eq!(&leaf(bytes).bytes(), bytes);
         }
         let rebuilt = SnapshotFields::from_ledger(&replayed(&leaves));
-        prop_assert_eq!(rebuilt.replayable, SnapshotFields::from_ledger(&end).replayable);
+        prop_assert_eq!(rebuilt.replayable, SnapshotFields::from_ledger(&final_ledger).replayable);
     }
 
     #[test]
@@ -118,6 +118,7 @@ proptest! {
             prop_assert_eq!(audit.violations(), []);
             if let Some(duplicate) = leaves[from..].iter().find(|leaf| leaf.event.kind() == "concluded") {
                 audit.check_entry(leaves.len() as u64, duplicate);
+                // `promise` is the violated invariant.
                 prop_assert_eq!(audit.violations()[0].promise, AuditInvariant::OneConclusion);
             }
         }
@@ -142,31 +143,31 @@ proptest! {
 
     #[test]
     fn retried_request_returns_original_response_or_expires(history in histories(200)) {
-        let mut first: BTreeMap<_, (Vec<u8>, Outcome, u64)> = BTreeMap::new();
+        let mut first_attempts: BTreeMap<_, (Vec<u8>, Outcome, u64)> = BTreeMap::new();
         // The closing time of each inspection.
-        let mut closed: BTreeMap<InspectionNo, u64> = BTreeMap::new();
+        let mut closed_at: BTreeMap<InspectionNo, u64> = BTreeMap::new();
         for transition in &history.transitions {
             let now = transition.after.now().0;
             let entries = transition.result.clone().into_entries();
-            closed.extend(entries.filter_map(|entry| Some((entry.leaf().event.closed_inspection()?, now))));
+            closed_at.extend(entries.filter_map(|entry| Some((entry.leaf().event.closed_inspection()?, now))));
             let CommandBody::External(command) = &transition.command.body else { continue };
             let key = (command.source.clone(), command.request.clone());
             let body = to_bytes(&command.body);
             let answer = &transition.result.outcome;
             if answer.refusal().map(|refusal| refusal.reason) == Some(RefusalReason::VersionNotActive) {
                 // `VersionNotActive` refusals are not cached as the request's response.
-                prop_assert!(!first.contains_key(&key));
+                prop_assert!(!first_attempts.contains_key(&key));
                 continue;
             }
-            let Some((first_body, first_outcome, at)) = first.get(&key) else {
-                first.insert(key, (body, answer.clone(), now));
+            let Some((first_body, first_outcome, at)) = first_attempts.get(&key) else {
+                first_attempts.insert(key, (body, answer.clone(), now));
                 continue;
             };
             prop_assert_eq!(first_body, &body);
             prop_assert!(transition.result.entry.is_none(), "a repeated request had an effect");
             let ttl_start = match first_outcome {
                 Outcome::Applied(Applied { answer, .. }) if let Some((inspection, _)) = answer.announced() => {
-                    closed.get(&inspection).copied()
+                    closed_at.get(&inspection).copied()
                 }
                 _ => Some(*at),
             };
@@ -216,7 +217,7 @@ proptest! {
             let refusal = if needs_upgrade { RefusalReason::VersionNotActive } else { RefusalReason::Fenced };
             prop_assert_eq!(reason, Some(refusal));
             let (before, after) = (SnapshotFields::from_ledger(&transition.before), SnapshotFields::from_ledger(&transition.after));
-            prop_assert_eq!(after.fenced, before.fenced + u64::from(!needs_upgrade));
+            prop_assert_eq!(after.fenced_count, before.fenced_count + u64::from(!needs_upgrade));
             prop_assert_eq!(after.replayable, before.replayable);
             prop_assert_eq!(after.sequences, before.sequences);
             prop_assert_eq!(after.personal, before.personal);
@@ -241,7 +242,7 @@ proptest! {
                 .outcome
                 .refusal()
                 .is_some_and(|refusal| refusal.reason == RefusalReason::Fenced);
-            prop_assert_eq!(after.fenced, before.fenced + u64::from(fenced));
+            prop_assert_eq!(after.fenced_count, before.fenced_count + u64::from(fenced));
             match &transition.command.body {
                 CommandBody::Actor(command) => {
                     for (key, window) in &before.sequences {
@@ -257,9 +258,9 @@ proptest! {
     fn cached_responses_are_evicted_only_after_their_ttl(history in histories(160)) {
         for transition in &history.transitions {
             let (before, after) = (SnapshotFields::from_ledger(&transition.before), SnapshotFields::from_ledger(&transition.after));
-            let horizon = after.now.0.saturating_sub(RESPONSE_RETENTION_MS);
+            let expiry_cutoff = after.now.0.saturating_sub(RESPONSE_RETENTION_MS);
             // Each command evicts at most the 64 oldest responses.
-            let old = before.response_expiry_queue.iter().filter(|(at, _)| at.0 < horizon).take(64);
+            let old = before.response_expiry_queue.iter().filter(|(at, _)| at.0 < expiry_cutoff).take(64);
             let evicted: BTreeSet<_> = old.map(|(_, key)| *key).collect();
             for (key, answer) in &before.responses {
                 prop_assert_eq!(after.responses.get(key), (!evicted.contains(key)).then_some(answer));
@@ -273,27 +274,28 @@ proptest! {
     #[test]
     fn a_closed_inspection_is_rebuilt_from_its_log_entries_byte_for_byte(history in histories(200)) {
         let mut entries_by_case: BTreeMap<InspectionNo, Vec<(EntryNo, Leaf)>> = BTreeMap::new();
-        let mut closed = 0;
+        let mut departure_count = 0;
         for transition in &history.transitions {
             let Some(entry) = &transition.result.entry else { continue };
             let leaf = entry.leaf();
             if let Event::Departed { inspection, .. } | Event::Withdrawn { inspection, .. } = &leaf.event {
                 let withdrawn = matches!(leaf.event, Event::Withdrawn { .. });
-                let last = transition.before.inspection(*inspection).expect("it was open");
+                let before_closing = transition.before.inspection(*inspection).expect("it was open");
                 let rebuilt = rebuild(entries_by_case[inspection].clone()).unwrap();
-                prop_assert_eq!(to_bytes(&rebuilt), to_bytes(last));
+                prop_assert_eq!(to_bytes(&rebuilt), to_bytes(before_closing));
                 entries_by_case.get_mut(inspection).unwrap().push((entry.no, leaf.clone()));
                 let rebuilt = rebuild(entries_by_case[inspection].clone()).unwrap();
-                let mut departed = (**last).clone();
+                let mut departed = (**before_closing).clone();
                 departed.version = leaf.number;
                 departed.stage = if withdrawn { Stage::Withdrawn } else { Stage::Departed };
                 departed.departed_at = (!withdrawn).then_some(leaf.at);
-                // A pending four-eyes ruling is discarded when the case closes.
+                // Closing a case discards any ruling that awaits a second officer (`awaited`). It also resets the
+                // record of the last command that changed the case's facts (`facts`).
                 (departed.attention.awaited, departed.attention.facts) = (None, None);
                 prop_assert_eq!(rebuilt, departed);
                 prop_assert!(transition.after.inspection(*inspection).is_none());
                 prop_assert!(transition.after.legacy_parties(*inspection).is_empty());
-                closed += u64::from(!withdrawn);
+                departure_count += u64::from(!withdrawn);
                 continue;
             }
             for entry in transition.result.clone().into_entries() {
@@ -303,11 +305,11 @@ proptest! {
                 if let Event::VisitClosed { inspection, .. } = entry.leaf().event {
                     prop_assert_eq!(rebuild(entries_by_case[&inspection].clone()).unwrap().stage, Stage::Departed);
                     prop_assert!(transition.after.inspection(inspection).is_none());
-                    closed += 1;
+                    departure_count += 1;
                 }
             }
         }
-        prop_assert_eq!(history.final_ledger().closed_count(), closed);
+        prop_assert_eq!(history.final_ledger().closed_count(), departure_count);
     }
 
     #[test]
@@ -320,10 +322,10 @@ proptest! {
             .map(|index| index.index(leaves.len()))
             .map(|at| (EntryNo(at as u64), leaf(&leaves[at])))
             .collect();
-        let ascending = picked.is_sorted_by(|(one, _), (next, _)| one < next);
+        let ascending = picked.is_sorted_by(|(previous, _), (next, _)| previous < next);
         if let Ok(case) = rebuild(picked.clone()) {
-            let opens = matches!(picked[0].1.event, Event::Announced { .. });
-            prop_assert!(ascending && opens);
+            let starts_with_announcement = matches!(picked[0].1.event, Event::Announced { .. });
+            prop_assert!(ascending && starts_with_announcement);
             prop_assert!(picked.iter().all(|(_, leaf)| leaf.event.subjects().inspections.contains(&case.no)));
         }
     }
@@ -332,7 +334,8 @@ proptest! {
     fn command_numbers_are_consecutive_and_time_is_monotonic(history in histories(160)) {
         let mut last: Option<Leaf> = None;
         for transition in &history.transitions {
-            // `reported` and `visit_closed` entries follow their command, each with its own command number.
+            // A command can append `reported` and `visit_closed` entries after its main entry. Each of these follow-up
+            // entries uses a command number of its own.
             let mut entries = Vec::from_iter(transition.result.clone().into_entries());
             let mut follow_ups = 0;
             while let Some(follow_up) = entries.pop_if(|last| matches!(last.leaf().event.kind(), "reported" | "visit_closed")) {
@@ -390,18 +393,20 @@ proptest! {
                     findings: &case.findings,
                 });
                 prop_assert_eq!(&derived, &verdict.without_outstanding_controls());
-                let is_blocked = case.findings.iter().any(|one| matches!(one.code.as_str(), "LEFT_UNRELEASED" | "TEXT_UNREAD" | "PLAN_DIFFERS"));
+                let is_blocked = case.findings.iter()
+                    .any(|item| matches!(item.code.as_str(), "LEFT_UNRELEASED" | "TEXT_UNREAD" | "PLAN_DIFFERS"));
                 prop_assert_eq!(derived != *verdict, is_blocked && derived.tier == Tier::Release, "the release gate");
                 if verdict.tier == Tier::Release {
                     for chart in auditor.drift_charts().drifting() {
-                        let uses_device = case.evidence_at(evidence).iter().any(|one| {
-                            one.step_at(verdict.at_sample).is_some()
-                                && one.readings.as_ref().is_some_and(|range| ChartKey::Device(range.device.clone()) == chart)
+                        let uses_device = case.evidence_at(evidence).iter().any(|item| {
+                            item.step_at(verdict.at_sample).is_some()
+                                && item.readings.as_ref()
+                                    .is_some_and(|range| ChartKey::Device(range.device.clone()) == chart)
                         });
                         prop_assert!(!uses_device && matches!(chart, ChartKey::Device(_)), "released despite drift in {chart}");
                     }
                     for required in portcullis_domain::fusion::applicable_requirements(active_policy, &case.manifest) {
-                        let seen = case.evidence_at(evidence).iter().any(|one| one.modality == required.modality);
+                        let seen = case.evidence_at(evidence).iter().any(|item| item.modality == required.modality);
                         prop_assert!(seen, "released without {}", required.modality);
                     }
                 }

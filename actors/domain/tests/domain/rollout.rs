@@ -1,4 +1,8 @@
 //! Observe-only lanes, shadow and canary runs, and checkpoints.
+//!
+//! An observe-only lane records verdicts without issuing releases. In a shadow run, a candidate policy's verdicts are
+//! only compared with those of the active policy. In a canary run, the candidate decides a sample of the containers.
+//! Checkpoints are the criteria that a candidate must meet before a canary run or its activation.
 
 use macro_rules_attribute::apply;
 use portcullis_domain::alarm::AlarmKey;
@@ -25,15 +29,16 @@ use crate::selection::port::{CommandResult, PASSIVE_LANE, Port, SCANNING_LANE, p
 type EvidenceEdit = dyn Fn(&mut Evidence);
 
 const CONTAINER: &str = "MSKU1234565";
-const BAND: Band = Band {
+const HOLD_RATE_BAND: Band = Band {
     low_ppm: 200_000,
     high_ppm: 300_000,
 };
 const EVALUATION: Evaluation = Evaluation {
     report: Digest([0xe0; 32]),
+    // The evaluation had 40 compliant containers, of which the policy held 10.
     honest: 40,
     held: 10,
-    interval: BAND,
+    interval: HOLD_RATE_BAND,
     threats: 20,
     detected: 15,
 };
@@ -49,11 +54,11 @@ fn shifted_policy(delta: i32) -> Policy {
     policy
 }
 
-fn strict() -> Policy {
+fn strict_policy() -> Policy {
     shifted_policy(-50_000)
 }
 
-fn lenient() -> Policy {
+fn lenient_policy() -> Policy {
     Policy {
         findings: Vec::new(),
         required: Vec::new(),
@@ -65,7 +70,7 @@ fn canary(share_ppm: u32, lanes: &[LaneId]) -> Option<Canary> {
     Some(Canary {
         share_ppm,
         lanes: lanes.to_vec(),
-        band: BAND,
+        band: HOLD_RATE_BAND,
     })
 }
 
@@ -86,7 +91,7 @@ fn add_portal_finding(code: FindingCode) -> impl Fn(&mut Evidence) {
     }
 }
 
-fn clean(_: &mut Evidence) {}
+fn leave_clean(_: &mut Evidence) {}
 
 fn container(number: usize) -> String {
     format!("TEST{number:07}")
@@ -126,7 +131,7 @@ impl Port {
 
     fn record_fairness(&mut self, containers: u64, disparities: u32) -> CommandResult {
         let (policy, check) = (
-            strict().digest(),
+            strict_policy().digest(),
             FairnessCheck {
                 containers,
                 disparities,
@@ -163,7 +168,7 @@ impl Port {
         let inspection = self.case(container).no;
         self.start_pass(inspection, SCANNING_LANE).unwrap();
         let mut evidence = self.sensor_evidence(SCANNING_LANE, build::narcotics_weights(-1000));
-        // The golden leaves have the image first.
+        // Put the X-ray evidence first, to match the order in the golden files.
         evidence.sort_by_key(|item| item.modality != Modality::Radiography);
         for item in &mut evidence {
             item.digest = Digest::of(&to_bytes(&self.commands_sent()));
@@ -201,10 +206,11 @@ impl Port {
         (stage, digest == self.ledger.policy().unwrap().0)
     }
 
+    /// Scans and concludes a container. Returns its stage, and whether the active policy decided instead of the canary.
     fn screen(&mut self, container: &str, change: impl Fn(&mut Evidence)) -> (Stage, bool) {
         self.record_pass(container, change);
         if self.ledger.awaits_canary_assessment(&self.case(container)) {
-            self.assess(container, clean).unwrap();
+            self.assess(container, leave_clean).unwrap();
         }
         self.conclude_as_fusion(container)
     }
@@ -249,22 +255,23 @@ fn observed_containers_depart_without_release_or_alarm(version: Version) {
     let mut port = Port::at_version(version, None);
     port.set_observe_only(true);
     let suspicious = set_weight(Modality::Radiography, ThreatFamily::Narcotics, 60_000);
-    assert_eq!(port.screen(CONTAINER, clean).0, Stage::Observed);
+    assert_eq!(port.screen(CONTAINER, leave_clean).0, Stage::Observed);
     let stage = if version < Version::V6 {
         Stage::Observed
     } else {
         Stage::Held
     };
     assert_eq!(port.screen(&container(1), suspicious).0, stage);
-    let tiers = [CONTAINER, &container(1)].map(|one| port.case(one).conclusion.as_ref().unwrap().verdict.tier);
+    let tiers = [CONTAINER, &container(1)].map(|number| port.case(number).conclusion.as_ref().unwrap().verdict.tier);
     assert_eq!(tiers, [Tier::Release, Tier::Exam]);
     port.check_rollout();
-    port.screen(&container(3), clean);
+    port.screen(&container(3), leave_clean);
     let observed = container(if stage == Stage::Observed { 1 } else { 3 });
     let no = port.case(&observed).no;
     port.examine(&observed, false).unwrap();
     port.depart(&observed).unwrap();
     assert_eq!(Disposition::of(&port.rebuild_from_log(no)), Disposition::Observed);
+    // No event may clear a container to leave.
     assert!(
         port.leaves
             .iter()
@@ -275,7 +282,7 @@ fn observed_containers_depart_without_release_or_alarm(version: Version) {
     port.adjudicate(CONTAINER, Ruling::Hold).unwrap();
     assert_eq!(port.depart(CONTAINER), Err(RefusalReason::NotReleased));
     port.set_observe_only(false);
-    assert_eq!(port.screen(&container(2), clean).0, Stage::Released);
+    assert_eq!(port.screen(&container(2), leave_clean).0, Stage::Released);
     port.check_rollout();
 }
 
@@ -284,7 +291,7 @@ fn holds_and_radiation_alarms_apply_on_an_observe_only_lane(version: Version) {
     let mut port = Port::at_version(version, None);
     port.set_observe_only(true);
     port.hold(CONTAINER).unwrap();
-    assert_eq!(port.screen(CONTAINER, clean).0, Stage::Held);
+    assert_eq!(port.screen(CONTAINER, leave_clean).0, Stage::Held);
     port.screen(&container(1), add_portal_finding(FindingCode::NeutronAlarm));
     let alarm = AlarmKey::Radiation(container(1).parse().unwrap());
     assert!(port.ledger.alarms().is_raised(&alarm));
@@ -296,7 +303,7 @@ fn holds_and_radiation_alarms_apply_on_an_observe_only_lane(version: Version) {
 #[apply(from_v3!)]
 fn weakening_enforcement_raises_alarm_for_a_second_person(version: Version) {
     let mut port = Port::at_version(version, None);
-    port.screen(CONTAINER, clean);
+    port.screen(CONTAINER, leave_clean);
     port.set_requirements(Requirements {
         second_approver: true,
         ..Requirements::default()
@@ -316,7 +323,7 @@ fn weakening_enforcement_raises_alarm_for_a_second_person(version: Version) {
 fn audit_detects_observe_only_conclusion_on_enforcing_lane(version: Version) {
     let mut port = Port::at_version(version, None);
     port.set_observe_only(true);
-    port.screen(CONTAINER, clean);
+    port.screen(CONTAINER, leave_clean);
     let mut audit = Audit::default();
     let is_not_mode_change = |leaf: &&Leaf| !matches!(leaf.event, Event::LaneModeSet { .. });
     for (entry, leaf) in (0..).zip(port.leaves.iter().filter(is_not_mode_change)) {
@@ -328,9 +335,9 @@ fn audit_detects_observe_only_conclusion_on_enforcing_lane(version: Version) {
 #[apply(from_v3!)]
 fn a_shadow_run_changes_no_inspection_and_counts_each_conclusion_once(version: Version) {
     let mut port = Port::at_version(version, None);
-    port.screen(&container(1), clean);
-    port.start_run(&strict(), None).unwrap();
-    assert_eq!(port.screen(CONTAINER, clean), (Stage::Released, true));
+    port.screen(&container(1), leave_clean);
+    port.start_run(&strict_policy(), None).unwrap();
+    assert_eq!(port.screen(CONTAINER, leave_clean), (Stage::Released, true));
     let before = port.case(CONTAINER);
     assert_eq!(
         port.compare_shadow(&container(1)),
@@ -350,20 +357,20 @@ fn a_shadow_run_changes_no_inspection_and_counts_each_conclusion_once(version: V
         (1, 0, 1)
     );
     assert_eq!(tally.disagreements[0].candidate, Some(Tier::Review));
-    assert_eq!(port.start_run(&lenient(), None), Err(RefusalReason::RolloutRunning));
+    assert_eq!(port.start_run(&lenient_policy(), None), Err(RefusalReason::RolloutRunning));
     port.check_rollout();
 }
 
 #[apply(from_v3!)]
 fn canary_rolls_back_when_hold_rate_is_too_high_or_low(version: Version) {
-    for (candidate, side, expected) in [(strict(), Side::Above, 8), (lenient(), Side::Below, 35)] {
+    for (candidate, side, first_after_rollback) in [(strict_policy(), Side::Above, 8), (lenient_policy(), Side::Below, 35)] {
         let mut port = Port::at_version(version, None);
         port.start_run(&candidate, canary(1_000_000, &[])).unwrap();
-        let decided_by_active = |number: &usize| port.screen(&container(*number), clean).1;
-        assert_eq!((1..100).find(decided_by_active), Some(expected));
+        let decided_by_active = |number: &usize| port.screen(&container(*number), leave_clean).1;
+        assert_eq!((1..100).find(decided_by_active), Some(first_after_rollback));
         assert_eq!(port.run_ending(), Some(Ending::RolledBack(side)));
         assert!(port.ledger.alarms().is_raised(&"rollout:canary".parse().unwrap()));
-        assert_eq!(port.screen(CONTAINER, clean), (Stage::Released, true));
+        assert_eq!(port.screen(CONTAINER, leave_clean), (Stage::Released, true));
         port.check_rollout();
     }
 }
@@ -378,7 +385,7 @@ fn canary_within_band_runs_until_activated(version: Version) {
         assert!(!port.screen(&container(number), change).1);
     }
     // A container assessed before the activation retains the evidence from the canary's models.
-    port.record_pass(CONTAINER, clean);
+    port.record_pass(CONTAINER, leave_clean);
     port.assess(
         CONTAINER,
         set_weight(Modality::Radiography, ThreatFamily::Weapons, 60_000),
@@ -395,7 +402,7 @@ fn canary_within_band_runs_until_activated(version: Version) {
 #[apply(from_v3!)]
 fn canary_uses_its_own_models_but_cannot_override_nuclear_holds(version: Version) {
     let mut port = Port::at_version(version, None);
-    port.start_run(&lenient(), canary(1_000_000, &[])).unwrap();
+    port.start_run(&lenient_policy(), canary(1_000_000, &[])).unwrap();
     let detect_nothing = |evidence: &mut Evidence| {
         evidence.steps[0].weights = Default::default();
         evidence.findings.clear();
@@ -414,7 +421,7 @@ fn canary_uses_its_own_models_but_cannot_override_nuclear_holds(version: Version
         port.record_pass(&container, change);
         port.assess(&container, detect_nothing).unwrap();
         if expected.1 {
-            let refused = port.conclude_with_policy(&container, lenient().digest());
+            let refused = port.conclude_with_policy(&container, lenient_policy().digest());
             assert_eq!(refused, Err(RefusalReason::PolicyChanged));
         }
         assert_eq!(port.conclude_as_fusion(&container), expected);
@@ -427,6 +434,7 @@ fn canary_uses_its_own_models_but_cannot_override_nuclear_holds(version: Version
     };
     port.assess(CONTAINER, harsher).unwrap();
     assert_eq!(port.current_run().tally.candidate_held(), 1);
+    // `tally.nuclear` counts the containers whose nuclear hold the candidate would drop or downgrade.
     assert_eq!(
         (port.conclude_as_fusion(CONTAINER), port.current_run().tally.nuclear),
         ((Stage::UnderReview, true), 4)
@@ -437,7 +445,7 @@ fn canary_uses_its_own_models_but_cannot_override_nuclear_holds(version: Version
 #[apply(from_v3!)]
 fn canary_cannot_release_without_evidence_required_by_active_policy(version: Version) {
     let mut port = Port::at_version(version, None);
-    port.start_run(&lenient(), canary(1_000_000, &[])).unwrap();
+    port.start_run(&lenient_policy(), canary(1_000_000, &[])).unwrap();
     let opaque = |evidence: &mut Evidence| {
         if evidence.modality == Modality::Radiography {
             evidence.steps[0].ability = portcullis_domain::evidence::Ability::Shielded;
@@ -460,11 +468,11 @@ fn canary_hold_for_degraded_portal_does_not_mask_nuclear_detection(version: Vers
     let mut candidate = shifted_policy(50_000);
     candidate.required[0].degraded_is_enough = false;
     port.start_run(&candidate, canary(1_000_000, &[])).unwrap();
-    let source = |evidence: &mut Evidence| {
+    let degraded_with_nuclear_signal = |evidence: &mut Evidence| {
         evidence.steps[0].ability = portcullis_domain::evidence::Ability::Degraded;
         set_weight(Modality::Radiation, ThreatFamily::Nuclear, 20_000)(evidence);
     };
-    assert_eq!(port.screen(CONTAINER, source), (Stage::UnderReview, true));
+    assert_eq!(port.screen(CONTAINER, degraded_with_nuclear_signal), (Stage::UnderReview, true));
     assert_eq!(
         (
             port.current_run().tally.candidate_held(),
@@ -477,7 +485,7 @@ fn canary_hold_for_degraded_portal_does_not_mask_nuclear_detection(version: Vers
 #[apply(from_v3!)]
 fn dropping_a_custom_sensor_counts_as_nuclear_if_it_feeds_that_family(version: Version) {
     let mut port = Port::at_version(version, None);
-    port.screen(CONTAINER, clean);
+    port.screen(CONTAINER, leave_clean);
     let (case, name) = (port.case(CONTAINER), "muon".parse().unwrap());
     let conclusion = case.conclusion.as_ref().unwrap();
     let (modality, tier) = (Modality::Custom(name), Tier::Review);
@@ -506,9 +514,9 @@ fn five_consecutive_skipped_assessments_stop_canary_with_alarm(version: Version)
     port.start_run(&shifted_policy(1), canary(1_000_000, &[])).unwrap();
     for number in 1..=10 {
         assert_eq!(port.run_ending(), None);
-        port.record_pass(&container(number), clean);
+        port.record_pass(&container(number), leave_clean);
         if number == 5 {
-            port.assess(&container(number), clean).unwrap();
+            port.assess(&container(number), leave_clean).unwrap();
         }
         port.conclude_as_fusion(&container(number));
     }
@@ -546,7 +554,7 @@ fn assessment_cannot_drop_delivery_findings_or_change_readings(version: Version)
 #[apply(from_v3!)]
 fn canary_samples_by_reading_digest_on_its_lanes_only(version: Version) {
     let mut port = Port::at_version(version, None);
-    port.record_pass(CONTAINER, clean);
+    port.record_pass(CONTAINER, leave_clean);
     let mut case = portcullis_domain::inspection::Inspection::clone(&port.case(CONTAINER));
     let mut count_sampled = |canary: Option<Canary>| {
         let canary = canary.unwrap();
@@ -560,14 +568,14 @@ fn canary_samples_by_reading_digest_on_its_lanes_only(version: Version) {
     assert!((160..240).contains(&count_sampled(canary(100_000, &[]))));
     assert_eq!(count_sampled(canary(1_000_000, &[SCANNING_LANE])), 2_000);
     assert_eq!(count_sampled(canary(1_000_000, &[PASSIVE_LANE])), 0);
-    assert_eq!(port.start_run(&strict(), canary(0, &[])), Err(InvalidArgument));
-    let unknown = port.start_run(&strict(), canary(1, &[LaneId(9)]));
+    assert_eq!(port.start_run(&strict_policy(), canary(0, &[])), Err(InvalidArgument));
+    let unknown = port.start_run(&strict_policy(), canary(1, &[LaneId(9)]));
     assert_eq!(unknown, Err(RefusalReason::UnknownLane));
 }
 
 #[apply(from_v3!)]
 fn checkpoints_gate_canary_and_activation_but_not_a_rollback(version: Version) {
-    let (mut port, candidate) = (Port::at_version(version, None), strict());
+    let (mut port, candidate) = (Port::at_version(version, None), strict_policy());
     port.adopt(shifted_policy(1));
     port.adopt(policy(None));
     port.set_requirements(Requirements {
@@ -579,12 +587,12 @@ fn checkpoints_gate_canary_and_activation_but_not_a_rollback(version: Version) {
     });
     let unmet = |port: &Port| {
         let (by, now) = ("ana".parse().unwrap(), port.ledger.now());
-        port.ledger.unmet_promotion_criteria(&strict().digest(), Some(&by), now)
+        port.ledger.unmet_promotion_criteria(&strict_policy().digest(), Some(&by), now)
     };
     assert_eq!(port.activate(&candidate), Err(CheckpointUnmet));
     port.start_run(&candidate, None).unwrap();
     assert_eq!(unmet(&port).len(), 4);
-    port.screen(CONTAINER, clean);
+    port.screen(CONTAINER, leave_clean);
     port.compare_shadow(CONTAINER).unwrap();
     port.sign_off("ben", &candidate).unwrap();
     assert_eq!(unmet(&port), [UnmetCriterion::Evaluation]);
@@ -599,7 +607,7 @@ fn checkpoints_gate_canary_and_activation_but_not_a_rollback(version: Version) {
     port.sign_off("ben", &candidate).unwrap();
     port.start_run(&candidate, canary(1_000_000, &[])).unwrap();
     (1..100)
-        .find(|number| port.screen(&container(*number), clean).1)
+        .find(|number| port.screen(&container(*number), leave_clean).1)
         .unwrap();
     assert_eq!(unmet(&port), [UnmetCriterion::SecondApprover], "after the rollback");
     port.sign_off("ben", &candidate).unwrap();
@@ -620,13 +628,13 @@ fn fairness_checkpoint_uses_latest_check_with_enough_containers(version: Version
         fairness_containers: 2,
         ..Requirements::default()
     });
-    port.start_run(&strict(), None).unwrap();
+    port.start_run(&strict_policy(), None).unwrap();
     let unmet = |port: &Port| {
         port.ledger
-            .unmet_promotion_criteria(&strict().digest(), None, port.ledger.now())
+            .unmet_promotion_criteria(&strict_policy().digest(), None, port.ledger.now())
     };
     let shadow_and_list_due_checks = |port: &mut Port, number| {
-        port.screen(&container(number), clean);
+        port.screen(&container(number), leave_clean);
         port.compare_shadow(&container(number)).unwrap();
         Vec::from_iter(port.ledger.due_fairness_checks().map(|(_, containers)| containers))
     };
@@ -638,44 +646,44 @@ fn fairness_checkpoint_uses_latest_check_with_enough_containers(version: Version
     port.record_fairness(2, 1).unwrap();
     assert_eq!(port.ledger.due_fairness_checks().count(), 0);
     port.record_fairness(1, 0).unwrap();
-    port.propose(&strict(), Some(EVALUATION)).unwrap();
+    port.propose(&strict_policy(), Some(EVALUATION)).unwrap();
     assert_eq!(unmet(&port), [UnmetCriterion::Disparities(1)]);
-    assert_eq!(port.activate(&strict()), Err(CheckpointUnmet));
+    assert_eq!(port.activate(&strict_policy()), Err(CheckpointUnmet));
     assert_eq!(shadow_and_list_due_checks(&mut port, 3), [3]);
     port.record_fairness(3, 0).unwrap();
-    port.activate(&strict()).unwrap();
+    port.activate(&strict_policy()).unwrap();
     port.check_rollout();
 }
 
 #[apply(from_v3!)]
 fn rollout_commands_and_events_need_v3_and_match_golden_files(version: Version) {
     let mut port = Port::at_version(version, None);
-    let start = (port.commands.len(), port.leaves.len());
+    let (first_command, first_leaf) = (port.commands.len(), port.leaves.len());
     port.set_requirements(Requirements {
         evaluation: true,
         ..Requirements::default()
     });
     port.set_observe_only(true);
-    port.propose(&strict(), Some(EVALUATION)).unwrap();
-    port.start_run(&strict(), None).unwrap();
-    port.screen(CONTAINER, clean);
+    port.propose(&strict_policy(), Some(EVALUATION)).unwrap();
+    port.start_run(&strict_policy(), None).unwrap();
+    port.screen(CONTAINER, leave_clean);
     port.compare_shadow(CONTAINER).unwrap();
     port.record_fairness(1, 0).unwrap();
-    port.sign_off("ben", &strict()).unwrap();
+    port.sign_off("ben", &strict_policy()).unwrap();
     let reason = "enough".to_owned();
     port.send_rollout("ana", RolloutCommand::Stop { reason }).unwrap();
-    port.start_run(&strict(), canary(1_000_000, &[SCANNING_LANE])).unwrap();
+    port.start_run(&strict_policy(), canary(1_000_000, &[SCANNING_LANE])).unwrap();
     (1..100)
-        .find(|number| port.screen(&container(*number), clean).1)
+        .find(|number| port.screen(&container(*number), leave_clean).1)
         .unwrap();
 
     let mut commands: Vec<(String, Command)> = Vec::new();
-    for command in &port.commands[start.0..] {
+    for command in &port.commands[first_command..] {
         let name = match &command.body {
-            CommandBody::External(one) if matches!(one.body, ExternalBody::Rollout(_)) => {
-                format!("rollout-{}", to_bytes(&one.body)[1])
+            CommandBody::External(inner) if matches!(inner.body, ExternalBody::Rollout(_)) => {
+                format!("rollout-{}", to_bytes(&inner.body)[1])
             }
-            CommandBody::Cluster(one) => format!("cluster-{}", to_bytes(one)[0]),
+            CommandBody::Cluster(inner) => format!("cluster-{}", to_bytes(inner)[0]),
             _ => continue,
         };
         assert_eq!(command.body.required_version(), Version::V3);
@@ -685,7 +693,7 @@ fn rollout_commands_and_events_need_v3_and_match_golden_files(version: Version) 
         }
     }
     let last_leaf_with_tag = |tag: u8| {
-        let mut leaves = port.leaves[start.1..].iter().rev();
+        let mut leaves = port.leaves[first_leaf..].iter().rev();
         let leaf = leaves.find(|leaf| to_bytes(&leaf.event)[0] == tag).unwrap();
         assert_strict_decoding::<Leaf>(leaf.event.kind(), &leaf.bytes());
         (leaf.event.kind().to_owned(), leaf.clone())

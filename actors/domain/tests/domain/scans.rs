@@ -1,5 +1,6 @@
-//! Standalone scan records (invariant P22): selections, revocations, unannounced and misread containers, and arrival
-//! order.
+//! Tests scan records that a scanner submits outside a live pass on a lane. An acknowledged record must be logged
+//! exactly once for each container (invariant P22). The tests cover how records satisfy a selection or revoke a
+//! release, unannounced and misread containers, and the order of arrival.
 
 mod candidates;
 mod four_lanes;
@@ -37,32 +38,36 @@ use crate::golden::assert_strict_decoding;
 use crate::selection::port::{Port, SCANNING_LANE, id, policy};
 
 const CONTAINER: &str = "MSKU1234565";
+/// `CONTAINER` with one digit misread.
 const MISREAD: &str = "MSKU1284565";
 const OTHER_CONTAINER: &str = "TCLU7654320";
 const HOUR_MS: u64 = 3600 * 1000;
+/// The weight of evidence, in milli-decibans, of an image that shows nothing suspicious.
 const CLEAN: i32 = -1000;
+/// The weight of evidence of an image that clearly shows contraband.
 const CONTRABAND: i32 = 60_000;
-/// The weight of an image that the beam did not penetrate.
+/// The weight of evidence of an inconclusive image, in which the beam did not penetrate the load.
 const SHIELDED: i32 = 0;
 
 /// Returns a port that requires only an X-ray image. If `selection` is `None`, every container is scanned.
 fn port(version: Version, selection: Option<SelectionPolicy>) -> Port {
     let mut port = Port::at_version(version, selection.clone());
     let mut xray_only = policy(selection);
-    xray_only.required.retain(|one| one.modality == Modality::Radiography);
+    xray_only.required.retain(|item| item.modality == Modality::Radiography);
     xray_only
         .coefficients
-        .retain(|one| one.modality != Modality::Radiography);
+        .retain(|item| item.modality != Modality::Radiography);
     xray_only.coefficients.push(Coefficient {
         modality: Modality::Radiography,
         permille: 1000,
     });
-    xray_only.coefficients.sort_by_key(|one| one.modality);
+    xray_only.coefficients.sort_by_key(|item| item.modality);
     port.adopt(xray_only);
     let spec = ScannerSpec {
         id: "north-1".parse().unwrap(),
         terminal: "north".parse().unwrap(),
         public_key: None,
+        // The scanner counts as down after this long without a record.
         quiet_ms: 2 * HOUR_MS,
     };
     command(&mut port, ScanCommand::Define(spec));
@@ -73,9 +78,9 @@ fn command(port: &mut Port, command: ScanCommand) {
     port.external("gateway", ExternalBody::Scan(command)).unwrap();
 }
 
-/// A record whose image depends on `number`.
-fn scan_record(port: &Port, number: u8, container: &str) -> Scan {
-    let digest = Digest::of(&[number]);
+/// Returns a scan record of `container`. Its id and image fingerprint are derived from `seed`.
+fn scan_record(port: &Port, seed: u8, container: &str) -> Scan {
+    let digest = Digest::of(&[seed]);
     Scan {
         id: digest,
         revision: digest,
@@ -85,6 +90,7 @@ fn scan_record(port: &Port, number: u8, container: &str) -> Scan {
         },
         limited_to: None,
         captured_at: port.ledger.now(),
+        // The container number as the scanner read it.
         named: id(container),
         position: 0,
         containers: 1,
@@ -162,8 +168,8 @@ fn submit(port: &mut Port, scan: &Scan, weight: i32) {
     }
 }
 
-fn scan(port: &mut Port, number: u8, container: &str, weight: i32) {
-    submit(port, &scan_record(port, number, container), weight);
+fn scan(port: &mut Port, seed: u8, container: &str, weight: i32) {
+    submit(port, &scan_record(port, seed, container), weight);
 }
 
 fn declare(port: &mut Port, container: &str, document: &str) {
@@ -179,13 +185,13 @@ fn declare(port: &mut Port, container: &str, document: &str) {
 fn run_pipeline(port: &mut Port, container: &str) -> Stage {
     port.profile(container);
     while let case = port.case(container)
-        && let Some(known) = case.scan_to_reanalyse()
+        && let Some(recorded_scan) = case.scan_to_reanalyse()
     {
         let analysis = Analysis {
-            evidence: case.scan_evidence(known).into_iter().cloned().collect(),
+            evidence: case.scan_evidence(recorded_scan).into_iter().cloned().collect(),
             manifest: case.manifest_digest(),
         };
-        let (inspection, scan) = (case.no, known.scan.id);
+        let (inspection, scan) = (case.no, recorded_scan.scan.id);
         port.cluster(ClusterCommand::ReanalyseScan {
             inspection,
             scan,
@@ -234,6 +240,8 @@ fn alarms(port: &mut Port) -> Vec<String> {
 fn suspicious_scan_revokes_release_despite_later_clean_scans(version: Version) {
     let mut port = port_with_released(version, CONTAINER);
     scan(&mut port, 2, CONTAINER, CONTRABAND);
+    // `clearance_change` is `Some(true)` if the event lets the container leave, and `Some(false)` if it tells the
+    // terminal that the container must stay.
     assert_eq!(
         (
             port.stage(CONTAINER),
@@ -351,14 +359,14 @@ fn unannounced_visit_waits_up_to_a_week_for_documents(version: Version) {
     let leader_commands = port
         .commands
         .iter()
-        .filter(|one| matches!(one.body, CommandBody::Cluster(_)) && one.body.required_version() == Version::V5);
+        .filter(|sent| matches!(sent.body, CommandBody::Cluster(_)) && sent.body.required_version() == Version::V5);
     port.compare_golden(
         Version::V5,
         "scan-leader-commands.hex",
         &Vec::from_iter(
             (0..)
                 .zip(leader_commands)
-                .map(|(at, one)| (format!("command-{at}"), one.clone())),
+                .map(|(index, sent)| (format!("command-{index}"), sent.clone())),
         ),
     );
     port.assert_consistent();
@@ -372,16 +380,16 @@ fn misread_number_is_reviewed_with_suggested_match(version: Version) {
     run_pipeline(&mut port, CONTAINER);
     let misread = scan_record(&port, 1, MISREAD);
     submit(&mut port, &misread, CLEAN);
-    let (wrong, right) = (port.case(MISREAD), port.case(CONTAINER).no);
-    assert!(wrong.stage == Stage::UnderReview && port.adjudicate(MISREAD, Ruling::Release).is_err());
-    assert_eq!(port.ledger.scan_candidates(&wrong), [(right, id(CONTAINER), Some(1))]);
+    let (misread_case, correct_inspection) = (port.case(MISREAD), port.case(CONTAINER).no);
+    assert!(misread_case.stage == Stage::UnderReview && port.adjudicate(MISREAD, Ruling::Release).is_err());
+    assert_eq!(port.ledger.scan_candidates(&misread_case), [(correct_inspection, id(CONTAINER), Some(1))]);
     let detach = |inspection, container| ScanCommand::Detach {
         inspection,
         equipment: id(container),
         scan: misread.id,
     };
-    record_scan_on(&mut port, right, CONTAINER, &misread, CLEAN);
-    command(&mut port, detach(wrong.no, MISREAD));
+    record_scan_on(&mut port, correct_inspection, CONTAINER, &misread, CLEAN);
+    command(&mut port, detach(misread_case.no, MISREAD));
     assert_eq!(
         (
             run_pipeline(&mut port, CONTAINER),
@@ -389,12 +397,12 @@ fn misread_number_is_reviewed_with_suggested_match(version: Version) {
         ),
         (Stage::Released, None)
     );
-    let count = port.leaves.len();
+    let log_size_before = port.leaves.len();
     submit(&mut port, &misread, CLEAN);
-    assert_eq!(port.leaves.len(), count, "the gateway's retry must be a no-op");
+    assert_eq!(port.leaves.len(), log_size_before, "the gateway's retry must be a no-op");
 
     // Detaching the scan revokes the release that was based on it.
-    command(&mut port, detach(right, CONTAINER));
+    command(&mut port, detach(correct_inspection, CONTAINER));
     assert_eq!(port.stage(CONTAINER), Stage::UnderReview);
     command(&mut port, ScanCommand::Remove("north-1".parse().unwrap()));
     port.assert_consistent();
@@ -405,7 +413,7 @@ fn misread_number_is_reviewed_with_suggested_match(version: Version) {
     let leaves = Vec::from_iter(
         (0..)
             .zip(leaves)
-            .map(|(at, leaf)| (format!("{}-{at}", leaf.event.kind()), leaf.clone())),
+            .map(|(index, leaf)| (format!("{}-{index}", leaf.event.kind()), leaf.clone())),
     );
     port.compare_golden(Version::V5, "scan-leaves.hex", &leaves);
     leaves
@@ -413,14 +421,14 @@ fn misread_number_is_reviewed_with_suggested_match(version: Version) {
         .for_each(|(name, leaf)| assert_strict_decoding::<Leaf>(name, &leaf.bytes()));
     let commands = port.commands[first_command..]
         .iter()
-        .filter(|one| one.body.required_version() == Version::V5);
+        .filter(|sent| sent.body.required_version() == Version::V5);
     port.compare_golden(
         Version::V5,
         "scan-commands.hex",
         &Vec::from_iter(
             (0..)
                 .zip(commands)
-                .map(|(at, one)| (format!("command-{at}"), one.clone())),
+                .map(|(index, sent)| (format!("command-{index}"), sent.clone())),
         ),
     );
 }
@@ -507,7 +515,7 @@ fn scans_and_documents_give_the_same_controls_in_every_order(version: Version) {
                 }
             }
             let (stage, case) = (run_pipeline(&mut port, CONTAINER), port.case(CONTAINER));
-            let controls = case.targeting.selection.as_ref().map(|one| one.channel());
+            let controls = case.targeting.selection.as_ref().map(|selection| selection.channel());
             prop_assert_eq!(stage == Stage::Released, release_blockers(&port, CONTAINER).is_empty());
             prop_assert!(case.suspicion() == Tier::Release || stage != Stage::Released);
             results.insert(format!("{stage} {controls:?} {} {}", case.suspicion(), case.scans.len()), order);
@@ -536,6 +544,7 @@ fn moving_a_suspicious_scan_away_from_a_valid_number_raises_an_alarm(version: Ve
     submit(&mut port, &suspicious, CONTRABAND);
     let to = port.case(OTHER_CONTAINER).no;
     record_scan_on(&mut port, to, OTHER_CONTAINER, &suspicious, CONTRABAND);
+    // The `alone` alarm reports that a single person made a decision that needs two.
     assert!(alarms(&mut port).contains(&format!("alone:{CONTAINER}")));
     port.assert_consistent();
 }
@@ -556,8 +565,8 @@ fn suspicious_repeat_pass_recorded_after_exit_raises_alarm(version: Version) {
     port.assert_consistent();
 }
 
-/// Returns a port in which a lane has called up the container. If `needs_portal`, the policy also requires radiation
-/// evidence.
+/// Returns a port in which the container is called up: it is assigned to a lane, but its pass has not started. If
+/// `needs_portal` is set, the policy also requires evidence from a radiation portal.
 fn port_with_call_up(version: Version, needs_portal: bool) -> Port {
     let mut port = port(version, None);
     let mut active = (**port.ledger.policy().unwrap().1).clone();
@@ -565,7 +574,7 @@ fn port_with_call_up(version: Version, needs_portal: bool) -> Port {
     portal.modality = Modality::Radiation;
     if needs_portal {
         active.required.push(portal);
-        active.required.sort_by_key(|one| one.modality);
+        active.required.sort_by_key(|requirement| requirement.modality);
         port.adopt(active);
     }
     declare(&mut port, CONTAINER, "M");

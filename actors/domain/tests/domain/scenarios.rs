@@ -16,8 +16,8 @@
 //!     the result of an extra command, which earlier versions skip
 //! ```
 //!
-//! See `ScenarioRunner::dispatch` for the commands. Command numbers that are not in the pinned transcript are written
-//! as `c80+1`.
+//! See `ScenarioRunner::dispatch` for the commands. A command that only later versions apply has no number of its own
+//! in the script. It is written relative to the previous number: `c80+1` is the first extra command after `c80`.
 //!
 //! # Versions
 //!
@@ -32,10 +32,10 @@
 //!
 //! # Changing a rule
 //!
-//! Add an empty `since RULE` clause under each command that the new rule affects, run
-//! `PORTCULLIS_BLESS=1 cargo test -p portcullis-domain scenarios` to fill in the results, and review the diff. Blessing
-//! rewrites the pinned transcript, and each clause from the run at its rule's version. It never adds a clause, so a
-//! difference between versions that no rule explains still fails.
+//! Add an empty `since RULE` clause under each command that the new rule affects. Then fill in the results with
+//! `PORTCULLIS_BLESS=1 cargo test -p portcullis-domain scenarios`, and review the diff. This is called blessing. It
+//! rewrites the pinned transcript, and fills each clause with the result at the version that introduced the clause's
+//! rule. It never adds a clause, so a difference between versions that no rule explains still fails.
 //!
 //! [`Rule`]: portcullis_domain::version::Rule
 
@@ -86,17 +86,17 @@ fn every_scenario_matches_its_script_at_every_version() {
 /// is set.
 fn check(text: &str, bless: bool) -> Result<String, String> {
     let mut script = Script::parse(text)?;
-    let pinned = run_script(&mut script, Version::V1, VersionTranslation::identity(), bless)?;
+    let pinned_version = run_script(&mut script, Version::V1, VersionTranslation::identity(), bless)?;
     let mut variants = script.steps.iter().flat_map(|step| &step.variants);
-    if let Some(early) = variants.find(|variant| variant.rule.is_some() && variant.min_version() <= pinned) {
+    if let Some(redundant_clause) = variants.find(|variant| variant.rule.is_some() && variant.min_version() <= pinned_version) {
         return Err(format!(
             "line {}: the rule already holds at the pinned version",
-            early.line
+            redundant_clause.line
         ));
     }
-    for &version in Version::ALL.iter().filter(|version| **version > pinned) {
+    for &version in Version::ALL.iter().filter(|version| **version > pinned_version) {
         let commands = script.steps.iter().filter_map(Step::pinned_command);
-        let translation = VersionTranslation::new(commands, pinned, version);
+        let translation = VersionTranslation::new(commands, pinned_version, version);
         let context = |failure| format!("at version {}: {failure}", version.number());
         if run_script(&mut script, version, translation, bless).map_err(context)? != version {
             return Err(context("the cluster did not reach this version".to_owned()));
@@ -133,11 +133,11 @@ fn run_script(
             }
         };
         let expected = comparable(&variant.result);
-        let begins_here = variant.min_version() == version;
+        let starts_at_this_version = variant.min_version() == version;
         let previous = step.variants[..index].last().filter(|_| variant.command.is_none());
-        if begins_here && previous.is_some_and(|previous| comparable(&previous.result) == actual) {
+        if starts_at_this_version && previous.is_some_and(|previous| comparable(&previous.result) == actual) {
             failures.push(format!("{heading}: the rule does not change the result"));
-        } else if bless && begins_here {
+        } else if bless && starts_at_this_version {
             step.variants[index].result = actual;
         } else if expected != actual {
             failures.push(format!("{heading}\n{}", difference(&expected, &actual)));

@@ -1,4 +1,7 @@
 //! Tests for selection, holds, four-eyes approval and examination records.
+//!
+//! Selection decides which controls a container needs: a document check, a scan or an examination. Its random part uses
+//! the draw, a verifiable random value that is fixed for each visit. A find is contraband discovered in an examination.
 
 mod casework;
 pub(crate) mod port;
@@ -87,6 +90,8 @@ fn an_unselected_container_is_released_on_documents_without_a_lane(version: Vers
         "a pass must not start before selection"
     );
     assert_eq!(port.profile_and_select(CONTAINER), Stage::Released);
+    // `clearance_change` is `Some(true)` if the event lets the container leave, and `Some(false)` if it tells the
+    // terminal that the container must stay.
     assert_eq!(port.leaves.last().unwrap().event.clearance_change(), Some(true));
     assert_eq!(port.depart(CONTAINER), Ok(Answer::Done));
 }
@@ -107,7 +112,8 @@ fn a_passive_check_needs_only_its_sensor_and_a_selected_scan_needs_all(version: 
     assert_eq!(port.pass(CONTAINER, PASSIVE_LANE), Err(RefusalReason::LaneUnable));
     assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released));
 
-    // A1 can no longer be scanned, so it is held for examination.
+    // A new rule asks for a scan of A1. Its inspection is already concluded and cannot take another scan, so it is held
+    // for examination instead.
     port.add_rule("DE", Channel::Scan).unwrap();
     assert_eq!(port.profile_and_select("A1"), Stage::Held);
     assert_eq!(
@@ -121,16 +127,16 @@ fn a_passive_check_needs_only_its_sensor_and_a_selected_scan_needs_all(version: 
 fn scan_budget_favours_high_risk_and_excludes_mandatory_scans(version: Version) {
     let mut port = Port::at_version(version, Some(SelectionPolicy::with_budget(100_000)));
     port.add_rule("EC", Channel::Scan).unwrap();
-    let mut by_budget = BTreeMap::<&str, u32>::new();
+    let mut budget_scans_by_country = BTreeMap::<&str, u32>::new();
     for number in 0..500 {
         let (container, country) = (format!("B{number}"), ["CO", "DE", "DE", "EC", "DE"][number % 5]);
         port.announce(&container, country);
         let selection = port.case(&container).targeting.selection.clone().unwrap();
         assert!(selection.scan_ppm >= 20_000 && selection.examine_ppm == 10_000);
         assert!(country != "EC" || (selection.controls.scan && selection.scan_ppm == CERTAIN_PPM));
-        *by_budget.entry(country).or_default() += u32::from(selection.grounds.contains(&Ground::Budget));
+        *budget_scans_by_country.entry(country).or_default() += u32::from(selection.grounds.contains(&Ground::Budget));
     }
-    assert!(by_budget["CO"] > 10 * by_budget["DE"], "{by_budget:?}");
+    assert!(budget_scans_by_country["CO"] > 10 * budget_scans_by_country["DE"], "{budget_scans_by_country:?}");
     let [today, _] = port.ledger.daily_selection_stats();
     assert!((45..=55).contains(&(today.random + today.risk)), "{today:?}");
     assert!(today.containers == 500 && today.is_over_budget(), "{today:?}");
@@ -273,13 +279,13 @@ fn correcting_examination_to_positive_holds_released_container(version: Version)
     port.refer(CONTAINER, Channel::Examination).unwrap();
     port.examine(CONTAINER, false).unwrap();
     port.adjudicate(CONTAINER, Ruling::Release).unwrap();
-    let correct = TargetingCommand::RecordExamination {
+    let correction_command = TargetingCommand::RecordExamination {
         inspection: port.case(CONTAINER).no,
         examination: examination(true),
         correction: Some("laboratory result".to_owned()),
         closed: None,
     };
-    port.targeting("ben", correct).unwrap();
+    port.targeting("ben", correction_command).unwrap();
     assert_eq!(
         (
             port.stage(CONTAINER),
@@ -295,6 +301,7 @@ fn switching_live_port_from_full_to_selective_scanning_raises_alarm(version: Ver
     let mut port = Port::at_version(version, None);
     port.announce(CONTAINER, "DE");
     port.adopt(policy(Some(SelectionPolicy::with_budget(50_000))));
+    // The `Draw` alarm reports that sampling was reduced, or that the key for random sampling was replaced.
     assert!(port.ledger.alarms().is_raised(&AlarmKey::Draw));
 }
 
@@ -388,17 +395,17 @@ fn examination_can_be_corrected_after_departure_and_encodings_are_stable(version
     let rule_counts = |port: &Port| {
         port.ledger
             .rules()
-            .map(|(_, inner)| (inner.hits, inner.examined, inner.finds))
+            .map(|(_, rule)| (rule.hits, rule.examined, rule.finds))
             .next()
     };
     assert_eq!(rule_counts(&port), Some((1, 1, 1)));
-    let correct = T::RecordExamination {
+    let correction_command = T::RecordExamination {
         inspection,
         examination: examination(false),
         correction: Some("the laboratory found flour".to_owned()),
         closed: Some(InspectionSummary::of(&port.rebuild_from_log(inspection))),
     };
-    port.targeting("ben", correct).unwrap();
+    port.targeting("ben", correction_command).unwrap();
     let closed = port.rebuild_from_log(inspection);
     assert_eq!(
         (closed.stage, closed.targeting.examination_has_finds()),
@@ -452,7 +459,8 @@ fn examination_can_be_corrected_after_departure_and_encodings_are_stable(version
     port.hold("A1").unwrap();
     port.assert_consistent();
 
-    // The first command of each kind, by its tag, and the first event of each kind.
+    // Collect the first command and the first event of each kind. A kind's tag is the first byte of its encoding. The
+    // iteration is reversed because the maps below keep the last value for each name.
     let commands = port.commands.iter().rev().filter_map(|command| {
         let name = match &command.body {
             CommandBody::External(inner) => match &inner.body {
@@ -552,10 +560,11 @@ fn ordinary_cargo_may_skip_an_x_ray_that_the_policy_does_not_require(version: Ve
     port.assert_consistent();
 }
 
-/// Checks invariant P15 for arbitrary sequences of commands from a terminal system, an analyst and one officer.
+/// Checks that no container is released while it is on hold or has an outstanding control (invariant P15), for
+/// arbitrary sequences of commands from a terminal system, an analyst and one officer.
 ///
-/// Before cluster version 6, any lane accepts a container that has no draw and needs no additional sensors.
-/// An officer's release then replaces the scan of that visit.
+/// There is one exception before cluster version 6. A container that has no draw and needs no additional sensors may
+/// use any lane, even one without an X-ray scanner. An officer may then release it without a scan in that visit.
 #[apply(from_v3!)]
 fn one_officer_cannot_release_a_container_without_its_controls(version: Version) {
     let config = ProptestConfig::with_cases(300);
@@ -569,7 +578,7 @@ fn one_officer_cannot_release_a_container_without_its_controls(version: Version)
         };
         let mut port = Port::at_version(version, Some(selection_policy));
         port.announce_only(CONTAINER, "DE");
-        let (mut scan, mut examine, mut held) = (false, false, false);
+        let (mut needs_scan, mut needs_examination, mut held) = (false, false, false);
         let mut exempt_visit = None;
         for (step, country) in steps {
             match step {
@@ -597,15 +606,17 @@ fn one_officer_cannot_release_a_container_without_its_controls(version: Version)
             }
             let case = port.case(CONTAINER);
             if let Some(selection) = &case.targeting.selection {
-                scan |= selection.controls.scan;
-                examine |= selection.controls.examine;
+                needs_scan |= selection.controls.scan;
+                needs_examination |= selection.controls.examine;
             }
             if case.stage == Stage::Released {
                 let examined = case.targeting.examination_has_finds().is_some();
                 let scanned = case.evidence.iter().any(|item| item.evidence.modality == Modality::Radiography);
                 let exempt = exempt_visit == Some(case.no)
                     && case.adjudications.iter().any(|item| item.ruling == Ruling::Release);
-                prop_assert!(!held && (!examine || examined) && (!scan || scanned || examined || exempt), "{case:#?}");
+                prop_assert!(
+                    !held && (!needs_examination || examined) && (!needs_scan || scanned || examined || exempt), "{case:#?}"
+                );
             }
         }
         port.assert_consistent();

@@ -32,8 +32,8 @@ fn biological_threat() -> ThreatFamily {
     ThreatFamily::Custom(name("biological"))
 }
 
-/// Returns a policy that requires one custom sensor kind. The sensor contributes to narcotics and to a custom family
-/// with the same prior and thresholds.
+/// Returns a policy that requires one custom sensor kind. The sensor contributes to two threat families: narcotics, and
+/// a custom family that copies the prior and thresholds of narcotics.
 fn policy() -> Policy {
     let mut policy = Policy::initial();
     let point = |(score, weight)| ScorePoint {
@@ -77,6 +77,8 @@ fn with_algorithm(input: Modality) -> Policy {
     policy
 }
 
+/// Returns evidence from the custom sensor. `ability` is how well the sensor could see the load, where `Shielded` means
+/// that the result is inconclusive.
 fn device_evidence(score: Option<i64>, ability: Ability) -> Evidence {
     Evidence {
         modality: bio_sensor(),
@@ -154,8 +156,8 @@ fn only_a_fresh_clear_score_from_the_calibrated_source_releases() {
     let reasons = |policy: &Policy, evidence: &[&Evidence]| judge(policy, evidence, &[]).reasons;
     let (modality, tier) = (bio_sensor(), Tier::Review);
     let (device_policy, model_policy) = (policy(), with_algorithm(Modality::Radiography));
-    let low = device_evidence(Some(0), Ability::Clear);
-    assert_eq!(reasons(&device_policy, &[&low]), [Reason::NothingAgainst]);
+    let low_score = device_evidence(Some(0), Ability::Clear);
+    assert_eq!(reasons(&device_policy, &[&low_score]), [Reason::NothingAgainst]);
     assert_eq!(
         reasons(&model_policy, &[&model_evidence("net/2", 0)]),
         [Reason::NothingAgainst]
@@ -167,7 +169,7 @@ fn only_a_fresh_clear_score_from_the_calibrated_source_releases() {
         reasons(&device_policy, &[&device_evidence(None, Ability::Clear)]),
         missing
     );
-    assert_eq!(reasons(&model_policy, &[&low]), missing, "a model's score is required");
+    assert_eq!(reasons(&model_policy, &[&low_score]), missing, "a model's score is required");
     assert_eq!(reasons(&model_policy, &[&model_evidence("net/1", 0)]), missing);
     for (score, ability) in [(Some(0), Ability::Degraded), (None, Ability::Shielded)] {
         let expected = Reason::NotSeen {
@@ -177,31 +179,31 @@ fn only_a_fresh_clear_score_from_the_calibrated_source_releases() {
         };
         assert_eq!(reasons(&device_policy, &[&device_evidence(score, ability)]), [expected]);
     }
-    let old = Evidence {
+    let stale = Evidence {
         captured_at: Timestamp(NOW.0 - 61_000),
-        ..low
+        ..low_score
     };
-    assert!(matches!(reasons(&device_policy, &[&old])[..], [Reason::Stale { .. }]));
+    assert!(matches!(reasons(&device_policy, &[&stale])[..], [Reason::Stale { .. }]));
 }
 
 #[test]
 fn a_faulty_sensor_never_lowers_a_score_and_an_undefined_source_changes_none() {
-    let narcotics =
+    let narcotics_score =
         |policy: &Policy, all: &[&Evidence]| judge(policy, all, &[]).scores.for_family(ThreatFamily::Narcotics);
     assert_eq!(
-        narcotics(&policy(), &[&device_evidence(Some(0), Ability::Shielded)]),
+        narcotics_score(&policy(), &[&device_evidence(Some(0), Ability::Shielded)]),
         -24_000
     );
     assert_eq!(
-        narcotics(&policy(), &[&device_evidence(Some(900), Ability::Shielded)]),
+        narcotics_score(&policy(), &[&device_evidence(Some(900), Ability::Shielded)]),
         12_000
     );
     assert_eq!(
-        narcotics(&Policy::initial(), &[&device_evidence(Some(900), Ability::Clear)]),
+        narcotics_score(&Policy::initial(), &[&device_evidence(Some(900), Ability::Clear)]),
         -24_000
     );
     let versions = [&model_evidence("net/1", 0), &model_evidence("net/2", 900)];
-    assert_eq!(narcotics(&with_algorithm(bio_sensor()), &versions), 12_000);
+    assert_eq!(narcotics_score(&with_algorithm(bio_sensor()), &versions), 12_000);
 }
 
 #[test]
@@ -215,9 +217,11 @@ fn device_and_image_algorithm_have_separate_drift_charts() {
             high: 3_000,
             mean: -2_000,
             deviation: 1_000,
+            // The tolls are CUSUM allowances: amounts that a drift chart subtracts for each container.
             rise_toll: 31_250,
             fall_toll: 31_250,
         }],
+        // No outcome rates are monitored.
         shares: Vec::new(),
         device_tier: Tier::Review,
         port_tier: Tier::Release,
@@ -228,7 +232,7 @@ fn device_and_image_algorithm_have_separate_drift_charts() {
     ] {
         policy.watch = Some(drift_baseline.clone());
         policy.check().unwrap();
-        let alarm_at = |score| {
+        let alarm_for_constant_score = |score| {
             let (mut charts, evidence) = (Charts::default(), model_evidence(interpreter, score));
             let observed = DriftObservation {
                 inspection: InspectionNo(1),
@@ -243,8 +247,8 @@ fn device_and_image_algorithm_have_separate_drift_charts() {
                     .pop()
             })
         };
-        assert_eq!(alarm_at(190), None, "the usual score");
-        let stuck_at_zero = alarm_at(0).unwrap().chart;
+        assert_eq!(alarm_for_constant_score(190), None, "the usual score");
+        let stuck_at_zero = alarm_for_constant_score(0).unwrap().chart;
         assert_eq!(chart.parse(), Ok(stuck_at_zero.clone()));
         let verdict = judge(&policy, &[&model_evidence(interpreter, 0)], &[stuck_at_zero]);
         assert_eq!(verdict.tier, Tier::Review);

@@ -41,7 +41,7 @@ pub(crate) struct ReplayableState {
     policy: Option<Digest>,
     activations: OrdMap<Digest, Activation>,
     inspections: OrdMap<InspectionNo, Inspection>,
-    closed: u64,
+    closed_count: u64,
     lanes: OrdMap<LaneId, Lane>,
     nodes: OrdMap<NodeId, NodeRecord>,
     placements: OrdMap<ActorKey, Placement>,
@@ -64,11 +64,12 @@ pub(crate) struct ReplayableState {
     drills: Drills,
     accounts: OrdMap<Name, Digest>,
     login_link_creators: OrdMap<Digest, Vec<String>>,
-    logins: OrdMap<(String, String), Timestamp>,
+    login_expiry_times: OrdMap<(String, String), Timestamp>,
+    /// For each alarm, the people and accounts that may not acknowledge or shelve it.
     barred_alarm_closers: OrdMap<AlarmKey, Vec<String>>,
-    removals: OrdMap<InspectionNo, EntryNo>,
+    authorized_removals: OrdMap<InspectionNo, EntryNo>,
     zones: OrdMap<NodeId, String>,
-    copies: Option<u8>,
+    replication_factor: Option<u8>,
     /// The undecoded remainder of the snapshot, which holds the targeting state.
     targeting: Vec<u8>,
 }
@@ -76,9 +77,10 @@ pub(crate) struct ReplayableState {
 /// The decoded fields of a ledger snapshot.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct SnapshotFields {
-    pub(crate) number: CommandNo,
+    pub(crate) last_command_no: CommandNo,
     pub(crate) now: Timestamp,
-    pub(crate) fenced: u64,
+    /// The number of actor commands that were refused because the sender's placement was no longer current.
+    pub(crate) fenced_count: u64,
     pub(crate) replayable: ReplayableState,
     pub(crate) personal: OrdMap<InspectionNo, Vec<Party>>,
     pub(crate) sealed_rulings: OrdMap<InspectionNo, FirstRuling>,
@@ -100,68 +102,70 @@ impl SnapshotFields {
         parts
     }
 
-    fn read(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        fn take<T: Canonical>(from: &mut Reader<'_>) -> Result<T, CodecError> {
-            T::take(from)
+    fn read(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
+        fn take<T: Canonical>(reader: &mut Reader<'_>) -> Result<T, CodecError> {
+            T::take(reader)
         }
-        /// Decodes a field added in version 2 or later, or returns its default if `versioned` is `None`.
+        /// Decodes a field that older snapshots lack. Callers pass `None` as `header_version` for such a snapshot, and
+        /// get the field's default.
         fn take_or_default<T: Canonical + Default>(
-            from: &mut Reader<'_>,
-            versioned: Option<Version>,
+            reader: &mut Reader<'_>,
+            header_version: Option<Version>,
         ) -> Result<T, CodecError> {
-            versioned.map_or_else(|| Ok(T::default()), |_| T::take(from))
+            header_version.map_or_else(|| Ok(T::default()), |_| T::take(reader))
         }
-        // From version 2, the snapshot starts with the cluster version. Its activation record follows the version 2
-        // fields.
-        let versioned: Option<Version> = match take(from)? {
+        // The first byte is the snapshot format. Format 6, which cluster version 1 writes, has no version header. From
+        // version 2 on, the cluster version comes next, and the record of its activation follows the fields that
+        // version 2 added.
+        let header_version: Option<Version> = match take(reader)? {
             6_u8 => None,
-            _ => Some(take(from)?),
+            _ => Some(take(reader)?),
         };
-        let cluster = take(from)?;
-        let version = match versioned {
-            None => take(from)?,
+        let cluster = take(reader)?;
+        let version = match header_version {
+            None => take(reader)?,
             Some(version) => version.number(),
         };
-        let number = take(from)?;
-        let now = take(from)?;
-        let log = take(from)?;
-        let fenced = take(from)?;
-        let policies = take(from)?;
-        let policy = take(from)?;
-        let models = take(from)?;
-        let activations = take(from)?;
-        let inspections = take(from)?;
-        let closed = take(from)?;
-        let personal = take(from)?;
-        let lanes = take(from)?;
-        let nodes = take(from)?;
-        let placements = take(from)?;
-        let sequences = take(from)?;
-        let devices = take(from)?;
-        let responses = take(from)?;
-        let response_expiry_queue = take(from)?;
-        let expired_requests = take(from)?;
-        let (roster, former_cluster, charts) = (take(from)?, take(from)?, take(from)?);
-        let declarations = take_or_default(from, versioned)?;
+        let last_command_no = take(reader)?;
+        let now = take(reader)?;
+        let log = take(reader)?;
+        let fenced_count = take(reader)?;
+        let policies = take(reader)?;
+        let policy = take(reader)?;
+        let models = take(reader)?;
+        let activations = take(reader)?;
+        let inspections = take(reader)?;
+        let closed_count = take(reader)?;
+        let personal = take(reader)?;
+        let lanes = take(reader)?;
+        let nodes = take(reader)?;
+        let placements = take(reader)?;
+        let sequences = take(reader)?;
+        let devices = take(reader)?;
+        let responses = take(reader)?;
+        let response_expiry_queue = take(reader)?;
+        let expired_requests = take(reader)?;
+        let (roster, former_cluster, charts) = (take(reader)?, take(reader)?, take(reader)?);
+        let declarations = take_or_default(reader, header_version)?;
         let (alarms, departures, departure_expiry_queue) = (
-            take_or_default(from, versioned)?,
-            take_or_default(from, versioned)?,
-            take_or_default(from, versioned)?,
+            take_or_default(reader, header_version)?,
+            take_or_default(reader, header_version)?,
+            take_or_default(reader, header_version)?,
         );
-        let (retention, sweep_cursors) = (take_or_default(from, versioned)?, take_or_default(from, versioned)?);
-        let (grants, sessions) = (take_or_default(from, versioned)?, take_or_default(from, versioned)?);
-        let (ruling_states, sealed_rulings) = (take_or_default(from, versioned)?, take_or_default(from, versioned)?);
-        let (lane_switches, rescans) = (take_or_default(from, versioned)?, take_or_default(from, versioned)?);
-        let drills = take_or_default(from, versioned)?;
-        let version_activation = match versioned {
+        let (retention, sweep_cursors) = (take_or_default(reader, header_version)?, take_or_default(reader, header_version)?);
+        let (grants, sessions) = (take_or_default(reader, header_version)?, take_or_default(reader, header_version)?);
+        let (ruling_states, sealed_rulings) = (take_or_default(reader, header_version)?, take_or_default(reader, header_version)?);
+        let (lane_switches, rescans) = (take_or_default(reader, header_version)?, take_or_default(reader, header_version)?);
+        let drills = take_or_default(reader, header_version)?;
+        let version_activation = match header_version {
             None => None,
-            Some(_) => take(from)?,
+            Some(_) => take(reader)?,
         };
-        let from_v3 = versioned.filter(|version| *version >= Version::V3);
+        let from_v3 = header_version.filter(|version| *version >= Version::V3);
         Ok(Self {
-            number,
+            last_command_no,
             now,
-            fenced,
+            fenced_count,
             replayable: ReplayableState {
                 cluster,
                 version,
@@ -170,7 +174,7 @@ impl SnapshotFields {
                 policy,
                 activations,
                 inspections,
-                closed,
+                closed_count,
                 lanes,
                 nodes,
                 placements,
@@ -191,14 +195,14 @@ impl SnapshotFields {
                 lane_switches,
                 rescans,
                 drills,
-                accounts: take_or_default(from, from_v3)?,
-                login_link_creators: take_or_default(from, from_v3)?,
-                logins: take_or_default(from, from_v3)?,
-                barred_alarm_closers: take_or_default(from, from_v3)?,
-                removals: take_or_default(from, from_v3)?,
-                zones: take_or_default(from, from_v3)?,
-                copies: take_or_default(from, from_v3)?,
-                targeting: from.take(from.remaining(), "targeting")?.to_vec(),
+                accounts: take_or_default(reader, from_v3)?,
+                login_link_creators: take_or_default(reader, from_v3)?,
+                login_expiry_times: take_or_default(reader, from_v3)?,
+                barred_alarm_closers: take_or_default(reader, from_v3)?,
+                authorized_removals: take_or_default(reader, from_v3)?,
+                zones: take_or_default(reader, from_v3)?,
+                replication_factor: take_or_default(reader, from_v3)?,
+                targeting: reader.take(reader.remaining(), "targeting")?.to_vec(),
             },
             sealed_rulings,
             personal,

@@ -197,10 +197,12 @@ fn base_policy() -> Policy {
         },
         passes_max: 8,
         calibration: Vec::new(),
+        // No drift monitoring.
         watch: None,
         manifest_models: Vec::new(),
         two_officers: vec![],
         image_model: None,
+        // No automatic rescans.
         look_again: None,
         exchange_rates: None,
         sensor_kinds: Vec::new(),
@@ -218,14 +220,14 @@ fn parse<T: std::str::FromStr>(text: &str, expected: &str) -> Result<T, Failure>
 
 /// Parses a duration such as `+5s`, `-90m` or `24h` into milliseconds.
 fn parse_duration_ms(text: &str) -> Result<i64, Failure> {
-    let bad = || format!("{text:?} is not a duration such as +5s, 90m or -24h");
+    let invalid_duration = || format!("{text:?} is not a duration such as +5s, 90m or -24h");
     let units = [("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000_i64)];
-    let (digits, unit) = units
+    let (digits, unit_ms) = units
         .iter()
-        .find_map(|(suffix, unit)| Some((text.strip_suffix(suffix)?, unit)))
-        .ok_or_else(bad)?;
-    let count: i64 = digits.parse().map_err(|_| bad())?;
-    Ok(count * unit)
+        .find_map(|(suffix, unit_ms)| Some((text.strip_suffix(suffix)?, unit_ms)))
+        .ok_or_else(invalid_duration)?;
+    let count: i64 = digits.parse().map_err(|_| invalid_duration())?;
+    Ok(count * unit_ms)
 }
 
 fn parse_ability(text: &str) -> Option<Ability> {
@@ -270,13 +272,13 @@ impl ScenarioRunner {
         }
     }
 
-    /// Runs one command and returns its result in the script's numbering. An `extra` command is one that the pinned
-    /// transcript does not have.
-    pub(crate) fn run_line(&mut self, command: &str, extra: bool) -> Result<Vec<String>, Failure> {
+    /// Runs one command and returns its result, with the versions and command numbers that the script uses. `is_extra`
+    /// marks a command that runs only at later cluster versions than the one that the script was written for.
+    pub(crate) fn run_line(&mut self, command: &str, is_extra: bool) -> Result<Vec<String>, Failure> {
         let before = self.ledger.last_command_no();
         let lines = self.dispatch(command)?;
         let latest = self.ledger.last_command_no();
-        if extra {
+        if is_extra {
             for number in before.0 + 1..=latest.0 {
                 self.translation.add_extra_command(CommandNo(number));
             }
@@ -634,6 +636,7 @@ impl ScenarioRunner {
                 let wanted = words.option("node").map(|text| parse(&text, "node")).transpose()?;
                 let address = words.next("an address")?;
                 let incarnation = parse_incarnation(&mut words)?;
+                // The exclusive lower bound for an allocated node id.
                 let above = NodeId(words.option("above").map_or(Ok(0), |text| parse(&text, "node"))?);
                 let body = ExternalBody::AddNode {
                     wanted,
@@ -785,7 +788,7 @@ impl ScenarioRunner {
         })
     }
 
-    /// `amend BOX [terminal=T] [priority=N] [ready=+5m] [due=+5m] [goods=CODE ...] [replaces=REFERENCE]`
+    /// `amend CONTAINER [terminal=T] [priority=N] [ready=+5m] [due=+5m] [goods=CODE ...] [replaces=REFERENCE]`
     fn amend(&mut self, mut words: Words) -> Result<Vec<String>, Failure> {
         let equipment = equipment(&words.next("container")?)?;
         let now = self.now.0;
@@ -868,7 +871,9 @@ impl ScenarioRunner {
                 inspection,
                 ruling,
                 reason,
+                // The case version that the officer saw. 0 skips the staleness check.
                 facts: CommandNo(0),
+                // This is not an emergency release by a single officer.
                 alone: false,
                 salt: [1; 16],
             },
@@ -894,8 +899,8 @@ impl ScenarioRunner {
             })
         };
         let mut devices = vec![device(format!("l{}-control", id.0), DeviceKind::Controller)?];
-        let sensors = words.positional.iter().take_while(|word| !is_clause(word)).count();
-        for word in words.positional.drain(..sensors).collect::<Vec<_>>() {
+        let sensor_count = words.positional.iter().take_while(|word| !is_clause(word)).count();
+        for word in words.positional.drain(..sensor_count).collect::<Vec<_>>() {
             let modality: Modality = parse(&word, "modality")?;
             let same_kind_count = devices
                 .iter()
@@ -960,6 +965,7 @@ impl ScenarioRunner {
         if let Some(rescan) = words.option("look_again") {
             let (rescan_modality, makes_up_for) =
                 rescan.split_once(':').ok_or("expected look_again=WITH:MAKES_UP_FOR")?;
+            // Rescan a container once a score reaches `from`, and then reduce the review thresholds by `lowers`.
             policy.look_again = Some(RescanPolicy {
                 with: parse(rescan_modality, "modality")?,
                 from: -8_000,
@@ -1070,7 +1076,7 @@ impl ScenarioRunner {
         self.actor(ActorKey::Scheduler(case.terminal), words, body)
     }
 
-    /// `evidence BOX on LANE [pass=P] [complete] : SOURCE words / SOURCE words`
+    /// `evidence CONTAINER on LANE [pass=P] [complete] : SOURCE words / SOURCE words`
     fn evidence(&mut self, line: &str) -> Result<Vec<String>, Failure> {
         let (head, tail) = line.split_once(':').ok_or("expected a colon before the sources")?;
         let mut words = Words::from_line(head);
@@ -1107,7 +1113,7 @@ impl ScenarioRunner {
         let mut readings = None;
         let mut findings = Vec::new();
         let mut steps: Vec<Step> = Vec::new();
-        let step = |steps: &mut Vec<Step>, sample| {
+        let push_step = |steps: &mut Vec<Step>, sample| {
             steps.push(Step {
                 sample: SampleNo(sample),
                 ability: Ability::Clear,
@@ -1116,7 +1122,7 @@ impl ScenarioRunner {
         };
         for word in words {
             if let Some(sample) = word.strip_prefix('@') {
-                step(&mut steps, parse(sample, "sample")?);
+                push_step(&mut steps, parse(sample, "sample")?);
                 continue;
             }
             if let Some(value) = word.strip_prefix("device=") {
@@ -1133,7 +1139,7 @@ impl ScenarioRunner {
                 continue;
             }
             if steps.is_empty() {
-                step(&mut steps, 10);
+                push_step(&mut steps, 10);
             }
             let Some(current) = steps.last_mut() else {
                 continue;
@@ -1158,11 +1164,11 @@ impl ScenarioRunner {
             }
         }
         if steps.is_empty() {
-            step(&mut steps, 10);
+            push_step(&mut steps, 10);
         }
-        let used = self.readings.entry(device.clone()).or_insert(0);
-        let (first, last) = readings.unwrap_or((*used + 1, *used + 10));
-        *used = (*used).max(last);
+        let last_reading = self.readings.entry(device.clone()).or_insert(0);
+        let (first, last) = readings.unwrap_or((*last_reading + 1, *last_reading + 10));
+        *last_reading = (*last_reading).max(last);
         Ok(Evidence {
             modality,
             digest: Digest::of(format!("{device} {first}..{last}").as_bytes()),
@@ -1185,8 +1191,8 @@ impl ScenarioRunner {
     fn proposal(&self, case: &Inspection) -> Result<Proposal, Failure> {
         let (policy, active_policy) = self.ledger.policy().ok_or("no policy is active")?;
         let mut ledger = self.ledger.clone();
-        // The engine uses the port's clock. Advance the cloned ledger to that time by applying a command that it
-        // refuses.
+        // The fusion engine uses the current time, which may be later than the ledger's. Advance the cloned ledger to
+        // that time with a command that the ledger refuses.
         ledger.apply(Command {
             at: self.now,
             traceparent: String::new(),
@@ -1231,13 +1237,13 @@ impl ScenarioRunner {
     }
 
     fn repeat_last_command(&mut self) -> Result<Vec<String>, Failure> {
-        let (body, before) = self.last_command.clone().ok_or("no previous command")?;
+        let (body, first_outcome) = self.last_command.clone().ok_or("no previous command")?;
         let lines = self.apply_and_describe(body.clone());
-        let (_, after) = self.last_command.clone().ok_or("no previous command")?;
-        if to_bytes(&before) == to_bytes(&after) {
+        let (_, repeated_outcome) = self.last_command.clone().ok_or("no previous command")?;
+        if to_bytes(&first_outcome) == to_bytes(&repeated_outcome) {
             return Ok(vec!["the first answer, byte for byte".to_owned()]);
         }
-        self.last_command = Some((body, before));
+        self.last_command = Some((body, first_outcome));
         Ok(lines)
     }
 
@@ -1255,6 +1261,7 @@ impl ScenarioRunner {
         for number in (first..=self.ledger.last_command_no().0).filter(|number| *number != main_number) {
             self.translation.add_extra_command(CommandNo(number));
         }
+        // `result.alarms` holds all additional log entries of the command, whether or not they are alarms.
         let mut entries = Vec::from_iter(result.entry.iter().chain(&result.alarms));
         entries.sort_by_key(|entry| entry.no);
         for leaf in entries.into_iter().map(LogEntry::leaf) {

@@ -22,6 +22,7 @@ fn command_and_leaf_encodings_are_stable() {
         UserChange::Enrolled {
             invitation,
             record,
+            // The time step of the TOTP code.
             step: 4,
         },
         UserChange::CodeAttempted { step: 5 },

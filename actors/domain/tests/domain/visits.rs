@@ -1,5 +1,9 @@
 //! Tests for container visits: visit boundaries, arrivals, permits, agency holds, bills of lading, collectors and
 //! closures.
+//!
+//! A visit is one stay of a container at the port. A collector is a driver or haulier who picks the container up. A
+//! stop is a hold that an agency places on a container or a bill, and a find is contraband discovered in an
+//! examination.
 
 mod bulk_operations;
 mod house_bills;
@@ -72,7 +76,7 @@ fn inbound(voyage: &str, manifest: Manifest) -> Manifest {
     Manifest { routing, ..manifest }
 }
 
-/// The cargo manifest of a voyage, with the bill `B-VOYAGE`.
+/// Returns the cargo manifest of a voyage. Its bill of lading is named after the voyage: `B-1` for voyage 1.
 fn manifest(voyage: &str) -> Manifest {
     let mut manifest = inbound(voyage, cuscar("M", COFFEE, 12));
     let reference = MessageReference::format(&[&format!("M{voyage}")], "LINE", Some(voyage));
@@ -129,6 +133,7 @@ fn send_at_terminal(port: &mut Port, container: &str, terminal: &str, manifest: 
     port.profile_and_select(container)
 }
 
+/// Sends a document at the north terminal, runs selection, and returns the container's stage.
 fn send(port: &mut Port, container: &str, manifest: Manifest) -> Stage {
     send_at_terminal(port, container, "north", manifest)
 }
@@ -241,9 +246,9 @@ fn field_equals(field: Field, text: &str) -> Expr {
 fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_reported(version: Version) {
     let mut other_vessel = inbound("2", stowage_plan("P2", 12));
     other_vessel.routing.inbound.as_mut().unwrap().vessel_name = "Baltic Dawn".into();
-    // The first visit was either discharged or merely overdue. The container returns with a manifest or a stowage plan,
-    // at the same or another terminal.
-    for (discharged, terminal, next) in [
+    // In the first visit, the container is either reported as discharged, or nothing is reported for 35 days. A
+    // document about its next visit then arrives, at the same or another terminal.
+    for (discharged, terminal, next_document) in [
         (true, "north", manifest("2")),
         (false, "south", manifest("2")),
         (true, "south", other_vessel),
@@ -257,15 +262,16 @@ fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_r
             false => port.wait(35 * DAY_MS),
         }
         let first = port.case(CONTAINER);
-        let body = declaration(CONTAINER, terminal, next.clone());
+        let body = declaration(CONTAINER, terminal, next_document.clone());
+        // The scopes are the terminals at which the sender of a request needs a role.
         assert_eq!(
             port.ledger.scopes_of(&body),
             [Scope::Terminal(terminal.parse().unwrap())]
         );
-        let stage = send_at_terminal(&mut port, CONTAINER, terminal, next.clone());
+        let stage = send_at_terminal(&mut port, CONTAINER, terminal, next_document.clone());
         let second = port.case(CONTAINER);
         assert!(second.no > first.no && has_finding(&port, FindingCode::DepartureUnreported));
-        match next.goods.is_empty() {
+        match next_document.goods.is_empty() {
             true => assert_eq!(
                 (stage, blockers(&port, CONTAINER)),
                 (Stage::Profiled, vec![Blocker::Manifest])
@@ -366,6 +372,7 @@ fn late_discharge_report_does_not_end_transit_and_closing_visit_raises_alarm(ver
     send(&mut port, CONTAINER, discharge("1"));
     assert!(port.case(CONTAINER).visit.is_in_transit());
     close_visit(&mut port).unwrap();
+    // The `alone` alarm reports that a single person made a decision that needs two.
     assert_eq!(alarms(&port), [format!("alone:{CONTAINER}")]);
     port.assert_consistent();
 }
@@ -414,6 +421,7 @@ fn unread_text_in_noop_amendment_blocks_release_and_pending_ruling_survives_disc
         ruling: Ruling::Release,
         reason: "a permitted quantity".to_owned(),
         facts: port.case(CONTAINER).facts_version(),
+        // This is not an emergency release by a single officer.
         alone: false,
         salt: [7; 16],
     };
@@ -429,17 +437,18 @@ fn a_refused_announcement_leaves_the_earlier_visit_open(version: Version) {
     let mut port = port_without_scan_budget(version);
     send(&mut port, CONTAINER, manifest("1"));
     send(&mut port, CONTAINER, discharge("1"));
-    let (before, entries) = (port.case(CONTAINER), port.leaves.len());
+    let (before, log_size_before) = (port.case(CONTAINER), port.leaves.len());
     let too_large = Manifest {
         goods: vec![GoodsItem::default(); 1000],
         ..manifest("2")
     };
     let refused = port.external("tos", declaration(CONTAINER, "north", too_large));
     assert_eq!(refused, Err(RefusalReason::InvalidArgument));
-    assert_eq!((port.case(CONTAINER), port.leaves.len()), (before, entries));
+    assert_eq!((port.case(CONTAINER), port.leaves.len()), (before, log_size_before));
     port.assert_consistent();
 }
 
+/// A rollover rebooks a container onto another voyage.
 #[apply(from_v4!)]
 fn rollover_to_another_terminal_keeps_inspection_and_reevaluates_rules(version: Version) {
     let mut port = port_without_scan_budget(version);
@@ -587,7 +596,8 @@ fn release_is_blocked_by_other_destination_port_or_unread_text(version: Version)
         parties: vec![party(PartyRole::Notify, "Zarvenko Shipping")],
         ..manifest("1")
     };
-    // None of these documents becomes a declaration, but the ledger must still account for their content.
+    // None of these documents changes the declared goods. The ledger must still act on the unscreened text or the
+    // additional party that they contain.
     for later in [
         unread(manifest("1")),
         unread(stowage_plan("P", 12)),
@@ -598,8 +608,8 @@ fn release_is_blocked_by_other_destination_port_or_unread_text(version: Version)
         let is_screened = later.findings.is_empty() && port.ledger.is_rule_active(Rule::ReportsAreReconciled);
         port.external("tos", ExternalBody::Announce(later)).unwrap();
         if is_screened {
-            // The additional party is stored in a report. As with a watch list imported later, the release remains
-            // valid until the selector finds a hit.
+            // The additional party is stored in a report. The release stays valid until the selector finds that party
+            // on a watch list, just as it does when a watch list is imported after a release.
             assert!(
                 port.case(CONTAINER)
                     .documents()
@@ -837,6 +847,7 @@ fn permit_allows_round_trip_and_raises_alarm_only_if_arrival_is_overdue(version:
     port.hold(CONTAINER).unwrap();
     assert!(matches!(
         record_exit(&mut port, Collector::default()),
+        // `free` is whether the container was cleared to leave.
         Ok(Answer::Exit { free: false, .. })
     ));
     port.assert_consistent();

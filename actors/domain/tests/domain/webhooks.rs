@@ -52,6 +52,8 @@ impl Port {
         self.webhook_command("tos", WebhookCommand::RotateSecret { secret, overlap_ms })
     }
 
+    /// Reports delivery progress, where `next` is the next entry to deliver. `run` identifies the delivery run by the
+    /// log entry that added or last replayed the webhook.
     fn advance_webhook(&mut self, run: EntryNo, next: u64) {
         let (name, next) = (webhook_name(), EntryNo(next));
         let progress = vec![Progress { name, run, next }];
@@ -115,9 +117,9 @@ fn replay_never_advances_cursor_and_ignores_stale_progress(version: Version) {
     let mut port = port_with_webhook(version);
     let first_run = port.webhook().run;
     port.advance_webhook(first_run, 30);
-    let entries = port.leaves.len();
+    let log_size_before = port.leaves.len();
     port.advance_webhook(first_run, 20);
-    assert_eq!((port.webhook().cursor.0, port.leaves.len()), (30, entries));
+    assert_eq!((port.webhook().cursor.0, port.leaves.len()), (30, log_size_before));
 
     port.replay_webhook(Some(40)).unwrap();
     assert_eq!(port.webhook().cursor.0, 30);
@@ -137,6 +139,7 @@ fn replay_never_advances_cursor_and_ignores_stale_progress(version: Version) {
 fn a_suspension_raises_the_alarm_until_a_replay_or_the_removal(version: Version) {
     let mut port = port_with_webhook(version);
     port.suspend_webhook(port.webhook().run);
+    // `Gone` means that the receiver responded with HTTP 410.
     assert!(port.has_webhook_alarm() && port.webhook().suspended == Some(Suspension::Gone));
     port.replay_webhook(None).unwrap();
     assert!(!port.has_webhook_alarm() && port.webhook().suspended.is_none());
@@ -222,7 +225,7 @@ fn a_release_is_superseded_by_a_hold_and_by_the_end_of_the_visit(version: Versio
 #[apply(from_v3!)]
 fn webhook_commands_need_version_3_and_encodings_are_stable(version: Version) {
     let mut port = Port::without_budget(version);
-    let start = (port.commands.len(), port.leaves.len());
+    let (first_command, first_leaf) = (port.commands.len(), port.leaves.len());
     port.add_webhook("tos", "a", Some(10)).unwrap();
     port.advance_webhook(port.webhook().run, 30);
     port.suspend_webhook(port.webhook().run);
@@ -230,8 +233,8 @@ fn webhook_commands_need_version_3_and_encodings_are_stable(version: Version) {
     port.rotate_webhook(2, 1000).unwrap();
     port.webhook_command("tos", WebhookCommand::Remove).unwrap();
     let names = ["add", "advance", "suspend", "replay", "rotate", "remove"].map(str::to_owned);
-    let commands = Vec::from_iter(names.clone().into_iter().zip(port.commands[start.0..].iter().cloned()));
-    let leaves = Vec::from_iter(names.into_iter().zip(port.leaves[start.1..].iter().cloned()));
+    let commands = Vec::from_iter(names.clone().into_iter().zip(port.commands[first_command..].iter().cloned()));
+    let leaves = Vec::from_iter(names.into_iter().zip(port.leaves[first_leaf..].iter().cloned()));
     for ((name, command), (_, leaf)) in commands.iter().zip(&leaves) {
         assert_eq!(command.body.required_version(), Version::V3);
         assert_strict_decoding::<Command>(name, &to_bytes(command));

@@ -1,19 +1,20 @@
-//! An unidentified scan blocks the release of its candidate containers until it is assigned to a container.
+//! Tests scans whose container number is missing or misread. The containers that such a scan may show are its
+//! candidates. The scan blocks their release until it is assigned to one container.
 
 use portcullis_domain::scan::placeholder_number;
 use portcullis_driver::from_v6;
 
 use super::*;
 
-/// Differs from `MISREAD` in its check digit.
+/// Returns the valid container number that differs from `MISREAD` only in its check digit.
 fn similar_number() -> String {
     let mut numbers = (0..10).map(|digit| format!("MSKU128456{digit}"));
     numbers.find(|number| id(number).findings().is_empty()).unwrap()
 }
 
-fn add_clean_container(port: &mut Port, number: u8, container: &str) -> Stage {
+fn add_clean_container(port: &mut Port, scan_seed: u8, container: &str) -> Stage {
     declare(port, container, container);
-    scan(port, number, container, CLEAN);
+    scan(port, scan_seed, container, CLEAN);
     run_pipeline(port, container)
 }
 
@@ -130,14 +131,14 @@ fn rewriting_record_with_clean_image_does_not_unblock_candidates(version: Versio
 #[apply(from_v6!)]
 fn only_the_five_closest_numbers_are_stopped(version: Version) {
     let mut port = port(version, None);
-    let fleet = Vec::from_iter((0..6).map(|digit| format!("MSKU12845{digit}0")));
-    for container in fleet.iter().map(String::as_str).chain([CONTAINER]) {
+    let similar_numbers = Vec::from_iter((0..6).map(|digit| format!("MSKU12845{digit}0")));
+    for container in similar_numbers.iter().map(String::as_str).chain([CONTAINER]) {
         declare(&mut port, container, container);
     }
     scan(&mut port, 9, MISREAD, CONTRABAND);
     let is_stopped = |container: &str| release_blockers(&port, container).contains(&Blocker::SuspiciousScan);
     assert!(is_stopped(CONTAINER));
-    assert_eq!(fleet.iter().filter(|container| is_stopped(container)).count(), 4);
+    assert_eq!(similar_numbers.iter().filter(|container| is_stopped(container)).count(), 4);
 }
 
 #[apply(from_v6!)]
@@ -159,6 +160,7 @@ fn assigning_scan_to_non_candidate_raises_alarm(version: Version) {
     let misread = scan_record(&port, 9, MISREAD);
     submit(&mut port, &misread, CONTRABAND);
     assign(&mut port, &misread, OTHER_CONTAINER, CONTRABAND);
+    // The `alone` alarm reports that a single person made a decision that needs two.
     assert!(alarms(&mut port).contains(&format!("alone:{OTHER_CONTAINER}")));
 }
 

@@ -1,5 +1,6 @@
-//! A terminal with four lanes, each with an X-ray scanner, a portal and a weighbridge. The same tests run with devices
-//! that attach over gRPC, with devices that write files, and with both on one lane (invariant P24).
+//! A terminal with four lanes, each with an X-ray scanner, a radiation portal and a weighbridge. Decisions must not
+//! depend on how the devices deliver their data (invariant P24). The same tests therefore run with live devices, which
+//! connect over gRPC, with devices that write files, and with both kinds on one lane.
 
 mod inbox;
 mod joining;
@@ -34,7 +35,8 @@ const LANES: [LaneId; 4] = [LaneId(11), LaneId(12), LaneId(13), LaneId(14)];
 const LANE: LaneId = LANES[0];
 const SENSORS: [Modality; 3] = [Radiation, Radiography, Weighbridge];
 const MINUTE_MS: u64 = 60_000;
-/// Slightly longer than the default window, after which a record without a container number is matched to a container.
+/// A record without a container number is joined (matched) to a container only after a time window has passed. This
+/// wait is slightly longer than the default window.
 const JOIN_WAIT_MS: u64 = 31_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -161,6 +163,7 @@ impl Site {
             id: scanner_name(lane, sensor),
             terminal: TERMINAL.parse().unwrap(),
             public_key: None,
+            // Disables the alarm for an idle scanner.
             quiet_ms: 0,
         };
         command(
@@ -181,7 +184,7 @@ impl Site {
         self.adopt(policy);
     }
 
-    /// Disables selection, and lets released containers drive on while their images are reviewed.
+    /// Sets the scan budget to zero, and lets released containers leave while their images are still being reviewed.
     fn enable_gate_scanning(&mut self) {
         self.change_policy(|policy| {
             policy.selection = Some(SelectionPolicy::with_budget(0));
@@ -240,21 +243,21 @@ impl Site {
             .and_then(|case| Some(case.scan_evidence(case.scan(scan.id)?)))
             .unwrap_or_default();
         let evidence = sensors.iter().map(|&sensor| {
-            let new = Evidence {
+            let simulated = Evidence {
                 captured_at: scan.captured_at,
                 readings: Some(build::reading(LANE, sensor, 1)),
                 ..self.evidence(sensor, *load, case.is_none_or(|case| !case.lacks_goods_declaration()))
             };
             match recorded
                 .iter()
-                .find(|one| one.modality == sensor && scan.origin.scanner().is_none())
+                .find(|item| item.modality == sensor && scan.origin.scanner().is_none())
             {
                 Some(recorded) => Evidence {
                     readings: recorded.readings.clone(),
                     digest: recorded.digest,
-                    ..new
+                    ..simulated
                 },
-                None => new,
+                None => simulated,
             }
         });
         Analysis {
@@ -403,7 +406,7 @@ impl Site {
         self.drive_with(&[container], Load::default());
     }
 
-    /// A truck drives through [`LANE`] two minutes after the last one, and its records are joined.
+    /// Drives a truck through [`LANE`] two minutes after the previous truck, and waits until its records are joined.
     fn drive_with(&mut self, containers: &[&str], load: Load) {
         self.advance(2 * MINUTE_MS);
         let (now, transport) = (self.ledger.now(), self.transport);
@@ -476,8 +479,8 @@ impl Site {
         {
             let (inspection, container) = (case.no, case.equipment.as_str());
             self.profile(container);
-            while let Some(known) = self.case(container).scan_to_reanalyse() {
-                let (scan, analysis) = (known.scan.id, self.analysis(inspection, &known.scan));
+            while let Some(recorded_scan) = self.case(container).scan_to_reanalyse() {
+                let (scan, analysis) = (recorded_scan.scan.id, self.analysis(inspection, &recorded_scan.scan));
                 self.actor(
                     ActorKey::Fusion(shard_of(inspection)),
                     ActorBody::ReanalyseScan {
@@ -523,6 +526,7 @@ impl Site {
                 .map(|lane| CandidateLane {
                     lane: lane.spec.id,
                     epoch: self.ledger.placement(&ActorKey::Lane(lane.spec.id)).unwrap().epoch,
+                    // The modalities that the lane can measure.
                     can: lane.spec.modalities(),
                     free_at: self.now,
                     pass_s: lane.spec.usual_pass_s,
@@ -556,7 +560,8 @@ impl Site {
         .unwrap();
     }
 
-    /// A gateway reports that it has delivered everything up to this time.
+    /// Sends the heartbeat in which a device's gateway reports that it has delivered every record up to
+    /// `delivered_until`.
     fn heartbeat(&mut self, lane: LaneId, sensor: Modality, delivered_until: Timestamp) {
         let heartbeat = ClusterCommand::ScannerHeartbeat {
             scanner: scanner_name(lane, sensor),
@@ -586,11 +591,12 @@ impl Site {
         Vec::from_iter(
             SENSORS
                 .into_iter()
-                .filter(|sensor| evidence.iter().any(|one| one.modality == *sensor)),
+                .filter(|sensor| evidence.iter().any(|item| item.modality == *sensor)),
         )
     }
 
-    /// Returns the container's clearance updates sent to the terminal, without consecutive duplicates.
+    /// Returns the container's clearance updates sent to the terminal, without consecutive duplicates. `true` means
+    /// that the container may leave.
     fn clearances(&self, container: &str) -> Vec<bool> {
         let container_leaves = self
             .leaves

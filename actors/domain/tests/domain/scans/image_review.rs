@@ -1,4 +1,5 @@
-//! Tests for image review by analysts, and for how it blocks a release (invariant P19).
+//! Tests for image review by analysts, and for how an open review blocks a release. To read an image is to review it
+//! and give a verdict.
 
 mod allocation;
 mod pilot;
@@ -22,6 +23,7 @@ use crate::selection::port::{CommandResult, NOTE};
 
 /// A random draw that selects the image for a second reading.
 const READ_TWICE: u32 = 0;
+/// A random draw that does not select the image for a second reading.
 const READ_ONCE: u32 = CERTAIN_PPM - 1;
 const MARK: ImageMark = ImageMark {
     view: Modality::Radiography,
@@ -59,10 +61,10 @@ fn port_with_image_review(version: Version, selection: Option<SelectionPolicy>) 
     port
 }
 
-fn declare_and_scan(port: &mut Port, number: u8, container: &str, weight: i32) -> Stage {
+fn declare_and_scan(port: &mut Port, scan_seed: u8, container: &str, weight: i32) -> Stage {
     declare(port, container, "M");
     port.profile_and_select(container);
-    scan(port, number, container, weight);
+    scan(port, scan_seed, container, weight);
     run_pipeline(port, container)
 }
 
@@ -166,6 +168,7 @@ fn release_by(port: &mut Port, officer: &str, container: &str, is_emergency: boo
         inspection: port.case(container).no,
         ruling: Ruling::Release,
         reason: "seen".to_owned(),
+        // The case version that the officer saw. 0 skips the staleness check.
         facts: CommandNo(0),
         alone: is_emergency,
         salt: [7; 16],
@@ -230,10 +233,11 @@ fn review_grounds(port: &Port, container: &str) -> Vec<ReviewGround> {
 #[apply(from_v5!)]
 fn command_and_event_encodings_are_stable(version: Version) {
     let mut port = port_with_unread_image(version);
-    let first = port.commands.len();
+    let first_command = port.commands.len();
     let review = read_image_as(&mut port, "ida", Suspicious, READ_TWICE);
     read_image_as(&mut port, "jan", Clear, READ_ONCE);
     arbitrate(&mut port, "sam", review, Clear).unwrap();
+    // The first byte of an encoded event is the tag that identifies its kind.
     let is_review_leaf = |leaf: &&Leaf| {
         (180..=185).contains(&to_bytes(&leaf.event)[0])
             || leaf.event.policy().is_some_and(|item| item.image_review.is_some())
@@ -246,7 +250,7 @@ fn command_and_event_encodings_are_stable(version: Version) {
         .for_each(|(name, leaf)| assert_strict_decoding::<Leaf>(name, &leaf.bytes()));
     let commands = Vec::from_iter(
         (0..)
-            .zip(&port.commands[first..])
+            .zip(&port.commands[first_command..])
             .map(|(index, item)| (format!("command-{index}"), item.clone())),
     );
     assert!(
@@ -319,6 +323,7 @@ fn a_policy_chooses_images_by_rule_by_score_and_at_random(version: Version) {
         scan(&mut at_random, number, &container, CLEAN);
         run_pipeline(&mut at_random, &container);
     }
+    // `first` counts the images that wait for their first reading.
     let drawn = at_random.ledger.review_backlog().first;
     assert!(
         (32..=68).contains(&drawn),
@@ -329,18 +334,18 @@ fn a_policy_chooses_images_by_rule_by_score_and_at_random(version: Version) {
 #[apply(from_v5!)]
 fn headline_shows_analyst_verdict_only_to_customs(version: Version) {
     use portcullis_domain::explanation::{Circumstance, HeadlineAudience, headline};
-    let controls = |port: &mut Port| {
+    let circumstances = |port: &mut Port| {
         [HeadlineAudience::Customs, HeadlineAudience::Public]
-            .map(|reader| headline(&port.case(CONTAINER), None, reader).control)
+            .map(|audience| headline(&port.case(CONTAINER), None, audience).control)
     };
-    for (verdict, control) in [
+    for (verdict, circumstance) in [
         (ImageVerdict::Suspicious, Circumstance::ReadSuspicious),
         (ImageVerdict::Unreadable, Circumstance::ReadUnreadable),
     ] {
         let mut port = port_with_unread_image(version);
-        assert_eq!(controls(&mut port), [Some(Circumstance::AwaitsReading), None]);
+        assert_eq!(circumstances(&mut port), [Some(Circumstance::AwaitsReading), None]);
         read_image(&mut port, verdict);
-        assert_eq!(controls(&mut port), [Some(control), None]);
+        assert_eq!(circumstances(&mut port), [Some(circumstance), None]);
         assert_eq!(
             headline(&port.case(CONTAINER), None, HeadlineAudience::Customs).cause,
             None

@@ -25,6 +25,7 @@ fn spec(name: &str, terminal: &str) -> ScannerSpec {
         id: name.parse().unwrap(),
         terminal: terminal.parse().unwrap(),
         public_key: None,
+        // The scanner counts as down after this long without a record.
         quiet_ms: 2 * HOUR_MS,
     }
 }
@@ -47,7 +48,7 @@ fn scanner<'a>(port: &'a Port, name: &str) -> &'a Scanner {
     port.ledger.scanner(&name.parse().unwrap()).unwrap()
 }
 
-fn state(port: &Port) -> ScannerState {
+fn first_scanner_state(port: &Port) -> ScannerState {
     port.ledger.scanner_state(scanner(port, "north-1"), port.ledger.now())
 }
 
@@ -94,14 +95,15 @@ fn queue_for_scan(port: &mut Port, container: &str) {
 }
 
 /// Records a clean scan from scanner `name` instead of `north-1`.
-fn scan_by(port: &mut Port, name: &str, number: u8, container: &str) {
-    let mut scan = scan_record(port, number, container);
+fn scan_by(port: &mut Port, name: &str, scan_seed: u8, container: &str) {
+    let mut scan = scan_record(port, scan_seed, container);
     let (id, signed) = (name.parse().unwrap(), false);
     scan.origin = Origin::Scanner { id, signed };
     submit(port, &scan, CLEAN);
 }
 
-/// Starts a canary for all containers on `lanes`. Returns the log entry that identifies the run.
+/// Starts a canary run, in which a candidate policy decides every container on `lanes` (on all lanes if the list is
+/// empty). Returns the log entry that identifies the run.
 fn start_canary(port: &mut Port, lanes: &[LaneId]) -> EntryNo {
     let policy = Arc::new(Policy {
         name: "candidate".to_owned(),
@@ -186,11 +188,11 @@ fn scanners_can_share_a_lane_and_reinstall_preserves_omitted_settings(version: V
         (2, None)
     );
 
-    let entries = port.leaves.len();
+    let log_size_before = port.leaves.len();
     install(&mut port, spec("portal", "north"), Some(GATE_LANE), &[]).unwrap();
     install(&mut port, spec("portal", "north"), None, &[Modality::Radiation; 2]).unwrap();
     command(&mut port, ScanCommand::Define(spec("portal", "north")));
-    assert_eq!(port.leaves.len(), entries, "nothing has changed");
+    assert_eq!(port.leaves.len(), log_size_before, "nothing has changed");
     assert_eq!(scanner(&port, "portal").sensors(), [Modality::Radiation]);
 
     heartbeat(&mut port, true);
@@ -220,7 +222,7 @@ fn scanner_must_have_a_lane_at_its_own_terminal(version: Version) {
         terminal: "south".parse().unwrap(),
         ..port.ledger.lane(AUTO_LANE).unwrap().spec.clone()
     };
-    let entries = port.leaves.len();
+    let log_size_before = port.leaves.len();
     let refused = [
         install(&mut port, spec("south-1", "south"), Some(AUTO_LANE), &[]),
         install(&mut port, spec("scale", "north"), None, &[Modality::Nqr]),
@@ -229,7 +231,7 @@ fn scanner_must_have_a_lane_at_its_own_terminal(version: Version) {
         port.external("ana", ExternalBody::RemoveLane { lane: AUTO_LANE }),
     ];
     assert_eq!(refused.map(Result::unwrap_err), [RefusalReason::InvalidArgument; 5]);
-    assert_eq!(port.leaves.len(), entries);
+    assert_eq!(port.leaves.len(), log_size_before);
 }
 
 #[test]
@@ -405,14 +407,14 @@ fn moving_scanner_to_observe_only_lane_raises_alarm_and_is_not_retroactive(versi
 
 #[apply(from_v6!)]
 fn the_first_container_waits_for_a_declared_portal_that_has_not_delivered_yet(version: Version) {
-    for (declared, waits) in [(&[][..], false), (&[Modality::Radiation], true)] {
+    for (declared_sensors, waits) in [(&[][..], false), (&[Modality::Radiation], true)] {
         let mut port = port(version, None);
         for lane in [PASSIVE_LANE, SCANNING_LANE] {
             set_lane_open(&mut port, lane, false);
             port.external("ana", ExternalBody::RemoveLane { lane }).unwrap();
         }
         port.adopt(policy(None));
-        install(&mut port, spec("portal", "north"), Some(AUTO_LANE), declared).unwrap();
+        install(&mut port, spec("portal", "north"), Some(AUTO_LANE), declared_sensors).unwrap();
         queue_for_scan(&mut port, CONTAINER);
         scan(&mut port, 1, CONTAINER, CLEAN);
         let expected = if waits { Stage::Queued } else { Stage::UnderReview };
@@ -429,13 +431,13 @@ fn closed_lane_records_scans_and_idle_timeout_restarts_on_reopening(version: Ver
     scan(&mut port, 1, CONTAINER, CONTRABAND);
     assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Held);
     port.wait(9 * HOUR_MS);
-    assert_eq!((state(&port), alarms(&mut port)), (ScannerState::Closed, vec![]));
+    assert_eq!((first_scanner_state(&port), alarms(&mut port)), (ScannerState::Closed, vec![]));
 
     set_lane_open(&mut port, AUTO_LANE, true);
     port.wait(HOUR_MS);
-    assert_eq!((state(&port), alarms(&mut port)), (ScannerState::Ok, vec![]));
+    assert_eq!((first_scanner_state(&port), alarms(&mut port)), (ScannerState::Ok, vec![]));
     port.wait(2 * HOUR_MS);
-    assert_eq!(state(&port), ScannerState::Quiet);
+    assert_eq!(first_scanner_state(&port), ScannerState::Quiet);
     assert_eq!(alarms(&mut port), ["scanner:north-1"]);
     port.assert_consistent();
 }
@@ -444,23 +446,23 @@ fn closed_lane_records_scans_and_idle_timeout_restarts_on_reopening(version: Ver
 fn a_silent_gateway_and_an_unreadable_folder_raise_an_alarm_until_the_next_good_heartbeat(version: Version) {
     let mut port = port(version, None);
     port.wait(10 * MINUTE_MS);
-    assert_eq!(state(&port), ScannerState::Ok, "a 0.5.0 gateway sends no heartbeats");
-    let entries = port.leaves.len();
+    assert_eq!(first_scanner_state(&port), ScannerState::Ok, "a 0.5.0 gateway sends no heartbeats");
+    let log_size_before = port.leaves.len();
     heartbeat(&mut port, true);
-    assert_eq!(port.leaves.len(), entries, "a heartbeat is not logged");
-    let needed =
+    assert_eq!(port.leaves.len(), log_size_before, "a heartbeat is not logged");
+    let should_replicate =
         |port: &Port, readable| scanner(port, "north-1").should_replicate_heartbeat(port.ledger.now(), readable);
-    assert_eq!((needed(&port, true), needed(&port, false)), (false, true));
+    assert_eq!((should_replicate(&port, true), should_replicate(&port, false)), (false, true));
     port.wait(MINUTE_MS / 2);
-    assert_eq!((state(&port), needed(&port, true)), (ScannerState::Ok, true));
+    assert_eq!((first_scanner_state(&port), should_replicate(&port, true)), (ScannerState::Ok, true));
 
     port.wait(MINUTE_MS);
-    assert_eq!(state(&port), ScannerState::GatewaySilent);
+    assert_eq!(first_scanner_state(&port), ScannerState::GatewaySilent);
     assert_eq!(alarms(&mut port), ["scanner:north-1"]);
     heartbeat(&mut port, true);
     assert_eq!(alarms(&mut port), [""; 0]);
     heartbeat(&mut port, false);
-    assert_eq!(state(&port), ScannerState::FolderUnreadable);
+    assert_eq!(first_scanner_state(&port), ScannerState::FolderUnreadable);
     assert_eq!(alarms(&mut port), ["scanner:north-1"]);
     port.assert_consistent();
 }
@@ -468,19 +470,21 @@ fn a_silent_gateway_and_an_unreadable_folder_raise_an_alarm_until_the_next_good_
 #[apply(from_v6!)]
 fn scanner_drift_chart_records_its_lane_and_survives_changes_to_other_lanes(version: Version) {
     let mut port = port(version, None);
-    let reference = WeightBaseline {
+    let weight_baseline = WeightBaseline {
         modality: Modality::Radiography,
         low: -2_000,
         high: 2_000,
         mean: -800,
         deviation: 500,
+        // The tolls are CUSUM allowances: amounts that a drift chart subtracts for each container.
         rise_toll: 500_000,
         fall_toll: 500_000,
     };
     let drift_baseline = Some(DriftBaseline {
         shift_permille: 1_000,
         limit: 3_000_000,
-        weights: vec![reference],
+        weights: vec![weight_baseline],
+        // No outcome rates are monitored.
         shares: Vec::new(),
         device_tier: Tier::Review,
         port_tier: Tier::Release,

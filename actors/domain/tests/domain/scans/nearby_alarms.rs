@@ -1,5 +1,5 @@
-//! Tests for portal records without a container number. An alarm stops every container that passed at about that time;
-//! a clean record stops none.
+//! Tests for radiation portal records without a container number. An alarm stops every container that passed at about
+//! that time; a clean record stops none.
 
 use portcullis_domain::command::VisitCommand;
 use portcullis_domain::evidence::{SampleFinding, ThreatFamily, Weights};
@@ -45,19 +45,19 @@ fn after(at: Timestamp, ms: i64) -> Timestamp {
 }
 
 /// Submits a portal record without a container number. Returns the placeholder number assigned to it.
-fn portal_record(port: &mut Port, number: u64, captured_at: Timestamp, is_alarm: bool) -> String {
-    portal_record_with(port, number, captured_at, is_alarm, |_, _| {})
+fn portal_record(port: &mut Port, record_seed: u64, captured_at: Timestamp, is_alarm: bool) -> String {
+    portal_record_with(port, record_seed, captured_at, is_alarm, |_, _| {})
 }
 
 /// Like `portal_record`, but first applies `change` to the record and its evidence.
 fn portal_record_with(
     port: &mut Port,
-    number: u64,
+    record_seed: u64,
     captured_at: Timestamp,
     is_alarm: bool,
     change: impl FnOnce(&mut Scan, &mut Vec<Evidence>),
 ) -> String {
-    let id = Digest::of(&to_bytes(&number));
+    let id = Digest::of(&to_bytes(&record_seed));
     let (scanner, equipment) = ("portal".parse().unwrap(), placeholder_number(id, 0));
     let mut scan = Scan {
         id,
@@ -166,6 +166,7 @@ fn a_late_alarm_revokes_a_release_or_reports_that_the_container_has_left(version
     port.wait(HOUR_MS);
     portal_record(&mut port, 1, now, true);
     assert!(is_stopped_for_radiation(&port, CONTAINER));
+    // The terminal is told that the container may no longer leave.
     assert_eq!(port.leaves.last().unwrap().event.clearance_change(), Some(false));
     assert!(alarms(&mut port).contains(&format!("late:{OTHER_CONTAINER}")));
     port.assert_consistent();
@@ -183,7 +184,7 @@ fn alarm_applies_only_on_same_lane_and_within_time_window(version: Version) {
         (LANE, seconds(-90), None, 0, false),
         (LANE, None, Some(120_000), -100, true),
     ];
-    for (lane, offset_ms, window_ms, portal_s, is_stopped) in cases {
+    for (lane, offset_ms, window_ms, alarm_after_image_s, is_stopped) in cases {
         for alarm_comes_first in [true, false] {
             let mut port = port(version, None);
             install_portal(&mut port, lane, offset_ms, window_ms).unwrap();
@@ -191,14 +192,14 @@ fn alarm_applies_only_on_same_lane_and_within_time_window(version: Version) {
             let now = port.ledger.now();
             for is_alarm in [alarm_comes_first, !alarm_comes_first] {
                 match is_alarm {
-                    true => drop(portal_record(&mut port, 1, after(now, portal_s * SECOND_MS), true)),
+                    true => drop(portal_record(&mut port, 1, after(now, alarm_after_image_s * SECOND_MS), true)),
                     false => x_ray(&mut port, CONTAINER, now),
                 }
             }
             assert_eq!(
                 run_pipeline(&mut port, CONTAINER) != Stage::Released,
                 is_stopped,
-                "{offset_ms:?} {portal_s}"
+                "{offset_ms:?} {alarm_after_image_s}"
             );
             port.assert_consistent();
         }
@@ -284,6 +285,7 @@ fn inconclusive_record_needs_review_but_stops_no_container(version: Version) {
         let (sample, finding) = (SampleNo(1), Finding::new(code, "spectrum", ""));
         evidence.findings.push(SampleFinding { sample, finding });
     }
+    // `Shielded` means that the sensor could not see the load, so its result is inconclusive.
     let defects: [fn(&mut Evidence); 4] = [
         |evidence| evidence.steps[0].ability = Ability::Shielded,
         |evidence| add_finding(evidence, FindingCode::BackgroundMissing),

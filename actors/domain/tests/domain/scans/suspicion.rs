@@ -16,13 +16,14 @@ fn with_alarm(mut scan: Scan) -> Scan {
     scan
 }
 
-/// Revises the first record with a clean image of `container`, and detaches the record from any other container.
-fn rewrite(port: &mut Port, image: u8, container: &str) {
+/// Revises the record that `scan_record` creates from seed 1, so that it holds a clean image of `container`. Then
+/// detaches the record from any other container. An `image_seed` of 1 keeps the original image fingerprint.
+fn rewrite(port: &mut Port, image_seed: u8, container: &str) {
     let (id, revision) = (scan_record(port, 1, container).id, Digest([9; 32]));
     let update = Scan {
         id,
         revision,
-        ..scan_record(port, image, container)
+        ..scan_record(port, image_seed, container)
     };
     submit(port, &update, CLEAN);
     for (inspection, equipment) in port.ledger.misattached_visits(id, &[update.named]) {
@@ -60,10 +61,10 @@ fn the_next_visit_inherits_the_suspicion_of_a_closed_one(version: Version) {
 
 #[apply(from_v5!)]
 fn vendor_alarm_survives_update_and_moves_to_corrected_number(version: Version) {
-    for first in [CONTAINER, MISREAD, OTHER_CONTAINER] {
+    for first_read_number in [CONTAINER, MISREAD, OTHER_CONTAINER] {
         let mut port = port(version, None);
         declare(&mut port, CONTAINER, "M");
-        let flagged = with_alarm(scan_record(&port, 1, first));
+        let flagged = with_alarm(scan_record(&port, 1, first_read_number));
         submit(&mut port, &flagged, CLEAN);
         rewrite(&mut port, 1, CONTAINER);
         assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::UnderReview);
@@ -75,23 +76,23 @@ fn vendor_alarm_survives_update_and_moves_to_corrected_number(version: Version) 
 
 #[apply(from_v5!)]
 fn case_stays_held_when_update_replaces_suspicious_image(version: Version) {
-    for (first, control) in [
+    for (first_read_number, circumstance) in [
         (CONTAINER, Circumstance::ScanRevised),
         (MISREAD, Circumstance::Unidentified),
     ] {
         let mut port = port_without_scan_budget(version);
         declare(&mut port, CONTAINER, "M");
         run_pipeline(&mut port, CONTAINER);
-        scan(&mut port, 1, first, CONTRABAND);
+        scan(&mut port, 1, first_read_number, CONTRABAND);
         rewrite(&mut port, 2, CONTAINER);
-        let case = port.case(first);
+        let case = port.case(first_read_number);
         assert_ne!(
             headline(&case, None, HeadlineAudience::Public).control,
             Some(Circumstance::ScanRevised)
         );
         assert_eq!(
             (case.stage, headline(&case, None, HeadlineAudience::Customs).control),
-            (Stage::Held, Some(control))
+            (Stage::Held, Some(circumstance))
         );
         port.assert_consistent();
     }
@@ -100,7 +101,7 @@ fn case_stays_held_when_update_replaces_suspicious_image(version: Version) {
 #[apply(from_v5!)]
 fn suspicious_misread_scan_raises_alarm_and_lists_departed_container_as_candidate(version: Version) {
     let mut port = port_with_released(version, CONTAINER);
-    let right = port.case(CONTAINER).no;
+    let correct_inspection = port.case(CONTAINER).no;
     scan(&mut port, 2, MISREAD, CONTRABAND);
     assert_eq!(alarms(&mut port), [format!("scan:{MISREAD}")]);
     assert_eq!(port.stage(CONTAINER) == Stage::Released, version < Version::V6);
@@ -110,7 +111,7 @@ fn suspicious_misread_scan_raises_alarm_and_lists_departed_container_as_candidat
     port.depart(CONTAINER).unwrap();
     assert_eq!(
         port.ledger.scan_candidates(&port.case(MISREAD)),
-        [(right, id(CONTAINER), Some(1))]
+        [(correct_inspection, id(CONTAINER), Some(1))]
     );
 }
 
@@ -209,6 +210,7 @@ fn suspicious_scan_emits_permit_cancelled_event(version: Version) {
         inspection: port.case(CONTAINER).no,
         destination: "south".parse().unwrap(),
         within_ms: 3_600_000,
+        // The permit is for a one-way move.
         returns: false,
         reason: "transfer".to_owned(),
     };
@@ -255,14 +257,14 @@ fn dual_view_record_releases_only_after_both_views_are_delivered() {
     use portcullis_domain::scan::{FileKind, ScanFile};
     let mut port = port(Version::NEWEST, None);
     declare(&mut port, CONTAINER, "M");
-    for (second, stage) in [(None, Stage::Queued), (Some(Digest([2; 32])), Stage::Released)] {
-        let files = [Some(Digest([1; 32])), second].map(|stored| ScanFile {
+    for (second_view, stage) in [(None, Stage::Queued), (Some(Digest([2; 32])), Stage::Released)] {
+        let files = [Some(Digest([1; 32])), second_view].map(|stored| ScanFile {
             kind: FileKind::Image,
             size: 9,
             stored,
         });
         let scan = Scan {
-            revision: Digest::of(&to_bytes(&second)),
+            revision: Digest::of(&to_bytes(&second_view)),
             files: files.to_vec(),
             ..scan_record(&port, 1, CONTAINER)
         };

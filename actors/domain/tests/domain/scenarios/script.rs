@@ -22,7 +22,8 @@ pub(super) struct Step {
 #[derive(Clone)]
 pub(super) struct Variant {
     pub(super) line: usize,
-    /// `None` for the pinned transcript.
+    /// The rule named by the `since` clause. `None` if the variant belongs to the pinned transcript, which is the
+    /// script without its `since` clauses.
     pub(super) rule: Option<Rule>,
     /// `None` keeps the command of the previous variant.
     pub(super) command: Option<String>,

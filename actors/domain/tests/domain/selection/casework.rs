@@ -4,7 +4,7 @@ use macro_rules_attribute::apply;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::casework::{ImageMark, NOTES_MAX};
 use portcullis_domain::codec::to_bytes;
-use portcullis_domain::command::{ExternalBody, TargetingCommand as T};
+use portcullis_domain::command::{ExternalBody, TargetingCommand};
 use portcullis_domain::evidence::{Evidence, Modality, SampleFinding, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::SampleNo;
@@ -116,7 +116,7 @@ fn case_can_be_reassigned_with_notes_and_encodings_are_stable(version: Version) 
         lasts_ms: 60_000,
     };
     port.external("ben", reserve).unwrap();
-    let (commands, leaves) = (port.commands.len(), port.leaves.len());
+    let (first_command, first_leaf) = (port.commands.len(), port.leaves.len());
 
     let mark = ImageMark {
         view: Modality::Radiography,
@@ -125,24 +125,24 @@ fn case_can_be_reassigned_with_notes_and_encodings_are_stable(version: Version) 
         right: 30,
         bottom: 40,
     };
-    let add = |text, mark| T::AddNote { inspection, text, mark };
-    port.targeting("ben", add(Some(NOTE), Some(mark))).unwrap();
+    let add_note = |text, mark| TargetingCommand::AddNote { inspection, text, mark };
+    port.targeting("ben", add_note(Some(NOTE), Some(mark))).unwrap();
     let note = port.case(CONTAINER).targeting.notes[0].entry;
-    port.targeting("ben", T::RetractNote { inspection, note }).unwrap();
+    port.targeting("ben", TargetingCommand::RetractNote { inspection, note }).unwrap();
     let to = Some("ana".parse().unwrap());
-    port.targeting("sam", T::Reassign { inspection, to }).unwrap();
-    port.targeting("sam", T::SetSafetyInstruction("Keep 30 m away.".to_owned()))
+    port.targeting("sam", TargetingCommand::Reassign { inspection, to }).unwrap();
+    port.targeting("sam", TargetingCommand::SetSafetyInstruction("Keep 30 m away.".to_owned()))
         .unwrap();
-    let kinds = port.leaves[leaves..].iter().map(|leaf| leaf.event.kind().to_owned());
+    let kinds = port.leaves[first_leaf..].iter().map(|leaf| leaf.event.kind().to_owned());
     port.compare_golden(
         Version::V3,
         "casework-commands.hex",
-        &Vec::from_iter(kinds.clone().zip(port.commands[commands..].to_vec())),
+        &Vec::from_iter(kinds.clone().zip(port.commands[first_command..].to_vec())),
     );
     port.compare_golden(
         Version::V3,
         "casework-leaves.hex",
-        &Vec::from_iter(kinds.zip(port.leaves[leaves..].to_vec())),
+        &Vec::from_iter(kinds.zip(port.leaves[first_leaf..].to_vec())),
     );
 
     let case = port.case(CONTAINER);
@@ -160,18 +160,18 @@ fn case_can_be_reassigned_with_notes_and_encodings_are_stable(version: Version) 
     assert_eq!(port.ledger.safety_instruction(), "Keep 30 m away.");
 
     for (command, reason) in [
-        (T::RetractNote { inspection, note }, RefusalReason::InvalidArgument),
-        (add(None, None), RefusalReason::InvalidArgument),
+        (TargetingCommand::RetractNote { inspection, note }, RefusalReason::InvalidArgument),
+        (add_note(None, None), RefusalReason::InvalidArgument),
         (
-            add(None, Some(ImageMark { right: 10, ..mark })),
+            add_note(None, Some(ImageMark { right: 10, ..mark })),
             RefusalReason::InvalidArgument,
         ),
         (
-            add(None, Some(ImageMark { bottom: 10_001, ..mark })),
+            add_note(None, Some(ImageMark { bottom: 10_001, ..mark })),
             RefusalReason::InvalidArgument,
         ),
         (
-            add(
+            add_note(
                 None,
                 Some(ImageMark {
                     view: Modality::RadiographyAbove,
@@ -180,15 +180,15 @@ fn case_can_be_reassigned_with_notes_and_encodings_are_stable(version: Version) 
             ),
             RefusalReason::WrongStage,
         ),
-        (T::SetSafetyInstruction(" ".to_owned()), RefusalReason::InvalidArgument),
+        (TargetingCommand::SetSafetyInstruction(" ".to_owned()), RefusalReason::InvalidArgument),
     ] {
         assert_eq!(port.targeting("ana", command.clone()), Err(reason), "{command:?}");
     }
     for _ in 1..NOTES_MAX {
-        port.targeting("ana", add(None, Some(mark))).unwrap();
+        port.targeting("ana", add_note(None, Some(mark))).unwrap();
     }
     assert_eq!(
-        port.targeting("ana", add(Some(NOTE), None)),
+        port.targeting("ana", add_note(Some(NOTE), None)),
         Err(RefusalReason::TooMany)
     );
     port.assert_consistent();

@@ -1,4 +1,5 @@
-//! Test fixture: a port with a passive lane and a scanning lane. Tests drive its actors and selector explicitly.
+//! Test fixture: a port with two lanes. The passive lane has only a radiation portal, and the scanning lane also has an
+//! X-ray scanner. Nothing runs in the background: tests send the commands of the actors and the selector themselves.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -25,9 +26,11 @@ use portcullis_domain::targeting::{Action, BinaryOp, Condition, Expr, Field, Rul
 use portcullis_domain::version::{Rule, Version};
 use portcullis_driver::{LedgerDriver, build};
 
+/// The key from which each visit's random value for sampling is derived.
 pub(crate) const DRAW_SECRET: SecretKey = SecretKey([9; 32]);
 pub(crate) const PASSIVE_LANE: LaneId = LaneId(1);
 pub(crate) const SCANNING_LANE: LaneId = LaneId(2);
+/// A placeholder for the digest of a stored note.
 pub(crate) const NOTE: Digest = Digest([0x77; 32]);
 
 pub(crate) type CommandResult = Result<Answer, RefusalReason>;
@@ -87,7 +90,7 @@ impl Port {
         Self::at_version(version, Some(SelectionPolicy::with_budget(0)))
     }
 
-    /// Advances log time.
+    /// Advances log time. The ledger's clock moves only with a command, so this sends one that clears an unused alarm.
     pub(crate) fn wait(&mut self, ms: u64) {
         self.now.0 += ms;
         let alarm = portcullis_domain::alarm::AlarmKey::Fairness;
@@ -174,7 +177,7 @@ impl Port {
     pub(crate) fn profile(&mut self, container: &str) {
         let case = self.case(container);
         if case.stage == Stage::Announced {
-            // Goods from CO are suspicious, but not enough for a review.
+            // Goods from Colombia get a higher risk weight, but not high enough to cause a review.
             let weight = if case.manifest.dispatch_country == "CO" {
                 6000
             } else {
@@ -315,8 +318,8 @@ impl Port {
         rebuild(entries.filter(|(_, leaf)| leaf.event.subjects().inspections.contains(&no))).unwrap()
     }
 
-    /// Compares `values` with their golden file at the `pinned` version. At other versions, only checks that they
-    /// round-trip.
+    /// Compares `values` with their golden file if the cluster runs at `pinned`, the version at which the file was
+    /// recorded. At other versions, only checks that the values survive encoding and decoding.
     pub(crate) fn compare_golden<T: Canonical + PartialEq + Debug>(
         &self,
         pinned: Version,

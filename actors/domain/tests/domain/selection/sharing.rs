@@ -1,10 +1,11 @@
-//! Tests for watch-list sharing: query quotas, and containers that could not be checked against a partner's list.
+//! Tests for watch-list sharing: query quotas, and containers that could not be checked against a partner's list. A
+//! share is a partner agency's permission to query one watch list.
 
 use macro_rules_attribute::apply;
-use portcullis_domain::command::{ClusterCommand, TargetingCommand as T};
+use portcullis_domain::command::{ClusterCommand, TargetingCommand};
 use portcullis_domain::id::{Digest, ListName};
 use portcullis_domain::inspection::Stage;
-use portcullis_domain::outcome::RefusalReason as R;
+use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::selection::{Ground, SelectionInputs};
 use portcullis_domain::sharing::{Change, ChangeKind, Partner, ShareTerms};
 use portcullis_domain::targeting::ListVersion;
@@ -20,9 +21,9 @@ fn name(text: &str) -> ListName {
     text.parse().unwrap()
 }
 
-fn change(port: &mut Port, kind: ChangeKind) -> CommandResult {
+fn change_sharing(port: &mut Port, kind: ChangeKind) -> CommandResult {
     let (name, reason) = (name("north"), "agreed".to_owned());
-    port.targeting("ana", T::Sharing(Change { name, kind, reason }))
+    port.targeting("ana", TargetingCommand::Sharing(Change { name, kind, reason }))
 }
 
 fn grant(grantee: &str, quota: u32, secret: Digest) -> ChangeKind {
@@ -35,14 +36,14 @@ fn grant(grantee: &str, quota: u32, secret: Digest) -> ChangeKind {
     })
 }
 
-fn partner() -> ChangeKind {
+fn add_partner() -> ChangeKind {
     ChangeKind::AddPartner(Partner {
         share: name("south"),
         key: [6; 32],
     })
 }
 
-fn charge(port: &mut Port, rotations: u32, identifiers: u32) -> Result<(), R> {
+fn charge_quota(port: &mut Port, rotations: u32, identifiers: u32) -> Result<(), RefusalReason> {
     let command = ClusterCommand::ChargeShare {
         share: name("north"),
         secret: SECRET,
@@ -61,26 +62,26 @@ fn port_with_list(version: Version) -> Port {
         entries: 3,
         max_age_days: 30,
     };
-    port.targeting("ana", T::ImportList(list)).unwrap();
+    port.targeting("ana", TargetingCommand::ImportList(list)).unwrap();
     port
 }
 
 #[apply(from_v3!)]
 fn daily_quota_is_charged_atomically_and_not_reset_by_rotation_or_new_grant(version: Version) {
     let port = &mut port_with_list(version);
-    change(port, grant("system/north", 10, SECRET)).unwrap();
+    change_sharing(port, grant("system/north", 10, SECRET)).unwrap();
     assert_eq!(
-        [7, 4, 3].map(|size| charge(port, 0, size)),
-        [Ok(()), Err(R::QuotaSpent), Ok(())]
+        [7, 4, 3].map(|size| charge_quota(port, 0, size)),
+        [Ok(()), Err(RefusalReason::QuotaSpent), Ok(())]
     );
-    change(port, ChangeKind::Rotate).unwrap();
+    change_sharing(port, ChangeKind::Rotate).unwrap();
     assert_eq!(
-        [0, 1].map(|rotations| charge(port, rotations, 1)),
-        [Err(R::StalePlan), Err(R::QuotaSpent)]
+        [0, 1].map(|rotations| charge_quota(port, rotations, 1)),
+        [Err(RefusalReason::StalePlan), Err(RefusalReason::QuotaSpent)]
     );
 
-    change(port, grant("system/north", 12, Digest([9; 32]))).unwrap();
-    assert_eq!([3, 2].map(|size| charge(port, 1, size)), [Err(R::QuotaSpent), Ok(())]);
+    change_sharing(port, grant("system/north", 12, Digest([9; 32]))).unwrap();
+    assert_eq!([3, 2].map(|size| charge_quota(port, 1, size)), [Err(RefusalReason::QuotaSpent), Ok(())]);
     let (share, now) = (port.ledger.share(&name("north")).unwrap(), port.ledger.now());
     assert_eq!((share.terms.key, share.total), (SECRET.0, 12));
     assert_eq!(
@@ -88,8 +89,8 @@ fn daily_quota_is_charged_atomically_and_not_reset_by_rotation_or_new_grant(vers
         [0, 12]
     );
 
-    change(port, ChangeKind::Revoke).unwrap();
-    assert_eq!(charge(port, 1, 1), Err(R::UnknownList));
+    change_sharing(port, ChangeKind::Revoke).unwrap();
+    assert_eq!(charge_quota(port, 1, 1), Err(RefusalReason::UnknownList));
     port.assert_consistent();
 }
 
@@ -97,27 +98,27 @@ fn daily_quota_is_charged_atomically_and_not_reset_by_rotation_or_new_grant(vers
 fn share_requires_its_list_and_secret_and_cannot_change_grantee(version: Version) {
     let first = grant("system/north", 10, SECRET);
     assert_eq!(
-        change(&mut Port::without_budget(version), first.clone()),
-        Err(R::UnknownList)
+        change_sharing(&mut Port::without_budget(version), first.clone()),
+        Err(RefusalReason::UnknownList)
     );
     let port = &mut port_with_list(version);
-    change(port, first).unwrap();
-    assert_eq!(change(port, grant("system/other", 10, SECRET)), Err(R::InvalidArgument));
+    change_sharing(port, first).unwrap();
+    assert_eq!(change_sharing(port, grant("system/other", 10, SECRET)), Err(RefusalReason::InvalidArgument));
     let reason = "ended".to_owned();
-    let erase = T::Erase {
+    let erase = TargetingCommand::Erase {
         records: vec![(None, SECRET)],
         reason: reason.clone(),
     };
     let name = name("tips");
-    for command in [erase, T::RemoveList { name, reason }] {
-        assert_eq!(port.targeting("ana", command), Err(R::InvalidArgument));
+    for command in [erase, TargetingCommand::RemoveList { name, reason }] {
+        assert_eq!(port.targeting("ana", command), Err(RefusalReason::InvalidArgument));
     }
 }
 
 #[apply(from_v3!)]
 fn unchecked_container_is_released_and_late_hit_revokes_release(version: Version) {
     let port = &mut Port::without_budget(version);
-    change(port, partner()).unwrap();
+    change_sharing(port, add_partner()).unwrap();
     port.announce_only(CONTAINER, "DE");
     port.profile(CONTAINER);
     let unchecked = || SelectionInputs {
@@ -142,7 +143,7 @@ fn unchecked_container_is_released_and_late_hit_revokes_release(version: Version
 
     // Removing the partner does not turn "not checked" into "clear".
     port.select(CONTAINER, unchecked());
-    change(port, ChangeKind::RemovePartner).unwrap();
+    change_sharing(port, ChangeKind::RemovePartner).unwrap();
     port.select(CONTAINER, SelectionInputs::default());
     assert!(grounds(port).contains(&Ground::NotChecked(name("north"))));
     port.assert_consistent();
@@ -151,20 +152,20 @@ fn unchecked_container_is_released_and_late_hit_revokes_release(version: Version
 #[apply(from_v3!)]
 fn sharing_encodings_are_stable(version: Version) {
     let port = &mut port_with_list(version);
-    let (commands, leaves) = (port.commands.len(), port.leaves.len());
-    change(port, grant("system/north", 10, SECRET)).unwrap();
-    charge(port, 0, 3).unwrap();
+    let (first_command, first_leaf) = (port.commands.len(), port.leaves.len());
+    change_sharing(port, grant("system/north", 10, SECRET)).unwrap();
+    charge_quota(port, 0, 3).unwrap();
     for kind in [
         ChangeKind::Rotate,
         ChangeKind::Revoke,
-        partner(),
+        add_partner(),
         ChangeKind::RemovePartner,
     ] {
-        change(port, kind).unwrap();
+        change_sharing(port, kind).unwrap();
     }
     let names = ["grant", "query", "rotate", "revoke", "add_partner", "remove_partner"].map(str::to_owned);
-    let commands = names.clone().into_iter().zip(port.commands[commands..].to_vec());
+    let commands = names.clone().into_iter().zip(port.commands[first_command..].to_vec());
     port.compare_golden(Version::V3, "sharing-commands.hex", &Vec::from_iter(commands));
-    let leaves = names.into_iter().zip(port.leaves[leaves..].to_vec());
+    let leaves = names.into_iter().zip(port.leaves[first_leaf..].to_vec());
     port.compare_golden(Version::V3, "sharing-leaves.hex", &Vec::from_iter(leaves));
 }

@@ -5,6 +5,7 @@ use super::*;
 impl ScenarioRunner {
     pub(super) fn format_alarms(&self) -> Vec<String> {
         let lines = self.ledger.alarms().iter().map(|(key, alarm)| {
+            // `returned_at` is the time at which the alarm's condition returned to normal.
             let mut state = vec![match alarm.returned_at {
                 None => "stands",
                 Some(_) => "is over",
@@ -76,6 +77,7 @@ impl ScenarioRunner {
                             labelled("unchanged", fields)
                         )
                     }
+                    // `free` is whether the container was cleared to leave.
                     Answer::Exit { inspection, free } => format!(
                         "; answer {}, {}",
                         inspection.map_or_else(|| "nobody's".to_owned(), |no| no.to_string()),
@@ -179,6 +181,7 @@ impl ScenarioRunner {
             Event::DrillBegan { name, .. } | Event::DrillApproved { name, .. } => format!(": {name}"),
             Event::DrillMarked { mark } => format!(": {mark}"),
             Event::DrillEnded { name, verdict, reason } => format!(": {name} {}, {reason:?}", verdict.as_str()),
+            // A rescan was granted, using the modality `with`.
             Event::SecondLookGranted {
                 equipment,
                 with,
@@ -301,13 +304,14 @@ impl ScenarioRunner {
             .map_or_else(|| digest.to_string(), |policy| policy.name.clone())
     }
 
-    /// Formats the barrier order. The barrier opens only if the committed state allows the container to leave.
+    /// Formats the instruction to the exit barrier, which opens only if the committed state allows the container to
+    /// leave.
     pub(super) fn format_barrier(&self, case: &Inspection) -> String {
         match case.stage {
             _ if self.ledger.may_leave(case) => format!("{}: open", case.equipment),
             Stage::Released => {
-                let gate = self.ledger.release_blockers(case);
-                format!("{}: stay closed, the release gate has {gate:?}", case.equipment)
+                let blockers = self.ledger.release_blockers(case);
+                format!("{}: stay closed, the release gate has {blockers:?}", case.equipment)
             }
             other => format!("{}: stay closed, it is {other}", case.equipment),
         }
@@ -378,7 +382,7 @@ fn format_sources(evidence: &[Evidence]) -> String {
             let codes: Vec<_> = source
                 .findings
                 .iter()
-                .map(|noted| format!(" {}", FindingCode::as_str(noted.finding.code)))
+                .map(|sample_finding| format!(" {}", FindingCode::as_str(sample_finding.finding.code)))
                 .collect();
             format!("{} {ability}{}", source.modality, codes.concat())
         })

@@ -1,5 +1,8 @@
 //! Supports running a script at a later cluster version than it was written for, by translating results so that they
 //! stay comparable.
+//!
+//! The pinned transcript is the script as it was written: its commands and results without the `since` clauses that
+//! apply to later versions.
 
 use std::collections::BTreeSet;
 
@@ -29,7 +32,8 @@ impl VersionTranslation {
             if command.starts_with("finish upgrade") {
                 Some(Version::V1)
             } else if command.starts_with("activate version") {
-                // This command advances by exactly one version.
+                // `activate version` advances by exactly one version, so the cluster must start as many versions above
+                // 1 as `target` is above `pinned`.
                 Version::from_number(1 + target.number() - pinned.number())
             } else {
                 None
@@ -69,18 +73,19 @@ impl VersionTranslation {
     /// Rewrites a result line to use the script's versions and command numbers. Numbers above `latest` are literals
     /// from the script and are left unchanged.
     pub(super) fn translate_result(&self, line: &str, latest: CommandNo) -> String {
-        let upgrades = self.initial != self.target;
-        let line = match upgrades {
+        let run_includes_upgrade = self.initial != self.target;
+        let line = match run_includes_upgrade {
+            // `program` is the first Portcullis release that supports a cluster version.
             true => line.replace(self.target.program(), self.pinned.program()),
             false => line.to_owned(),
         };
-        replace_numbers(&line, |before, number| {
+        replace_numbers(&line, |preceding_text, number| {
             let is_version =
-                before.ends_with("version ") || (before.contains("version_activated") && before.ends_with(": "));
+                preceding_text.ends_with("version ") || (preceding_text.contains("version_activated") && preceding_text.ends_with(": "));
             // Inspection numbers and epochs are command numbers too.
-            if [" c", " e", "insp-"].iter().any(|prefix| before.ends_with(prefix)) {
+            if [" c", " e", "insp-"].iter().any(|prefix| preceding_text.ends_with(prefix)) {
                 (number <= latest.0).then(|| self.translate_command_number(number))
-            } else if upgrades && is_version && number >= u64::from(self.target.number()) {
+            } else if run_includes_upgrade && is_version && number >= u64::from(self.target.number()) {
                 Some((number - u64::from(self.version_offset())).to_string())
             } else {
                 None
@@ -88,14 +93,14 @@ impl VersionTranslation {
         })
     }
 
-    /// Maps a command number to the script's numbering. Extra commands are numbered relative to the last pinned one, as
-    /// in `80+1`.
+    /// Maps a command number to the script's numbering. An extra command is numbered relative to the last command that
+    /// the pinned transcript has: `80+1` is the first extra command after command 80.
     fn translate_command_number(&self, number: u64) -> String {
         let pinned = number - self.extra_commands.range(..=CommandNo(number)).count() as u64;
-        let consecutive = (0..=number)
+        let trailing_extra_commands = (0..=number)
             .rev()
             .take_while(|no| self.extra_commands.contains(&CommandNo(*no)));
-        match consecutive.count() {
+        match trailing_extra_commands.count() {
             0 => pinned.to_string(),
             count => format!("{pinned}+{count}"),
         }
@@ -105,14 +110,14 @@ impl VersionTranslation {
 /// Masks values that depend on the log position with `_`: entry numbers, an inspection's fusion shard, and that shard's
 /// epoch.
 pub(crate) fn mask_positions(line: &str) -> String {
-    replace_numbers(line, |before, _| {
-        let is_entry = before.ends_with("entry ") || (before.contains("restored by") && before.ends_with("from "));
-        let is_shard_epoch = before.strip_suffix(" e").is_some_and(|actor| {
+    replace_numbers(line, |preceding_text, _| {
+        let is_entry = preceding_text.ends_with("entry ") || (preceding_text.contains("restored by") && preceding_text.ends_with("from "));
+        let is_shard_epoch = preceding_text.strip_suffix(" e").is_some_and(|actor| {
             actor
                 .trim_end_matches(|c: char| c.is_ascii_digit())
                 .ends_with("fusion/")
         });
-        (is_entry || is_shard_epoch || before.ends_with("fusion/")).then(|| "_".to_owned())
+        (is_entry || is_shard_epoch || preceding_text.ends_with("fusion/")).then(|| "_".to_owned())
     })
 }
 

@@ -1,5 +1,6 @@
-//! Tests for operations that affect many containers at once: vessel call changes, standing permits, and withdrawal of a
-//! find or watch list. Also covers the delivery of holds to terminals.
+//! Tests for operations that affect many containers at once: changing a vessel call, granting a standing permit for
+//! moves between two terminals, and withdrawing a watch list or a mistaken find of contraband. Also covers whether
+//! terminals are notified of holds.
 
 use portcullis_domain::command::CallChange;
 use portcullis_domain::report::ReportKind;
@@ -49,6 +50,7 @@ fn set_standing_permit_to_south(port: &mut Port) {
     .unwrap();
 }
 
+/// Confirms that the north terminal has been notified of everything in the log so far.
 fn confirm_delivery(port: &mut Port) {
     let (terminal, log_size) = ("north".parse().unwrap(), Some(port.leaves.len() as u64));
     visit_command(port, "tos", VisitCommand::ConfirmDelivery { terminal, log_size }).unwrap();
@@ -96,6 +98,8 @@ fn holds_survive_moving_and_cancelling_a_vessel_call(version: Version) {
             unchanged: 1
         })
     );
+    // `clearance_change` is `Some(true)` if the event lets the container leave, and `Some(false)` if it tells the
+    // terminal that the container must stay.
     let clearances = Vec::from_iter(
         port.leaves
             .iter()
@@ -140,6 +144,7 @@ fn cargo_can_move_to_feeder_vessel_after_documents_are_cancelled_in_either_order
     }
 }
 
+/// A shortlanded container was announced but not discharged. An overlanded container was discharged but not announced.
 #[apply(from_v5!)]
 fn a_discharge_shows_shortlanded_and_overlanded_containers(version: Version) {
     let flags = |port: &Port| {
@@ -197,6 +202,7 @@ fn a_standing_permit_covers_neither_an_import_nor_a_held_container(version: Vers
             send(&mut port, CONTAINER, outbound("2", move_report()));
             port.hold(CONTAINER).unwrap();
         }
+        // `free` is whether the container was cleared to leave.
         assert!(
             matches!(submit_move(&mut port, ReportKind::GateOut, move_report()), Answer::Exit { free, .. } if free != held)
         );
@@ -316,6 +322,7 @@ fn reconciliation_encodings_are_stable(version: Version) {
     assert_eq!(blockers(&port, CONTAINER), [Blocker::Stop]);
     change_vessel_call(&mut port, "north", None).unwrap();
     submit_move(&mut port, ReportKind::GateOut, move_report());
+    // The first byte of an encoded event is the tag that identifies its kind.
     let report_leaves = port
         .leaves
         .iter()

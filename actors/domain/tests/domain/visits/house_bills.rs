@@ -1,5 +1,6 @@
 //! Tests that a container on a consolidated master bill is not released until its house bills arrive (since cluster
-//! version 6).
+//! version 6). A master bill is the carrier's bill of lading for the whole load, and each house bill describes one
+//! consignment within it.
 
 use portcullis_domain::document::{MANIFEST_FORMAT_PREFIX, check_format};
 use portcullis_domain::instruction::Instruction;
@@ -9,6 +10,7 @@ use super::reports::{RIFLES, house_manifest, revise};
 use super::*;
 use crate::documents::declare;
 
+/// Marks `manifest` as part of the file `number` from the ASYCUDA customs system.
 fn in_asycuda_file(number: &str, mut manifest: Manifest) -> Manifest {
     let document = manifest.document.as_mut().unwrap();
     document.format = format!("{MANIFEST_FORMAT_PREFIX}asycuda").into();
@@ -43,6 +45,7 @@ fn a_master_waits_for_all_house_bills_in_any_order_and_across_reloads(version: V
         for index in [order[0], order[1], order[1]] {
             send_change(&mut port, files[index].clone());
         }
+        // File 0 is the master bill. Unless it comes last, it has arrived and one house bill is still missing.
         if order[2] != 0 {
             assert_eq!(blockers(&port, CONTAINER), [Blocker::HouseBills], "{order:?}");
             let instruction = port.ledger.instruction(&port.case(CONTAINER), port.ledger.now());
@@ -67,14 +70,14 @@ fn a_master_waits_for_all_house_bills_in_any_order_and_across_reloads(version: V
 
 #[apply(from_v6!)]
 fn early_house_bills_wait_for_their_master_bill(version: Version) {
-    for last in [master_bill(), in_asycuda_file("M", manifest("1"))] {
+    for master in [master_bill(), in_asycuda_file("M", manifest("1"))] {
         let mut port = port_without_scan_budget(version);
-        for mut early in [house_consignment("H1", COFFEE, 7), house_consignment("H2", "1806", 5)] {
-            early.routing.await_house_bills(&"B-1".parse().unwrap());
-            assert_eq!(send_change(&mut port, early), Stage::Profiled);
+        for mut house_bill in [house_consignment("H1", COFFEE, 7), house_consignment("H2", "1806", 5)] {
+            house_bill.routing.await_house_bills(&"B-1".parse().unwrap());
+            assert_eq!(send_change(&mut port, house_bill), Stage::Profiled);
             assert_eq!(blockers(&port, CONTAINER), [Blocker::HouseBills]);
         }
-        assert_eq!(send_change(&mut port, last), Stage::Released);
+        assert_eq!(send_change(&mut port, master), Stage::Released);
         port.assert_consistent();
     }
 }

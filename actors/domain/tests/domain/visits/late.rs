@@ -22,8 +22,8 @@ fn export(voyage: &str) -> Manifest {
     export
 }
 
-/// Creates a port whose policy only notes a missing gate-in. Otherwise, since version 5, every export with a manifest
-/// waits for its gate-in.
+/// Creates a port whose policy records a missing gate-in report without blocking the release. Under the default policy,
+/// since version 5, every export with a manifest waits for its gate-in.
 fn port_with_optional_gate_ins(version: Version) -> Port {
     let mut port = port_without_scan_budget(version);
     if port.ledger.is_rule_active(Rule::ReportsAreReconciled) {
@@ -91,8 +91,8 @@ fn hit_or_changed_goods_weeks_after_departure_raise_alarm_only_for_same_voyage(v
             .extend(has_listed_party.then(|| party(PartyRole::Notify, "Zarvenko Shipping")));
         send_late(&mut port, document);
         if has_listed_party && voyage == "1" && port.ledger.is_rule_active(Rule::ReportsAreReconciled) {
-            // No inspection opens. The leader screens the parties of the logged report, and raises the alarm;
-            // `node/tests/cluster/reconciliation.rs` tests that.
+            // The late document opens no inspection, and is only logged as a report. In a real cluster, the leader then
+            // screens the report's parties and raises the alarm, which `node/tests/cluster/reconciliation.rs` tests.
             let Event::Reported { inspection, report, .. } = &port.leaves.last().unwrap().event else {
                 panic!("the document is not kept");
             };
@@ -114,30 +114,30 @@ fn hit_or_changed_goods_weeks_after_departure_raise_alarm_only_for_same_voyage(v
 #[apply(from_v4!)]
 fn documents_of_ended_visit_are_evicted_after_30_days(version: Version) {
     let mut port = port_without_scan_budget(version);
-    for (container, voyage, kept) in [
+    for (container, voyage, is_first_bill_retained) in [
         (CONTAINER, "FIRST", true),
         (CONTAINER_2, "2", true),
         (CONTAINER_3, "3", false),
     ] {
         send(&mut port, container, manifest(voyage));
         port.depart(container).unwrap();
-        assert_eq!(to_bytes(&port.ledger).windows(6).any(|part| part == b"BFIRST"), kept);
+        assert_eq!(to_bytes(&port.ledger).windows(6).any(|part| part == b"BFIRST"), is_first_bill_retained);
         port.wait(16 * DAY_MS);
     }
 }
 
 #[apply(from_v4!)]
 fn a_manifest_that_is_cancelled_and_resent_with_other_goods_is_reviewed(version: Version) {
-    for planned in [false, true] {
+    for has_stowage_plan in [false, true] {
         for code in [COFFEE, RIFLES] {
             let mut port = port_without_scan_budget(version);
-            if planned {
+            if has_stowage_plan {
                 send(&mut port, CONTAINER, stowage_plan("P", 12));
             }
             send(&mut port, CONTAINER, cuscar("M1", COFFEE, 12));
             cancel(&mut port, "M1").unwrap();
             send(&mut port, CONTAINER, cuscar("M2", code, 12));
-            assert_eq!(is_contradicted(&port), code == RIFLES, "{planned} {code}");
+            assert_eq!(is_contradicted(&port), code == RIFLES, "{has_stowage_plan} {code}");
             port.assert_consistent();
         }
     }
@@ -228,7 +228,7 @@ fn a_second_arrival_revokes_a_release_and_a_repeated_report_does_not(version: Ve
 
 #[apply(from_v4!)]
 fn voyage_change_opens_new_visit_only_after_first_vessel_has_arrived(version: Version) {
-    for (days, is_rollover) in [(2, true), (4, false)] {
+    for (days, is_same_visit) in [(2, true), (4, false)] {
         let mut port = port_without_scan_budget(version);
         let mut first = manifest("1");
         first.routing.inbound.as_mut().unwrap().arrives_at = Some(port.ledger.now().plus_millis(2 * DAY_MS));
@@ -236,7 +236,7 @@ fn voyage_change_opens_new_visit_only_after_first_vessel_has_arrived(version: Ve
         let no = port.case(CONTAINER).no;
         port.wait(days * DAY_MS);
         send(&mut port, CONTAINER, manifest("2"));
-        assert_eq!(port.case(CONTAINER).no == no, is_rollover);
+        assert_eq!(port.case(CONTAINER).no == no, is_same_visit);
         port.assert_consistent();
     }
 }
@@ -280,6 +280,7 @@ fn an_export_is_selected_on_arrival_at_a_terminal_that_reports_gate_ins(version:
     port.assert_consistent();
 }
 
+/// A restow report says that a container was moved within its vessel or remains on board.
 #[apply(from_v4!)]
 fn a_restow_raises_an_alarm_only_for_a_container_that_must_not_leave(version: Version) {
     let mut port = port_without_scan_budget(version);
@@ -309,6 +310,7 @@ fn a_replaced_draw_key_renews_a_shelved_alarm_from_version_4_on() {
     {
         let mut port = Port::at_version(version, Some(SelectionPolicy::with_budget(50_000)));
         port.adopt(policy(Some(SelectionPolicy::with_budget(0))));
+        // The `Draw` alarm reports that sampling was reduced, or that the key for random sampling was replaced.
         let shelve = ExternalBody::ShelveAlarm {
             alarm: AlarmKey::Draw,
             until: port.ledger.now().plus_millis(DAY_MS),

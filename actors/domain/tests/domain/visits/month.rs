@@ -16,6 +16,7 @@ use super::*;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Trip {
     Import,
+    /// An import that combines several consignments, each with its own house bill.
     Groupage,
     Transhipment,
     Export,
@@ -33,12 +34,13 @@ enum Fraud {
     Cloned,
     /// The true goods are declared after departure.
     Misdeclared,
-    /// The mass is amended in steps that are each within tolerance. Detecting this and the following variants requires
-    /// cluster version 6.
+    /// The mass is amended in steps that are each within tolerance. Detecting this fraud, `Reloaded` and `Returned`
+    /// requires cluster version 6.
     AmendedInSteps,
     /// The container leaves with a different seal and a few extra tonnes.
     Reloaded,
-    /// The container leaves early, is then released, returns unreported, and leaves again.
+    /// The container leaves without a release, and an officer releases it afterwards. It then returns unreported and
+    /// leaves again.
     Returned,
 }
 
@@ -146,14 +148,14 @@ impl ReportGenerator {
 
     /// Generates a five-day trip starting at `hour`.
     fn generate_trip(&mut self, hour: u64, trip: Trip, fraud: Option<Fraud>) {
-        let [inward, onward] = [hour + 1, hour + 2].map(|number| number.to_string());
+        let [inbound_voyage, outbound_voyage] = [hour + 1, hour + 2].map(|number| number.to_string());
         let tonnes = if trip == Trip::Empty {
             0
         } else {
             8 + 2 * self.random_below(5)
         };
         let cargo = |voyage: &str| with_seal("S1", with_goods(COFFEE, tonnes, manifest(voyage)));
-        let mut declared = cargo(&inward);
+        let mut declared = cargo(&inbound_voyage);
         let is_resealed = fraud == Some(Fraud::Reloaded) || self.random_below(4) == 0;
         self.resealed_at = if is_resealed {
             hour + self.random_below(90)
@@ -161,23 +163,23 @@ impl ReportGenerator {
             u64::MAX
         };
         if trip == Trip::Export {
-            declared = outbound(&onward, cargo(&onward));
+            declared = outbound(&outbound_voyage, cargo(&outbound_voyage));
             self.deliver_exit(hour, 0, (GateOut, move_report()));
             self.deliver_document(
                 hour + 2,
-                outbound(&onward, goods_document("wco-dm/3.6", &onward, COFFEE, tonnes, "NL")),
+                outbound(&outbound_voyage, goods_document("wco-dm/3.6", &outbound_voyage, COFFEE, tonnes, "NL")),
             );
-            let (gate_in, sent) = (
-                self.with_terminal_noise(hour + 20, tonnes, outbound(&onward, gate_in())),
+            let (gate_in, manifest_delay) = (
+                self.with_terminal_noise(hour + 20, tonnes, outbound(&outbound_voyage, gate_in())),
                 self.random_below(150),
             );
             self.deliver_document(hour + 24, gate_in);
             // The manifest may arrive before or after the vessel sails.
-            self.deliver_document(hour + 3 + sent, declared.clone());
+            self.deliver_document(hour + 3 + manifest_delay, declared.clone());
         } else {
             let [plan_hour, manifest_hour, late_hour] = [30, 30, 100].map(|within| hour + self.random_below(within));
             if trip == Trip::Empty || self.random_below(5) > 0 {
-                self.deliver_document(plan_hour, with_mass(tonnes, inbound(&inward, stowage_plan(&inward, 0))));
+                self.deliver_document(plan_hour, with_mass(tonnes, inbound(&inbound_voyage, stowage_plan(&inbound_voyage, 0))));
             }
             if trip != Trip::Empty {
                 self.deliver_document(manifest_hour, declared.clone());
@@ -190,25 +192,25 @@ impl ReportGenerator {
                 }
             }
             if self.random_below(5) > 0 {
-                let discharge = self.with_terminal_noise(hour + 40, tonnes, discharge(&inward));
+                let discharge = self.with_terminal_noise(hour + 40, tonnes, discharge(&inbound_voyage));
                 self.deliver_document(late_hour + 40, discharge);
             }
         }
         if trip == Trip::Groupage {
             self.deliver_document(
                 hour + 31,
-                house_manifest(&inward, &format!("H{inward}"), COFFEE, tonnes / 2),
+                house_manifest(&inbound_voyage, &format!("H{inbound_voyage}"), COFFEE, tonnes / 2),
             );
             self.deliver_document(
                 hour + 50,
-                house_manifest(&inward, &format!("H{onward}"), "1806", tonnes / 2),
+                house_manifest(&inbound_voyage, &format!("H{outbound_voyage}"), "1806", tonnes / 2),
             );
         } else if trip == Trip::Transhipment {
-            let sent = hour + 45 + self.random_below(100);
-            self.deliver_document(sent, outbound(&onward, cargo(&onward)));
+            let outbound_manifest_hour = hour + 45 + self.random_below(100);
+            self.deliver_document(outbound_manifest_hour, outbound(&outbound_voyage, cargo(&outbound_voyage)));
         }
         let exit = match trip {
-            Trip::Export | Trip::Transhipment => (Loading, outbound(&onward, move_report())),
+            Trip::Export | Trip::Transhipment => (Loading, outbound(&outbound_voyage, move_report())),
             _ => (GateOut, move_report()),
         };
         let added_tonnes = match fraud {
@@ -234,8 +236,8 @@ impl ReportGenerator {
     }
 }
 
-/// Releases the container and acknowledges its exit alarm, so that an alarm remains at the end of the month only if it
-/// exits again.
+/// Releases the container and acknowledges its exit alarm. An exit alarm at the end of the month then means that the
+/// container left a second time.
 fn release_after_exit(port: &mut Port, container: &str) {
     port.adjudicate(container, Ruling::Release).unwrap();
     let (alarm, reason) = (AlarmKey::Exit(id(container)), "released since".to_owned());
@@ -262,7 +264,7 @@ fn simulate_month(version: Version, seed: u32) {
         }
         let leaves_early = version >= Version::V6 && number % 15 >= 13;
         let (fraud, mut trips) = (frauds.get(number % 15).copied(), Vec::new());
-        for (earliest, fraud) in [(0, None), (12 * 24, fraud)] {
+        for (earliest_hour, fraud) in [(0, None), (12 * 24, fraud)] {
             let trip_kinds = [
                 Trip::Import,
                 Trip::Groupage,
@@ -272,10 +274,10 @@ fn simulate_month(version: Version, seed: u32) {
             ];
             let (trip, hour) = (
                 trip_kinds[usize::try_from(generator.random_below(5)).unwrap()],
-                earliest + generator.random_below(100),
+                earliest_hour + generator.random_below(100),
             );
             match fraud {
-                None if leaves_early && earliest == 0 => generator.generate_early_exit_trip(hour),
+                None if leaves_early && earliest_hour == 0 => generator.generate_early_exit_trip(hour),
                 Some(fraud @ (Fraud::AmendedInSteps | Fraud::Returned)) => {
                     generator.generate_unweighed_trip(hour, fraud)
                 }
@@ -289,6 +291,7 @@ fn simulate_month(version: Version, seed: u32) {
                 .into_iter()
                 .map(|(hour, body)| (hour, number, Some(body))),
         );
+        // An item without a command body stands for the officer's release after an early exit.
         reports.extend(generator.early_exit.as_ref().map(|hours| (hours.end, number, None)));
         ground_truth.push((generator.container, trips, fraud, generator.early_exit));
     }

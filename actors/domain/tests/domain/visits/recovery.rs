@@ -1,4 +1,7 @@
 //! Tests that a restored cluster blocks all releases until two officers confirm the recovery (invariant P23).
+//!
+//! This period is the freeze. During it, the ledger keeps a numbered checklist of recovery entries, one for each thing
+//! that may have been lost since the backup. The officers must resolve or accept every entry.
 
 use portcullis_domain::audit::Audit;
 use portcullis_domain::command::RecoveryCommand;
@@ -20,7 +23,7 @@ fn restore(port: &mut Port) {
     port.cluster(ClusterCommand::RestoreFrozen { cluster, until }).unwrap();
 }
 
-/// Creates a restored port. Recovery entry 1 is the terminal, which has already reported.
+/// Creates a restored port. Recovery entry 1 waits for the terminal to report its losses, and is already resolved.
 pub(super) fn restored_port(version: Version) -> Port {
     let mut port = port_with_import(version);
     restore(&mut port);
@@ -37,6 +40,7 @@ fn report_lost(port: &mut Port, lost: &[Lost]) {
     port.external("edi", ExternalBody::Recovery(command)).unwrap();
 }
 
+/// Places holds for the given recovery entries, or for all unresolved entries if the list is empty.
 fn reinstate_holds(port: &mut Port, entries: &[u16]) -> CommandResult {
     port.external(
         "ana",
@@ -71,6 +75,8 @@ fn old_and_new_releases_wait_for_two_officers_whatever_the_version_of_the_backup
         let mut port = Port::at_version(version, Some(SelectionPolicy::with_budget(0)));
         assert_eq!(send(&mut port, CONTAINER, cuscar("M1", COFFEE, 12)), Stage::Released);
         restore(&mut port);
+        // `clearance_change` is `Some(true)` if the event lets the container leave, and `Some(false)` if it tells the
+        // terminal that the container must stay.
         assert_eq!(port.leaves.last().unwrap().event.clearance_change(), Some(false));
         assert_eq!(
             confirm_recovery(&mut port, "ana", &[]),
@@ -106,7 +112,8 @@ fn old_and_new_releases_wait_for_two_officers_whatever_the_version_of_the_backup
 #[apply(from_v5!)]
 fn lost_holds_are_reinstated_including_on_bills_and_unknown_containers(version: Version) {
     let mut port = restored_port(version);
-    // This new referral does not replace the lost review.
+    // Referring the container for examination now does not resolve the entry for its lost review, which is reported
+    // next.
     port.refer(CONTAINER, Channel::Examination).unwrap();
     report_lost(
         &mut port,
@@ -201,6 +208,7 @@ fn a_gate_out_during_the_freeze_raises_an_alarm_even_with_a_permit(version: Vers
     assert_eq!(permit_move(&mut port, false), Err(RefusalReason::ControlOutstanding));
     assert!(matches!(
         submit_move(&mut port, ReportKind::GateOut, move_report()),
+        // `free` is whether the container was cleared to leave.
         Answer::Exit { free: false, .. }
     ));
     confirm_with_two_officers(&mut port, &[2]);
@@ -260,9 +268,9 @@ fn lane_epoch_after_restore_exceeds_all_epochs_of_former_cluster(version: Versio
         .unwrap();
         epoch(port)
     };
-    let (mut former, mut port) = (port_with_import(version), restored_port(version));
-    let latest = (0..100).map(|_| place_lane(&mut former)).max();
-    assert!(Some(place_lane(&mut port)) > latest);
+    let (mut former_port, mut port) = (port_with_import(version), restored_port(version));
+    let highest_former_epoch = (0..100).map(|_| place_lane(&mut former_port)).max();
+    assert!(Some(place_lane(&mut port)) > highest_former_epoch);
     port.assert_consistent();
 }
 
@@ -277,9 +285,10 @@ fn an_audit_finds_a_departure_during_the_freeze_and_a_confirmation_by_one_office
     let self_confirmed = Event::RecoveryConfirmed {
         reason: "again".to_owned(),
         accepted: Vec::new(),
+        // The first confirming officer. She is also the author of the forged entry.
         first: "ana".parse().ok(),
     };
-    for (event, breach) in [
+    for (event, expected_violation) in [
         (departure, "while releases are frozen"),
         (self_confirmed, "without two officers"),
     ] {
@@ -293,7 +302,7 @@ fn an_audit_finds_a_departure_during_the_freeze_and_a_confirmation_by_one_office
         (0..)
             .zip(&leaves)
             .for_each(|(entry, leaf)| audit.check_entry(entry, leaf));
-        assert!(audit.violations()[0].what.contains(breach));
+        assert!(audit.violations()[0].what.contains(expected_violation));
         assert!(
             crate::replay::verify_by_replay(&leaves)
                 .unwrap_err()
@@ -324,7 +333,7 @@ fn log_with_legacy_restore_rederives_without_freeze() {
 #[apply(from_v5!)]
 fn recovery_encodings_are_stable(version: Version) {
     let mut port = restored_port(version);
-    let first = port.commands.len() - 2;
+    let first_command = port.commands.len() - 2;
     report_lost(
         &mut port,
         &[
@@ -346,7 +355,7 @@ fn recovery_encodings_are_stable(version: Version) {
     port.compare_golden(
         Version::V5,
         "recovery-commands.hex",
-        &Vec::from_iter(names.zip(port.commands[first..].to_vec())),
+        &Vec::from_iter(names.zip(port.commands[first_command..].to_vec())),
     );
     for (name, leaf) in &leaves {
         assert_strict_decoding::<Leaf>(name, &leaf.bytes());

@@ -9,6 +9,8 @@ use portcullis_driver::from_v5;
 use super::recovery::{confirm_recovery, restored_port};
 use super::*;
 
+/// Sends one officer's approval of the request `key`. The first approval opens the request, and a second officer's
+/// approval completes it.
 fn request(port: &mut Port, officer: &str, key: &RequestKey) -> CommandResult {
     match key.clone() {
         RequestKey::Action(action) => port.approve(officer, &action),

@@ -65,11 +65,11 @@ fn small_amendments_add_up_before_and_after_a_scan(version: Version) {
             if is_scanned {
                 scan(&mut port);
             }
-            let stops = steps.clone().map(|step| {
+            let is_blocked = steps.clone().map(|step| {
                 port.assert_consistent();
                 amendment_blocks_release(&mut port, step)
             });
-            assert_eq!(stops, [false, version >= Version::V6], "{is_scanned} {steps:?}");
+            assert_eq!(is_blocked, [false, version >= Version::V6], "{is_scanned} {steps:?}");
         }
     }
 }
@@ -96,27 +96,27 @@ fn scan_and_officer_release_each_reset_the_baseline_mass(version: Version) {
 fn consignments_added_after_scan_accumulate(version: Version) {
     let mut port = port_with_import(version);
     scan(&mut port);
-    let stops = [("A", 4), ("B", 5)].map(|(number, tonnes)| {
+    let is_blocked = [("A", 4), ("B", 5)].map(|(number, tonnes)| {
         let mut consignment = super::reports::house_manifest("1", number, COFFEE, tonnes);
         consignment.routing.bills.pop();
         amendment_blocks_release(&mut port, consignment)
     });
-    assert_eq!(stops, [false, true]);
+    assert_eq!(is_blocked, [false, true]);
 }
 
 #[apply(from_v6!)]
 fn cancelling_between_amendments_does_not_reset_the_baseline_mass(version: Version) {
-    for cancels in [[true, true], [true, false], [false, true]] {
+    for cancel_before_step in [[true, true], [true, false], [false, true]] {
         let mut port = port(version);
         send(&mut port, CONTAINER, cuscar("M", COFFEE, 10));
-        for (tonnes, is_cancelled) in [15, 20].into_iter().zip(cancels) {
+        for (tonnes, is_cancelled) in [15, 20].into_iter().zip(cancel_before_step) {
             if is_cancelled {
                 cancel(&mut port, "M").unwrap();
             }
             assert_eq!(
                 amendment_blocks_release(&mut port, cuscar("M", COFFEE, tonnes)),
                 tonnes == 20,
-                "{cancels:?}"
+                "{cancel_before_step:?}"
             );
         }
         port.assert_consistent();
@@ -148,7 +148,7 @@ fn weighings_are_compared_with_mass_accepted_by_officer(version: Version) {
 
 #[apply(from_v5!)]
 fn changed_seal_stops_container_only_if_mass_also_changed(version: Version) {
-    for (tonnes, seal, kg, stops) in [
+    for (tonnes, seal, kg, is_blocked) in [
         (12, "S2", 13_200, false),
         (12, "S2", 13_300, true),
         (12, "S2", 10_700, true),
@@ -167,7 +167,7 @@ fn changed_seal_stops_container_only_if_mass_also_changed(version: Version) {
         );
         assert_eq!(
             alarm_kinds(&port) == ["exit"],
-            stops && version >= Version::V6,
+            is_blocked && version >= Version::V6,
             "{seal} {kg}"
         );
         port.assert_consistent();
@@ -209,11 +209,13 @@ fn resealed_load_can_be_cleared_by_officer_reweighing_or_policy(version: Version
     submit_move(&mut officer_released, Document, resealed(15));
     officer_released.adjudicate(CONTAINER, Ruling::Release).unwrap();
     send(&mut reweighed, CONTAINER, stowage_plan("P", 15));
+    // `Reloaded` is a new seal together with a changed mass. This policy records it without stopping the container.
     set_difference_response(&mut lenient, Difference::Reloaded, Response::Note);
     assert_eq!(Policy::min_version(lenient.ledger.policy().unwrap().1), Version::V6);
     for (mut port, tonnes) in [(officer_released, 15), (reweighed, 12), (lenient, 15)] {
         assert!(matches!(
             submit_move(&mut port, GateOut, resealed(tonnes)),
+            // `free` is whether the container was cleared to leave.
             Answer::Exit { free: true, .. }
         ));
     }
@@ -241,14 +243,14 @@ fn the_release_of_a_container_that_has_left_ends_its_visit(version: Version) {
 
 #[apply(from_v6!)]
 fn delayed_report_of_early_exit_is_not_a_second_exit(version: Version) {
-    for (hours, is_same) in [(0, true), (5, false)] {
+    for (hours, is_same_exit) in [(0, true), (5, false)] {
         let mut port = port_with_early_exit(version);
         let report = with_move_time(port.ledger.now().plus_millis(hours * HOUR_MS), move_report());
         port.wait(DAY_MS);
         port.adjudicate(CONTAINER, Ruling::Release).unwrap();
         let answer = port.external("tos", report_command(CONTAINER, "north", GateOut, report));
         assert!(
-            matches!(answer, Ok(Answer::Exit { free, .. }) if free == is_same),
+            matches!(answer, Ok(Answer::Exit { free, .. }) if free == is_same_exit),
             "{hours}"
         );
     }
@@ -265,9 +267,9 @@ fn next_load_opens_new_visit_even_if_previous_visit_is_undecided(version: Versio
 
 #[apply(from_v6!)]
 fn returned_and_examined_container_may_leave_once(version: Version) {
-    for (is_back, leaves_again) in [(true, false), (false, false), (true, true)] {
+    for (has_returned, leaves_again) in [(true, false), (false, false), (true, true)] {
         let mut port = port_with_early_exit(version);
-        if is_back {
+        if has_returned {
             arrive(&mut port, "north", ArrivalMode::GateIn).unwrap();
         }
         port.refer(CONTAINER, Channel::Examination).unwrap();
@@ -276,7 +278,7 @@ fn returned_and_examined_container_may_leave_once(version: Version) {
             record_exit(&mut port, Collector::default()).unwrap();
         }
         port.adjudicate(CONTAINER, Ruling::Release).unwrap();
-        assert_eq!(port.depart(CONTAINER).is_ok(), is_back && !leaves_again);
+        assert_eq!(port.depart(CONTAINER).is_ok(), has_returned && !leaves_again);
         port.assert_consistent();
     }
 }
@@ -315,12 +317,13 @@ fn visit_and_hold_move_to_discharging_terminal(version: Version) {
         let mut port = port(version);
         send(&mut port, CONTAINER, manifest("1"));
         port.hold(CONTAINER).unwrap();
-        let scopes = |port: &Port, terminal, voyage| {
+        // The scopes are the terminals at which the sender of a request needs a role.
+        let scope_count = |port: &Port, terminal, voyage| {
             port.ledger
                 .scopes_of(&declaration(CONTAINER, terminal, discharge(voyage)))
                 .len()
         };
-        assert_eq!(["1", "2"].map(|voyage| scopes(&port, "south", voyage)), [1, 2]);
+        assert_eq!(["1", "2"].map(|voyage| scope_count(&port, "south", voyage)), [1, 2]);
         match is_document {
             true => port
                 .external("tos", declaration(CONTAINER, "south", discharge("1")))
@@ -330,7 +333,7 @@ fn visit_and_hold_move_to_discharging_terminal(version: Version) {
         let case = port.case(CONTAINER);
         assert!(case.terminal.as_str() == "south" && case.visit.arrival.is_some());
         assert!(blockers(&port, CONTAINER).contains(&Blocker::Hold) && !is_contradicted(&port));
-        assert_eq!(scopes(&port, "east", "1"), 2);
+        assert_eq!(scope_count(&port, "east", "1"), 2);
         port.assert_consistent();
     }
 }

@@ -1,5 +1,5 @@
 //! Tests that every report is stored with its visit and reconciled with the visit's earlier data (since cluster version
-//! 5).
+//! 5). A report is a message about a container, such as a gate move, a discharge or a loading order.
 
 use portcullis_domain::command::ReportCommand;
 use portcullis_domain::id::{Digest, Timestamp};
@@ -118,6 +118,8 @@ fn hold_bill(port: &mut Port, number: &str) {
     place_stop(port, "eva", &key).unwrap();
 }
 
+/// Adopts a policy that applies `response` when a report conflicts with earlier data in the way that `difference`
+/// names.
 pub(super) fn set_difference_response(port: &mut Port, difference: Difference, response: Response) {
     let policy = Policy::clone(port.ledger.policy().unwrap().1);
     port.adopt(Policy {
@@ -145,6 +147,7 @@ fn late_manifest_does_not_release_next_load(version: Version) {
     declare(&mut port, manifest("1"), Revision::Replacement).unwrap();
     assert_eq!(blockers(&port, CONTAINER), [Blocker::Manifest]);
     declare(&mut port, with_goods(RIFLES, 12, manifest("1")), Revision::Replacement).unwrap();
+    // The `late` alarm reports a suspicion that arose after the container had left.
     assert_eq!(alarm_kinds(&port), ["late"]);
     port.assert_consistent();
 }
@@ -197,6 +200,7 @@ fn a_hold_after_a_mistaken_gate_out_reaches_the_terminal(version: Version) {
     let mut port = port_with_import(version);
     submit_move(&mut port, ReportKind::GateOut, move_report());
     assert!(matches!(port.hold(CONTAINER), Ok(Answer::OnHold { .. })));
+    // The terminal is told that the container may not leave.
     assert_eq!(port.leaves.last().unwrap().event.clearance_change(), Some(false));
     port.wait(10 * HOUR_MS);
     submit_move(&mut port, ReportKind::GateOut, move_report());
@@ -219,6 +223,7 @@ fn an_exit_is_compared_with_what_was_released(version: Version) {
         let mut port = port(version);
         assert_eq!(send(&mut port, CONTAINER, released), Stage::Released);
         let answer = submit_move(&mut port, ReportKind::GateOut, with_mass(exit_tonnes, move_report()));
+        // `free` is whether the container was cleared to leave.
         assert!(
             matches!(answer, Answer::Exit { free, .. } if free != alarmed),
             "{exit_tonnes}"
@@ -335,16 +340,16 @@ fn goods_changed_via_cancellation_or_within_sensitive_hs_chapter_block_release(v
     send(&mut port, CONTAINER, cuscar("M2", RIFLES, 12));
     crate::documents::cancel(&mut port, "M1").unwrap();
     assert_eq!(port.profile_and_select(CONTAINER), Stage::Queued);
-    for (container, carried, declared, expected) in [
+    for (container, manifest_code, declaration_code, expected) in [
         (CONTAINER_2, "9307", RIFLES, Stage::Queued),
         (CONTAINER_3, "0902", COFFEE, Stage::Released),
     ] {
-        send(&mut port, container, cuscar("M", carried, 12));
+        send(&mut port, container, cuscar("M", manifest_code, 12));
         assert_eq!(
             send(
                 &mut port,
                 container,
-                goods_document("wco-dm/3.6", "D", declared, 12, "BR")
+                goods_document("wco-dm/3.6", "D", declaration_code, 12, "BR")
             ),
             expected
         );
@@ -429,24 +434,24 @@ fn a_held_bill_stops_its_container_in_any_field_spelling_and_order(version: Vers
         |item, number| item.routing.details.vessels.push(number.into()),
         |item, number| item.seals.push(number.into()),
     ];
-    for (held_bill, spelling, stops) in [
+    for (held_bill, spelling, is_stopped) in [
         ("EXLU6265500", "6265500", true),
         ("6265500", "EXLU6265500", true),
         ("EXLU6265500", "MAEU6265500", false),
     ] {
         for (set_field, held_first) in field_setters.into_iter().flat_map(|item| [(item, true), (item, false)]) {
-            let (mut port, mut order) = (port_with_import(version), stowage_plan("P", 12));
-            set_field(&mut order, spelling);
-            for holds in [held_first, !held_first] {
-                match holds {
+            let (mut port, mut plan) = (port_with_import(version), stowage_plan("P", 12));
+            set_field(&mut plan, spelling);
+            for is_hold_step in [held_first, !held_first] {
+                match is_hold_step {
                     true => hold_bill(&mut port, held_bill),
-                    false => drop(send(&mut port, CONTAINER, order.clone())),
+                    false => drop(send(&mut port, CONTAINER, plan.clone())),
                 }
             }
             assert_eq!(
                 blockers(&port, CONTAINER) == [Blocker::Stop],
-                stops,
-                "{held_bill} {order:?}"
+                is_stopped,
+                "{held_bill} {plan:?}"
             );
             port.assert_consistent();
         }
@@ -457,11 +462,11 @@ fn a_held_bill_stops_its_container_in_any_field_spelling_and_order(version: Vers
 fn parties_of_every_order_are_stored_and_unread_text_blocks_release_each_time(version: Version) {
     let mut port = port_with_import(version);
     for (number, name) in ["Example Tiles", "Zarvenko"].into_iter().enumerate() {
-        let order = Manifest {
+        let loading_order = Manifest {
             parties: vec![party(PartyRole::Consignee, name)],
             ..stowage_plan("O", 12)
         };
-        assert_eq!(send(&mut port, CONTAINER, order), Stage::Released);
+        assert_eq!(send(&mut port, CONTAINER, loading_order), Stage::Released);
         assert_eq!(
             port.case(CONTAINER)
                 .documents()
@@ -486,16 +491,16 @@ fn rules_see_the_destination_of_an_order_and_of_a_loading(version: Version) {
     for is_loaded in [false, true] {
         let mut port = port(version);
         add_rule(&mut port, field_equals(Field::DischargePort, "KPNAM")).unwrap();
-        let (mut export, mut order) = (outbound("2", manifest("2")), outbound("2", move_report()));
-        (export.routing.discharge_port, order.routing.discharge_port) = ("AEJEA".into(), "KPNAM".into());
+        let (mut export, mut loading_order) = (outbound("2", manifest("2")), outbound("2", move_report()));
+        (export.routing.discharge_port, loading_order.routing.discharge_port) = ("AEJEA".into(), "KPNAM".into());
         send(&mut port, CONTAINER, export);
         assert_eq!(blockers(&port, CONTAINER), [Blocker::Arrival]);
         assert_eq!(send(&mut port, CONTAINER, gate_in()), Stage::Released);
         if is_loaded {
-            submit_move(&mut port, ReportKind::Loading, order);
+            submit_move(&mut port, ReportKind::Loading, loading_order);
             assert_eq!(alarm_kinds(&port), ["late"]);
         } else {
-            assert_eq!(send(&mut port, CONTAINER, order), Stage::Queued);
+            assert_eq!(send(&mut port, CONTAINER, loading_order), Stage::Queued);
         }
         port.assert_consistent();
     }
@@ -593,11 +598,11 @@ fn release_gate_catches_missed_revocation(version: Version) {
 
 #[apply(from_v5!)]
 fn rules_see_the_goods_of_a_document_that_changes_no_declaration(version: Version) {
-    let mut order = with_goods("", 12, stowage_plan("O", 12));
-    order.goods[0].description = "rifles".into();
+    let mut loading_order = with_goods("", 12, stowage_plan("O", 12));
+    loading_order.goods[0].description = "rifles".into();
     for (field, value, document) in [
         (Field::HsCode, "090112", with_goods("090112", 12, manifest("1"))),
-        (Field::Description, "rifles", order),
+        (Field::Description, "rifles", loading_order),
     ] {
         let mut port = port_with_import(version);
         add_rule(
@@ -657,6 +662,7 @@ fn superseded_plan_is_still_compared_and_exit_dated_before_release_raises_alarm(
 fn empty_return_at_another_terminal_may_precede_exit_report(version: Version) {
     let mut port = port_with_import(version);
     let empty_return = declaration(CONTAINER, "south", with_mass(0, gate_in()));
+    // The scopes are the terminals at which the sender of a request needs a role.
     assert_eq!(
         (
             port.ledger.scopes_of(&empty_return).len(),

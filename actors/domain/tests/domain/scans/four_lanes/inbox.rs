@@ -39,6 +39,7 @@ fn pending_record_delays_release_on_documents_and_raises_alarm_when_overdue() {
         site.assert_consistent();
         site.drain_inboxes();
         site.run_actors();
+        // `clearances` lists the updates sent to the terminal, where `true` means that the container may leave.
         assert_eq!(
             (site.clearances(CONTAINER), site.cases_awaiting_officer()),
             (vec![false], vec![CONTAINER.to_owned()])
@@ -46,6 +47,7 @@ fn pending_record_delays_release_on_documents_and_raises_alarm_when_overdue() {
     });
 }
 
+/// After a restore from backup, releases are frozen while the gateways deliver their records again.
 #[test]
 fn freeze_waits_for_gateway_with_pending_record() {
     let mut site = Site::without_image_review();
@@ -140,6 +142,7 @@ fn suspicious_pending_record_raises_alarm_if_visit_has_ended() {
         }
         .unwrap();
         site.drain_inboxes();
+        // The `late` alarm reports a suspicion that arose after the container had left.
         assert_eq!(alarms(&mut site), [format!("late:{CONTAINER}")]);
         site.assert_consistent();
     }
@@ -255,7 +258,7 @@ fn barrier_order_applies_to_latest_truck_unless_it_carries_two_containers() {
     lane.devices.truncate(1);
     lane.devices[0].kind = portcullis_domain::lane::DeviceKind::Controller;
     site.external("admin", ExternalBody::DefineLane(lane)).unwrap();
-    let has_order = |site: &Site| {
+    let has_barrier_order = |site: &Site| {
         [CONTAINER, OTHER_CONTAINER].map(|number| {
             site.ledger
                 .clearance_change_at_barrier(LANE, site.case(number).no)
@@ -265,9 +268,9 @@ fn barrier_order_applies_to_latest_truck_unless_it_carries_two_containers() {
     let earlier = Timestamp(site.now.0 - 5_000);
     site.write_record(Weighbridge, &[CONTAINER], site.now, Load::default());
     site.write_record(Weighbridge, &[OTHER_CONTAINER], earlier, Load::default());
-    assert_eq!(has_order(&site), [true, false]);
+    assert_eq!(has_barrier_order(&site), [true, false]);
     site.write_record(Radiography, &[CONTAINER, OTHER_CONTAINER], earlier, Load::default());
-    assert_eq!(has_order(&site), [false, false]);
+    assert_eq!(has_barrier_order(&site), [false, false]);
 }
 
 /// Restores a snapshot of the ledger as a new cluster.
@@ -326,9 +329,9 @@ fn record_with_lost_files_is_analysed_when_resubmitted() {
             site.case(CONTAINER).suspicion() > Tier::Release,
             load.image_weight.is_some()
         );
-        let entries = site.leaves.len();
+        let log_size_before = site.leaves.len();
         site.submit(&image, &[CONTAINER]);
-        assert_eq!(site.leaves.len(), entries);
+        assert_eq!(site.leaves.len(), log_size_before);
         site.assert_consistent();
     }
 }
@@ -340,7 +343,8 @@ fn resubmitted_pending_record_keeps_its_visit_and_is_recorded_once() {
     let image = site.store_in_inbox(Radiography, &[CONTAINER], SUSPICIOUS_LOAD);
     restore(&mut site);
     let (no, ledger) = (site.case(CONTAINER).no, &site.ledger);
-    // The node must store the files under the same visit, because their digests include its number.
+    // The node must store the resubmitted files under the original visit, because each file's digest includes the
+    // visit's inspection number.
     let target = ledger.scan_target((image.id, image.revision), 0, &id(CONTAINER), image.captured_at);
     assert!(matches!(target, ScanTarget::Recorded(visit, _) if visit == no));
     assert!(ledger.is_in_inbox(image.id) && ledger.has_record_in_inbox(no));

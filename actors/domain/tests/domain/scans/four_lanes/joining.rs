@@ -71,6 +71,7 @@ fn departed_container_with_non_iso_number_keeps_its_records_and_alarms() {
         let record = site.write_record(Radiation, &[], now, load);
         site.advance(2 * JOIN_WAIT_MS);
         assert!(site.case(CONTAINER).scan(record.id).is_none());
+        // The `late` alarm reports a suspicion that arose after the container had left.
         assert_eq!(
             alarms(&mut site).contains(&format!("late:{NON_ISO_NUMBER}")),
             has_radiation_source
@@ -82,7 +83,9 @@ fn departed_container_with_non_iso_number_keeps_its_records_and_alarms() {
 #[test]
 fn failed_camera_read_counts_as_another_truck_unless_a_known_truck_explains_it() {
     const UNREAD: &str = "NOREAD";
-    // The X-ray identifies the container at 0 s, and the portal records a pass at 1 s. Then these records arrive.
+    // The X-ray identifies the container at 0 s, and the portal records a pass at 1 s. Each case lists the records that
+    // arrive next, as (sensor, number read, capture time in seconds), and whether the portal's record is joined to the
+    // container.
     let cases = [
         (vec![(Ocr, UNREAD, 15)], true),
         (vec![(Ocr, UNREAD, 0), (Ocr, UNREAD, 15)], false),
@@ -90,7 +93,8 @@ fn failed_camera_read_counts_as_another_truck_unless_a_known_truck_explains_it()
         (vec![(Ocr, CONTAINER, 0), (Ocr, UNREAD, 15)], false),
         (vec![(Ocr, UNREAD, 15), (Ocr, CONTAINER, 0)], false),
         (vec![(Weighbridge, CONTAINER, 0), (Weighbridge, UNREAD, 15)], true),
-        // One unidentified truck follows, so the order of the portal's records decides.
+        // Exactly one unidentified truck follows. The portal's two records can be matched to the two trucks by their
+        // order.
         (
             vec![
                 (Ocr, CONTAINER, 0),
@@ -163,6 +167,7 @@ fn join_waits_for_lagging_gateway_and_is_undone_if_another_truck_matches() {
     assert!(site.may_leave(CONTAINER));
 
     site.write_record(Radiography, &[OTHER_CONTAINER], after(now, 20_000), Load::default());
+    // The terminal is told that the container must stay, then that it may leave, and then that it must stay.
     assert_eq!(site.clearances(CONTAINER), [false, true, false]);
     assert_eq!(site.interpret(LANE, planned), Err(RefusalReason::StalePlan));
     site.assert_consistent();
@@ -176,7 +181,7 @@ fn licence_plate_resolves_ambiguous_join() {
     };
     // In the last case, the weighbridge ticket is close in time only to the first truck, and too far from the truck
     // with the matching plate.
-    for (second_ms, is_ticket_first, is_joined) in [
+    for (second_truck_ms, is_ticket_first, is_joined) in [
         (8_000, true, true),
         (8_000, false, true),
         (55_000, false, true),
@@ -188,7 +193,7 @@ fn licence_plate_resolves_ambiguous_join() {
         let now = site.now;
         site.write_record(Radiography, &[CONTAINER], now, Load::default());
         let mut records: [(_, &[&str], _); 2] = [
-            (Radiography, &[OTHER_CONTAINER], after(now, second_ms)),
+            (Radiography, &[OTHER_CONTAINER], after(now, second_truck_ms)),
             (Weighbridge, &[], now),
         ];
         records.rotate_left(usize::from(is_ticket_first));
@@ -200,7 +205,7 @@ fn licence_plate_resolves_ambiguous_join() {
         assert_eq!(
             [CONTAINER, OTHER_CONTAINER].map(|number| site.case(number).suspicion()),
             expected,
-            "{second_ms}"
+            "{second_truck_ms}"
         );
         site.assert_consistent();
     }
@@ -372,10 +377,10 @@ fn dense_traffic_causes_no_missed_alarm_or_release_based_on_wrong_record() {
     let (mut alarms_delivered, mut others_stopped, mut released) = (0, 0, 0);
     for seed in 0..8 {
         let (mut site, mut random) = (Site::without_image_review(), Random(seed));
-        let sources = Vec::from_iter((0..TRUCK_COUNT).map(|_| random.within(0..10) == 0));
+        let radioactive_trucks = Vec::from_iter((0..TRUCK_COUNT).map(|_| random.within(0..10) == 0));
         let deliveries = generate_traffic(&mut random, site.now, true);
-        let trucks = deliver(&mut site, &deliveries, &sources, |_, _| {});
-        for (truck, has_source) in sources.into_iter().enumerate() {
+        let trucks = deliver(&mut site, &deliveries, &radioactive_trucks, |_, _| {});
+        for (truck, has_source) in radioactive_trucks.into_iter().enumerate() {
             let (number, case) = (container(truck), site.case(&container(truck)));
             let is_alarmed = has_source
                 && deliveries
@@ -426,6 +431,8 @@ fn in_dense_traffic_compliant_containers_rarely_need_an_officer() {
                 .count()
     };
     for seed in 0..4 {
+        // Compare three sites: one where the portal is optional, one that scans at the gate and lets trucks leave
+        // before the image review, and one where the portal is required.
         let (mut optional, mut at_gate) = (Site::without_image_review(), Site::new(Transport::Files));
         optional.change_policy(|policy| {
             policy
@@ -433,7 +440,7 @@ fn in_dense_traffic_compliant_containers_rarely_need_an_officer() {
                 .retain(|requirement| requirement.modality == Radiography)
         });
         at_gate.enable_gate_scanning();
-        let drive_on = |site: &mut Site, delivery: &Delivery| {
+        let depart_before_review = |site: &mut Site, delivery: &Delivery| {
             if delivery.sensor == Radiography {
                 site.depart(&container(delivery.truck)).unwrap();
                 site.review_image(Clear);
@@ -441,7 +448,7 @@ fn in_dense_traffic_compliant_containers_rarely_need_an_officer() {
         };
         let (optional, at_gate) = (
             count_cases_and_alarms(optional, seed, &|_, _| {}),
-            count_cases_and_alarms(at_gate, seed, &drive_on),
+            count_cases_and_alarms(at_gate, seed, &depart_before_review),
         );
         let required = count_cases_and_alarms(Site::without_image_review(), seed, &|_, _| {});
         println!(

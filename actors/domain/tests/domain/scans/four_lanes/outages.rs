@@ -60,6 +60,7 @@ fn late_record_releases_automatically_only_if_clean_and_case_is_not_held() {
             },
         );
         site.advance(JOIN_WAIT_MS);
+        // `clearances` lists the updates sent to the terminal, where `true` means that the container may leave.
         assert_eq!(
             site.clearances(CONTAINER).contains(&true),
             !has_radiation_source && !is_held
@@ -92,13 +93,13 @@ fn a_gateway_that_is_catching_up_extends_the_deadline_to_half_an_hour() {
     let stuck_at = site.now;
     site.declare_default_cargo(CONTAINER);
     site.drive_with(&[CONTAINER], PORTAL_DOWN);
-    let concluded_after = (1..=40).find(|_| {
+    let minutes_until_conclusion = (1..=40).find(|_| {
         site.wait(MINUTE_MS);
         site.heartbeat(LANE, Radiation, stuck_at);
         site.run_actors();
         site.case(CONTAINER).conclusion.is_some()
     });
-    assert_eq!(concluded_after, Some(30));
+    assert_eq!(minutes_until_conclusion, Some(30));
 }
 
 #[test]
@@ -234,14 +235,14 @@ fn a_missing_image_does_not_block_a_lane_with_a_live_portal() {
 
 #[test]
 fn valid_image_automatically_replaces_defective_image_that_was_not_suspicious() {
-    let findings = [
+    let cases = [
         (None, Clear),
         (None, Unreadable),
         (None, Suspicious),
         (Some(CONTRABAND), Clear),
     ];
-    for (image_weight, verdict) in findings {
-        for (is_revision, is_read_first) in [(false, false), (false, true), (true, false), (true, true)] {
+    for (image_weight, verdict) in cases {
+        for (is_revision, is_reviewed_before_replacement) in [(false, false), (false, true), (true, false), (true, true)] {
             for_each_transport(&[Transport::Files, Transport::Mixed], |site| {
                 site.declare_default_cargo(CONTAINER);
                 site.drive_with(
@@ -252,7 +253,7 @@ fn valid_image_automatically_replaces_defective_image_that_was_not_suspicious() 
                         ..Load::default()
                     },
                 );
-                if is_read_first {
+                if is_reviewed_before_replacement {
                     site.review_image(verdict);
                 }
                 assert_eq!(site.clearances(CONTAINER), [false]);
@@ -270,15 +271,15 @@ fn valid_image_automatically_replaces_defective_image_that_was_not_suspicious() 
                 } else {
                     site.write_record(Radiography, &[CONTAINER], defective.captured_at, Load::default());
                 }
-                let first = site.case(CONTAINER).image_reviews[0].id;
-                for _ in usize::from(is_read_first)..2 {
+                let defective_review = site.case(CONTAINER).image_reviews[0].id;
+                for _ in usize::from(is_reviewed_before_replacement)..2 {
                     assert!(!site.may_leave(CONTAINER), "both images must be reviewed");
-                    image_review::read_next_image(site, |review| if review == first { verdict } else { Clear });
+                    image_review::read_next_image(site, |review| if review == defective_review { verdict } else { Clear });
                 }
                 assert_eq!(
                     site.may_leave(CONTAINER),
                     image_weight.is_none() && verdict != Suspicious,
-                    "{image_weight:?} {verdict:?} {is_revision} {is_read_first}"
+                    "{image_weight:?} {verdict:?} {is_revision} {is_reviewed_before_replacement}"
                 );
             });
         }

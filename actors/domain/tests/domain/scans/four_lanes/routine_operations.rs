@@ -47,7 +47,8 @@ fn eight_containers_are_spread_over_the_four_lanes() {
                 .filter(|number| site.instruction(number) == Some(Instruction::GoToLane(Some(lane))))
                 .count()
         };
-        // A controller calls up one truck at a time.
+        // A lane with live devices is assigned only one truck at a time. Lanes whose devices only write files share all
+        // eight.
         assert_eq!(
             LANES.map(sent_to),
             [if site.transport == Transport::Files { 2 } else { 1 }; 4]
@@ -102,6 +103,7 @@ fn overweight_container_is_stopped_despite_clear_image() {
             },
         );
         site.review_image(Clear);
+        // `clearances` lists the updates sent to the terminal, where `true` means that the container may leave.
         assert_eq!(
             (site.cases_awaiting_officer(), site.clearances(CONTAINER)),
             (vec![CONTAINER.to_owned()], vec![false])
@@ -116,8 +118,8 @@ fn clear_rescan_ordered_by_one_officer_resolves_unreadable_image() {
         site.review_image(Unreadable);
         site.refer(CONTAINER, Channel::Scan).unwrap();
         site.schedule();
-        let advised = (site.transport == Transport::Files).then_some(LANE);
-        assert_eq!(site.instruction(CONTAINER), Some(Instruction::ScanAgain(advised)));
+        let advised_lane = (site.transport == Transport::Files).then_some(LANE);
+        assert_eq!(site.instruction(CONTAINER), Some(Instruction::ScanAgain(advised_lane)));
         site.drive(CONTAINER);
         assert_eq!(site.instruction(CONTAINER), Some(Instruction::Wait));
         site.review_image(Clear);
@@ -299,6 +301,7 @@ fn exit_of_unannounced_empty_container_closes_its_case() {
             equipment: id(CONTAINER),
             gate: "north".to_owned(),
             empty: true,
+            // The latest time at which the container can have passed the gate.
             latest: Some(site.now),
         };
         site.external("tos", ExternalBody::Document(exit)).unwrap();
@@ -361,9 +364,9 @@ fn resubmitted_or_rewritten_records_do_not_revoke_release() {
         site.advance(HOUR_MS);
         let scans = site.case(CONTAINER).scans.clone();
         for scan in scans.iter().map(|recorded| &*recorded.scan) {
-            let (numbers, entries) = (if scan.is_joined() { &[][..] } else { &[CONTAINER] }, site.leaves.len());
+            let (numbers, log_size_before) = (if scan.is_joined() { &[][..] } else { &[CONTAINER] }, site.leaves.len());
             site.submit(scan, numbers);
-            assert_eq!(site.leaves.len(), entries);
+            assert_eq!(site.leaves.len(), log_size_before);
             site.submit(
                 &Scan {
                     revision: Digest([9; 32]),
@@ -429,11 +432,11 @@ fn exit_scan_stops_examined_container_only_for_new_findings() {
 #[test]
 fn borderline_pass_triggers_policy_rescan() {
     for_each_transport(ALL_TRANSPORTS, |site| {
-        let (overhead, rescan_modality) = (LaneId(20), Modality::RadiographyAbove);
-        let mut lane = build::lane(overhead, TERMINAL, &[Radiation, Radiography, rescan_modality]);
+        let (overhead_lane, rescan_modality) = (LaneId(20), Modality::RadiographyAbove);
+        let mut lane = build::lane(overhead_lane, TERMINAL, &[Radiation, Radiography, rescan_modality]);
         lane.scheduled = true;
         site.external("admin", ExternalBody::DefineLane(lane)).unwrap();
-        let (key, expect, node, boot) = (ActorKey::Lane(overhead), Epoch::NONE, build::NODE, build::BOOT);
+        let (key, expect, node, boot) = (ActorKey::Lane(overhead_lane), Epoch::NONE, build::NODE, build::BOOT);
         site.cluster(ClusterCommand::Place {
             key,
             expect,
@@ -443,6 +446,7 @@ fn borderline_pass_triggers_policy_rescan() {
         .unwrap();
         site.change_policy(|policy| {
             policy.image_review = None;
+            // Rescan a container once a score reaches `from`, and then reduce the review thresholds by `lowers`.
             policy.look_again = Some(portcullis_domain::rescan::RescanPolicy {
                 with: rescan_modality,
                 from: -60_000,
@@ -454,11 +458,12 @@ fn borderline_pass_triggers_policy_rescan() {
         site.declare_default_cargo(CONTAINER);
         site.drive(CONTAINER);
         let case = site.case(CONTAINER);
+        // A rescan has been granted, so the case is not concluded yet.
         assert!(case.second_look.is_some() && case.conclusion.is_none());
-        site.start_pass(case.no, overhead).unwrap();
-        let mut evidence = site.sensor_evidence(overhead, Weights::ZERO);
+        site.start_pass(case.no, overhead_lane).unwrap();
+        let mut evidence = site.sensor_evidence(overhead_lane, Weights::ZERO);
         evidence.retain(|item| item.modality == rescan_modality);
-        site.finish_pass(case.no, overhead, evidence).unwrap();
+        site.finish_pass(case.no, overhead_lane, evidence).unwrap();
         site.run_actors();
         assert_eq!(
             (site.conclusion_sensors(CONTAINER), site.may_leave(CONTAINER)),

@@ -1,11 +1,13 @@
-//! Tests for containers scanned on two lanes, over every combination of transports (invariant P24).
+//! Tests for containers scanned on two lanes. The result must be the same whether each lane's devices are live
+//! (connected over gRPC) or write files (invariant P24).
 
 use super::*;
 
-/// Whether the first and the second lane attach over gRPC.
-const COMBINATIONS: [[bool; 2]; 4] = [[false, false], [false, true], [true, false], [true, true]];
+/// Each pair says whether the first lane and the second lane are live.
+const TRANSPORT_COMBINATIONS: [[bool; 2]; 4] = [[false, false], [false, true], [true, false], [true, true]];
 
-/// Creates a site with only `sensors`, on its first two lanes, and with [`CONTAINER`] waiting for a scan.
+/// Creates a site where [`CONTAINER`] waits for a scan. The first two lanes have the given `sensors`, and the other
+/// lanes have none.
 fn site_with(sensors: [&[Modality]; 2], live: [bool; 2]) -> Site {
     let mut site = Site::without_image_review();
     site.change_policy(|policy| {
@@ -31,7 +33,8 @@ fn site_with(sensors: [&[Modality]; 2], live: [bool; 2]) -> Site {
     site
 }
 
-/// Records a live pass of [`CONTAINER`] as a scan, or submits a clean record.
+/// Records a clean scan of [`CONTAINER`]: as evidence from the lane if `is_live` is set, and otherwise as a file
+/// record.
 fn scan_on(site: &mut Site, lane: LaneId, sensor: Modality, is_live: bool) {
     if is_live {
         let case = site.case(CONTAINER);
@@ -67,12 +70,13 @@ fn follow_instruction(site: &mut Site, lane: LaneId, sensor: Modality, is_live: 
 
 #[test]
 fn policy_rescan_works_over_every_transport() {
-    for live in COMBINATIONS {
+    for live in TRANSPORT_COMBINATIONS {
         let mut site = site_with([&[Radiography], &[Weighbridge]], live);
         site.change_policy(|policy| {
             policy
                 .required
                 .retain(|requirement| requirement.modality == Radiography);
+            // Rescan a container once a score reaches `from`, and then reduce the review thresholds by `lowers`.
             policy.look_again = Some(portcullis_domain::rescan::RescanPolicy {
                 with: Weighbridge,
                 from: -60_000,
@@ -101,26 +105,26 @@ fn policy_rescan_works_over_every_transport() {
 
 #[test]
 fn required_sensors_can_be_split_across_two_lanes() {
-    for live in COMBINATIONS {
+    for live in TRANSPORT_COMBINATIONS {
         let mut site = site_with([&[Radiography], &[Radiation]], live);
         // A policy can be adopted even though no single lane has all the required sensors.
         site.change_policy(|policy| policy.name = "shared".to_owned());
-        let is_partial = |site: &Site, lane| {
+        let accepts_partial_pass = |site: &Site, lane| {
             site.ledger
                 .accepts_partial_pass(site.ledger.lane(lane).unwrap(), &site.case(CONTAINER))
         };
         assert_eq!(site.instruction(CONTAINER), Some(Instruction::GoToLane(None)));
-        assert!(is_partial(&site, LANE));
+        assert!(accepts_partial_pass(&site, LANE));
         scan_on(&mut site, LANE, Radiography, live[0]);
         site.schedule();
-        let second = LANES[1];
+        let second_lane = LANES[1];
         assert_eq!(
             site.instruction(CONTAINER),
-            Some(Instruction::GoToLane(Some(second))),
+            Some(Instruction::GoToLane(Some(second_lane))),
             "{live:?}"
         );
-        assert!(!is_partial(&site, second));
-        follow_instruction(&mut site, second, Radiation, live[1]);
+        assert!(!accepts_partial_pass(&site, second_lane));
+        follow_instruction(&mut site, second_lane, Radiation, live[1]);
         assert_eq!(
             (site.conclusion_sensors(CONTAINER), site.may_leave(CONTAINER)),
             (vec![Radiation, Radiography], true),
@@ -137,13 +141,14 @@ fn clearest_image_is_used_without_discarding_findings_from_worse_image() {
         (CONTRABAND, None, false),
         (0, Some(FindingCode::ReadingRefused), false),
     ];
-    for live in COMBINATIONS {
+    for live in TRANSPORT_COMBINATIONS {
         for (weight, code, may_leave) in images {
             let mut site = site_with([&[Radiography], &[Radiation, Radiography]], live);
             scan_on(&mut site, LANE, Radiography, live[0]);
-            let (inspection, second, now) = (site.case(CONTAINER).no, LANES[1], site.ledger.now());
+            let (inspection, second_lane, now) = (site.case(CONTAINER).no, LANES[1], site.ledger.now());
             let degrade_image = |evidence: &mut [Evidence]| {
                 let image = evidence.iter_mut().find(|item| item.modality == Radiography).unwrap();
+                // `Shielded` means that the sensor could not see the load, so its result is inconclusive.
                 image.steps[0].ability = Ability::Shielded;
                 image.steps[0].weights = build::narcotics_weights(weight);
                 image.findings.extend(code.map(|code| SampleFinding {
@@ -152,20 +157,20 @@ fn clearest_image_is_used_without_discarding_findings_from_worse_image() {
                 }));
             };
             if live[1] {
-                site.start_pass(inspection, second).unwrap();
-                let mut evidence = site.sensor_evidence(second, Weights::ZERO);
+                site.start_pass(inspection, second_lane).unwrap();
+                let mut evidence = site.sensor_evidence(second_lane, Weights::ZERO);
                 degrade_image(&mut evidence);
-                site.finish_pass(inspection, second, evidence).unwrap();
+                site.finish_pass(inspection, second_lane, evidence).unwrap();
             } else {
-                site.write_record_on(second, Radiation, &[CONTAINER], now, Load::default());
+                site.write_record_on(second_lane, Radiation, &[CONTAINER], now, Load::default());
                 site.lanes_are_stalled = true;
-                site.write_record_on(second, Radiography, &[CONTAINER], now, Load::default());
-                let task = site.ledger.records_to_interpret(second).next().unwrap();
+                site.write_record_on(second_lane, Radiography, &[CONTAINER], now, Load::default());
+                let task = site.ledger.records_to_interpret(second_lane).next().unwrap();
                 let mut analysis = site.analysis(inspection, &task.scan);
                 degrade_image(&mut analysis.evidence);
                 let scan = task.scan.into();
                 site.actor(
-                    ActorKey::Lane(second),
+                    ActorKey::Lane(second_lane),
                     ActorBody::RecordPass {
                         inspection,
                         scan,

@@ -34,6 +34,8 @@ fn oldest_images_are_allocated_uniformly_across_seeds(version: Version) {
         };
         *counts.entry((*review, analyst.clone())).or_insert(0) += 1;
     }
+    // The first allocation pairs one of the 8 oldest images with one of the 2 analysts. Each of the 16 pairs should
+    // occur about 100 times.
     assert!(
         counts.len() == 16 && counts.values().all(|count| (60..140).contains(count)),
         "{counts:?}"
@@ -167,7 +169,7 @@ fn analyst_can_settle_own_dispute_except_by_overruling_colleagues_suspicion() {
 
 #[apply(from_v5!)]
 fn a_second_reading_is_blind_and_a_disagreement_goes_to_a_third_person(version: Version) {
-    for (first, second, third, outcome) in [
+    for (first_verdict, second_verdict, arbiter_verdict, outcome) in [
         (Clear, Clear, None, Clear),
         (Unreadable, Suspicious, None, Suspicious),
         (Suspicious, Clear, Some(Clear), Clear),
@@ -182,22 +184,22 @@ fn a_second_reading_is_blind_and_a_disagreement_goes_to_a_third_person(version: 
             )
         };
         let before = visible_state(&port);
-        let review = read_image_as(&mut port, "ida", first, READ_TWICE);
+        let review = read_image_as(&mut port, "ida", first_verdict, READ_TWICE);
         assert_eq!(visible_state(&port), before);
         sign_on(&mut port, "ida");
         allocate(&mut port);
         assert_eq!(alarms(&mut port), ["image-review:second-reader"]);
-        read_image_as(&mut port, "jan", second, READ_TWICE);
-        if let Some(third) = third {
+        read_image_as(&mut port, "jan", second_verdict, READ_TWICE);
+        if let Some(arbiter_verdict) = arbiter_verdict {
             assert_eq!(alarms(&mut port), ["image-review:arbitration"]);
             for reader in ["ida", "jan"].into_iter().filter(|_| version == Version::V5) {
                 assert_eq!(
-                    arbitrate(&mut port, reader, review, third),
+                    arbitrate(&mut port, reader, review, arbiter_verdict),
                     Err(RefusalReason::OwnRuling)
                 );
             }
             port.assert_consistent();
-            arbitrate(&mut port, "sam", review, third).unwrap();
+            arbitrate(&mut port, "sam", review, arbiter_verdict).unwrap();
         }
         assert_eq!(
             (
@@ -240,6 +242,7 @@ fn marks_are_validated_and_note_is_personal_data(version: Version) {
             ImageReviewCommand::Read {
                 review,
                 report,
+                // The random draw that decides whether a second analyst reviews the image.
                 lot: READ_ONCE,
             },
         );
@@ -286,17 +289,19 @@ fn overruling_raises_alarm_if_one_admin_issued_all_analysts_login_links(version:
     let review = read_image_as(&mut port, "person/ida", Suspicious, READ_TWICE);
     sign_on(&mut port, "person/jan");
     sign_on(&mut port, "kim");
-    let related = AllocationCommand::Allocate {
+    let allocate_to_related_analyst = AllocationCommand::Allocate {
         review,
         analyst: "person/jan".parse().unwrap(),
     };
     assert_eq!(
-        port.cluster(ClusterCommand::Allocation(related)),
+        port.cluster(ClusterCommand::Allocation(allocate_to_related_analyst)),
         Err(RefusalReason::StalePlan)
     );
     sign_off(&mut port, "kim");
     read_image_as(&mut port, "person/jan", Clear, READ_ONCE);
     arbitrate(&mut port, "person/sam", review, Clear).unwrap();
+    // The `alone` alarm reports that a single person may have made a decision that needs two. Here, the admin could
+    // have logged in as each of the analysts.
     assert_eq!(
         (may_leave(&port, CONTAINER), alarms(&mut port)),
         (true, vec![format!("alone:{CONTAINER}")])

@@ -1,4 +1,7 @@
 //! Tests for the pilot described in `docs/pilot.md`: one observe-only scanner, with every image reviewed by an analyst.
+//!
+//! An observe-only lane issues no releases. A container that passes it without suspicion becomes `Observed` and may
+//! leave.
 
 use portcullis_domain::command::RolloutCommand;
 use portcullis_domain::id::LaneId;
@@ -24,7 +27,7 @@ fn gate_out(port: &mut Port, container: &str) {
         .unwrap();
 }
 
-fn enforce(port: &mut Port, lane: LaneId, reason: &str) -> CommandResult {
+fn switch_to_enforcing(port: &mut Port, lane: LaneId, reason: &str) -> CommandResult {
     let command = RolloutCommand::SetLaneMode {
         lane,
         observe_only: false,
@@ -33,7 +36,7 @@ fn enforce(port: &mut Port, lane: LaneId, reason: &str) -> CommandResult {
     port.external("ana", ExternalBody::Rollout(command))
 }
 
-fn record_results(port: &mut Port, visits: &[(InspectionNo, &str)]) -> CommandResult {
+fn record_reference_results(port: &mut Port, visits: &[(InspectionNo, &str)]) -> CommandResult {
     let results = visits.iter().map(|(inspection, container)| ReferenceResult {
         inspection: *inspection,
         equipment: id(container),
@@ -88,9 +91,9 @@ fn a_flagged_container_leaves_without_an_alarm_and_stays_in_the_queue(version: V
     let mut port = pilot_port(version);
     assert_eq!(declare_and_scan(&mut port, 1, CONTAINER, CONTRABAND), Stage::Held);
     gate_out(&mut port, CONTAINER);
-    let entries = port.leaves.len();
+    let log_size_before = port.leaves.len();
     gate_out(&mut port, CONTAINER);
-    assert_eq!((port.leaves.len(), port.stage(CONTAINER)), (entries, Stage::Held));
+    assert_eq!((port.leaves.len(), port.stage(CONTAINER)), (log_size_before, Stage::Held));
     assert_eq!(alarms(&mut port), ["image-review:unstaffed"]);
     read_image(&mut port, Clear);
     release_by(&mut port, "ana", CONTAINER, false).unwrap();
@@ -103,7 +106,7 @@ fn exit_raises_alarm_after_hold_suspicious_verdict_or_enforcement(version: Versi
     let causes: [fn(&mut Port); 3] = [
         |port| assert!(port.hold(CONTAINER).is_ok()),
         |port| read_image(port, Suspicious),
-        |port| assert!(enforce(port, LANE, "week 4").is_ok()),
+        |port| assert!(switch_to_enforcing(port, LANE, "week 4").is_ok()),
     ];
     for cause in causes {
         let mut port = pilot_port(version);
@@ -134,7 +137,8 @@ fn container_held_before_switch_to_observe_only_raises_exit_alarm(version: Versi
     assert!(alarms(&mut port).contains(&format!("exit:{CONTAINER}")));
 }
 
-/// The container may have bypassed the scanner, and its case is not in any officer's queue.
+/// The alarm is needed because the container may have bypassed the scanner, and no officer would notice: the case is
+/// not in any officer's queue.
 #[apply(from_v6!)]
 fn an_exit_before_the_scan_raises_an_alarm_even_if_all_lanes_observe(version: Version) {
     let mut port = pilot_port(version);
@@ -184,11 +188,11 @@ fn enabling_enforcement_refers_observed_containers_to_an_officer(version: Versio
         declare_and_scan(&mut port, number, container, CLEAN);
         read_image(&mut port, Clear);
     }
-    enforce(&mut port, SCANNING_LANE, "another lane").unwrap();
-    assert_eq!(enforce(&mut port, LANE, ""), Err(RefusalReason::InvalidArgument));
+    switch_to_enforcing(&mut port, SCANNING_LANE, "another lane").unwrap();
+    assert_eq!(switch_to_enforcing(&mut port, LANE, ""), Err(RefusalReason::InvalidArgument));
     assert_eq!(port.ledger.inspections_to_review_if_enforcing(LANE).len(), 2);
 
-    enforce(&mut port, LANE, "week 4").unwrap();
+    switch_to_enforcing(&mut port, LANE, "week 4").unwrap();
     assert_eq!(release_blockers(&port, CONTAINER), [Blocker::Decision]);
     release_by(&mut port, "ana", CONTAINER, false).unwrap();
     gate_out(&mut port, CONTAINER);
@@ -204,10 +208,10 @@ fn version_5_leaves_containers_observed_and_rejects_reference_results() {
     declare(&mut port, CONTAINER, "M");
     port.profile_and_select(CONTAINER);
     assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Observed));
-    enforce(&mut port, SCANNING_LANE, "week 4").unwrap();
+    switch_to_enforcing(&mut port, SCANNING_LANE, "week 4").unwrap();
     assert_eq!(port.stage(CONTAINER), Stage::Observed);
     let no = port.case(CONTAINER).no;
-    assert!(record_results(&mut port, &[(no, CONTAINER)]).is_err());
+    assert!(record_reference_results(&mut port, &[(no, CONTAINER)]).is_err());
 }
 
 #[apply(from_v6!)]
@@ -217,16 +221,16 @@ fn reference_results_are_recorded_atomically_without_changing_cases(version: Ver
     declare_and_scan(&mut port, 2, OTHER_CONTAINER, CLEAN);
     let (ended, open) = (port.case(CONTAINER).no, port.case(OTHER_CONTAINER));
     gate_out(&mut port, CONTAINER);
-    let start = port.leaves.len();
+    let log_size_before = port.leaves.len();
     for invalid in [
         &[][..],
         &[(ended, CONTAINER), (open.no, CONTAINER)],
         &[(InspectionNo(u64::MAX), CONTAINER)],
     ] {
-        assert_eq!(record_results(&mut port, invalid), Err(RefusalReason::InvalidArgument));
+        assert_eq!(record_reference_results(&mut port, invalid), Err(RefusalReason::InvalidArgument));
     }
-    record_results(&mut port, &[(ended, CONTAINER), (open.no, OTHER_CONTAINER)]).unwrap();
-    assert_eq!(port.leaves.len(), start + 2);
+    record_reference_results(&mut port, &[(ended, CONTAINER), (open.no, OTHER_CONTAINER)]).unwrap();
+    assert_eq!(port.leaves.len(), log_size_before + 2);
     assert_eq!(
         (port.stage(OTHER_CONTAINER), port.case(OTHER_CONTAINER).facts_version()),
         (Stage::Observed, open.facts_version())
@@ -236,7 +240,7 @@ fn reference_results_are_recorded_atomically_without_changing_cases(version: Ver
 
     let command = ("record_results".to_owned(), port.commands.last().unwrap().clone());
     port.compare_golden(Version::V6, "pilot-commands.hex", &[command]);
-    enforce(&mut port, LANE, "week 4").unwrap();
+    switch_to_enforcing(&mut port, LANE, "week 4").unwrap();
     let leaves = ["reference_result_recorded", "observation_ended"].map(|kind| {
         let leaf = port.leaves.iter().find(|leaf| leaf.event.kind() == kind).unwrap();
         (kind.to_owned(), leaf.clone())
@@ -292,14 +296,14 @@ fn removing_last_scanner_of_lane_puts_observed_containers_under_review(version: 
 
 #[apply(from_v6!)]
 fn closing_case_after_observed_exit_raises_alarm_only_if_two_officers_are_required(version: Version) {
-    for (has_rule, is_on_hold, verdict) in [
+    for (has_four_eyes_rule, is_on_hold, verdict) in [
         (false, false, Clear),
         (true, false, Clear),
         (false, true, Clear),
         (false, false, Suspicious),
     ] {
         let mut port = pilot_port(version);
-        if has_rule {
+        if has_four_eyes_rule {
             let mut strict = (**port.ledger.policy().unwrap().1).clone();
             strict.two_officers = vec![FourEyesRule {
                 concluded: Tier::Exam,
@@ -317,9 +321,10 @@ fn closing_case_after_observed_exit_raises_alarm_only_if_two_officers_are_requir
         let (inspection, reason) = (port.case(CONTAINER).no, "it has left".to_owned());
         port.external("ana", ExternalBody::Visit(VisitCommand::Close { inspection, reason }))
             .unwrap();
+        // The `alone` alarm reports that a single person made a decision that needs two.
         assert_eq!(
             alarms(&mut port).contains(&format!("alone:{CONTAINER}")),
-            has_rule || is_on_hold || verdict == Suspicious
+            has_four_eyes_rule || is_on_hold || verdict == Suspicious
         );
         port.assert_consistent();
     }

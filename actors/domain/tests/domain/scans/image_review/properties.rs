@@ -5,17 +5,17 @@ use portcullis_domain::audit::Audit;
 use super::*;
 
 /// Applies one random operation. The ledger may refuse it.
-fn apply_step(port: &mut Port, number: u8, (kind, is_second, draw): (u8, bool, u8)) {
-    let (container, other) = if is_second {
+fn apply_step(port: &mut Port, scan_seed: u8, (kind, uses_other_container, random_byte): (u8, bool, u8)) {
+    let (container, other) = if uses_other_container {
         (OTHER_CONTAINER, CONTAINER)
     } else {
         (CONTAINER, OTHER_CONTAINER)
     };
-    let analyst = ["ida", "jan", "kim"][usize::from(draw % 3)];
-    let verdict = [Clear, Clear, Clear, Suspicious, Unreadable][usize::from(draw % 5)];
+    let analyst = ["ida", "jan", "kim"][usize::from(random_byte % 3)];
+    let verdict = [Clear, Clear, Clear, Suspicious, Unreadable][usize::from(random_byte % 5)];
     match kind {
         0..=2 => declare(port, container, "M"),
-        3..=5 => scan(port, number, container, if draw < 24 { CONTRABAND } else { CLEAN }),
+        3..=5 => scan(port, scan_seed, container, if random_byte < 24 { CONTRABAND } else { CLEAN }),
         6..=11 => {
             sign_on(port, analyst);
             allocate(port);
@@ -25,7 +25,7 @@ fn apply_step(port: &mut Port, number: u8, (kind, is_second, draw): (u8, bool, u
                     analyst,
                     *review,
                     verdict,
-                    if draw < 80 { READ_TWICE } else { READ_ONCE },
+                    if random_byte < 80 { READ_TWICE } else { READ_ONCE },
                 )
                 .unwrap();
             }
@@ -37,17 +37,17 @@ fn apply_step(port: &mut Port, number: u8, (kind, is_second, draw): (u8, bool, u
                 arbitrate(port, "sam", review, verdict).unwrap();
             }
         }
-        15 => drop(set_review_policy(port, (draw > 64).then(review_all_policy))),
-        16 => drop(set_police_hold(port, container, draw < 100)),
+        15 => drop(set_review_policy(port, (random_byte > 64).then(review_all_policy))),
+        16 => drop(set_police_hold(port, container, random_byte < 100)),
         _ if port.ledger.open_inspection(&id(container)).is_none() => {}
         17..=19 => drop(release_by(
             port,
-            ["ana", "ben"][usize::from(draw % 2)],
+            ["ana", "ben"][usize::from(random_byte % 2)],
             container,
-            draw < 40,
+            random_byte < 40,
         )),
         20 => drop(port.depart(container)),
-        21 if draw < 100 => drop(close(port, container)),
+        21 if random_byte < 100 => drop(close(port, container)),
         21 => drop(
             port.refer(container, Channel::Examination)
                 .and_then(|_| port.examine(container, false)),
@@ -76,16 +76,19 @@ fn no_history_releases_an_unread_image_or_strands_a_review(version: Version) {
         steps in prop::collection::vec((0..31_u8, any::<bool>(), any::<u8>()), 20..90)
     )| {
         let mut port = port_with_image_review(version, selective.then(|| SelectionPolicy::with_budget(0)));
-        for (number, operation) in (0..).zip(steps) {
-            apply_step(&mut port, number, operation);
+        for (scan_seed, operation) in (0..).zip(steps) {
+            apply_step(&mut port, scan_seed, operation);
             let backlog = port.ledger.review_backlog();
+            // `first` and `second` count the reviews that wait for a first and for a second reading.
             let counted = backlog.first + backlog.second + backlog.allocated + backlog.disputed;
             prop_assert_eq!(counted, port.ledger.open_reviews().count());
         }
         port.assert_consistent();
         let cases = port.ledger.inspections_from(InspectionNo(0));
         let awaiting_analyst = Vec::from_iter(cases.filter(|case| case.awaits_only_analyst()).map(|case| case.no));
-        // Drain the backlog: each analyst clears an image, and a senior officer clears every disputed one.
+        // Drain the backlog: each analyst clears an image, and a senior officer clears every disputed one. In
+        // `apply_step`, kind 6 is a review and kind 14 is an arbitration. The bytes 90 to 92 select the three analysts
+        // and the verdict `Clear`.
         for _ in 0..4 * port.ledger.open_reviews().count() {
             for operation in [(6, false, 90), (6, false, 91), (6, false, 92), (14, false, 90)] {
                 apply_step(&mut port, 0, operation);

@@ -1,5 +1,7 @@
-//! Tests that recovery from a backup handles scanner gateways, lost verdicts and exits after the backup (invariant
-//! P23).
+//! Tests how recovery from a backup handles scanner gateways, lost verdicts and exits after the backup.
+//!
+//! A restored cluster freezes all releases until two officers confirm the recovery (invariant P23). It keeps a numbered
+//! checklist of recovery entries, one for each thing that may have been lost.
 
 use portcullis_domain::command::{DocumentCommand, RecoveryCommand, ReportCommand};
 use portcullis_domain::id::{ClusterId, LaneId};
@@ -12,8 +14,8 @@ use portcullis_domain::visit::Collector;
 use super::*;
 use crate::scans::lanes::set_observe_only;
 
-/// Restores the ledger an hour later, and returns a time between the backup and the restore. Recovery entry 1 is the
-/// terminal, which has already reported, and entry 2 is the scanner.
+/// Restores the ledger an hour later, and returns a time between the backup and the restore. Recovery entry 1 waits for
+/// the terminal to report its losses, which this function does. Entry 2 waits for the scanner to catch up.
 fn restore(port: &mut Port) -> Timestamp {
     let (cluster, until) = (
         ClusterId([port.ledger.cluster().unwrap().0[0] + 1; 16]),
@@ -50,6 +52,7 @@ fn catch_up(port: &mut Port) {
     heartbeat(port, Some(port.ledger.now()), true);
 }
 
+/// Places holds for the given recovery entries, or for all unresolved entries if the list is empty.
 fn place_holds(port: &mut Port, entries: &[u16]) {
     port.external(
         "ana",
@@ -120,8 +123,8 @@ fn resubmit(port: &mut Port, captured_at: Timestamp, weight: i32) {
 #[test]
 fn each_recovery_waits_until_scanner_catches_up_or_is_removed() {
     let mut port = port_with_declared_container();
-    let earlier = restore(&mut port);
-    for (until, readable) in [(None, true), (Some(earlier), true), (Some(port.ledger.now()), false)] {
+    let before_restore = restore(&mut port);
+    for (until, readable) in [(None, true), (Some(before_restore), true), (Some(port.ledger.now()), false)] {
         heartbeat(&mut port, until, readable);
         assert_eq!(entry_states(&port), [Resolved, Open]);
     }
@@ -148,9 +151,9 @@ fn unread_or_resubmitted_image_is_listed_and_needs_two_analysts_but_no_hold() {
         } else {
             port_with_declared_container()
         };
-        let earlier = restore(&mut port);
+        let before_restore = restore(&mut port);
         if !is_in_backup {
-            resubmit(&mut port, earlier, CLEAN);
+            resubmit(&mut port, before_restore, CLEAN);
         }
         catch_up(&mut port);
         report_lost(&mut port, vec![Lost::Review(id(CONTAINER))]);
@@ -179,20 +182,20 @@ fn resubmitted_image_is_reviewed_regardless_of_sampling_rate() {
         }),
     )
     .unwrap();
-    let earlier = restore(&mut port);
-    resubmit(&mut port, earlier, CLEAN);
+    let before_restore = restore(&mut port);
+    resubmit(&mut port, before_restore, CLEAN);
     assert_eq!(review_grounds(&port, CONTAINER), [ReviewGround::Random]);
 }
 
 #[test]
 fn confirming_recovery_accepts_exit_without_alarm_review_or_effect_on_next_visit() {
-    for (is_dated, exit_first) in [(true, true), (true, false), (false, false)] {
+    for (has_move_time, exit_first) in [(true, true), (true, false), (false, false)] {
         let mut port = port_with_declared_container();
-        let earlier = restore(&mut port);
+        let before_restore = restore(&mut port);
         for is_exit in [exit_first, !exit_first] {
             match is_exit {
-                true => gate_out(&mut port, "person/eva", is_dated.then_some(earlier.plus_millis(1000))),
-                false => resubmit(&mut port, earlier, CLEAN),
+                true => gate_out(&mut port, "person/eva", has_move_time.then_some(before_restore.plus_millis(1000))),
+                false => resubmit(&mut port, before_restore, CLEAN),
             }
         }
         assert_eq!(entry_states(&port).last(), Some(&Open));
@@ -219,10 +222,10 @@ fn suspicion_raises_exit_alarm_whether_reported_before_or_after_exit() {
     for raise_suspicion in suspicions {
         for exit_first in [true, false] {
             let mut port = port_with_unread_image(Version::V6);
-            let earlier = restore(&mut port);
+            let before_restore = restore(&mut port);
             for is_exit in [exit_first, !exit_first] {
                 match is_exit {
-                    true => gate_out(&mut port, "tos", Some(earlier)),
+                    true => gate_out(&mut port, "tos", Some(before_restore)),
                     false => raise_suspicion(&mut port),
                 }
             }
@@ -236,16 +239,17 @@ fn suspicion_raises_exit_alarm_whether_reported_before_or_after_exit() {
 
 #[test]
 fn an_exit_during_the_freeze_raises_its_alarm_at_once() {
-    for is_dated in [true, false] {
+    for has_move_time in [true, false] {
         let mut port = port_with_unread_image(Version::V6);
         restore(&mut port);
-        let moved_at = is_dated.then_some(port.ledger.now());
+        let moved_at = has_move_time.then_some(port.ledger.now());
         gate_out(&mut port, "system/gate", moved_at);
         assert!(has_exit_alarm(&mut port));
     }
 }
 
-/// Creates a port with a container that is released on documents and may leave during image review.
+/// Creates a port with a container that was released on its documents alone. The policy's `drive_on` setting lets the
+/// container leave while its image is still being reviewed.
 fn port_with_drive_on() -> Port {
     let mut port = port(Version::V6, Some(SelectionPolicy::with_budget(0)));
     set_review_policy(
@@ -297,9 +301,9 @@ fn an_image_is_still_read_if_its_truck_did_not_have_to_wait_for_the_verdict() {
     let mut observed = port_with_declared_container();
     set_observe_only(&mut observed, LaneId(9001));
     for mut port in [port_with_drive_on(), observed] {
-        let earlier = restore(&mut port);
-        resubmit(&mut port, earlier, CLEAN);
-        gate_out(&mut port, "tos", Some(earlier.plus_millis(1000)));
+        let before_restore = restore(&mut port);
+        resubmit(&mut port, before_restore, CLEAN);
+        gate_out(&mut port, "tos", Some(before_restore.plus_millis(1000)));
         confirm(&mut port);
         assert!(port.ledger.open_inspection(&id(CONTAINER)).is_none() && !has_exit_alarm(&mut port));
         read_image(&mut port, Suspicious);

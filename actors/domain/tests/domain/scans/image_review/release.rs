@@ -1,4 +1,5 @@
-//! Tests every release path against an image that is unread, suspicious or unreadable.
+//! Tests every release path against an image that is unread, suspicious or unreadable. An image is unread until an
+//! analyst has given a verdict on it.
 
 use portcullis_domain::command::{RolloutCommand, TargetingCommand};
 use portcullis_domain::id::ClusterId;
@@ -9,11 +10,11 @@ use super::*;
 
 #[apply(from_v5!)]
 fn clear_verdict_releases_after_file_scan_or_live_pass(version: Version) {
-    let mut from_lane = port_with_image_review(version, None);
-    declare(&mut from_lane, CONTAINER, "M");
-    from_lane.profile_and_select(CONTAINER);
-    from_lane.pass(CONTAINER, SCANNING_LANE).unwrap();
-    for mut port in [port_with_unread_image(version), from_lane] {
+    let mut port_with_live_pass = port_with_image_review(version, None);
+    declare(&mut port_with_live_pass, CONTAINER, "M");
+    port_with_live_pass.profile_and_select(CONTAINER);
+    port_with_live_pass.pass(CONTAINER, SCANNING_LANE).unwrap();
+    for mut port in [port_with_unread_image(version), port_with_live_pass] {
         let case = port.case(CONTAINER);
         assert_eq!(release_blockers(&port, CONTAINER), [Blocker::ImageReview]);
         assert!(case.awaits_only_analyst() && case.ruling_deadline().is_none());
@@ -25,6 +26,8 @@ fn clear_verdict_releases_after_file_scan_or_live_pass(version: Version) {
         assert_eq!(port.depart(CONTAINER), Err(RefusalReason::NotReleased));
         port.assert_consistent();
         read_image(&mut port, Clear);
+        // `clearance_change` is `Some(true)` if the event lets the container leave, and `Some(false)` if it tells the
+        // terminal that the container must stay.
         assert_eq!(
             port.leaves.iter().rev().find_map(|leaf| leaf.event.clearance_change()),
             Some(true)
@@ -183,6 +186,7 @@ fn an_emergency_release_raises_an_alarm_and_the_image_is_still_read(version: Ver
         let mut port = port_with_unread_image(version);
         let no = port.case(CONTAINER).no;
         release_by(&mut port, "ana", CONTAINER, true).unwrap();
+        // The `alone` alarm reports that a single person made a decision that needs two.
         assert!(may_leave(&port, CONTAINER) && alarms(&mut port).contains(&format!("alone:{CONTAINER}")));
         if has_left {
             port.depart(CONTAINER).unwrap();
@@ -195,6 +199,7 @@ fn an_emergency_release_raises_an_alarm_and_the_image_is_still_read(version: Ver
             port.rebuild_from_log(no).image_reviews[0].readings[0].report.marks,
             [MARK]
         );
+        // A container's `Fate` is its final outcome, which selects how long its data is retained.
         assert_eq!(
             Fate::of(&port.rebuild_from_log(no)),
             Fate::Held,
@@ -257,7 +262,7 @@ fn cleared_image_is_reviewed_again_when_documents_arrive(version: Version) {
 
 #[apply(from_v5!)]
 fn review_and_suspicion_move_with_reassigned_scan(version: Version) {
-    for (verdict, blocker, open) in [
+    for (verdict, blocker, open_review_count) in [
         (None, Blocker::ImageReview, 1),
         (Some(Suspicious), Blocker::SuspiciousImage, 0),
     ] {
@@ -277,7 +282,7 @@ fn review_and_suspicion_move_with_reassigned_scan(version: Version) {
         run_pipeline(&mut port, CONTAINER);
         assert_eq!(
             (release_blockers(&port, CONTAINER), port.ledger.open_reviews().count()),
-            (vec![blocker], open)
+            (vec![blocker], open_review_count)
         );
         assert_eq!(port.ledger.open_inspection(&id(MISREAD)), None);
         port.assert_consistent();
@@ -358,11 +363,11 @@ fn a_scan_that_is_reassigned_from_an_ended_visit_is_read_again(version: Version)
     let misread = scan_record(&port, 1, MISREAD);
     submit(&mut port, &misread, CLEAN);
     read_image(&mut port, Suspicious);
-    let (wrong, right) = (port.case(MISREAD).no, port.case(CONTAINER).no);
+    let (misread_inspection, correct_inspection) = (port.case(MISREAD).no, port.case(CONTAINER).no);
     close(&mut port, MISREAD).unwrap();
-    record_scan_on(&mut port, right, CONTAINER, &misread, CLEAN);
+    record_scan_on(&mut port, correct_inspection, CONTAINER, &misread, CLEAN);
     run_pipeline(&mut port, CONTAINER);
-    assert_eq!(review_grounds(&port, CONTAINER), [ReviewGround::Reassigned(wrong)]);
+    assert_eq!(review_grounds(&port, CONTAINER), [ReviewGround::Reassigned(misread_inspection)]);
     assert!(!may_leave(&port, CONTAINER));
     port.assert_consistent();
 }

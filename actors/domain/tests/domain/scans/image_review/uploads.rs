@@ -1,5 +1,5 @@
-//! Tests that uploaded scans need a second person's approval (invariant P15), and that gate-out previews show repeated
-//! exits.
+//! Tests that a manually uploaded scan releases a container only with the approval of someone other than the uploader.
+//! Also tests that the preview of a gate-out shows whether the container has left before.
 
 use portcullis_domain::access::{Grant, Name, Role};
 use portcullis_domain::id::Epoch;
@@ -64,7 +64,7 @@ fn a_clean_upload_is_released_only_by_another_officer(version: Version) {
     let mut port = with_upload(port(version, None));
     assert_eq!(port.case(CONTAINER).scans[0].scan.uploader(), Some(CLERK));
     assert_eq!(release_blockers(&port, CONTAINER), [Blocker::UploadedScan]);
-    // Reports use the verdict based on the evidence alone.
+    // Statistical reports use the verdict on the evidence alone, which ignores that the upload still needs approval.
     let case = port.case(CONTAINER);
     let verdict = case.conclusion.as_ref().unwrap().verdict.without_outstanding_controls();
     assert!(verdict.tier == Tier::Release && case.has_only_clean_uploads_open());
