@@ -615,7 +615,8 @@ fn one_officer_cannot_release_a_container_without_its_controls(version: Version)
                 let exempt = exempt_visit == Some(case.no)
                     && case.adjudications.iter().any(|item| item.ruling == Ruling::Release);
                 prop_assert!(
-                    !held && (!needs_examination || examined) && (!needs_scan || scanned || examined || exempt), "{case:#?}"
+                    !held && (!needs_examination || examined) && (!needs_scan || scanned || examined || exempt),
+                    "{case:#?}"
                 );
             }
         }
