@@ -531,7 +531,7 @@ fn conclusion_command(ledger: &Ledger, case: &Inspection) -> Option<ActorBody> {
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::evidence::{Ability, Weights};
+    use portcullis_domain::evidence::{DetectionCapability, Weights};
 
     use super::*;
 
@@ -544,7 +544,7 @@ mod tests {
             device: DeviceId::new(device).unwrap(),
             modality: Modality::Nqr,
             sample: SampleNo(sample),
-            ability: Ability::Clear,
+            ability: DetectionCapability::Clear,
             weights: Weights([i32::try_from(sample).unwrap(); 6]),
             last,
             sources: 2,

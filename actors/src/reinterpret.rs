@@ -5,7 +5,7 @@ use std::sync::Arc;
 use portcullis_detectors::radiography::ImageScoring;
 use portcullis_detectors::{DeclaredContainer, LearnedModels, algorithm};
 use portcullis_domain::codec::from_bytes;
-use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding};
+use portcullis_domain::evidence::{DetectionCapability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
@@ -228,10 +228,10 @@ fn copy_provenance(evidence: &mut Evidence, recorded: &Evidence) {
     let is_missing_reading =
         |item: &SampleFinding| matches!(item.finding.code, FindingCode::ReadingGap | FindingCode::ReadingRefused);
     if delivery_findings.iter().any(is_missing_reading)
-        && recorded.final_step().is_some_and(|step| step.ability > Ability::Clear)
+        && recorded.final_step().is_some_and(|step| step.ability > DetectionCapability::Clear)
     {
         for step in &mut evidence.steps {
-            step.ability = step.ability.max(Ability::Degraded);
+            step.ability = step.ability.max(DetectionCapability::Degraded);
         }
     }
     evidence.findings.retain(|item| !is_delivery_finding(item));

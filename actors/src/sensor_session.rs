@@ -9,7 +9,7 @@ use portcullis_detectors::algorithm::{self, Algorithm, Input};
 use portcullis_detectors::radiography::ImageScoring;
 use portcullis_detectors::{DeclaredContainer, Interpretation, Interpreter, Trajectory};
 use portcullis_domain::codec::to_bytes;
-use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange, Weights};
+use portcullis_domain::evidence::{DetectionCapability, Evidence, Modality, ReadingRange, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo, Timestamp};
 use portcullis_domain::ledger::DeviceMark;
@@ -97,7 +97,7 @@ impl PrePassBuffer {
 
 /// One sensor's participation in one pass: collects its readings and interprets them incrementally.
 ///
-/// Missing or invalid readings do not fail the session. They add findings and lower the evidence's [`Ability`], the
+/// Missing or invalid readings do not fail the session. They add findings and lower the evidence's [`DetectionCapability`], the
 /// rating of how well the sensor could see (clear, degraded or shielded).
 pub(crate) struct SensorSession {
     pub(crate) modality: Modality,
@@ -122,7 +122,7 @@ pub(crate) struct SensorSession {
     /// The last sample acknowledged to the sensor.
     pub(crate) acknowledged_through: SampleNo,
     pub(crate) ended: bool,
-    /// Set when readings were missing or not authentic. All later results are `Ability::Degraded` at best.
+    /// Set when readings were missing or not authentic. All later results are `DetectionCapability::Degraded` at best.
     degraded: bool,
     accepted_count: u32,
     refused: Vec<RefusedReadings>,
@@ -209,10 +209,10 @@ impl SensorSession {
     }
 
     /// Returns the latest interim result. Before the first one, the sensor counts as shielded, that is, unable to see.
-    pub(crate) fn latest_result(&self) -> (Ability, Weights) {
+    pub(crate) fn latest_result(&self) -> (DetectionCapability, Weights) {
         self.trajectory
             .latest()
-            .map_or((Ability::Shielded, Weights::ZERO), |step| (step.ability, step.weights))
+            .map_or((DetectionCapability::Shielded, Weights::ZERO), |step| (step.ability, step.weights))
     }
 
     /// Adds a finding that applies from the current sample on.
@@ -273,7 +273,7 @@ impl SensorSession {
         let is_first_opaque = is_algorithm_input && self.modality.custom_name().is_some() && self.trajectory.latest().is_none();
         let interpretation = interpretation.or(is_first_opaque.then_some(Interpretation {
             weights: Weights::ZERO,
-            ability: Ability::Clear,
+            ability: DetectionCapability::Clear,
             findings: Vec::new(),
         }));
         self.algorithm_input.extend(is_algorithm_input.then(|| content.clone()));
@@ -324,9 +324,9 @@ impl SensorSession {
 
     fn add_step(&mut self, sample: SampleNo, interpretation: Interpretation) {
         let best_ability = if self.degraded {
-            Ability::Degraded
+            DetectionCapability::Degraded
         } else {
-            Ability::Clear
+            DetectionCapability::Clear
         };
         self.trajectory.record(sample, interpretation, best_ability);
     }

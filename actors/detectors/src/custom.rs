@@ -2,7 +2,7 @@
 //! evidence.
 
 use portcullis_domain::air::CarbonDioxideResult;
-use portcullis_domain::evidence::{Ability, Score, Weights};
+use portcullis_domain::evidence::{DetectionCapability, Score, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::gas::{GASES_MAX, GasReading};
 use portcullis_domain::manifest::Manifest;
@@ -15,7 +15,7 @@ use crate::Interpretation;
 #[derive(Debug, Clone, Default)]
 pub struct ScoreInterpreter {
     highest_score: Option<Score>,
-    worst_capability: Option<Ability>,
+    worst_capability: Option<DetectionCapability>,
     /// The worst reading of each gas.
     pub(crate) gases: Vec<GasReading>,
 }
@@ -35,13 +35,13 @@ impl ScoreInterpreter {
     /// Adds an analysis of container air. The score is the excess carbon dioxide not explained by the declared goods,
     /// in ppm.
     pub(crate) fn push_gases(&mut self, gases: &[GasReading], manifest: &Manifest) -> Interpretation {
-        let (mut findings, mut ability) = (Vec::new(), Ability::Clear);
+        let (mut findings, mut ability) = (Vec::new(), DetectionCapability::Clear);
         for reading in gases {
             match self.gases.iter().position(|known| known.gas == reading.gas) {
                 Some(index) => self.gases[index] = self.gases[index].worse(*reading),
                 None if self.gases.len() < GASES_MAX => self.gases.push(*reading),
                 None => {
-                    ability = Ability::Degraded;
+                    ability = DetectionCapability::Degraded;
                     let detail = format!("a pass has at most {GASES_MAX} gases; {} is beyond that", reading.gas);
                     findings.push(Finding::new(FindingCode::ElementUnused, "gases", detail));
                 }
@@ -101,10 +101,10 @@ mod tests {
             let score = score.map(Score);
             interpreter.push(&ScoreReading { score, ability }).ability
         };
-        assert_eq!(push(Some(900), Ability::Clear), Ability::Clear);
+        assert_eq!(push(Some(900), DetectionCapability::Clear), DetectionCapability::Clear);
         // `Shielded` marks an inconclusive reading, here a sensor fault.
-        assert_eq!(push(None, Ability::Shielded), Ability::Shielded);
-        assert_eq!(push(Some(-5), Ability::Clear), Ability::Shielded);
+        assert_eq!(push(None, DetectionCapability::Shielded), DetectionCapability::Shielded);
+        assert_eq!(push(Some(-5), DetectionCapability::Clear), DetectionCapability::Shielded);
         assert_eq!(interpreter.score(), Some(Score(900)));
     }
 }

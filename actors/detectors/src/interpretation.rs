@@ -1,6 +1,6 @@
 //! The output of an interpreter, and helpers for converting likelihood ratios into weights.
 
-use portcullis_domain::evidence::{Ability, Weights};
+use portcullis_domain::evidence::{DetectionCapability, Weights};
 use portcullis_domain::finding::Finding;
 
 /// Maximum absolute weight that any interpreter in this crate gives a threat family, in milli-decibans: a likelihood
@@ -14,7 +14,7 @@ pub struct Interpretation {
     /// Weight of evidence for each threat family, in milli-decibans.
     pub weights: Weights,
     /// How well the source could observe the load.
-    pub ability: Ability,
+    pub ability: DetectionCapability,
     /// Quality findings.
     pub findings: Vec<Finding>,
 }

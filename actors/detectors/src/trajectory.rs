@@ -1,7 +1,7 @@
 //! Records how a detector's evidence develops while a container passes it. Each change in the interpretation becomes a
 //! step, and the findings of all samples are collected.
 
-use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, STEPS_MAX, SampleFinding, Step, Weights};
+use portcullis_domain::evidence::{DetectionCapability, EVIDENCE_FINDINGS_MAX, STEPS_MAX, SampleFinding, Step, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::SampleNo;
 
@@ -75,7 +75,7 @@ impl Trajectory {
 
     /// Records the interpretation of all data up to `sample`. `quality_cap` caps the reported data quality, for
     /// callers with other reasons to doubt the data.
-    pub fn record(&mut self, sample: SampleNo, interpretation: Interpretation, quality_cap: Ability) {
+    pub fn record(&mut self, sample: SampleNo, interpretation: Interpretation, quality_cap: DetectionCapability) {
         for finding in interpretation.findings {
             self.add_finding(sample, finding);
         }
@@ -86,7 +86,7 @@ impl Trajectory {
             weights: interpretation.weights,
         };
         if self.is_unusable {
-            step.ability = Ability::Shielded;
+            step.ability = DetectionCapability::Shielded;
             step.weights = Weights(step.weights.0.map(|weight| weight.max(0)));
         }
         let at_step_limit = self.steps.len() >= self.steps_max;
@@ -139,7 +139,7 @@ impl Trajectory {
     pub fn note(&mut self, sample: SampleNo, finding: Finding) {
         self.add_finding(sample, finding)
     }
-    pub fn learn(&mut self, sample: SampleNo, interpretation: Interpretation, best_ability: Ability) {
+    pub fn learn(&mut self, sample: SampleNo, interpretation: Interpretation, best_ability: DetectionCapability) {
         self.record(sample, interpretation, best_ability)
     }
 }

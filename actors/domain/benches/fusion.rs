@@ -11,7 +11,7 @@ use std::hint::black_box;
 
 use criterion::{BenchmarkId, Criterion, criterion_group, criterion_main};
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange, Step, Weights};
+use portcullis_domain::evidence::{DetectionCapability, Evidence, Modality, ReadingRange, Step, Weights};
 use portcullis_domain::fusion::Verdict;
 use portcullis_domain::id::{
     CommandNo, DeviceId, Digest, EntryNo, Epoch, InspectionNo, PassNo, SampleNo, SourceId, TerminalId, Timestamp,
@@ -51,7 +51,7 @@ fn evidence(sensor_index: u32, modality: Modality, staggered: bool) -> Evidence 
         steps: (0..steps)
             .map(|step| Step {
                 sample: SampleNo(sample(step)),
-                ability: Ability::Clear,
+                ability: DetectionCapability::Clear,
                 weights: Weights([-20, 30, -10, 5, 40, 1_700].map(|weight: i32| weight + step as i32)),
             })
             .collect(),

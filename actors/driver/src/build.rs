@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use portcullis_domain::command::{ActorBody, ClusterCommand};
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange, Step, ThreatFamily, Weights};
+use portcullis_domain::evidence::{DetectionCapability, Evidence, Modality, ReadingRange, Step, ThreatFamily, Weights};
 use portcullis_domain::id::{BootId, ClusterId, DeviceId, Digest, Epoch, LaneId, NodeId, SampleNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
@@ -106,7 +106,7 @@ pub fn evidence(modality: Modality, captured_at: Timestamp, weights: Weights) ->
         findings: Vec::new(),
         steps: vec![Step {
             sample: SampleNo(modality.is_measured().into()),
-            ability: Ability::Clear,
+            ability: DetectionCapability::Clear,
             weights,
         }],
     }

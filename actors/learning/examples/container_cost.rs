@@ -13,7 +13,7 @@ use std::fs;
 use std::time::{Duration, Instant};
 
 use portcullis_detectors::{DeclaredContainer, Interpreter, Trajectory};
-use portcullis_domain::evidence::{Ability, Modality};
+use portcullis_domain::evidence::{DetectionCapability, Modality};
 use portcullis_domain::id::{Digest, InvalidId, SampleNo};
 use portcullis_domain::reading::ReadingContent;
 use portcullis_simulator::{CargoModel, PortOptions, PortPlan, ReadingSource, SensorSet, Visit};
@@ -111,11 +111,11 @@ fn interpret(readings: &Readings, modality: Modality, visit: &Visit) -> Trajecto
         }
         last_sample = *sample;
         if let Some(next) = interpreter.push(content, declared) {
-            trajectory.record(last_sample, next, Ability::Clear);
+            trajectory.record(last_sample, next, DetectionCapability::Clear);
         }
     }
     if let Some(final_result) = interpreter.finish(declared) {
-        trajectory.record(last_sample, final_result, Ability::Clear);
+        trajectory.record(last_sample, final_result, DetectionCapability::Clear);
     }
     trajectory
 }

@@ -4,7 +4,7 @@ use portcullis_detectors::algorithm::{self, Scorer};
 use portcullis_detectors::radiography::RadiographyInterpreter;
 use portcullis_detectors::{DeclaredContainer, LearnedModels, Trajectory, manifest};
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::evidence::{Ability, Evidence, Modality};
+use portcullis_domain::evidence::{DetectionCapability, Evidence, Modality};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::fusion::{FusionCase, FusionRule, Verdict};
 use portcullis_domain::id::{SampleNo, Timestamp};
@@ -139,7 +139,7 @@ fn pair_evidence(
     interpreter.finish();
     let [left, right] = interpreter.interpret_twins(&input.manifest)?.map(|interpretation| {
         let mut trajectory = file_findings.clone();
-        trajectory.record(SampleNo(1), interpretation, Ability::Clear);
+        trajectory.record(SampleNo(1), interpretation, DetectionCapability::Clear);
         evidence_from_trajectory(&trajectory, *modality, interpreter.version(), now)
     });
     Some([left?, right?])
@@ -207,7 +207,7 @@ pub(crate) fn manifest_evidence(
 ) -> Option<Evidence> {
     let mut trajectory = Trajectory::default();
     let interpretation = manifest::interpret_at(declared.manifest, declared.equipment, &models.manifests, at);
-    trajectory.record(SampleNo(0), interpretation, Ability::Clear);
+    trajectory.record(SampleNo(0), interpretation, DetectionCapability::Clear);
     evidence_from_trajectory(&trajectory, Modality::Manifest, models.manifests.version(), at)
 }
 

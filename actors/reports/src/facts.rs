@@ -5,7 +5,7 @@ mod encoding;
 mod image_readings;
 mod timeline;
 
-use portcullis_domain::evidence::{Ability, Modality, ThreatFamily};
+use portcullis_domain::evidence::{DetectionCapability, Modality, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::{InspectionNo, Principal, SourceId, TerminalId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
@@ -55,7 +55,7 @@ pub struct Facts {
     /// selections. `None` if the automatic assessment, called the conclusion, has not been made.
     pub tier: Option<Tier>,
     /// The sensors used in the conclusion, and whether each had a clear view, a degraded view or no view of the load.
-    pub sensors: Vec<(Modality, Ability)>,
+    pub sensors: Vec<(Modality, DetectionCapability)>,
     /// Officers' rulings, oldest first.
     pub rulings: Vec<OfficerRuling>,
     /// The latest examination record.

@@ -2,7 +2,7 @@
 
 use portcullis_detectors::radiography::ImageScoring;
 use portcullis_detectors::{DeclaredContainer, Interpreter, Trajectory};
-use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange};
+use portcullis_domain::evidence::{DetectionCapability, Evidence, Modality, ReadingRange};
 use portcullis_domain::id::{DeviceId, Digest, SampleNo, Timestamp};
 use portcullis_domain::reading::ReadingContent;
 
@@ -38,12 +38,12 @@ pub fn sensor_evidence(
         } else {
             last_sample = sample;
             if let Some(interim_result) = interpreter.push(content, declared) {
-                trajectory.record(sample, interim_result, Ability::Clear);
+                trajectory.record(sample, interim_result, DetectionCapability::Clear);
             }
         }
     }
     if let Some(final_result) = interpreter.finish(declared) {
-        trajectory.record(last_sample, final_result, Ability::Clear);
+        trajectory.record(last_sample, final_result, DetectionCapability::Clear);
     }
     evidence_from_trajectory(&trajectory, modality, interpreter.version(), at)
 }

@@ -7,7 +7,7 @@ mod views;
 use portcullis_detectors::n42::SampleClass;
 use portcullis_detectors::radiography::SizeType;
 use portcullis_detectors::{DeclaredContainer, Trajectory, n42};
-use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding};
+use portcullis_domain::evidence::{DetectionCapability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{FusionCase, FusionRule};
 use portcullis_domain::id::SampleNo;
@@ -377,7 +377,7 @@ impl Originals {
             evidence
                 .steps
                 .iter_mut()
-                .for_each(|step| step.ability = Ability::Shielded);
+                .for_each(|step| step.ability = DetectionCapability::Shielded);
             let detail = format!("its {} containers could not be told apart", subject.containers);
             let evidence = with_shared_image_finding(evidence, detail);
             return Some((SensorResult { evidence, readings }, recipe));
@@ -454,7 +454,7 @@ impl ScanSubject<'_> {
 
     /// Returns a sort key that orders evidence by the action it calls for (release, review, examination), then by
     /// detection capability (clear, degraded, inconclusive), then by its highest evidence weight.
-    fn severity(&self, evidence: &Evidence) -> (Tier, Option<(Ability, Option<i32>)>) {
+    fn severity(&self, evidence: &Evidence) -> (Tier, Option<(DetectionCapability, Option<i32>)>) {
         let without_requirements = Policy {
             required: Vec::new(),
             ..self.policy.clone()

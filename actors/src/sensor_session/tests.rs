@@ -133,7 +133,7 @@ fn sample_gap_degrades_later_results() {
     }
     session.end(declared);
     let evidence = session.evidence().unwrap();
-    assert_eq!(evidence.step_at(SampleNo(8)).unwrap().ability, Ability::Degraded);
+    assert_eq!(evidence.step_at(SampleNo(8)).unwrap().ability, DetectionCapability::Degraded);
     assert!(
         evidence
             .findings
@@ -157,10 +157,10 @@ fn rejection_after_the_only_reading_degrades_the_final_result() {
     let mut session = SensorSession::new(DeviceId::new("ocr-1").unwrap(), 1, Modality::Ocr, 1, &mut pre_pass);
     let content = ReadingContent::Recognition(Recognition { candidates, seal: None });
     session.push_sample(reading(1, 1, content), declared, &mut pre_pass);
-    assert_eq!(session.latest_result().0, Ability::Clear);
+    assert_eq!(session.latest_result().0, DetectionCapability::Clear);
     session.mark_degraded(Finding::new(FindingCode::ReadingRefused, "SIGNATURE_INVALID", "forged"));
     session.end(declared);
-    assert_eq!(session.latest_result().0, Ability::Degraded);
+    assert_eq!(session.latest_result().0, DetectionCapability::Degraded);
     session.evidence().unwrap().check().unwrap();
 }
 
@@ -201,7 +201,7 @@ fn multiple_ocr_readings_are_combined() {
         session.push_sample(reading(u64::from(sample), sample, content), declared, &mut pre_pass);
     }
     let evidence = session.evidence().unwrap();
-    assert_eq!(evidence.final_step().unwrap().ability, Ability::Clear);
+    assert_eq!(evidence.final_step().unwrap().ability, DetectionCapability::Clear);
 }
 
 /// Returns a strip of up to 100 columns from a 646-column image of a container with light goods. Each column is 1 cm
@@ -244,7 +244,7 @@ fn image_is_evidence_from_its_first_strip_but_inconclusive_until_the_pass_ends()
             let sample = number + 3;
             session.push_sample(reading(u64::from(sample), sample, content), declared, &mut pre_pass);
             // `Shielded` means inconclusive.
-            assert_eq!(session.latest_result().0, Ability::Shielded);
+            assert_eq!(session.latest_result().0, DetectionCapability::Shielded);
         }
         session.end(declared);
         session.evidence().unwrap()
@@ -252,11 +252,11 @@ fn image_is_evidence_from_its_first_strip_but_inconclusive_until_the_pass_ends()
     let whole = evidence_from_strips(7);
     whole.check().unwrap();
     assert_eq!(whole.interpreter, radiography::VERSION);
-    assert_eq!(whole.final_step().unwrap().ability, Ability::Clear, "{whole:?}");
+    assert_eq!(whole.final_step().unwrap().ability, DetectionCapability::Clear, "{whole:?}");
     assert_eq!(whole.steps[0].sample, SampleNo(3));
     assert!(whole.final_step().unwrap().weights.for_family(ThreatFamily::Narcotics) < 0);
-    assert_eq!(evidence_from_strips(5).final_step().unwrap().ability, Ability::Degraded);
-    assert_eq!(evidence_from_strips(2).final_step().unwrap().ability, Ability::Shielded);
+    assert_eq!(evidence_from_strips(5).final_step().unwrap().ability, DetectionCapability::Degraded);
+    assert_eq!(evidence_from_strips(2).final_step().unwrap().ability, DetectionCapability::Shielded);
 }
 
 #[test]
@@ -385,7 +385,7 @@ fn nqr_and_magnetometer_evidence_names_its_interpreter() {
         (resonance.modality, resonance.interpreter.as_str()),
         (Modality::Nqr, nqr::VERSION)
     );
-    assert_eq!(resonance.final_step().unwrap().ability, Ability::Shielded);
+    assert_eq!(resonance.final_step().unwrap().ability, DetectionCapability::Shielded);
     assert_eq!(resonance.findings[0].finding.code, FindingCode::NqrMetalLoad);
     let empty = ReadingContent::MagneticProfile(MagneticProfile::default());
     let magnetic = evidence_of(Modality::Magnetometer, empty);

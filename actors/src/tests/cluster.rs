@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use portcullis_domain::command::{ClusterCommand, CommandBody, ExternalBody};
 use portcullis_domain::event::Event;
-use portcullis_domain::evidence::{Ability, Modality, Weights};
+use portcullis_domain::evidence::{DetectionCapability, Modality, Weights};
 use portcullis_domain::id::{DeviceId, Epoch, Incarnation, InspectionNo, LaneId, PassNo, SampleNo, Timestamp};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::message::{DeviceReason, Envelope, Feature, FromDevice, Message};
@@ -296,7 +296,7 @@ fn interim_result_for(shard: u8, epoch: Epoch) -> Envelope {
             device: DeviceId::new("portal-1").unwrap(),
             modality: Modality::Radiation,
             sample: SampleNo(1),
-            ability: Ability::Clear,
+            ability: DetectionCapability::Clear,
             weights: Weights::ZERO,
             last: false,
             sources: 1,

@@ -10,7 +10,7 @@ use portcullis_detectors::algorithm::{Cause, Failure, Input, Model, Output};
 use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
-use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange, Step, Weights};
+use portcullis_domain::evidence::{DetectionCapability, Evidence, Modality, ReadingRange, Step, Weights};
 use portcullis_domain::id::{
     BootId, ClusterId, DeviceId, Digest, InspectionNo, LaneId, NodeId, PassNo, Principal, RequestId, SampleNo,
     SourceId, TerminalId, Timestamp,
@@ -154,7 +154,7 @@ impl ReadingStore for FakeServices {
                 findings: Vec::new(),
                 steps: vec![Step {
                     sample: SampleNo(1),
-                    ability: Ability::Clear,
+                    ability: DetectionCapability::Clear,
                     weights: Weights([-5000; 6]),
                 }],
                 ..case.manifest_evidence().unwrap().clone()

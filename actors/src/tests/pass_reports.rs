@@ -1,7 +1,7 @@
 //! Tests of the report that each sensor receives after a pass.
 
 use portcullis_domain::command::ExternalBody;
-use portcullis_domain::evidence::{Ability, Modality};
+use portcullis_domain::evidence::{DetectionCapability, Modality};
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::message::{DeviceReason, FromDevice, PassReport, ToDevice};
 use portcullis_domain::placement::ActorKey;
@@ -58,7 +58,7 @@ async fn report_lists_accepted_and_rejected_readings_and_any_abort() {
     portal.send(FromDevice::PassEnded { inspection, pass }).await;
     let second = expect_report(&mut portal).await;
     assert_eq!((second.pass.0, second.broke_off, second.taken), (2, false, 12));
-    assert_eq!(second.ability, Some(Ability::Degraded));
+    assert_eq!(second.ability, Some(DetectionCapability::Degraded));
     let refused: Vec<_> = second
         .refused
         .iter()

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_domain::audit::{AuditInvariant, authorizes_release};
 use portcullis_domain::drift::ChartKey;
 use portcullis_domain::event::Event;
-use portcullis_domain::evidence::{Ability, Evidence as SensorEvidence};
+use portcullis_domain::evidence::{DetectionCapability, Evidence as SensorEvidence};
 use portcullis_domain::fusion::{MAX_DEVICE_CLOCK_SKEW_MS, Verdict};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{Policy, Requirement, Scope, Tier};
@@ -185,10 +185,10 @@ fn unmet_requirements(
     let is_conclusive = |requirement: &Requirement, piece: &SensorEvidence| {
         let step = piece.steps.iter().rfind(|step| step.sample <= verdict.at_sample);
         step.is_some_and(|step| match step.ability {
-            Ability::Clear => true,
-            Ability::Degraded => requirement.degraded_is_enough,
+            DetectionCapability::Clear => true,
+            DetectionCapability::Degraded => requirement.degraded_is_enough,
             // The sensor could not observe the load.
-            Ability::Shielded => false,
+            DetectionCapability::Shielded => false,
         })
     };
     let is_fresh = |requirement: &Requirement, piece: &SensorEvidence| {
@@ -335,7 +335,7 @@ mod tests {
         );
         let shielded = fixture::run_with_edited_evidence(|pieces| {
             for step in &mut pieces[0].steps {
-                step.ability = Ability::Shielded;
+                step.ability = DetectionCapability::Shielded;
             }
         });
         assert!(run_check(&shielded)[0].contains("inconclusive"));

@@ -26,7 +26,7 @@ enum_label_functions! {
     family ThreatFamily "THREAT_FAMILY_",
     modality Modality "MODALITY_",
     // How well a source could see the load.
-    ability Ability "ABILITY_",
+    ability DetectionCapability "ABILITY_",
     tier Tier "TIER_",
     stage Stage "STAGE_",
     ruling Ruling "RULING_",

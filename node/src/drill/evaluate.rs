@@ -6,7 +6,7 @@ use portcullis_config::{DrillFile, FaultAction};
 use portcullis_domain::drill::DrillVerdict;
 use portcullis_proto::v1;
 
-use super::faults::{FaultRecord, words};
+use super::faults::{FaultRecord, describe_action};
 use super::log::LogReader;
 use super::probe_writes::ProbeResults;
 use super::report::{Check, FaultReport, format_seconds};
@@ -29,7 +29,7 @@ pub(super) fn fault_report(record: &FaultRecord, probes: &ProbeResults, logs: &[
     let fault_window = injected_ms..=record.recovered_at.map_or(u64::MAX, to_millis);
     FaultReport {
         node: record.node,
-        what: words(record.kind),
+        what: describe_action(record.kind),
         after_ms: injected_ms,
         noticed_ms: detections
             .filter(|time| fault_window.contains(time))

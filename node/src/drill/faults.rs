@@ -245,7 +245,7 @@ impl<'a> FaultInjector<'a> {
         print_stderr(format!(
             "{:5.1} s  node-{node} {}",
             record().injected_at.as_secs_f64(),
-            words(fault.does)
+            describe_action(fault.does)
         ));
         let (target_fault, peer_fault) = node_faults(fault.does, node);
         let acquisitions = self.members.0.iter().filter_map(|peer| {
@@ -423,7 +423,7 @@ fn node_faults(kind: FaultAction, node: u64) -> (Option<Kind>, Option<Kind>) {
 }
 
 /// Describes a fault, as a phrase that follows the node's name.
-pub(crate) fn words(kind: FaultAction) -> String {
+pub(crate) fn describe_action(kind: FaultAction) -> String {
     match kind {
         FaultAction::End => "ends".to_owned(),
         FaultAction::Stop => "shuts down cleanly".to_owned(),

@@ -43,7 +43,7 @@ mod stop;
 use std::time::Duration;
 
 pub(crate) use catalog::{built_in, find};
-pub(crate) use faults::words;
+pub(crate) use faults::describe_action;
 pub(crate) use members::Members;
 pub(crate) use plan::{blockers, cannot_start_error, interrupts_port};
 pub(crate) use report::{Report, Summary};

@@ -16,7 +16,7 @@ use portcullis_domain::drift::{ChartKey, DriftAlarm, Trend};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Actor, Event};
 use portcullis_domain::evidence::{
-    Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
+    DetectionCapability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
 };
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{FusionCase, Reason, Verdict, judge};
@@ -454,7 +454,7 @@ pub(crate) fn messages_to_device() -> Vec<ToDevice> {
                 count: 2,
                 detail: "set the clock".to_owned(),
             }],
-            ability: Some(Ability::Degraded),
+            ability: Some(DetectionCapability::Degraded),
             findings: vec![finding()],
         }),
         ToDevice::Detached {
@@ -472,7 +472,7 @@ pub(crate) fn actor_message() -> ActorMessage {
         device: "rpm-3".parse().unwrap(),
         modality: Modality::Radiation,
         sample: SampleNo(4),
-        ability: Ability::Degraded,
+        ability: DetectionCapability::Degraded,
         weights: Weights([0, 0, 120, 0, 0, -4]),
         last: true,
         sources: 3,
@@ -626,7 +626,7 @@ pub(crate) fn heartbeat() -> Heartbeat {
     }
 }
 
-fn evidence(modality: Modality, weights: Weights, ability: Ability) -> Evidence {
+fn evidence(modality: Modality, weights: Weights, ability: DetectionCapability) -> Evidence {
     let readings = ReadingRange {
         device: format!("{modality}-3").parse().unwrap(),
         boot: 4,
@@ -676,7 +676,7 @@ pub(crate) fn reasons() -> Vec<Reason> {
         Reason::NotSeen {
             modality: Modality::Radiation,
             // The sensor's result was inconclusive.
-            ability: Ability::Shielded,
+            ability: DetectionCapability::Shielded,
             tier,
         },
         Reason::Stale {
@@ -701,13 +701,13 @@ pub(crate) fn reasons() -> Vec<Reason> {
 pub(crate) fn concluded_inspection(policy: &Policy) -> Inspection {
     let manifest = announcement().manifest.sealed();
     let evidence: Vec<Evidence> = vec![
-        evidence(Modality::Manifest, Weights([1_234, 0, 0, 7, 0, 999]), Ability::Clear),
+        evidence(Modality::Manifest, Weights([1_234, 0, 0, 7, 0, 999]), DetectionCapability::Clear),
         evidence(
             Modality::Radiation,
             Weights([0, 0, 33_333, 0, 0, -5]),
-            Ability::Degraded,
+            DetectionCapability::Degraded,
         ),
-        evidence(Modality::Weighbridge, Weights([11, 12, 13, 14, 15, 16]), Ability::Clear),
+        evidence(Modality::Weighbridge, Weights([11, 12, 13, 14, 15, 16]), DetectionCapability::Clear),
     ];
     let all: Vec<&Evidence> = evidence.iter().collect();
     let now = Timestamp(6_000);
@@ -813,7 +813,7 @@ fn with_golden_events(mut events: Vec<Event>, filter: impl Fn(&Event) -> bool) -
 fn events_with_json_form() -> Vec<Event> {
     let policy = Policy::initial();
     let (inspection, lane, node, boot) = (InspectionNo(9), LaneId(3), NodeId(2), BootId(77));
-    let radiation_evidence = || evidence(Modality::Radiation, Weights([1, 2, 3, 4, 5, 6]), Ability::Clear);
+    let radiation_evidence = || evidence(Modality::Radiation, Weights([1, 2, 3, 4, 5, 6]), DetectionCapability::Clear);
     let verdict = Verdict {
         tier: Tier::Review,
         scores: Weights([1, 2, 3, 4, 5, 6]),

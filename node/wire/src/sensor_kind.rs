@@ -1,6 +1,6 @@
 //! Conversions for custom sensor kinds, gas rules and score readings.
 
-use portcullis_domain::evidence::{Ability, Modality, Score, ThreatFamily};
+use portcullis_domain::evidence::{DetectionCapability, Modality, Score, ThreatFamily};
 use portcullis_domain::policy::{
     Algorithm, CUSTOM_FAMILIES_MAX, GasRule, NAME_MAX, SCORE_POINTS_MAX, ScorePoint, SensorKind,
 };
@@ -87,12 +87,12 @@ pub(crate) fn encode_gas_rule(rule: &GasRule) -> pb::PolicyGas {
 pub(crate) fn decode_score(reading: pb::ScoreReading) -> Result<ScoreReading, InvalidField> {
     // `ability` rates how well the sensor could measure. `Shielded` means that it could not measure at all.
     let ability = match reading.ability {
-        0 => Ability::Clear,
+        0 => DetectionCapability::Clear,
         given => decode_ability("ability", given)?,
     };
     let score = reading.score.map(Score::from_f64).transpose();
     let score = score.map_err(|error| InvalidField::new("score", error.to_string()))?;
-    if score.is_none() && ability != Ability::Shielded {
+    if score.is_none() && ability != DetectionCapability::Shielded {
         let reason = "it is required; if the sensor could not measure, send ABILITY_SHIELDED";
         return Err(InvalidField::new("score", reason));
     }
@@ -117,7 +117,7 @@ mod tests {
             decode_score(pb::ScoreReading { score, ability }).map_err(|invalid| invalid.field)
         };
         let clear = decode(Some(0.25), pb::Ability::Unspecified).unwrap();
-        assert_eq!((clear.score, clear.ability), (Some(Score(250_000)), Ability::Clear));
+        assert_eq!((clear.score, clear.ability), (Some(Score(250_000)), DetectionCapability::Clear));
         assert_eq!(decode_score(encode_score(&clear)), Ok(clear));
         assert_eq!(decode(None, pb::Ability::Shielded).unwrap().score, None);
         for score in [None, Some(f64::NAN), Some(f64::NEG_INFINITY), Some(2e9)] {

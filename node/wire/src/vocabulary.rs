@@ -1,7 +1,7 @@
 //! Conversions for types shared by many messages: threat families, modalities, abilities (how well a sensor could
 //! inspect a container), decision tiers, evidence weights, findings and actor keys.
 
-use portcullis_domain::evidence::{Ability, Modality, ThreatFamily, Weights};
+use portcullis_domain::evidence::{DetectionCapability, Modality, ThreatFamily, Weights};
 use portcullis_domain::explanation::{Appearance, ImageRegion};
 use portcullis_domain::finding::Finding;
 use portcullis_domain::id::LaneId;
@@ -35,7 +35,7 @@ macro_rules! enum_conversions {
 }
 
 enum_conversions! {
-    decode_ability encode_ability Ability { Clear, Degraded, Shielded }
+    decode_ability encode_ability DetectionCapability { Clear, Degraded, Shielded }
     decode_tier encode_tier Tier { Release, Review, Exam }
     decode_ruling encode_ruling Ruling { Release, Hold, Seize }
 }
@@ -288,7 +288,7 @@ mod tests {
                 "the protobuf value is missing or has a different number"
             );
         }
-        for ability in [Ability::Clear, Ability::Degraded, Ability::Shielded] {
+        for ability in [DetectionCapability::Clear, DetectionCapability::Degraded, DetectionCapability::Shielded] {
             assert_eq!(decode_ability("a", encode_ability(ability) as i32), Ok(ability));
         }
         for tier in [Tier::Release, Tier::Review, Tier::Exam] {

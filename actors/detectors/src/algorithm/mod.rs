@@ -12,7 +12,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use portcullis_domain::evidence::{
-    Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding, Score, Step, Weights,
+    DetectionCapability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding, Score, Step, Weights,
 };
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::SampleNo;
@@ -152,7 +152,7 @@ impl Algorithm {
     pub fn evidence(&self, sensor: &Evidence, result: Result<(&Input, Output), Failure>) -> Evidence {
         let (sample, sensor_ability) = sensor
             .final_step()
-            .map_or((SampleNo(0), Ability::Shielded), |step| (step.sample, step.ability));
+            .map_or((SampleNo(0), DetectionCapability::Shielded), |step| (step.sample, step.ability));
         let scored = result.and_then(|(input, output)| {
             let score =
                 Score::from_f64(output.score).map_err(|error| Cause::BadOutput.with_detail(error.to_string()))?;
@@ -164,7 +164,7 @@ impl Algorithm {
                 // Strip control characters: the text comes from another process and ends up in logs and terminals.
                 let detail = format!("{}: {detail}", self.model).replace(char::is_control, " ");
                 let failed = Finding::new(FindingCode::AlgorithmFailed, cause.as_str(), detail);
-                (None, Ability::Shielded, vec![failed])
+                (None, DetectionCapability::Shielded, vec![failed])
             }
         };
         Evidence {

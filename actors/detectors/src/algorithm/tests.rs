@@ -33,7 +33,7 @@ fn algorithm() -> Algorithm {
     }
 }
 
-fn sensor_evidence(modality: Modality, ability: Ability) -> Evidence {
+fn sensor_evidence(modality: Modality, ability: DetectionCapability) -> Evidence {
     let sample = SampleNo(9);
     Evidence {
         modality,
@@ -99,7 +99,7 @@ fn evidence_records_raw_score_and_region_positions() {
             score: 0.5,
         }],
     };
-    let scanner_evidence = sensor_evidence(Modality::Radiography, Ability::Degraded);
+    let scanner_evidence = sensor_evidence(Modality::Radiography, DetectionCapability::Degraded);
     let evidence = algorithm().evidence(&scanner_evidence, Ok((&input, output)));
     evidence.check().unwrap();
     assert_eq!(
@@ -107,7 +107,7 @@ fn evidence_records_raw_score_and_region_positions() {
         (Some(Score(1_250_000)), "cargo/7")
     );
     assert_eq!((&evidence.readings, evidence.digest), (&scanner_evidence.readings, scanner_evidence.digest));
-    assert_eq!(evidence.final_step().unwrap().ability, Ability::Degraded);
+    assert_eq!(evidence.final_step().unwrap().ability, DetectionCapability::Degraded);
     let region = ImageRegion::parse(&evidence.findings[1].finding.detail).unwrap();
     assert_eq!(region.pixels, Some([1_000, 60, 40, 15]));
     assert_eq!((region.from_front_mm, region.below_roof_mm), (2_600, 1_000));
@@ -126,11 +126,11 @@ fn failure_or_invalid_score_gives_inconclusive_evidence_with_cause() {
         (scored(f64::NAN), "bad_output"),
         (scored(-1e300), "bad_output"),
     ] {
-        let evidence = algorithm().evidence(&sensor_evidence(Modality::Radiography, Ability::Clear), result);
+        let evidence = algorithm().evidence(&sensor_evidence(Modality::Radiography, DetectionCapability::Clear), result);
         evidence.check().unwrap();
         assert_eq!(
             (evidence.score, evidence.final_step().unwrap().ability),
-            (None, Ability::Shielded)
+            (None, DetectionCapability::Shielded)
         );
         let finding = &evidence.findings[0].finding;
         assert_eq!((finding.code, &*finding.field), (FindingCode::AlgorithmFailed, cause));
@@ -142,7 +142,7 @@ fn failure_or_invalid_score_gives_inconclusive_evidence_with_cause() {
 fn merge_replaces_opaque_evidence_and_appends_image_evidence() {
     let failed = |source: &Evidence| algorithm().evidence(source, Err(Cause::Timeout.with_detail("late")));
     for (modality, evidence_count, finding_count) in [(algorithm().kind, 1, 2), (Modality::Radiography, 2, 1)] {
-        let mut evidence = vec![sensor_evidence(modality, Ability::Clear)];
+        let mut evidence = vec![sensor_evidence(modality, DetectionCapability::Clear)];
         let scored = vec![failed(&evidence[0])];
         merge(&mut evidence, scored);
         let last = evidence.last().unwrap();

@@ -29,7 +29,7 @@ mod refine;
 mod solve;
 mod vehicle;
 
-use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::MagneticProfile;
@@ -76,7 +76,7 @@ const UNDECLARED_UNDETECTABLE_FRACTION: f64 = 0.6;
 pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretation {
     let inconclusive = |code, field: &str, reason: String| Interpretation {
         weights: Weights::ZERO,
-        ability: Ability::Shielded,
+        ability: DetectionCapability::Shielded,
         findings: vec![Finding::new(code, field, reason)],
     };
     let preprocessed = match Gradient::new(profile) {
@@ -88,7 +88,7 @@ pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretati
         return inconclusive(FindingCode::MagneticIncomplete, "positions_mm", reason);
     }
     let mut findings = Vec::new();
-    let mut ability = Ability::Clear;
+    let mut ability = DetectionCapability::Clear;
     if preprocessed.coverage < MIN_CLEAR_COVERAGE || preprocessed.sensors.len() < 2 {
         let detail = format!(
             "{:.0} % of the container passed {} sensors",
@@ -96,7 +96,7 @@ pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretati
             preprocessed.sensors.len()
         );
         findings.push(Finding::new(FindingCode::MagneticIncomplete, "sensors", detail));
-        ability = Ability::Degraded;
+        ability = DetectionCapability::Degraded;
     }
     let candidates = dipole::candidates(&preprocessed);
     let fits: Vec<Fit> = candidates.iter().map(dipole::Candidate::fit).collect();
@@ -130,7 +130,7 @@ pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretati
             return inconclusive(FindingCode::MagneticBlind, "sensors", detail);
         }
         findings.push(Finding::new(FindingCode::MagneticBlind, "sensors", detail));
-        ability = Ability::Degraded;
+        ability = DetectionCapability::Degraded;
     }
     let expected_iron = goods::expected_iron(manifest);
     let code = if expected_iron == ExpectedIron::Unlimited {

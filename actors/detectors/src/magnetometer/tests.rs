@@ -153,7 +153,7 @@ fn ordinary_container_has_no_dipole_and_slightly_negative_weights() {
             0,
             "{seed}: {result:?}"
         );
-        assert_eq!(result.ability, Ability::Clear, "{result:?}");
+        assert_eq!(result.ability, DetectionCapability::Clear, "{result:?}");
         assert!((-6_000..-1_000).contains(&weapons_weight(&result)), "{result:?}");
         assert!((-3_000..-300).contains(&undeclared_weight(&result)), "{result:?}");
     }
@@ -247,7 +247,7 @@ fn noisy_or_partial_pass_is_degraded_or_inconclusive() {
     let noisy_result = interpret(&noisy, &manifest_with_code("080390"));
     assert_eq!(
         (noisy_result.ability, noisy_result.weights),
-        (Ability::Shielded, Weights::ZERO),
+        (DetectionCapability::Shielded, Weights::ZERO),
         "{noisy_result:?}"
     );
     assert_eq!(count_findings(&noisy_result, FindingCode::MagneticBlind), 1);
@@ -260,9 +260,9 @@ fn noisy_or_partial_pass_is_degraded_or_inconclusive() {
         }
         interpret(&reading, &manifest_with_code("080390"))
     };
-    assert_eq!(truncated(60).ability, Ability::Shielded);
+    assert_eq!(truncated(60).ability, DetectionCapability::Shielded);
     assert_eq!(truncated(60).weights, Weights::ZERO);
-    assert_eq!(truncated(110).ability, Ability::Degraded);
+    assert_eq!(truncated(110).ability, DetectionCapability::Degraded);
     assert_eq!(count_findings(&truncated(110), FindingCode::MagneticIncomplete), 1);
 }
 
@@ -285,7 +285,7 @@ fn invalid_profile_is_rejected_with_field_name() {
         let result = interpret(&reading, &manifest_with_code("080390"));
         assert_eq!(result.findings[0].code, FindingCode::MagneticUnusable, "{field}");
         assert_eq!(result.findings[0].field, field);
-        assert_eq!((result.ability, result.weights), (Ability::Shielded, Weights::ZERO));
+        assert_eq!((result.ability, result.weights), (DetectionCapability::Shielded, Weights::ZERO));
     }
 }
 
@@ -320,7 +320,7 @@ proptest! {
         for family in ThreatFamily::ALL {
             prop_assert!(result.weights.for_family(family).abs() <= WEIGHT_CAP);
         }
-        if result.ability == Ability::Shielded {
+        if result.ability == DetectionCapability::Shielded {
             prop_assert_eq!(result.weights, Weights::ZERO);
         }
     }

@@ -88,7 +88,7 @@ fn decibans(milli: i64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::evidence::{Ability, Weights};
+    use portcullis_domain::evidence::{DetectionCapability, Weights};
     use portcullis_domain::manifest::GoodsItem;
 
     use super::super::{ManifestModels, interpret};
@@ -213,7 +213,7 @@ mod tests {
     fn unreadable_model_is_reported_and_falls_back_to_rules() {
         let models = ManifestModels::none().with_model(ThreatFamily::Narcotics, None);
         let result = interpret(&manifest(&["CO"]), &equipment_id(), &models);
-        assert_eq!(result.ability, Ability::Degraded);
+        assert_eq!(result.ability, DetectionCapability::Degraded);
         assert_eq!(result.findings.last().unwrap().code, FindingCode::ModelUnreadable);
         assert!(result.weights.for_family(ThreatFamily::Narcotics) > 0);
         assert_eq!(models.version(), "manifest-rules/2");

@@ -17,7 +17,7 @@ mod vague;
 use std::sync::Arc;
 
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::evidence::{Ability, ThreatFamily};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily};
 use portcullis_domain::exchange::ExchangeRates;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{Digest, Timestamp};
@@ -150,7 +150,7 @@ fn score_manifest(
     for family in &models.unreadable {
         // The weight from the rules is still valid. The result is degraded because the policy expects this family to be
         // scored by the model.
-        result.ability = result.ability.max(Ability::Degraded);
+        result.ability = result.ability.max(DetectionCapability::Degraded);
         result.findings.push(Finding::new(
             FindingCode::ModelUnreadable,
             family.as_str(),

@@ -12,7 +12,7 @@
 
 use portcullis_documents::dangerous_goods::{is_explosive, is_radioactive};
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 
@@ -86,7 +86,7 @@ pub(super) fn score(manifest: &Manifest, equipment: &EquipmentId) -> Interpretat
             .goods
             .iter()
             .all(|item| item.description.is_empty() && item.commodity_code.is_empty());
-    let ability = if lacks_goods_details { Ability::Degraded } else { Ability::Clear };
+    let ability = if lacks_goods_details { DetectionCapability::Degraded } else { DetectionCapability::Clear };
     Interpretation {
         weights,
         ability,
@@ -266,7 +266,7 @@ mod tests {
             result.weights,
             Weights::ZERO.with_weight(ThreatFamily::Undeclared, -1_000)
         );
-        assert_eq!((result.ability, result.findings.len()), (Ability::Clear, 0));
+        assert_eq!((result.ability, result.findings.len()), (DetectionCapability::Clear, 0));
     }
 
     #[test]
@@ -314,7 +314,7 @@ mod tests {
     #[test]
     fn blank_manifest_is_degraded() {
         let result = score(&Manifest::default(), &equipment_id());
-        assert_eq!(result.ability, Ability::Degraded);
+        assert_eq!(result.ability, DetectionCapability::Degraded);
         assert_eq!(result.weights.for_family(ThreatFamily::Undeclared), 2_000);
         assert_eq!(result.findings[0].code, FindingCode::ElementMissing);
     }

@@ -30,7 +30,7 @@ mod search;
 mod statistic;
 mod train;
 
-use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::NqrWaveform;
@@ -68,8 +68,8 @@ const OTHER_MASS_PRIOR: f64 = 0.01;
 pub struct NqrInterpreter {
     /// One entry per substance in the built-in table.
     log_ratios: Vec<LogRatios>,
-    best_capability: Option<Ability>,
-    worst_capability: Ability,
+    best_capability: Option<DetectionCapability>,
+    worst_capability: DetectionCapability,
 }
 
 /// Natural log-likelihood ratios for one substance.
@@ -87,7 +87,7 @@ impl Default for NqrInterpreter {
         Self {
             log_ratios: vec![LogRatios::default(); LineTable::built_in().substances.len()],
             best_capability: None,
-            worst_capability: Ability::Clear,
+            worst_capability: DetectionCapability::Clear,
         }
     }
 }
@@ -109,8 +109,8 @@ impl NqrInterpreter {
             // Clear if all readings were clear, inconclusive (`Shielded`) if all were inconclusive, and otherwise
             // degraded.
             ability: match self.best_capability {
-                Some(Ability::Shielded) => Ability::Shielded,
-                _ => self.worst_capability.min(Ability::Degraded),
+                Some(DetectionCapability::Shielded) => DetectionCapability::Shielded,
+                _ => self.worst_capability.min(DetectionCapability::Degraded),
             },
             findings,
         }
@@ -138,15 +138,15 @@ impl NqrInterpreter {
             })
     }
 
-    fn process(&mut self, waveform: &NqrWaveform, manifest: &Manifest, findings: &mut Vec<Finding>) -> Ability {
+    fn process(&mut self, waveform: &NqrWaveform, manifest: &Manifest, findings: &mut Vec<Finding>) -> DetectionCapability {
         let Some((train, ability)) = quality::assess_reading(waveform, findings) else {
-            return Ability::Shielded;
+            return DetectionCapability::Shielded;
         };
         let searches = SearchResults::compute(&train, LineTable::built_in());
         self.accumulate(&searches, manifest, findings).max(ability)
     }
 
-    fn accumulate(&mut self, searches: &SearchResults, manifest: &Manifest, findings: &mut Vec<Finding>) -> Ability {
+    fn accumulate(&mut self, searches: &SearchResults, manifest: &Manifest, findings: &mut Vec<Finding>) -> DetectionCapability {
         let substances = &LineTable::built_in().substances;
         let is_threat = |search: &&LineSearch| substances[search.substance].family.is_some();
         let threats: Vec<&LineSearch> = searches.lines.iter().filter(is_threat).collect();
@@ -169,7 +169,7 @@ impl NqrInterpreter {
                 format!("{REFERENCE_MASS_KG:.0} kg would have a score of {reference_score:.1}")
             };
             findings.push(Finding::new(FindingCode::NqrBlind, "carrier_hz", detail));
-            return Ability::Shielded;
+            return DetectionCapability::Shielded;
         }
         let mut masked = false;
         for search in threats {
@@ -204,9 +204,9 @@ impl NqrInterpreter {
             }
         }
         if masked || reference_score < MIN_CLEAR_SCORE || excluded_hz.len() * 2 > searches.frequency_count {
-            Ability::Degraded
+            DetectionCapability::Degraded
         } else {
-            Ability::Clear
+            DetectionCapability::Clear
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Classifies an NQR reading as clear, degraded or unusable.
 
-use portcullis_domain::evidence::Ability;
+use portcullis_domain::evidence::DetectionCapability;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::reading::NqrWaveform;
 
@@ -13,7 +13,7 @@ const RINGING_DEGRADED: f64 = 0.3;
 
 /// Returns the reading's echo train and whether it is clear or degraded, or `None` if it is unusable. Appends the
 /// reasons to `findings`.
-pub(super) fn assess_reading(waveform: &NqrWaveform, findings: &mut Vec<Finding>) -> Option<(EchoTrain, Ability)> {
+pub(super) fn assess_reading(waveform: &NqrWaveform, findings: &mut Vec<Finding>) -> Option<(EchoTrain, DetectionCapability)> {
     let train = match EchoTrain::new(waveform) {
         Ok(train) => train,
         Err((field, reason)) => {
@@ -21,7 +21,7 @@ pub(super) fn assess_reading(waveform: &NqrWaveform, findings: &mut Vec<Finding>
             return None;
         }
     };
-    let mut ability = Ability::Clear;
+    let mut ability = DetectionCapability::Clear;
     if train.relative_quality < QUALITY_DEGRADED {
         let detail = format!(
             "the Q factor is {:.0} % of that of the empty coil",
@@ -31,7 +31,7 @@ pub(super) fn assess_reading(waveform: &NqrWaveform, findings: &mut Vec<Finding>
         if train.relative_quality < QUALITY_SHIELDED {
             return None;
         }
-        ability = Ability::Degraded;
+        ability = DetectionCapability::Degraded;
     }
     if train.ringing_fraction > RINGING_DEGRADED {
         let detail = format!("{:.0} % of each window", 100.0 * train.ringing_fraction);
@@ -39,12 +39,12 @@ pub(super) fn assess_reading(waveform: &NqrWaveform, findings: &mut Vec<Finding>
         if train.ringing_fraction > 2.0 * RINGING_DEGRADED {
             return None;
         }
-        ability = Ability::Degraded;
+        ability = DetectionCapability::Degraded;
     }
     if train.reference.is_empty() {
         let detail = "interference can be detected only in the echoes themselves";
         findings.push(Finding::new(FindingCode::NqrReferenceMissing, "reference", detail));
-        ability = Ability::Degraded;
+        ability = DetectionCapability::Degraded;
     }
     Some((train, ability))
 }

@@ -145,7 +145,7 @@ fn reliably_detects_two_kg_of_rdx() {
     weights.sort_unstable();
     assert!(weights[4] > 10_000 && weights[20] == WEIGHT_CAP, "{weights:?}");
     assert!(
-        results.iter().all(|result| result.ability == Ability::Clear),
+        results.iter().all(|result| result.ability == DetectionCapability::Clear),
         "{:?}",
         results[0]
     );
@@ -321,7 +321,7 @@ fn metal_shielding_gives_no_evidence() {
             },
             1,
         );
-        assert_eq!((shielded.ability, shielded.weights), (Ability::Shielded, Weights::ZERO));
+        assert_eq!((shielded.ability, shielded.weights), (DetectionCapability::Shielded, Weights::ZERO));
         assert!(has_finding(&shielded, FindingCode::NqrMetalLoad));
     }
     let degraded = interpret_scene(
@@ -331,7 +331,7 @@ fn metal_shielding_gives_no_evidence() {
         },
         1,
     );
-    assert_eq!(degraded.ability, Ability::Degraded);
+    assert_eq!(degraded.ability, DetectionCapability::Degraded);
     assert!(has_finding(&degraded, FindingCode::NqrMetalLoad));
     let implausible = interpret_scene(
         &Scene {
@@ -341,7 +341,7 @@ fn metal_shielding_gives_no_evidence() {
         1,
     );
     // `Shielded` marks any inconclusive reading, even if metal is not the cause.
-    assert_eq!(implausible.ability, Ability::Shielded);
+    assert_eq!(implausible.ability, DetectionCapability::Shielded);
     assert!(has_finding(&implausible, FindingCode::NqrUnusable));
 }
 
@@ -367,7 +367,7 @@ fn detects_line_after_trimming_ringing() {
         },
         1,
     );
-    assert_eq!((low_frequency.ability, low_frequency.weights), (Ability::Shielded, Weights::ZERO));
+    assert_eq!((low_frequency.ability, low_frequency.weights), (DetectionCapability::Shielded, Weights::ZERO));
     assert!(has_finding(&low_frequency, FindingCode::NqrRinging));
 }
 
@@ -414,7 +414,7 @@ fn evidence_accumulates_over_carriers_and_ignores_blind_ones() {
         &Manifest::default(),
     );
     assert!(has_finding(&blind, FindingCode::NqrBlind));
-    assert_eq!((blind.weights, blind.ability), (first.weights, Ability::Degraded));
+    assert_eq!((blind.weights, blind.ability), (first.weights, DetectionCapability::Degraded));
     let tnt = Scene {
         carrier_hz: 850_000,
         spacing_us: 1_000,
@@ -441,7 +441,7 @@ fn short_train_or_weak_coil_is_reported_as_blind() {
     let mut weak = simulate(&QUIET, 1);
     weak.picovolts_per_mole = 5;
     for result in [short, NqrInterpreter::new().push(&weak, &Manifest::default())] {
-        assert_eq!((result.ability, result.weights), (Ability::Shielded, Weights::ZERO));
+        assert_eq!((result.ability, result.weights), (DetectionCapability::Shielded, Weights::ZERO));
         assert!(has_finding(&result, FindingCode::NqrBlind), "{result:?}");
     }
 }
@@ -451,7 +451,7 @@ fn missing_noise_reference_degrades_the_reading() {
     let mut reading = simulate(&QUIET, 1);
     reading.reference.clear();
     let result = NqrInterpreter::new().push(&reading, &Manifest::default());
-    assert_eq!(result.ability, Ability::Degraded);
+    assert_eq!(result.ability, DetectionCapability::Degraded);
     assert!(has_finding(&result, FindingCode::NqrReferenceMissing));
 }
 
@@ -471,7 +471,7 @@ fn dead_receiver_gives_no_evidence() {
         let result = NqrInterpreter::new().push(&reading, &Manifest::default());
         assert_eq!(
             (result.ability, result.weights),
-            (Ability::Shielded, Weights::ZERO),
+            (DetectionCapability::Shielded, Weights::ZERO),
             "{value:?}"
         );
     }
@@ -533,7 +533,7 @@ fn weak_coil_still_detects_large_mass() {
     let result = NqrInterpreter::new().push(&reading, &Manifest::default());
     assert_eq!(
         (detected_substance(&result), result.ability),
-        (Some("cocaine base"), Ability::Degraded)
+        (Some("cocaine base"), DetectionCapability::Degraded)
     );
 }
 
@@ -701,7 +701,7 @@ proptest! {
         }
         let result = NqrInterpreter::new().push(&reading, &Manifest::default());
         prop_assert!(explosives_weight(&result).abs() <= WEIGHT_CAP);
-        if result.ability == Ability::Shielded {
+        if result.ability == DetectionCapability::Shielded {
             prop_assert_eq!(result.weights, Weights::ZERO);
         }
     }

@@ -28,7 +28,7 @@ mod numbers;
 mod seal;
 
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
-use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{OcrCandidate, Recognition};
@@ -187,7 +187,7 @@ fn interpret_number(recognitions: &[Recognition], announced: &EquipmentId) -> In
         return Interpretation {
             weights: Weights::ZERO,
             // `Shielded` marks the result as inconclusive.
-            ability: Ability::Shielded,
+            ability: DetectionCapability::Shielded,
             findings: vec![Finding::new(FindingCode::OcrUnreadable, "ocr", detail)],
         };
     }
@@ -240,19 +240,19 @@ fn assess_reads(
     announced: &EquipmentId,
     model: &NumberModel,
     is_iso_number: bool,
-) -> (Ability, Vec<Finding>) {
+) -> (DetectionCapability, Vec<Finding>) {
     let mismatch = reads
         .iter()
         .find(|camera_read| camera_read.candidate_ratio <= 1.0 / DECISIVE_RATIO);
     let exact = reads.iter().any(|camera_read| camera_read.has_exact_match);
     let Some(reported) = mismatch.or_else(|| reads.first()) else {
-        return (Ability::Shielded, Vec::new());
+        return (DetectionCapability::Shielded, Vec::new());
     };
     let Some(read) = reported.best_text() else {
-        return (Ability::Shielded, Vec::new());
+        return (DetectionCapability::Shielded, Vec::new());
     };
     if exact && mismatch.is_none() {
-        return (Ability::Clear, Vec::new());
+        return (DetectionCapability::Clear, Vec::new());
     }
     let mut findings = Vec::new();
     if let Some(digit) = read.check_digit.filter(|digit| !digit.is_valid) {
@@ -263,21 +263,21 @@ fn assess_reads(
     let (ability, code) = match mismatch {
         Some(_) if exact || ratio >= DECISIVE_RATIO => {
             detail.push_str("; reads of this container disagree, so check the images");
-            (Ability::Degraded, FindingCode::OcrUncertain)
+            (DetectionCapability::Degraded, FindingCode::OcrUncertain)
         }
         Some(_) if !is_iso_number => {
             detail.push_str(", which is not an ISO 6346 number and cannot be compared");
-            (Ability::Degraded, FindingCode::OcrMismatch)
+            (DetectionCapability::Degraded, FindingCode::OcrMismatch)
         }
         Some(_) => {
             let decisive = ratio <= 1.0 / DECISIVE_RATIO;
             detail.push_str(&describe_differences(&read.symbols, model.symbols()));
-            let ability = if decisive { Ability::Clear } else { Ability::Degraded };
+            let ability = if decisive { DetectionCapability::Clear } else { DetectionCapability::Degraded };
             (ability, FindingCode::OcrMismatch)
         }
         None => {
             detail.push_str(&describe_differences(&read.symbols, model.symbols()));
-            (Ability::Degraded, FindingCode::OcrUncertain)
+            (DetectionCapability::Degraded, FindingCode::OcrUncertain)
         }
     };
     findings.push(Finding::new(code, "ocr", detail));

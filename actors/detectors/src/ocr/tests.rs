@@ -22,7 +22,7 @@ fn recognition(candidates: &[(&str, u32)]) -> Recognition {
 
 /// Returns the weight of evidence for undeclared goods, the detection capability (`Shielded` if inconclusive) and the
 /// finding codes.
-fn interpret_reads(reads: &[Recognition], announced: &str) -> (i32, Ability, Vec<FindingCode>) {
+fn interpret_reads(reads: &[Recognition], announced: &str) -> (i32, DetectionCapability, Vec<FindingCode>) {
     let result = interpret(reads, &EquipmentId::new(announced).unwrap(), &Manifest::default());
     (
         result.weights.for_family(ThreatFamily::Undeclared),
@@ -31,7 +31,7 @@ fn interpret_reads(reads: &[Recognition], announced: &str) -> (i32, Ability, Vec
     )
 }
 
-fn interpret_text(text: &str, confidence: u32, announced: &str) -> (i32, Ability, Vec<FindingCode>) {
+fn interpret_text(text: &str, confidence: u32, announced: &str) -> (i32, DetectionCapability, Vec<FindingCode>) {
     interpret_reads(&[recognition(&[(text, confidence)])], announced)
 }
 
@@ -42,7 +42,7 @@ fn matching_number_is_weak_negative_evidence() {
     for confidence in [500, 1_000] {
         assert_eq!(
             interpret_text("CBHU 619203-1", confidence, "CBHU6192031"),
-            (-3_010, Ability::Clear, vec![])
+            (-3_010, DetectionCapability::Clear, vec![])
         );
     }
 }
@@ -51,7 +51,7 @@ fn matching_number_is_weak_negative_evidence() {
 fn check_digit_zero_from_remainder_ten_is_valid() {
     assert_eq!(interpret_text("FSCU8710190", 1_000, "FSCU8710190").2, []);
     let (weight, ability, codes) = interpret_text("FSCU8710190", 1_000, "CBHU6192031");
-    assert_eq!((ability, codes), (Ability::Clear, vec![FindingCode::OcrMismatch]));
+    assert_eq!((ability, codes), (DetectionCapability::Clear, vec![FindingCode::OcrMismatch]));
     assert!((15_000..25_000).contains(&weight), "{weight}");
 }
 
@@ -62,7 +62,7 @@ fn single_wrong_character_is_a_misread_even_with_valid_check_digit() {
     for read in ["MIKU1234565", "M5KU1234565", "MSKU1234S65", "MSKU1234665"] {
         let (weight, ability, codes) = interpret_text(read, 950, "MSKU1234565");
         assert!((-3_011..-2_000).contains(&weight), "{read}: {weight}");
-        assert_eq!(ability, Ability::Degraded);
+        assert_eq!(ability, DetectionCapability::Degraded);
         assert_eq!(codes.last(), Some(&FindingCode::OcrUncertain));
     }
 }
@@ -80,7 +80,7 @@ fn same_owner_number_with_valid_check_digit_is_a_mismatch() {
 #[test]
 fn invalid_check_digit_weakens_a_mismatch() {
     let (_, ability, codes) = interpret_text("CBHU6192081", 1_000, "CBHU6192031");
-    assert_eq!(ability, Ability::Degraded);
+    assert_eq!(ability, DetectionCapability::Degraded);
     assert_eq!(codes, [FindingCode::CheckDigitWrong, FindingCode::OcrUncertain]);
     let (invalid, _, codes) = interpret_text("TTNU4873280", 1_000, "CBHU6192031");
     assert_eq!(codes, [FindingCode::CheckDigitWrong, FindingCode::OcrMismatch]);
@@ -98,7 +98,7 @@ fn invalid_check_digit_matches_if_announced_identically() {
 fn transposition_is_treated_as_a_typo() {
     let (weight, ability, codes) = interpret_text("CBHU6129031", 980, "CBHU6192031");
     assert!(weight < -1_000, "{weight}");
-    assert_eq!(ability, Ability::Degraded);
+    assert_eq!(ability, DetectionCapability::Degraded);
     assert_eq!(codes.last(), Some(&FindingCode::OcrUncertain));
 }
 
@@ -107,10 +107,10 @@ fn unreadable_number_is_inconclusive_not_clear() {
     for (text, confidence) in [("CBHU6192031", 299), ("", 1_000), ("????", 1_000), ("Ω", 1_000)] {
         assert_eq!(
             interpret_text(text, confidence, "CBHU6192031"),
-            (0, Ability::Shielded, vec![FindingCode::OcrUnreadable])
+            (0, DetectionCapability::Shielded, vec![FindingCode::OcrUnreadable])
         );
     }
-    assert_eq!(interpret_reads(&[], "CBHU6192031").1, Ability::Shielded);
+    assert_eq!(interpret_reads(&[], "CBHU6192031").1, DetectionCapability::Shielded);
 }
 
 #[test]
@@ -118,13 +118,13 @@ fn partial_number_can_lower_but_never_raise_the_weight() {
     for text in ["CBHU61", "CBHU61?2031", "6192031"] {
         let (weight, ability, codes) = interpret_text(text, 900, "CBHU6192031");
         assert!(weight < -2_000, "{text}: {weight}");
-        assert_eq!((ability, codes), (Ability::Degraded, vec![FindingCode::OcrUncertain]));
+        assert_eq!((ability, codes), (DetectionCapability::Degraded, vec![FindingCode::OcrUncertain]));
     }
     for text in ["TTNU48", "TTNU48?32?5", "MAERSK"] {
         let (weight, ability, codes) = interpret_text(text, 1_000, "CBHU6192031");
         assert_eq!(
             (weight, ability, codes),
-            (0, Ability::Degraded, vec![FindingCode::OcrUncertain]),
+            (0, DetectionCapability::Degraded, vec![FindingCode::OcrUncertain]),
             "{text}"
         );
     }
@@ -136,11 +136,11 @@ fn mismatch_with_non_iso_id_has_no_weight() {
     let (weight, ability, codes) = interpret_text("CBHU6192031", 1_000, "DM1234");
     assert_eq!(
         (weight, ability, codes),
-        (0, Ability::Degraded, vec![FindingCode::OcrMismatch])
+        (0, DetectionCapability::Degraded, vec![FindingCode::OcrMismatch])
     );
     assert_eq!(
         interpret_text("DM1234", 1_000, "DM1234"),
-        (-3_010, Ability::Clear, vec![])
+        (-3_010, DetectionCapability::Clear, vec![])
     );
 }
 
@@ -158,11 +158,11 @@ fn candidates_of_one_read_are_mutually_exclusive() {
     let two_candidates = recognition(&[("TTNU4873285", 600), ("CBHU6192031", 380)]);
     assert_eq!(
         interpret_reads(&[two_candidates], "CBHU6192031"),
-        (-3_010, Ability::Clear, vec![])
+        (-3_010, DetectionCapability::Clear, vec![])
     );
     // If it matches only with low confidence, the result is degraded.
     let low_confidence = recognition(&[("TTNU4873285", 900), ("CBHU6192031", 60)]);
-    assert_eq!(interpret_reads(&[low_confidence], "CBHU6192031").1, Ability::Degraded);
+    assert_eq!(interpret_reads(&[low_confidence], "CBHU6192031").1, DetectionCapability::Degraded);
     // A repeated candidate is not independent evidence.
     let once = interpret_text("TTNU4873285", 900, "CBHU6192031").0;
     let twice = recognition(&[("TTNU4873285", 450), ("TTNU 487328-5", 450)]);
@@ -186,9 +186,9 @@ fn conflicting_reads_produce_a_finding() {
         recognition(&[("TTNU4873285", 980)]),
     ];
     let (_, ability, codes) = interpret_reads(&reads, "CBHU6192031");
-    assert_eq!((ability, codes), (Ability::Degraded, vec![FindingCode::OcrUncertain]));
+    assert_eq!((ability, codes), (DetectionCapability::Degraded, vec![FindingCode::OcrUncertain]));
     let unclear = [recognition(&[("CBHU6192031", 980)]), recognition(&[("CBHU??", 400)])];
-    assert_eq!(interpret_reads(&unclear, "CBHU6192031").1, Ability::Clear);
+    assert_eq!(interpret_reads(&unclear, "CBHU6192031").1, DetectionCapability::Clear);
 }
 
 #[test]

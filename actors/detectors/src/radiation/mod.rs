@@ -36,7 +36,7 @@ mod portal;
 mod scan;
 pub mod spectral;
 
-use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{RadiationKind, RadiationSample};
@@ -93,7 +93,7 @@ pub struct Progress {
     pub weights: Weights,
     /// The quality of the measurement. Remains inconclusive (`Shielded`) until the pass ends, because part of the
     /// vehicle has not been measured yet.
-    pub ability: Ability,
+    pub ability: DetectionCapability,
 }
 
 /// Interprets the gross counts of a pass incrementally.
@@ -188,10 +188,10 @@ impl RadiationInterpreter {
         Progress {
             weights: Weights::ZERO.with_weight(ThreatFamily::Nuclear, weight),
             ability: match &self.verdict {
-                None => Ability::Shielded,
-                Some(_) if !self.has_gamma_counts => Ability::Shielded,
-                Some(verdict) if self.is_clear(verdict) => Ability::Clear,
-                Some(_) => Ability::Degraded,
+                None => DetectionCapability::Shielded,
+                Some(_) if !self.has_gamma_counts => DetectionCapability::Shielded,
+                Some(verdict) if self.is_clear(verdict) => DetectionCapability::Clear,
+                Some(_) => DetectionCapability::Degraded,
             },
         }
     }

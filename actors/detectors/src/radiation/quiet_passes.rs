@@ -142,7 +142,7 @@ fn missing_neutron_background_is_estimated_from_the_pass() {
     for result in [source, quiet] {
         assert!(codes(&result).contains(&FindingCode::BackgroundFromPass));
         assert!(!codes(&result).contains(&FindingCode::BackgroundMissing));
-        assert_eq!(result.ability, Ability::Degraded);
+        assert_eq!(result.ability, DetectionCapability::Degraded);
     }
 }
 

@@ -71,7 +71,7 @@ fn interpret(background: Option<Background>, samples: &[RadiationSample]) -> (i3
         // `Shielded` means inconclusive.
         assert_eq!(
             interpreter.push(sample).ability,
-            Ability::Shielded,
+            DetectionCapability::Shielded,
             "the vehicle is still passing"
         );
     }
@@ -91,7 +91,7 @@ fn pass_without_source_has_small_negative_weight() {
         for suppression in [0.0, 0.1, 0.3, 0.5] {
             let (weight, interpreter) = interpret(Some(background()), &simulate_pass(seed, 60, suppression, 0.0, 0.0));
             assert!((-8_000..0).contains(&weight), "{seed} {suppression}: {weight}");
-            assert_eq!(interpreter.progress().ability, Ability::Clear);
+            assert_eq!(interpreter.progress().ability, DetectionCapability::Clear);
         }
     }
 }
@@ -256,10 +256,10 @@ fn pass_without_counts_is_inconclusive_with_zero_weight() {
         detectors: Vec::new(),
     };
     let (weight, interpreter) = interpret(None, &[empty.clone(), empty.clone()]);
-    assert_eq!((weight, interpreter.progress().ability), (0, Ability::Shielded));
+    assert_eq!((weight, interpreter.progress().ability), (0, DetectionCapability::Shielded));
     assert!(finding_codes(&interpreter).contains(&FindingCode::BackgroundMissing));
     let (weight, interpreter) = interpret(Some(background()), &[empty]);
-    assert_eq!((weight, interpreter.progress().ability), (0, Ability::Shielded));
+    assert_eq!((weight, interpreter.progress().ability), (0, DetectionCapability::Shielded));
     assert!(finding_codes(&interpreter).contains(&FindingCode::DetectorSilent));
 }
 
@@ -271,7 +271,7 @@ fn saturated_detector_is_degraded_but_weight_stays_high() {
     }
     let (weight, interpreter) = interpret(Some(background()), &samples);
     assert!(weight > 10_000, "{weight}");
-    assert_eq!(interpreter.progress().ability, Ability::Degraded);
+    assert_eq!(interpreter.progress().ability, DetectionCapability::Degraded);
     assert!(finding_codes(&interpreter).contains(&FindingCode::DeadTimeHigh));
 }
 

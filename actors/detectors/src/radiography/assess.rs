@@ -16,7 +16,7 @@ use analysis::ImageAnalysis;
 use assessment::ImageAssessment;
 use machinery::Machinery;
 use marks::Marks;
-use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 
@@ -69,16 +69,16 @@ impl RadiographyInterpreter {
             None if self.finished && !self.reports.is_empty() => {
                 let detail = "a threat report was received without its image";
                 findings.push(Finding::new(FindingCode::ImageUnusable, "image", detail));
-                (ImageWeights::default(), Ability::Shielded)
+                (ImageWeights::default(), DetectionCapability::Shielded)
             }
-            _ => (ImageWeights::default(), Ability::Shielded),
+            _ => (ImageWeights::default(), DetectionCapability::Shielded),
         };
         if let Some(reason) = &self.first_rejection {
             let detail = format!("{} strips were rejected; the first: {reason}", self.strips_rejected);
             findings.push(Finding::new(FindingCode::ImageUnusable, "image_strip", detail));
         }
         // An inconclusive view cannot rule out a threat, so its weights are never negative.
-        let min_weight = if ability == Ability::Shielded { 0 } else { -WEIGHT_CAP };
+        let min_weight = if ability == DetectionCapability::Shielded { 0 } else { -WEIGHT_CAP };
         let mut weights = Weights::ZERO;
         for family in ThreatFamily::ALL {
             // Our weight and the vendor's come from the same image, so take the maximum rather than the sum.
@@ -93,7 +93,7 @@ impl RadiographyInterpreter {
                 "image",
                 "rules were used instead; upgrade all nodes to the same version, or retrain the model",
             ));
-            ability = ability.max(Ability::Degraded);
+            ability = ability.max(DetectionCapability::Degraded);
         }
         Interpretation {
             weights,

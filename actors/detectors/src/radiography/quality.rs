@@ -1,6 +1,6 @@
 //! Rates the quality of an image and reports its defects as findings.
 
-use portcullis_domain::evidence::Ability;
+use portcullis_domain::evidence::DetectionCapability;
 use portcullis_domain::finding::{Finding, FindingCode};
 
 use super::grid::{Grid, RowCounts};
@@ -21,18 +21,18 @@ impl RadiographyInterpreter {
     }
 
     /// Returns how well the load could be observed. `Shielded` means that the image is inconclusive, for any reason.
-    pub(super) fn ability(&self, grid: &Grid, load: &Load) -> Ability {
+    pub(super) fn ability(&self, grid: &Grid, load: &Load) -> DetectionCapability {
         let position_unknown = !grid.is_located() && grid.raster().reported_rows().is_none();
         if !self.finished
             || position_unknown
             || load.coverage < MIN_USABLE_COVERAGE
             || load.dark_fraction > MAX_USABLE_DARK_FRACTION
         {
-            return Ability::Shielded;
+            return DetectionCapability::Shielded;
         }
         let rows = grid.row_counts(load.columns);
         if is_missing_end(grid, load) || rows.lost as f64 > MAX_USABLE_DARK_FRACTION * rows.total as f64 {
-            return Ability::Shielded;
+            return DetectionCapability::Shielded;
         }
         let clear = load.coverage >= MIN_CLEAR_COVERAGE
             && !load.truncated
@@ -45,7 +45,7 @@ impl RadiographyInterpreter {
             && rows.interpolated as f64 <= MAX_INTERPOLATED_FRACTION * rows.total as f64
             && self.strips_rejected == 0
             && self.strips_out_of_order == 0;
-        if clear { Ability::Clear } else { Ability::Degraded }
+        if clear { DetectionCapability::Clear } else { DetectionCapability::Degraded }
     }
 
     pub(super) fn report_quality(&self, grid: &Grid, load: &Load, findings: &mut Vec<Finding>) {

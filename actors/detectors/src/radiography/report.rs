@@ -9,7 +9,7 @@
 //! the image, that is no evidence against a threat family for which it reports no object, because reports do not list
 //! the threats that were searched for.
 
-use portcullis_domain::evidence::{Ability, ThreatFamily};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::reading::{
     AbilityAssessment, AlarmDecision, ThreatCategory, ThreatFlag, ThreatObject, ThreatReport,
@@ -33,7 +33,7 @@ pub(super) struct VendorAssessment {
     /// Natural-log likelihood ratios by family, or `None` for a family without a reported object.
     pub(super) log_ratios: [Option<f64>; 6],
     /// `Degraded` if the vendor's algorithm could not assess everything, otherwise `Clear`.
-    pub(super) ability: Ability,
+    pub(super) ability: DetectionCapability,
     pub(super) findings: Vec<Finding>,
 }
 
@@ -42,7 +42,7 @@ impl VendorAssessment {
     pub(super) fn from_reports(reports: &[ThreatReport]) -> Self {
         let mut assessment = Self {
             log_ratios: [None; 6],
-            ability: Ability::Clear,
+            ability: DetectionCapability::Clear,
             findings: Vec::new(),
         };
         for report in reports {
@@ -54,7 +54,7 @@ impl VendorAssessment {
     fn add(&mut self, report: &ThreatReport) {
         let recognizer = format!("{} {} {}", report.maker, report.algorithm, report.version);
         let mut mark_incomplete = |reason: String| {
-            self.ability = self.ability.max(Ability::Degraded);
+            self.ability = self.ability.max(DetectionCapability::Degraded);
             let finding = Finding::new(FindingCode::RecognitionIncomplete, "threat_report", reason);
             self.findings.push(finding);
         };

@@ -1,4 +1,4 @@
-use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::reading::{
@@ -117,7 +117,7 @@ fn detects_and_locates_block_in_uniform_goods() {
     let uniform = interpret(&strips(half_full));
     assert_eq!(
         (uniform.ability, finding_codes(&uniform)),
-        (Ability::Clear, vec![]),
+        (DetectionCapability::Clear, vec![]),
         "{uniform:?}"
     );
     assert!((-10_000..0).contains(&narcotics_weight(&uniform)), "{uniform:?}");
@@ -255,20 +255,20 @@ fn beam_drift_is_corrected_and_beam_failure_is_reported() {
         (narcotics_weight(&steady) - narcotics_weight(&drifting)).abs() < 300,
         "{steady:?} {drifting:?}"
     );
-    assert_eq!(drifting.ability, Ability::Clear);
+    assert_eq!(drifting.ability, DetectionCapability::Clear);
     assert!(finding_codes(&failing).contains(&FindingCode::BeamUnsteady));
-    assert_eq!(failing.ability, Ability::Degraded);
+    assert_eq!(failing.ability, DetectionCapability::Degraded);
 }
 
 #[test]
 fn unfinished_pass_is_inconclusive() {
     // `Shielded` covers every inconclusive result, even where nothing blocks the beam.
     let interpreter = interpreter_with(&strips(half_full));
-    assert_eq!(interpreter.interpret(&rice_manifest()).ability, Ability::Shielded);
+    assert_eq!(interpreter.interpret(&rice_manifest()).ability, DetectionCapability::Shielded);
     let no_strips = RadiographyInterpreter::new().interpret(&rice_manifest());
     assert_eq!(
         (no_strips.ability, no_strips.weights),
-        (Ability::Shielded, Weights::ZERO)
+        (DetectionCapability::Shielded, Weights::ZERO)
     );
 }
 
@@ -278,7 +278,7 @@ fn reports_and_tolerates_missing_duplicate_and_reordered_columns() {
     let mut with_gap = complete.clone();
     with_gap.remove(1);
     let result = interpret(&with_gap);
-    assert_eq!(result.ability, Ability::Degraded);
+    assert_eq!(result.ability, DetectionCapability::Degraded);
     assert!(
         finding_codes(&result).contains(&FindingCode::ColumnsMissing),
         "{result:?}"
@@ -289,7 +289,7 @@ fn reports_and_tolerates_missing_duplicate_and_reordered_columns() {
     swapped.swap(1, 2);
     let result = interpret(&swapped);
     assert!(finding_codes(&result).contains(&FindingCode::ColumnsDisordered));
-    assert_eq!(result.ability, Ability::Degraded);
+    assert_eq!(result.ability, DetectionCapability::Degraded);
     assert_eq!(result.weights, interpret(&complete).weights);
 
     let mut repeated = complete.clone();
@@ -299,7 +299,7 @@ fn reports_and_tolerates_missing_duplicate_and_reordered_columns() {
     assert_eq!(result.weights, interpret(&complete).weights);
 
     let first_third = interpret(&complete[..2]);
-    assert_eq!(first_third.ability, Ability::Shielded, "{first_third:?}");
+    assert_eq!(first_third.ability, DetectionCapability::Shielded, "{first_third:?}");
 }
 
 #[test]
@@ -312,7 +312,7 @@ fn small_opaque_area_degrades_result_and_large_area_is_inconclusive() {
         interpreter.interpret(&heavy)
     };
     let small_area = with_opaque_rows(30);
-    assert_eq!(small_area.ability, Ability::Degraded);
+    assert_eq!(small_area.ability, DetectionCapability::Degraded);
     assert_eq!(
         finding_codes(&small_area),
         [FindingCode::NotPenetrated],
@@ -324,7 +324,7 @@ fn small_opaque_area_degrades_result_and_large_area_is_inconclusive() {
         "{small_area:?}"
     );
     let large_area = with_opaque_rows(100);
-    assert_eq!(large_area.ability, Ability::Shielded);
+    assert_eq!(large_area.ability, DetectionCapability::Shielded);
     assert!(large_area.weights.0.iter().all(|weight| *weight == 0), "{large_area:?}");
 }
 
@@ -346,12 +346,12 @@ fn invalid_strips_are_skipped_and_reported() {
         let mut bad = good[1].clone();
         corrupt(&mut bad);
         let alone = interpret(&[bad.clone()]);
-        assert_eq!((alone.ability, alone.weights), (Ability::Shielded, Weights::ZERO));
+        assert_eq!((alone.ability, alone.weights), (DetectionCapability::Shielded, Weights::ZERO));
         assert_eq!(finding_codes(&alone), [FindingCode::ImageUnusable]);
         let mut mixed = good.clone();
         mixed.insert(0, bad);
         let result = interpret(&mixed);
-        assert_eq!(result.ability, Ability::Degraded);
+        assert_eq!(result.ability, DetectionCapability::Degraded);
         assert!(
             finding_codes(&result).contains(&FindingCode::ImageUnusable),
             "{result:?}"
@@ -458,7 +458,7 @@ fn incomplete_recognition_degrades_the_result() {
     let mut shielded = object(ThreatCategory::Explosive, Some(0));
     shielded.ability = AbilityAssessment::Shield;
     let result = interpret_with_report(&report(vec![shielded]));
-    assert_eq!(result.ability, Ability::Degraded);
+    assert_eq!(result.ability, DetectionCapability::Degraded);
     assert!(
         finding_codes(&result).contains(&FindingCode::RecognitionIncomplete),
         "{result:?}"
@@ -471,7 +471,7 @@ fn incomplete_recognition_degrades_the_result() {
     aborted.abort = Some("TIME_OUT".to_owned());
     aborted.decision = AlarmDecision::Clear;
     let result = interpret_with_report(&aborted);
-    assert_eq!((result.ability, result.weights), (Ability::Degraded, image_weights));
+    assert_eq!((result.ability, result.weights), (DetectionCapability::Degraded, image_weights));
 
     let mut clear = report(Vec::new());
     clear.decision = AlarmDecision::Clear;
@@ -484,7 +484,7 @@ fn report_without_image_adds_evidence_but_is_inconclusive() {
     interpreter.push_report(&report(vec![object(ThreatCategory::Contraband, None)]));
     interpreter.finish();
     let result = interpreter.interpret(&rice_manifest());
-    assert_eq!(result.ability, Ability::Shielded);
+    assert_eq!(result.ability, DetectionCapability::Shielded);
     assert!(narcotics_weight(&result) > 0);
     assert!(finding_codes(&result).contains(&FindingCode::ImageUnusable));
 }
@@ -556,7 +556,7 @@ proptest! {
         let manifest = Manifest { empty, ..rice_manifest() };
         let result = interpreter.interpret(&manifest);
         prop_assert!(result.weights.0.iter().all(|weight| weight.abs() <= WEIGHT_CAP));
-        if result.ability == Ability::Shielded {
+        if result.ability == DetectionCapability::Shielded {
             prop_assert!(result.weights.0.iter().all(|weight| *weight >= 0));
         }
         interpreter.goods_kg(&manifest);

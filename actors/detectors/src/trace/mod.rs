@@ -22,7 +22,7 @@ mod library;
 mod likelihood;
 mod spectrum;
 
-use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::reading::{CALIBRATED_IONS_MAX, DriftSpectrum, IonMobility, Polarity, SwabPurpose, TraceAlarm};
 
@@ -265,10 +265,10 @@ impl TraceInterpreter {
         }
         // How well the swabs could be analysed. `Shielded` means inconclusive.
         let ability = match (self.usable_polarities.is_empty(), self.has_alarms) {
-            (true, false) => Ability::Shielded,
-            (true, true) => Ability::Degraded,
-            (false, _) if self.degraded || single_polarity => Ability::Degraded,
-            (false, _) => Ability::Clear,
+            (true, false) => DetectionCapability::Shielded,
+            (true, true) => DetectionCapability::Degraded,
+            (false, _) if self.degraded || single_polarity => DetectionCapability::Degraded,
+            (false, _) => DetectionCapability::Clear,
         };
         let mut weights = Weights::ZERO;
         for family in ThreatFamily::ALL {

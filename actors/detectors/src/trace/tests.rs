@@ -94,7 +94,7 @@ fn identifies_each_substance_and_raises_its_family_weight() {
             Polarity::Positive => interpret(&swabs(&peaks, &[], 1.0)),
             Polarity::Negative => interpret(&swabs(&[], &peaks, 1.0)),
         };
-        assert_eq!(result.ability, Ability::Clear, "{ion:?} {result:?}");
+        assert_eq!(result.ability, DetectionCapability::Clear, "{ion:?} {result:?}");
         assert_eq!(codes(&result), [FindingCode::SubstanceFound], "{ion:?} {result:?}");
         assert_eq!(result.findings[0].field, ion.substance);
         for family in ThreatFamily::ALL {
@@ -111,7 +111,7 @@ fn identifies_each_substance_and_raises_its_family_weight() {
 #[test]
 fn clean_swabs_are_weak_negative_evidence() {
     let result = interpret(&swabs(&[], &[], 1.0));
-    assert_eq!((result.ability, codes(&result)), (Ability::Clear, vec![]));
+    assert_eq!((result.ability, codes(&result)), (DetectionCapability::Clear, vec![]));
     for family in [ThreatFamily::Narcotics, ThreatFamily::Explosives] {
         assert!(
             (-4_000..-1_000).contains(&result.weights.for_family(family)),
@@ -146,7 +146,7 @@ fn contaminated_blank_suppresses_matching_peak() {
         0,
         "cocaine may be present, so the absence of heroin must not lower the weight"
     );
-    assert_eq!(result.ability, Ability::Degraded);
+    assert_eq!(result.ability, DetectionCapability::Degraded);
     assert!(result.weights.for_family(ThreatFamily::Narcotics) <= 0, "{result:?}");
     // A peak ten times higher than the blank's is not carry-over.
     analyses[2] = analysis(SwabPurpose::Sample, Polarity::Positive, &[(1.161, 5_000.0)], 1.0);
@@ -170,7 +170,7 @@ fn missing_blank_reduces_peak_weight() {
     let analyses = swabs(&[(1.161, 600.0)], &[], 1.0);
     let result = interpret(&analyses[1..]);
     assert!(codes(&result).contains(&FindingCode::BlankMissing));
-    assert_eq!(result.ability, Ability::Degraded);
+    assert_eq!(result.ability, DetectionCapability::Degraded);
     let weight = |result: &Interpretation| result.weights.for_family(ThreatFamily::Narcotics);
     assert!(0 < weight(&result) && weight(&result) < weight(&interpret(&analyses)));
 }
@@ -189,7 +189,7 @@ fn missing_calibrant_is_inconclusive() {
         }
         let result = interpret(&analyses);
         // `Shielded` means inconclusive.
-        assert_eq!(result.ability, Ability::Shielded, "{fault}");
+        assert_eq!(result.ability, DetectionCapability::Shielded, "{fault}");
         assert_eq!(result.weights, Weights::ZERO);
         assert!(codes(&result).contains(&FindingCode::CalibrantMissing));
     }
@@ -205,7 +205,7 @@ fn saturated_peak_is_scored_and_reported() {
     }
     let result = interpret(&analyses);
     assert!(codes(&result).contains(&FindingCode::SpectrumSaturated), "{result:?}");
-    assert_eq!(result.ability, Ability::Degraded);
+    assert_eq!(result.ability, DetectionCapability::Degraded);
     assert!(result.weights.for_family(ThreatFamily::Narcotics) > 8_000, "{result:?}");
 }
 
@@ -213,7 +213,7 @@ fn saturated_peak_is_scored_and_reported() {
 fn single_polarity_gives_no_evidence_on_other_family() {
     let analyses = swabs(&[], &[], 1.0);
     let result = interpret(&[analyses[0].clone(), analyses[2].clone()]);
-    assert_eq!(result.ability, Ability::Degraded);
+    assert_eq!(result.ability, DetectionCapability::Degraded);
     assert_eq!(result.weights.for_family(ThreatFamily::Explosives), 0);
     assert!(result.weights.for_family(ThreatFamily::Narcotics) < 0);
 }
@@ -242,7 +242,7 @@ fn missing_polarity_is_reported_only_after_finish() {
     uncalibrated[3].spectrum.as_mut().unwrap().calibrant = None;
     let partly_usable = run_to_finish(&uncalibrated);
     assert_eq!(codes(&partly_usable), [FindingCode::CalibrantMissing]);
-    assert_eq!(partly_usable.ability, Ability::Degraded);
+    assert_eq!(partly_usable.ability, DetectionCapability::Degraded);
 }
 
 #[test]
@@ -262,7 +262,7 @@ fn alarm_weight_follows_reported_error_rates() {
     let good = interpret_alarm(Some(950_000), Some(1_000));
     let default_rates = interpret_alarm(None, None);
     let poor = interpret_alarm(Some(500_000), Some(400_000));
-    assert_eq!(good.ability, Ability::Degraded);
+    assert_eq!(good.ability, DetectionCapability::Degraded);
     assert_eq!(codes(&good), [FindingCode::TraceAlarm]);
     assert!(
         weight(&good) > weight(&default_rates) && weight(&default_rates) > weight(&poor),
@@ -398,8 +398,8 @@ proptest! {
         };
         let result = interpret(&[analysis]);
         prop_assert!(result.weights.0.iter().all(|weight| weight.abs() <= WEIGHT_CAP));
-        prop_assert!(result.ability != Ability::Clear);
-        if result.ability == Ability::Shielded {
+        prop_assert!(result.ability != DetectionCapability::Clear);
+        if result.ability == DetectionCapability::Shielded {
             prop_assert_eq!(result.weights, Weights::ZERO);
         }
     }

@@ -23,7 +23,7 @@ mod mass;
 mod scale;
 
 use portcullis_documents::tare;
-use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::Weighing;
@@ -56,21 +56,21 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
         return Interpretation {
             weights: Weights::ZERO,
             // `Shielded` means inconclusive.
-            ability: Ability::Shielded,
+            ability: DetectionCapability::Shielded,
             findings,
         };
     }
-    let mut ability = Ability::Clear;
+    let mut ability = DetectionCapability::Clear;
     let speed = speed_kmh(weighing);
     if speed > SPEED_MAX_KMH {
         let detail = format!("{speed:.0} km/h; above {SPEED_MAX_KMH:.0} km/h the error grows to 6 %");
         findings.push(Finding::new(FindingCode::WeighingTooFast, "speed_mm_s", detail));
-        ability = Ability::Degraded;
+        ability = DetectionCapability::Degraded;
     }
     let (axle_loads, extra_sigma_kg, axle_finding) = assess_axles(AxleCheck::from_weighing(weighing));
     if let Some(axle_finding) = axle_finding {
         findings.push(axle_finding);
-        ability = Ability::Degraded;
+        ability = DetectionCapability::Degraded;
     }
     if let Some(detail) = axle_loads.as_ref().and_then(AxleLoads::describe_overload) {
         findings.push(Finding::new(FindingCode::AxleOverloaded, "axles_kg", detail));
@@ -85,7 +85,7 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
             findings.push(finding);
             return Interpretation {
                 weights: Weights::ZERO,
-                ability: Ability::Degraded,
+                ability: DetectionCapability::Degraded,
                 findings,
             };
         }
@@ -103,7 +103,7 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
         let axles = weighing.axles_kg.len();
         let detail = format!("a vehicle of {axles} axles was assumed to weigh {:.0} kg", vehicle.kg);
         findings.push(Finding::new(FindingCode::ElementMissing, "vehicle_mass_kg", detail));
-        ability = Ability::Degraded;
+        ability = DetectionCapability::Degraded;
     }
     let goods_kg = container_gross_kg - container.kg;
     let dunnage_sigma_kg = if manifest.empty { DUNNAGE_SIGMA_KG } else { 0.0 };

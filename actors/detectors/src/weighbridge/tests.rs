@@ -41,7 +41,7 @@ fn undeclared_weight(result: &Interpretation) -> i32 {
 fn matching_mass_is_weak_negative_evidence() {
     let result = weigh(14_050, 14_000);
     assert!((-4_000..0).contains(&undeclared_weight(&result)), "{result:?}");
-    assert_eq!((result.ability, result.findings.len()), (Ability::Clear, 0));
+    assert_eq!((result.ability, result.findings.len()), (DetectionCapability::Clear, 0));
     for family in ThreatFamily::ALL {
         assert!(family == ThreatFamily::Undeclared || result.weights.for_family(family) == 0);
     }
@@ -84,7 +84,7 @@ fn high_speed_degrades_and_weakens_evidence() {
         ..scale_reading(35_000)
     };
     let fast = interpret(&fast, &manifest(Some(14_000)));
-    assert_eq!(fast.ability, Ability::Degraded);
+    assert_eq!(fast.ability, DetectionCapability::Degraded);
     assert_eq!(fast.findings[0].code, FindingCode::WeighingTooFast);
     assert!(undeclared_weight(&fast) < undeclared_weight(&weigh(17_000, 14_000)));
 }
@@ -96,7 +96,7 @@ fn unknown_vehicle_mass_weakens_evidence() {
         ..scale_reading(35_000)
     };
     let unknown = interpret(&unknown, &manifest(Some(14_000)));
-    assert_eq!(unknown.ability, Ability::Degraded);
+    assert_eq!(unknown.ability, DetectionCapability::Degraded);
     assert_eq!(unknown.findings[0].code, FindingCode::ElementMissing);
     assert!(undeclared_weight(&unknown) < undeclared_weight(&weigh(17_000, 14_000)));
 }
@@ -119,7 +119,7 @@ fn impossible_weighings_are_inconclusive() {
         let result = interpret(&bad, &manifest(Some(1)));
         assert_eq!(result.findings[0].code, FindingCode::WeighingImpossible, "{bad:?}");
         // `Shielded` means inconclusive.
-        assert_eq!(result.ability, Ability::Shielded);
+        assert_eq!(result.ability, DetectionCapability::Shielded);
         assert_eq!(result.weights, Weights::ZERO);
     }
 }
@@ -159,7 +159,7 @@ fn implausible_declared_mass_or_tare_is_ignored() {
     let grams_as_kilograms = weigh(14_000, 14_000_000);
     assert_eq!(
         (grams_as_kilograms.weights, grams_as_kilograms.ability),
-        (Weights::ZERO, Ability::Degraded)
+        (Weights::ZERO, DetectionCapability::Degraded)
     );
     assert_eq!(grams_as_kilograms.findings[0].code, FindingCode::MassUnknown);
     let with_tare = |tare_mass_g| {
@@ -205,7 +205,7 @@ fn even_axle_loads_barely_change_the_score() {
     let without_axles = weigh(14_000, 14_000);
     assert_eq!(
         (with_axles.ability, with_axles.findings.len()),
-        (Ability::Clear, 0),
+        (DetectionCapability::Clear, 0),
         "{with_axles:?}"
     );
     assert!((-1_000..0).contains(&(undeclared_weight(&with_axles) - undeclared_weight(&without_axles))));
@@ -232,7 +232,7 @@ fn inconsistent_axle_loads_degrade_and_weaken_evidence() {
     let mut broken = five_axle_weighing(18_000.0, 0.62);
     broken.axles_kg[1] -= 4_000;
     let broken = interpret(&broken, &manifest(Some(14_000)));
-    assert_eq!(broken.ability, Ability::Degraded);
+    assert_eq!(broken.ability, DetectionCapability::Degraded);
     assert_eq!(broken.findings[0].code, FindingCode::AxlesDiffer);
     assert!(
         undeclared_weight(&broken) + 1_000 < undeclared_weight(&weigh(18_000, 14_000)),

@@ -3,7 +3,7 @@
 
 use portcullis_detectors::Interpretation;
 use portcullis_detectors::radiation::PortalInterpreter;
-use portcullis_domain::evidence::Ability;
+use portcullis_domain::evidence::DetectionCapability;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{DetectorCounts, DetectorDescription, RadiationKind, RadiationSample, Spectrum};
@@ -60,7 +60,7 @@ fn zero_counts_are_inconclusive() {
     let panels = interpret_pass(vec![counter("panel", 300, 400)], |_| vec![counter("panel", 1, 0)]);
     for result in [spectra, panels] {
         assert!(
-            result.ability == Ability::Shielded && has_finding(&result, FindingCode::DetectorSilent),
+            result.ability == DetectionCapability::Shielded && has_finding(&result, FindingCode::DetectorSilent),
             "{result:?}"
         );
     }
@@ -78,7 +78,7 @@ fn gap_in_spectra_is_inconclusive() {
         };
         interpret_pass(vec![spectrometer(300, 400)], counts_at).ability
     };
-    assert_eq!((capability_with_gap(0..0), capability_with_gap(5..8)), (Ability::Clear, Ability::Shielded));
+    assert_eq!((capability_with_gap(0..0), capability_with_gap(5..8)), (DetectionCapability::Clear, DetectionCapability::Shielded));
 }
 
 #[test]

@@ -10,7 +10,7 @@ use portcullis_detectors::radiography::RadiographyInterpreter;
 use portcullis_detectors::trace::TraceInterpreter;
 use portcullis_detectors::{Interpretation, WEIGHT_CAP, magnetometer, ocr, weighbridge};
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Weights};
+use portcullis_domain::evidence::{DetectionCapability, EVIDENCE_FINDINGS_MAX, Weights};
 use portcullis_domain::reading::{
     AbilityAssessment, AlarmDecision, BoundingBox, OcrCandidate, RadiationKind, RadiationSample, Recognition,
     SealReading, SealState, ThreatCategory, ThreatFlag, ThreatObject, ThreatReport, Weighing,
@@ -38,7 +38,7 @@ fn assert_within_limits(result: &Interpretation) {
 fn assert_inconclusive(result: &Interpretation, label: &str) {
     assert_eq!(
         (result.weights, result.ability),
-        (Weights::ZERO, Ability::Shielded),
+        (Weights::ZERO, DetectionCapability::Shielded),
         "{label}: {result:?}"
     );
     assert!(!result.findings.is_empty(), "{label}");
@@ -62,7 +62,7 @@ fn fuzz_radiation_samples() {
     let valid = valid_samples();
     let mut interpreter = SpectralInterpreter::new(None, None, 5);
     valid.iter().for_each(|sample| _ = interpreter.push(sample));
-    assert_ne!(interpreter.finish().ability, Ability::Shielded);
+    assert_ne!(interpreter.finish().ability, DetectionCapability::Shielded);
     cases::run("radiation", 60, |rng| {
         let samples = corrupted(rng, &valid);
         let mut gross_count = RadiationInterpreter::new(None, samples.len());
@@ -144,11 +144,11 @@ fn invalid_spectra_give_no_weight() {
 fn fuzz_magnetic_profiles() {
     let valid = readings::magnetic_profile(&mut TestRng(4), 60);
     let manifest = readings::banana_manifest();
-    assert_ne!(magnetometer::interpret(&valid, &manifest).ability, Ability::Shielded);
+    assert_ne!(magnetometer::interpret(&valid, &manifest).ability, DetectionCapability::Shielded);
     cases::run("magnetic profile", 60, |rng| {
         let result = magnetometer::interpret(&corrupted(rng, &valid), &manifest);
         assert_within_limits(&result);
-        if result.ability == Ability::Shielded {
+        if result.ability == DetectionCapability::Shielded {
             assert_inconclusive(&result, "profile");
         }
         24 * MEBIBYTE
@@ -159,7 +159,7 @@ fn fuzz_magnetic_profiles() {
 fn fuzz_resonance_waveforms() {
     let valid = readings::nqr_waveform(&mut TestRng(5), 64);
     let manifest = readings::banana_manifest();
-    assert_ne!(NqrInterpreter::new().push(&valid, &manifest).ability, Ability::Shielded);
+    assert_ne!(NqrInterpreter::new().push(&valid, &manifest).ability, DetectionCapability::Shielded);
     cases::run("resonance", 60, |rng| {
         let mut interpreter = NqrInterpreter::new();
         assert_within_limits(&interpreter.push(&valid, &manifest));
@@ -202,7 +202,7 @@ fn fuzz_image_strips_and_threat_reports() {
     let mut interpreter = RadiographyInterpreter::new();
     strips.iter().for_each(|strip| _ = interpreter.push_strip(strip));
     interpreter.finish();
-    assert_ne!(interpreter.interpret(&manifest).ability, Ability::Shielded);
+    assert_ne!(interpreter.interpret(&manifest).ability, DetectionCapability::Shielded);
     cases::run("image", 30, |rng| {
         let strips = corrupted(rng, &strips);
         let mut interpreter = RadiographyInterpreter::new();
@@ -223,7 +223,7 @@ fn fuzz_ion_mobility_spectra() {
     let valid = readings::swabs();
     let mut interpreter = TraceInterpreter::new();
     valid.iter().for_each(|swab| interpreter.push(swab));
-    assert_ne!(interpreter.interpret().ability, Ability::Shielded);
+    assert_ne!(interpreter.interpret().ability, DetectionCapability::Shielded);
     cases::run("trace", 6, |rng| {
         let mut interpreter = TraceInterpreter::new();
         for swab in corrupted(rng, &valid).iter().take(20) {
@@ -265,7 +265,7 @@ fn fuzz_weighings_and_ocr_readings() {
     cases::run("weighing", 1, |rng| {
         let result = weighbridge::interpret(&corrupted(rng, &weighing), &manifest);
         assert_within_limits(&result);
-        if result.ability == Ability::Shielded {
+        if result.ability == DetectionCapability::Shielded {
             assert_inconclusive(&result, "weighing");
         }
         MEBIBYTE

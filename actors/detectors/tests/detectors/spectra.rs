@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use portcullis_detectors::Interpretation;
 use portcullis_detectors::n42::{self, SampleClass};
 use portcullis_detectors::radiation::PortalInterpreter;
-use portcullis_domain::evidence::{Ability, ThreatFamily};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{DetectorCounts, DetectorDescription, RadiationSample};
@@ -136,7 +136,7 @@ fn a_source_is_found_in_one_spectrum_without_a_background() {
     let result = pass.interpret();
     assert_held_for(&result, "Am241");
     assert!(finding(&result, FindingCode::BackgroundMissing).is_some());
-    assert_eq!(result.ability, Ability::Degraded);
+    assert_eq!(result.ability, DetectionCapability::Degraded);
 }
 
 #[test]
@@ -148,7 +148,7 @@ fn quiet_pass_without_background_gives_no_evidence() {
         let result = pass.interpret();
         assert_eq!(
             (nuclear_weight(&result), result.ability),
-            (0, Ability::Degraded),
+            (0, DetectionCapability::Degraded),
             "{detector}: {result:?}"
         );
     }

@@ -9,7 +9,7 @@ use crate::base::id::{DeviceId, EntryNo, Epoch, InspectionNo, LaneId, PassNo, Sa
 use crate::cluster::placement::ActorKey;
 use crate::freight::equipment::EquipmentId;
 pub use crate::sensing::device_reason::DeviceReason;
-use crate::sensing::evidence::{Ability, Modality, Weights};
+use crate::sensing::evidence::{DetectionCapability, Modality, Weights};
 use crate::sensing::reading::SignedReading;
 
 /// A message addressed to a specific placement of an actor.
@@ -56,7 +56,7 @@ pub struct Feature {
     /// The latest sample included.
     pub sample: SampleNo,
     /// How well the sensor can see the load.
-    pub ability: Ability,
+    pub ability: DetectionCapability,
     /// The cumulative weights of evidence.
     pub weights: Weights,
     /// True for this source's final message of the pass.
@@ -128,7 +128,7 @@ pub struct PassReport {
     /// The rejected readings, grouped by reason.
     pub refused: Vec<RefusedReadings>,
     /// How well the sensor could see the load, or `None` if it produced no evidence.
-    pub ability: Option<Ability>,
+    pub ability: Option<DetectionCapability>,
     /// Findings about the quality of the readings. Findings about the container are not disclosed to devices.
     pub findings: Vec<Finding>,
 }

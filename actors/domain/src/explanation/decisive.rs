@@ -344,7 +344,7 @@ fn distinct(names: impl Iterator<Item = String>) -> Vec<String> {
 mod tests {
     use super::super::{Headline, ScoreTerm};
     use super::*;
-    use crate::evidence::{Ability, Weights};
+    use crate::evidence::{DetectionCapability, Weights};
     use crate::id::SampleNo;
     use crate::manifest::{Amount, GoodsItem};
     use crate::policy::Tier;
@@ -358,7 +358,7 @@ mod tests {
     }
 
     fn cause(families: &[ThreatFamily], sources: &[(Modality, i32, &[Finding])], manifest: Option<&Manifest>) -> Cause {
-        let (capability, tier, source) = (Ability::Clear, Tier::Exam, String::new);
+        let (capability, tier, source) = (DetectionCapability::Clear, Tier::Exam, String::new);
         let term = |&(modality, contribution, _): &(Modality, i32, &[Finding])| ScoreTerm {
             source: source(),
             modality,
@@ -508,7 +508,7 @@ mod tests {
 
     #[test]
     fn an_opaque_load_comes_first_and_every_missing_sensor_is_named() {
-        let (modality, capability, tier) = (Modality::Radiography, Ability::Shielded, Tier::Review);
+        let (modality, capability, tier) = (Modality::Radiography, DetectionCapability::Shielded, Tier::Review);
         let findings = vec![Finding::new(
             FindingCode::NotPenetrated,
             "image",
@@ -539,7 +539,7 @@ mod tests {
         });
         let top_view = SourceSummary {
             modality: Modality::RadiographyAbove,
-            ability: Ability::Clear,
+            ability: DetectionCapability::Clear,
             ..side_view.clone()
         };
         let (views, opaque) = ([side_view, top_view], "X-rays did not penetrate 83% of the load.");

@@ -4,7 +4,7 @@ use super::decisive::{Cause, CitedEvidence, SourceObservation};
 use super::headline::{Circumstance, Headline, Status};
 use super::place::Appearance;
 use super::{ScoreTerm, SourceSummary};
-use crate::evidence::{Ability, Evidence, Modality, ThreatFamily};
+use crate::evidence::{DetectionCapability, Evidence, Modality, ThreatFamily};
 use crate::examination::Find;
 use crate::finding::{Finding, FindingCode};
 use crate::fusion::Reason;
@@ -59,7 +59,7 @@ fn group_thousands(number: u32) -> String {
 
 /// Collects a source's findings up to and including `last_sample`. `capability` is how well the source could observe
 /// the load.
-pub(super) fn summarize_source(evidence: &Evidence, capability: Ability, last_sample: SampleNo) -> SourceSummary {
+pub(super) fn summarize_source(evidence: &Evidence, capability: DetectionCapability, last_sample: SampleNo) -> SourceSummary {
     // Load signatures serve only the similarity search and are not displayed.
     let visible = evidence.findings.iter();
     let visible =
@@ -131,9 +131,9 @@ impl SourceSummary {
 
     fn limitation_label(&self) -> Option<&'static str> {
         match self.ability {
-            Ability::Clear => None,
-            Ability::Degraded => Some("incomplete"),
-            Ability::Shielded => Some("inconclusive"),
+            DetectionCapability::Clear => None,
+            DetectionCapability::Degraded => Some("incomplete"),
+            DetectionCapability::Shielded => Some("inconclusive"),
         }
     }
 }
@@ -325,7 +325,7 @@ fn unmet_requirement(reason: &Reason) -> Option<(&'static str, Modality)> {
         Reason::Missing { modality, .. } => ("missing", modality),
         Reason::NotSeen {
             modality,
-            ability: Ability::Shielded,
+            ability: DetectionCapability::Shielded,
             ..
         } => ("inconclusive", modality),
         Reason::NotSeen { modality, .. } => ("incomplete", modality),
@@ -455,7 +455,7 @@ mod tests {
             findings: findings.into(),
             steps: Vec::new(),
         };
-        let degraded = summarize_source(&evidence, Ability::Degraded, SampleNo(1));
+        let degraded = summarize_source(&evidence, DetectionCapability::Degraded, SampleNo(1));
         let found = "The drift time of a peak matches a known substance (TNT)";
         let missing = "An element required by the standard is missing (one sign only)";
         assert_eq!(degraded.summary(), format!("incomplete; {found}; {missing}"));
@@ -464,11 +464,11 @@ mod tests {
             format!("the trace detector (trace): incomplete; {missing}")
         );
         assert_eq!(
-            summarize_source(&evidence, Ability::Clear, SampleNo(1)).describe_limitation(),
+            summarize_source(&evidence, DetectionCapability::Clear, SampleNo(1)).describe_limitation(),
             None
         );
         assert_eq!(
-            summarize_source(&evidence, Ability::Clear, SampleNo(0)).summary(),
+            summarize_source(&evidence, DetectionCapability::Clear, SampleNo(0)).summary(),
             NO_FINDINGS
         );
     }

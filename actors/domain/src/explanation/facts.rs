@@ -3,7 +3,7 @@
 
 use super::SourceSummary;
 use super::decisive::SourceObservation;
-use crate::evidence::{Ability, Modality};
+use crate::evidence::{DetectionCapability, Modality};
 use crate::finding::FindingCode;
 use crate::manifest::{GoodsItem, Manifest};
 use crate::model::SIMULATED_MODEL_MARKER;
@@ -24,7 +24,7 @@ pub(super) fn opaque_percent(sources: &[SourceSummary]) -> Option<u32> {
             .parse()
             .ok()
     };
-    let all_inconclusive = images.clone().all(|source| source.ability == Ability::Shielded);
+    let all_inconclusive = images.clone().all(|source| source.ability == DetectionCapability::Shielded);
     images.filter_map(percent).min().filter(|_| all_inconclusive)
 }
 

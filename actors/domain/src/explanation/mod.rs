@@ -10,7 +10,7 @@ mod place;
 mod probability;
 
 use crate::drift::ChartKey;
-use crate::evidence::{Ability, Evidence, Modality, ThreatFamily, Weights};
+use crate::evidence::{DetectionCapability, Evidence, Modality, ThreatFamily, Weights};
 use crate::finding::{Finding, FindingCode};
 use crate::fusion::{Reason, Verdict, applicable_requirements, contributions, family_scores};
 use crate::inspection::Inspection;
@@ -49,7 +49,7 @@ pub struct SourceSummary {
     /// The source's modality.
     pub modality: Modality,
     /// How well the source could see the load.
-    pub ability: Ability,
+    pub ability: DetectionCapability,
     /// The source's findings, with those about the container before those about data quality.
     pub findings: Vec<Finding>,
 }
@@ -86,7 +86,7 @@ pub struct ScoreTerm {
     /// The source's modality.
     pub modality: Modality,
     /// How well the source could see the load.
-    pub ability: Ability,
+    pub ability: DetectionCapability,
     /// The contribution, in milli-decibans.
     pub adds: i32,
 }

@@ -55,7 +55,7 @@ impl Ledger {
             check_exercise(open_case, &announcement)?;
             if open_case.is_unannounced() {
                 return self.announce_scanned_visit(open_case, announcement);
-            } else if self.reconciles_reports() {
+            } else if self.uses_v5_visit_rules() {
                 return self.decide_additional_document(open_case, source, announcement, Revision::Original);
             }
             if self.is_rule_active(Rule::DocumentsAreCombined)
@@ -80,7 +80,7 @@ impl Ledger {
             ledger_findings.extend(self.unknown_terminal_finding(&announcement.terminal));
         }
         ledger_findings.extend(self.conflict_with_history(&announcement));
-        if self.reconciles_reports() && announcement.manifest.is_empty_container() {
+        if self.uses_v5_visit_rules() && announcement.manifest.is_empty_container() {
             ledger_findings.extend(self.findings_for_differences(
                 VisitDocuments::default().compare_revision(Some(&announcement.manifest), None),
                 false,
@@ -246,7 +246,7 @@ impl Ledger {
             || (first.is_consolidated() || second.is_consolidated()) && has_house_bill(first) != has_house_bill(second);
         let are_separate = || {
             is_master_and_house()
-                || (self.reconciles_reports() && is_other_leg())
+                || (self.uses_v5_visit_rules() && is_other_leg())
                 || (self.is_rule_active(Rule::VisitsAreTracked) && are_different_consignments(first, second))
         };
         first.same_cargo(second) && !are_separate()
@@ -377,7 +377,7 @@ impl Ledger {
             }
             let merged = merge_declarations(&declarations);
             merged.check().map_err(|error| invalid_field("manifest", &error))?;
-            if self.reconciles_reports() {
+            if self.uses_v5_visit_rules() {
                 let context = self.comparison_context(case);
                 findings.extend(self.findings_for_differences(
                     context.compare_revision(declaration.as_ref(), replaces),

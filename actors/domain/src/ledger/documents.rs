@@ -100,7 +100,7 @@ impl Ledger {
         check_exercise(open, &announcement)?;
         // From cluster version 5, every document is stored and reconciled with the container's other documents. The
         // rest of this function handles earlier versions.
-        if self.reconciles_reports() {
+        if self.uses_v5_visit_rules() {
             return self.decide_additional_document(open, source, announcement, revision);
         }
         let kind = DocumentKind::of(&announcement.manifest);
@@ -292,7 +292,7 @@ impl Ledger {
             index.filter(|index| DocumentKind::of(&stored[*index]) != DocumentKind::Plan || !has_manifest(case))
         else {
             // Only cluster version 5 and later record that a plan was cancelled.
-            let plan = index.filter(|_| self.reconciles_reports());
+            let plan = index.filter(|_| self.uses_v5_visit_rules());
             let event =
                 plan.and_then(|index| self.new_findings_event(case, vec![cancelled_plan_finding(&stored[index])]));
             return Ok(Decision {
@@ -301,7 +301,7 @@ impl Ledger {
             });
         };
         let is_cancelled =
-            |other: usize| self.reconciles_reports() && case.findings.contains(&cancelled_plan_finding(&stored[other]));
+            |other: usize| self.uses_v5_visit_rules() && case.findings.contains(&cancelled_plan_finding(&stored[other]));
         if (0..stored.len()).all(|other| other == index || is_cancelled(other)) {
             let event = self
                 .withdraw(equipment, format!("message {message_reference} was cancelled"))?
@@ -370,7 +370,7 @@ impl Ledger {
         };
         let can_skip = match routing.arrived {
             None => return false,
-            Some(ArrivalMode::GateIn) if self.reconciles_reports() => self.is_empty_without_held_bill(manifest),
+            Some(ArrivalMode::GateIn) if self.uses_v5_visit_rules() => self.is_empty_without_held_bill(manifest),
             Some(ArrivalMode::GateIn) => manifest.empty,
             Some(ArrivalMode::Discharge) => {
                 self.recent_departure_routing(equipment).is_some_and(matches_last_visit)

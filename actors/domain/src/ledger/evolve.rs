@@ -105,7 +105,7 @@ impl Ledger {
         let may_void_permit = self.track_permit(no, &event);
         let may_add_bills = matches!(event, Event::Amended { .. } | Event::Moved { .. });
         let (mut case_with_find, mut hold_to_deliver, mut permit_superseded) = (None, None, false);
-        let blockers_cancel_permits = self.reconciles_reports();
+        let blockers_cancel_permits = self.uses_v5_visit_rules();
         let is_hold = matches!(event, Event::HoldPlaced { .. } | Event::StopApplied { .. });
         self.cases.update(no, |case| {
             let is_cleared = |case: &Inspection| matches!(case.stage, Stage::Released | Stage::Observed);

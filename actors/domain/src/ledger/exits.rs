@@ -313,7 +313,7 @@ impl Ledger {
                     Answer::Exit { inspection, free: true },
                 )
             }
-            (None, departed @ Some(_)) if !(self.reconciles_reports() && self.has_pending_controls(&equipment)) => {
+            (None, departed @ Some(_)) if !(self.uses_v5_visit_rules() && self.has_pending_controls(&equipment)) => {
                 Decision::no_change(Answer::Exit {
                     inspection: departed,
                     free: true,

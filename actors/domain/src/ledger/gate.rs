@@ -30,7 +30,7 @@ impl Ledger {
 
     /// Like `release_blockers`, but ignores the freeze on releases that follows a restore from backup.
     pub(super) fn case_blockers(&self, case: &Inspection) -> Vec<Blocker> {
-        if case.stage == Stage::Released && self.reconciles_reports() && !case.is_exercise() {
+        if case.stage == Stage::Released && self.uses_v5_visit_rules() && !case.is_exercise() {
             return self.blockers_since_release(case);
         }
         let pending = match self.awaits_selection(case) {
@@ -40,7 +40,7 @@ impl Ledger {
             false => PendingSelection::Nothing,
         };
         let mut blockers = case.blockers(pending);
-        blockers.retain(|blocker| *blocker != Blocker::Unscreened || self.reconciles_reports());
+        blockers.retain(|blocker| *blocker != Blocker::Unscreened || self.uses_v5_visit_rules());
         if self.is_rule_active(Rule::EvidenceIsAwaited)
             && case.stage == Stage::UnderReview
             && case.awaits_late_evidence()
@@ -90,7 +90,7 @@ impl Ledger {
         let released = self
             .cases
             .get(no)
-            .filter(|case| case.stage == Stage::Released && self.reconciles_reports());
+            .filter(|case| case.stage == Stage::Released && self.uses_v5_visit_rules());
         let counts = released.into_iter().flat_map(|case| case.blocker_counts());
         let counts = Vec::from_iter(counts.map(|(blocker, count)| (blocker.as_str().to_owned(), count)));
         match counts.is_empty() {

@@ -69,13 +69,13 @@ pub(super) struct RequestContext<'a> {
 
 impl Ledger {
     /// Returns whether the cluster is at version 5 or later, which enables this module.
-    pub(super) fn reconciles_reports(&self) -> bool {
+    pub(super) fn uses_v5_visit_rules(&self) -> bool {
         self.is_rule_active(Rule::ReportsAreReconciled)
     }
 
     /// Atomically applies a request and all the events that it implies.
     pub(super) fn apply_request(&mut self, request: &mut RequestContext<'_>, body: ExternalBody) -> Outcome {
-        if !self.reconciles_reports() {
+        if !self.uses_v5_visit_rules() {
             return self.apply_without_reconciling(request, body);
         }
         let permit_or_reopening = self
@@ -202,7 +202,7 @@ impl Ledger {
                 .then_some(Baseline::UNCHANGED),
             ..VisitDocuments::default()
         };
-        self.reconciles_reports()
+        self.uses_v5_visit_rules()
             && context
                 .compare_revision(Some(new), Some(0))
                 .iter()
@@ -220,7 +220,7 @@ impl Ledger {
     ) -> Vec<Finding> {
         let digest = |manifest: &PackedManifest| manifest.document.as_ref().map(|document| document.digest);
         let make_distinct = |finding: Finding| {
-            let was_reviewed = self.reconciles_reports() && self.is_revocable(case) && case.findings.contains(&finding);
+            let was_reviewed = self.uses_v5_visit_rules() && self.is_revocable(case) && case.findings.contains(&finding);
             match document.filter(|_| was_reviewed).and_then(digest) {
                 Some(new) if case.documents().all(|manifest| digest(manifest) != Some(new)) => {
                     let detail = format!("in document {:.12}: {}", new.to_string(), finding.detail);
@@ -288,7 +288,7 @@ impl Ledger {
     }
 
     pub(super) fn may_reselect(&self, case: &Inspection) -> bool {
-        is_changeable(case) && case.targeting.selection.is_some() && self.reconciles_reports()
+        is_changeable(case) && case.targeting.selection.is_some() && self.uses_v5_visit_rules()
     }
 
     pub(super) fn evolve_reconciliation(&mut self, position: LogPosition, actor: &Actor, event: Event) {

@@ -143,8 +143,8 @@ impl Canonical for Ledger {
             self.cases.put_scans(out);
             self.scans.put(out);
         }
-        // `reconciles_reports()` is a version gate: it is true from cluster version 5.
-        if self.reconciles_reports() {
+        // `uses_v5_visit_rules()` is a version gate: it is true from cluster version 5.
+        if self.uses_v5_visit_rules() {
             self.cases.put_reports(out);
             self.reconciliation.put(out);
             self.agency_holds.earlier_finds.put(out);
@@ -331,7 +331,7 @@ impl Canonical for Ledger {
             ledger.cases.take_scans(reader)?;
             ledger.scans = Canonical::take(reader)?;
         }
-        if ledger.reconciles_reports() {
+        if ledger.uses_v5_visit_rules() {
             ledger.cases.take_reports(reader)?;
             ledger.reconciliation = Canonical::take(reader)?;
             ledger.agency_holds.earlier_finds = Canonical::take(reader)?;

@@ -227,7 +227,7 @@ mod tests {
     use crate::log::event::Leaf;
     use crate::screening::policy::Policy;
     use crate::screening::retention::{DeletionRule, Fate};
-    use crate::sensing::evidence::{Ability, Evidence, Modality, ReadingRange, Step, Weights};
+    use crate::sensing::evidence::{DetectionCapability, Evidence, Modality, ReadingRange, Step, Weights};
 
     fn nodes(ids: &[u64]) -> Vec<NodeId> {
         ids.iter().copied().map(NodeId).collect()
@@ -372,7 +372,7 @@ mod tests {
             findings: Vec::new(),
             steps: vec![Step {
                 sample: SampleNo(1),
-                ability: Ability::Clear,
+                ability: DetectionCapability::Clear,
                 weights: Weights::ZERO,
             }],
         };

@@ -9,7 +9,7 @@ use crate::base::codec::{Canonical, CodecError, Reader, canonical, put_tagged, t
 use crate::base::id::{Principal, Timestamp};
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Policy;
-use crate::sensing::evidence::{Ability, Score, ThreatFamily};
+use crate::sensing::evidence::{DetectionCapability, Score, ThreatFamily};
 use crate::sensing::gas::{Gas, GasReading};
 
 pub use cargo::CarbonDioxideResult;
@@ -241,7 +241,7 @@ impl Inspection {
             unreliable: recorded
                 .evidence
                 .final_step()
-                .is_none_or(|step| step.ability != Ability::Clear),
+                .is_none_or(|step| step.ability != DetectionCapability::Clear),
         });
         let by_officers = self.visit.air.0.iter().map(|recorded| Measurement {
             gases: &recorded.check.gases,

@@ -23,7 +23,7 @@ use crate::base::codec::canonical;
 use crate::base::id::{DeviceId, EntryNo, InspectionNo, LaneId, Timestamp};
 use crate::screening::fusion::{Reason, Verdict};
 use crate::screening::policy::{DriftBaseline, SensorKind, Share, Tier, WeightBaseline};
-use crate::sensing::evidence::{Ability, Evidence, Modality, ThreatFamily, Weights};
+use crate::sensing::evidence::{DetectionCapability, Evidence, Modality, ThreatFamily, Weights};
 
 pub use crate::screening::chart_key::ChartKey;
 
@@ -356,7 +356,7 @@ pub fn charted_weight(evidence: &Evidence, verdict: &Verdict) -> Option<i32> {
 /// Returns the weights at the verdict's sample, or `None` if the source had not reported by then or was shielded.
 fn usable_weights(evidence: &Evidence, verdict: &Verdict) -> Option<Weights> {
     let step = evidence.step_at(verdict.at_sample)?;
-    (step.ability != Ability::Shielded).then_some(step.weights)
+    (step.ability != DetectionCapability::Shielded).then_some(step.weights)
 }
 
 /// Returns one container's increments to the upward and downward sums, in micro-nats. `rise_toll` and `fall_toll` are

@@ -24,7 +24,7 @@ use crate::freight::manifest::Manifest;
 use crate::screening::chart_key::ChartKey;
 use crate::screening::policy::rescan::RescanPolicy;
 use crate::screening::policy::{FamilyRule, FindingRule, Policy, Requirement, Scope, Tier};
-use crate::sensing::evidence::{Ability, Evidence, Modality, Step, ThreatFamily, Weights};
+use crate::sensing::evidence::{DetectionCapability, Evidence, Modality, Step, ThreatFamily, Weights};
 pub use stopping::{FusionRule, first_stop, judge};
 
 /// How far a device's clock may be ahead of log time, in milliseconds of the port's clock.
@@ -52,7 +52,7 @@ pub struct Contribution {
     /// Position of the evidence in the set that was fused.
     pub index: u32,
     /// The measurement quality: clear, degraded or shielded (inconclusive).
-    pub ability: Ability,
+    pub ability: DetectionCapability,
     /// The amount added to each built-in family's score, in milli-decibans.
     pub adds: Weights,
     /// The amounts that a custom sensor kind adds to its custom families.
@@ -93,7 +93,7 @@ pub enum Reason {
         /// The required modality.
         modality: Modality,
         /// The best measurement quality available.
-        ability: Ability,
+        ability: DetectionCapability,
         /// The resulting tier.
         tier: Tier,
     },
@@ -225,12 +225,12 @@ fn rescan_settings(policy: &Policy, case: &FusionCase<'_>) -> Option<RescanPolic
     policy.look_again.filter(|rescan| rescan.has_rescan_in(case.evidence))
 }
 
-fn meets_requirement(requirement: &Requirement, quality: Ability) -> bool {
+fn meets_requirement(requirement: &Requirement, quality: DetectionCapability) -> bool {
     match quality {
-        Ability::Clear => true,
-        Ability::Degraded => requirement.degraded_is_enough,
+        DetectionCapability::Clear => true,
+        DetectionCapability::Degraded => requirement.degraded_is_enough,
         // `mutant!` injects a deliberate bug for mutation tests. Production builds evaluate only its last argument.
-        Ability::Shielded => mutant!(ShieldedIsEnough, true, false),
+        DetectionCapability::Shielded => mutant!(ShieldedIsEnough, true, false),
     }
 }
 
@@ -484,7 +484,7 @@ fn unmet_requirement(
             .look_again
             .is_some_and(|rescan| rescan.with == other && rescan.makes_up_for == modality)
     };
-    let reported: Vec<(&Evidence, Ability)> = case
+    let reported: Vec<(&Evidence, DetectionCapability)> = case
         .evidence
         .iter()
         .filter(|evidence| evidence.modality == modality || is_substitute(evidence.modality))

@@ -8,7 +8,7 @@ use crate::screening::gate::Blocker;
 use crate::screening::image_review::{ImageReview, ImageSource, ImageVerdict, ReviewGround};
 use crate::screening::inspection::{Inspection, RecordedEvidence, Stage};
 use crate::screening::scans::RecordedScan;
-use crate::sensing::evidence::{Ability, Evidence, Modality, Weights};
+use crate::sensing::evidence::{DetectionCapability, Evidence, Modality, Weights};
 use crate::sensing::scan::{FileKind, Scan};
 
 /// The X-ray views of one scan or pass.
@@ -44,7 +44,7 @@ pub(crate) fn is_defective(evidence: &Evidence) -> bool {
     let has_finding = |code: FindingCode| evidence.findings.iter().any(|item| item.finding.code == code);
     let is_inconclusive = evidence
         .final_step()
-        .is_some_and(|step| step.ability == Ability::Shielded);
+        .is_some_and(|step| step.ability == DetectionCapability::Shielded);
     is_from_defective_file(evidence)
         || (is_inconclusive && has_finding(FindingCode::ImageUnusable) && !has_finding(FindingCode::NotPenetrated))
 }

@@ -12,7 +12,7 @@ use crate::screening::gate::Blocker;
 use crate::screening::image_review::ImageVerdict;
 use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::policy::{Policy, Tier};
-use crate::sensing::evidence::{Ability, Evidence, Modality};
+use crate::sensing::evidence::{DetectionCapability, Evidence, Modality};
 use crate::sensing::scan::Scan;
 
 /// The pass number assigned to the evidence of a visit's first scan. Lane passes are numbered from 1.
@@ -364,7 +364,7 @@ impl Inspection {
     /// Returns whether a scan raises no suspicion but one of its sensors could not see the whole load.
     pub fn is_inconclusive(&self, scan: &RecordedScan) -> bool {
         let mut final_steps = self.scan_evidence(scan).into_iter().filter_map(Evidence::final_step);
-        scan.verdict.tier == Tier::Release && final_steps.any(|step| step.ability == Ability::Shielded)
+        scan.verdict.tier == Tier::Release && final_steps.any(|step| step.ability == DetectionCapability::Shielded)
     }
 
     /// Returns the earliest scan with the same image, so that resubmitting an image cannot make it look recent. A

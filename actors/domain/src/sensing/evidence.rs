@@ -100,7 +100,7 @@ impl fmt::Display for ThreatFamily {
 
 /// How well a source could observe the load, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Ability {
+pub enum DetectionCapability {
     /// The measurement was unobstructed.
     Clear,
     /// The measurement had limitations, which are recorded as findings.
@@ -109,9 +109,9 @@ pub enum Ability {
     Shielded,
 }
 
-canonical!(enum Ability { 1 => Clear, 2 => Degraded, 3 => Shielded });
+canonical!(enum DetectionCapability { 1 => Clear, 2 => Degraded, 3 => Shielded });
 
-impl Ability {
+impl DetectionCapability {
     /// Returns the name used in the API and logs.
     pub fn as_str(self) -> &'static str {
         match self {
@@ -122,7 +122,7 @@ impl Ability {
     }
 }
 
-impl fmt::Display for Ability {
+impl fmt::Display for DetectionCapability {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.as_str())
     }
@@ -163,7 +163,7 @@ pub struct Step {
     /// The last sample included.
     pub sample: SampleNo,
     /// The observation quality so far.
-    pub ability: Ability,
+    pub ability: DetectionCapability,
     /// The cumulative weights of all samples so far.
     pub weights: Weights,
 }
@@ -347,7 +347,7 @@ impl Evidence {
 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::SampleFinding as Noted;
+pub use self::{DetectionCapability as Ability, SampleFinding as Noted};
 
 #[doc(hidden)]
 impl ThreatFamily {

@@ -12,7 +12,7 @@ use crate::base::codec::canonical;
 use crate::base::finding::Finding;
 use crate::base::id::{DeviceId, Digest, InspectionNo, InvalidId, PassNo, SampleNo, Timestamp};
 use crate::freight::equipment::EquipmentId;
-use crate::sensing::evidence::{Ability, Modality, Score};
+use crate::sensing::evidence::{DetectionCapability, Modality, Score};
 use crate::sensing::gas::GasReading;
 
 pub use detector::{DETECTORS_MAX, DetectorDescription, DetectorMaterial, EnergyWindow, WINDOWS_MAX};
@@ -164,8 +164,8 @@ impl ReadingContent {
 pub struct ScoreReading {
     /// None if the sensor could not measure.
     pub score: Option<Score>,
-    /// The quality of the measurement; [`Ability::Shielded`] (inconclusive) if there is no score.
-    pub ability: Ability,
+    /// The quality of the measurement; [`DetectionCapability::Shielded`] (inconclusive) if there is no score.
+    pub ability: DetectionCapability,
 }
 
 /// Conversions between fixed-point scores and the floats that devices and models report.

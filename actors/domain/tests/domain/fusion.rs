@@ -3,7 +3,7 @@
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{
-    Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, WEIGHT_LIMIT, Weights,
+    DetectionCapability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, WEIGHT_LIMIT, Weights,
 };
 use portcullis_domain::explanation::{adds_up, explain};
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -103,8 +103,8 @@ fn weights() -> impl Strategy<Value = Weights> {
 }
 
 /// Generates how well a sensor could see the load. `Shielded` means that the result is inconclusive.
-fn detection_capabilities() -> impl Strategy<Value = Ability> {
-    prop_oneof![6 => Just(Ability::Clear), 1 => Just(Ability::Degraded), 1 => Just(Ability::Shielded)]
+fn detection_capabilities() -> impl Strategy<Value = DetectionCapability> {
+    prop_oneof![6 => Just(DetectionCapability::Clear), 1 => Just(DetectionCapability::Degraded), 1 => Just(DetectionCapability::Shielded)]
 }
 
 /// Generates one source's evidence, with sample numbers up to 12. A sensor's first step is at sample 1 or 2.
@@ -293,7 +293,7 @@ fn naive_first_stop(policy: &Policy, manifest: &Manifest, evidence: &[&Evidence]
             let matching = evidence.iter().filter(|item| item.modality == requirement.modality);
             let mut steps = matching.filter_map(|item| item.step_at(at));
             steps.any(|step| {
-                step.ability == Ability::Clear || (step.ability == Ability::Degraded && requirement.degraded_is_enough)
+                step.ability == DetectionCapability::Clear || (step.ability == DetectionCapability::Degraded && requirement.degraded_is_enough)
             })
         };
         let score = |rule: &FamilyRule| i64::from(scores.for_family(rule.family));
@@ -476,9 +476,9 @@ proptest! {
                 item.modality == requirement.modality
                     && NOW.millis_since(item.captured_at) / 1000 <= limit
                     && item.step_at(verdict.at_sample).is_some_and(|step| match step.ability {
-                        Ability::Clear => true,
-                        Ability::Degraded => requirement.degraded_is_enough,
-                        Ability::Shielded => false,
+                        DetectionCapability::Clear => true,
+                        DetectionCapability::Degraded => requirement.degraded_is_enough,
+                        DetectionCapability::Shielded => false,
                     })
             });
             if !met {

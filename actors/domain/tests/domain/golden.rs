@@ -20,7 +20,7 @@ use portcullis_domain::drill::DrillVerdict;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Actor, Amendment, Event, Leaf};
 use portcullis_domain::evidence::{
-    Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
+    DetectionCapability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
 };
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{Reason, Verdict};
@@ -257,7 +257,7 @@ fn manifest_evidence() -> Evidence {
         findings: Vec::new(),
         steps: vec![Step {
             sample: SampleNo(0),
-            ability: Ability::Clear,
+            ability: DetectionCapability::Clear,
             weights: Weights([1500, 0, 0, 0, 0, -500]),
         }],
     }
@@ -284,12 +284,12 @@ fn radiation_evidence(first: u64) -> Evidence {
         steps: vec![
             Step {
                 sample: SampleNo(1),
-                ability: Ability::Degraded,
+                ability: DetectionCapability::Degraded,
                 weights: Weights([0, 0, -700, 0, 0, 0]),
             },
             Step {
                 sample: SampleNo(3),
-                ability: Ability::Shielded,
+                ability: DetectionCapability::Shielded,
                 weights: Weights([0, 0, 700, 0, 0, 0]),
             },
         ],
@@ -318,7 +318,7 @@ fn verdict() -> Verdict {
             },
             Reason::NotSeen {
                 modality: Modality::Radiation,
-                ability: Ability::Shielded,
+                ability: DetectionCapability::Shielded,
                 tier,
             },
             Reason::Stale {

@@ -10,7 +10,7 @@ use portcullis_domain::drift::ChartKey;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Amendment;
 use portcullis_domain::evidence::{
-    Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
+    DetectionCapability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
 };
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{
@@ -860,9 +860,9 @@ fn sensitive_drift_settings() -> DriftBaseline {
 /// and `detail`.
 fn evidence(modality: Modality, readings: Option<ReadingRange>, captured_ms: u64, variant: u8, detail: u8) -> Evidence {
     let ability = match variant % 16 {
-        0 => Ability::Shielded,
-        1 | 2 => Ability::Degraded,
-        _ => Ability::Clear,
+        0 => DetectionCapability::Shielded,
+        1 | 2 => DetectionCapability::Degraded,
+        _ => DetectionCapability::Clear,
     };
     let is_manifest = modality == Modality::Manifest;
     let samples: Vec<u32> = match is_manifest {

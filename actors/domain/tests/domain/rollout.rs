@@ -409,7 +409,7 @@ fn canary_uses_its_own_models_but_cannot_override_nuclear_holds(version: Version
     };
     let dense = set_weight(Modality::Radiography, ThreatFamily::Nuclear, 20_000);
     let drugs = set_weight(Modality::Radiography, ThreatFamily::Narcotics, 60_000);
-    let shielded = |evidence: &mut Evidence| evidence.steps[0].ability = portcullis_domain::evidence::Ability::Shielded;
+    let shielded = |evidence: &mut Evidence| evidence.steps[0].ability = portcullis_domain::evidence::DetectionCapability::Shielded;
     let cases: [(&EvidenceEdit, _); 4] = [
         (&dense, (Stage::UnderReview, true)),
         (&add_portal_finding(FindingCode::NeutronAlarm), (Stage::Held, true)),
@@ -448,7 +448,7 @@ fn canary_cannot_release_without_evidence_required_by_active_policy(version: Ver
     port.start_run(&lenient_policy(), canary(1_000_000, &[])).unwrap();
     let opaque = |evidence: &mut Evidence| {
         if evidence.modality == Modality::Radiography {
-            evidence.steps[0].ability = portcullis_domain::evidence::Ability::Shielded;
+            evidence.steps[0].ability = portcullis_domain::evidence::DetectionCapability::Shielded;
         }
     };
     assert_eq!(port.screen(CONTAINER, opaque), (Stage::UnderReview, true));
@@ -469,7 +469,7 @@ fn canary_hold_for_degraded_portal_does_not_mask_nuclear_detection(version: Vers
     candidate.required[0].degraded_is_enough = false;
     port.start_run(&candidate, canary(1_000_000, &[])).unwrap();
     let degraded_with_nuclear_signal = |evidence: &mut Evidence| {
-        evidence.steps[0].ability = portcullis_domain::evidence::Ability::Degraded;
+        evidence.steps[0].ability = portcullis_domain::evidence::DetectionCapability::Degraded;
         set_weight(Modality::Radiation, ThreatFamily::Nuclear, 20_000)(evidence);
     };
     assert_eq!(port.screen(CONTAINER, degraded_with_nuclear_signal), (Stage::UnderReview, true));

@@ -15,7 +15,7 @@ use macro_rules_attribute::apply;
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::{ActorBody, ClusterCommand, CommandBody, ExternalBody, ScanCommand};
 use portcullis_domain::event::Leaf;
-use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange};
+use portcullis_domain::evidence::{DetectionCapability, Evidence, Modality, ReadingRange};
 use portcullis_domain::explanation::{HeadlineAudience, headline};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::gate::Blocker;
@@ -113,7 +113,7 @@ fn image(port: &Port, device: &str, weight: i32) -> Evidence {
         ),
     );
     if weight == SHIELDED {
-        evidence.steps[0].ability = Ability::Shielded;
+        evidence.steps[0].ability = DetectionCapability::Shielded;
     }
     Evidence {
         readings: Some(ReadingRange {

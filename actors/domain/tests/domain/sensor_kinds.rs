@@ -3,7 +3,7 @@
 use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::drift::{ChartKey, Charts, DriftObservation};
 use portcullis_domain::evidence::{
-    Ability, CustomName, Evidence, Modality, ReadingRange, Score, Step, ThreatFamily, WEIGHT_LIMIT, Weights,
+    DetectionCapability, CustomName, Evidence, Modality, ReadingRange, Score, Step, ThreatFamily, WEIGHT_LIMIT, Weights,
 };
 use portcullis_domain::explanation::{adds_up, explain_verdict};
 use portcullis_domain::fusion::{FusionCase, FusionRule, Reason, Verdict};
@@ -79,7 +79,7 @@ fn with_algorithm(input: Modality) -> Policy {
 
 /// Returns evidence from the custom sensor. `ability` is how well the sensor could see the load, where `Shielded` means
 /// that the result is inconclusive.
-fn device_evidence(score: Option<i64>, ability: Ability) -> Evidence {
+fn device_evidence(score: Option<i64>, ability: DetectionCapability) -> Evidence {
     Evidence {
         modality: bio_sensor(),
         readings: Some(ReadingRange {
@@ -105,7 +105,7 @@ fn device_evidence(score: Option<i64>, ability: Ability) -> Evidence {
 fn model_evidence(interpreter: &str, score: i64) -> Evidence {
     Evidence {
         interpreter: interpreter.to_owned(),
-        ..device_evidence(Some(score), Ability::Clear)
+        ..device_evidence(Some(score), DetectionCapability::Clear)
     }
 }
 
@@ -134,7 +134,7 @@ proptest! {
         scores in prop::collection::vec(0_i64..1000, 1..4),
     ) {
         let policy = policy();
-        let evidence: Vec<Evidence> = scores.iter().map(|value| device_evidence(Some(*value), Ability::Clear)).collect();
+        let evidence: Vec<Evidence> = scores.iter().map(|value| device_evidence(Some(*value), DetectionCapability::Clear)).collect();
         let evidence: Vec<&Evidence> = evidence.iter().collect();
         let verdict = judge(&policy, &evidence, &[]);
         let score_reason = |wanted| verdict.reasons.iter().find_map(|reason| match reason {
@@ -156,7 +156,7 @@ fn only_a_fresh_clear_score_from_the_calibrated_source_releases() {
     let reasons = |policy: &Policy, evidence: &[&Evidence]| judge(policy, evidence, &[]).reasons;
     let (modality, tier) = (bio_sensor(), Tier::Review);
     let (device_policy, model_policy) = (policy(), with_algorithm(Modality::Radiography));
-    let low_score = device_evidence(Some(0), Ability::Clear);
+    let low_score = device_evidence(Some(0), DetectionCapability::Clear);
     assert_eq!(reasons(&device_policy, &[&low_score]), [Reason::NothingAgainst]);
     assert_eq!(
         reasons(&model_policy, &[&model_evidence("net/2", 0)]),
@@ -166,12 +166,12 @@ fn only_a_fresh_clear_score_from_the_calibrated_source_releases() {
     let missing = [Reason::Missing { modality, tier }];
     assert_eq!(reasons(&device_policy, &[]), missing);
     assert_eq!(
-        reasons(&device_policy, &[&device_evidence(None, Ability::Clear)]),
+        reasons(&device_policy, &[&device_evidence(None, DetectionCapability::Clear)]),
         missing
     );
     assert_eq!(reasons(&model_policy, &[&low_score]), missing, "a model's score is required");
     assert_eq!(reasons(&model_policy, &[&model_evidence("net/1", 0)]), missing);
-    for (score, ability) in [(Some(0), Ability::Degraded), (None, Ability::Shielded)] {
+    for (score, ability) in [(Some(0), DetectionCapability::Degraded), (None, DetectionCapability::Shielded)] {
         let expected = Reason::NotSeen {
             modality,
             ability,
@@ -191,15 +191,15 @@ fn a_faulty_sensor_never_lowers_a_score_and_an_undefined_source_changes_none() {
     let narcotics_score =
         |policy: &Policy, all: &[&Evidence]| judge(policy, all, &[]).scores.for_family(ThreatFamily::Narcotics);
     assert_eq!(
-        narcotics_score(&policy(), &[&device_evidence(Some(0), Ability::Shielded)]),
+        narcotics_score(&policy(), &[&device_evidence(Some(0), DetectionCapability::Shielded)]),
         -24_000
     );
     assert_eq!(
-        narcotics_score(&policy(), &[&device_evidence(Some(900), Ability::Shielded)]),
+        narcotics_score(&policy(), &[&device_evidence(Some(900), DetectionCapability::Shielded)]),
         12_000
     );
     assert_eq!(
-        narcotics_score(&Policy::initial(), &[&device_evidence(Some(900), Ability::Clear)]),
+        narcotics_score(&Policy::initial(), &[&device_evidence(Some(900), DetectionCapability::Clear)]),
         -24_000
     );
     let versions = [&model_evidence("net/1", 0), &model_evidence("net/2", 900)];
@@ -279,7 +279,7 @@ fn custom_kinds_can_be_stripped_and_restored_for_training() {
 fn custom_policies_and_evidence_have_pinned_bytes_and_need_version_3() {
     assert_eq!(to_bytes(&bio_sensor()), b"\x64\0\0\0\x03bio");
     assert_eq!(to_bytes(&biological_threat()), b"\x64\0\0\0\x0abiological");
-    let evidence = device_evidence(Some(258), Ability::Clear);
+    let evidence = device_evidence(Some(258), DetectionCapability::Clear);
     assert!(to_bytes(&evidence).ends_with(b"\x01\0\0\0\0\0\0\x01\x02"));
     assert_eq!(from_bytes(&to_bytes(&evidence)), Ok(evidence));
     let mut policy = with_algorithm(Modality::Radiography);

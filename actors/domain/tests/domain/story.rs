@@ -10,7 +10,7 @@ use portcullis_domain::command::{
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Amendment, Event, Leaf};
 use portcullis_domain::evidence::{
-    Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
+    DetectionCapability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
 };
 use portcullis_domain::explanation::{adds_up, describe_reason, explain};
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -230,8 +230,8 @@ fn parse_duration_ms(text: &str) -> Result<i64, Failure> {
     Ok(count * unit_ms)
 }
 
-fn parse_ability(text: &str) -> Option<Ability> {
-    [Ability::Clear, Ability::Degraded, Ability::Shielded]
+fn parse_ability(text: &str) -> Option<DetectionCapability> {
+    [DetectionCapability::Clear, DetectionCapability::Degraded, DetectionCapability::Shielded]
         .into_iter()
         .find(|ability| ability.as_str() == text)
 }
@@ -1044,7 +1044,7 @@ impl ScenarioRunner {
             findings: Vec::new(),
             steps: vec![Step {
                 sample: SampleNo(0),
-                ability: Ability::Clear,
+                ability: DetectionCapability::Clear,
                 weights,
             }],
         };
@@ -1116,7 +1116,7 @@ impl ScenarioRunner {
         let push_step = |steps: &mut Vec<Step>, sample| {
             steps.push(Step {
                 sample: SampleNo(sample),
-                ability: Ability::Clear,
+                ability: DetectionCapability::Clear,
                 weights: Weights::ZERO,
             });
         };

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use portcullis_domain::evidence::{Ability, Modality};
+use portcullis_domain::evidence::{DetectionCapability, Modality};
 use portcullis_domain::finding::FindingCode;
 
 use super::metrics::TrialMetrics;
@@ -63,7 +63,7 @@ fn kind_of(trial: &Trial<'_>) -> ScanKind {
         .find(|evidence| evidence.modality == Modality::Radiography);
     let is_inconclusive = image
         .and_then(|evidence| evidence.final_step())
-        .is_none_or(|step| step.ability == Ability::Shielded);
+        .is_none_or(|step| step.ability == DetectionCapability::Shielded);
     match is_inconclusive {
         true if trial.has_finding(FindingCode::ColumnsMissing) => ScanKind::CutOff,
         true if trial.has_finding(FindingCode::NotPenetrated) => ScanKind::Opaque,

@@ -211,7 +211,7 @@ mod tests {
                 .evidence
                 .retain(|evidence| evidence.modality == Modality::Trace);
             for step in container.evidence.iter_mut().flat_map(|evidence| &mut evidence.steps) {
-                step.ability = portcullis_domain::evidence::Ability::Clear;
+                step.ability = portcullis_domain::evidence::DetectionCapability::Clear;
                 step.weights = step.weights.with_weight(ThreatFamily::Narcotics, 40_000);
             }
             SampledContainer {

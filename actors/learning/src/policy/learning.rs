@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use portcullis_domain::evidence::{Ability, Modality, ThreatFamily};
+use portcullis_domain::evidence::{DetectionCapability, Modality, ThreatFamily};
 use portcullis_domain::policy::{FUSION_ALGORITHM_VERSION, FamilyRule, Policy, Requirement, Scope, Tier};
 
 use super::guarantee::{Guarantee, MissCounts};
@@ -424,7 +424,7 @@ fn shielded_share(samples: &[LabelledSample], modality: Modality) -> f64 {
         for evidence in sample.evidence.iter().filter(|evidence| evidence.modality == modality) {
             let shielded = evidence
                 .final_step()
-                .is_some_and(|step| step.ability == Ability::Shielded);
+                .is_some_and(|step| step.ability == DetectionCapability::Shielded);
             share.add(shielded, sample.weight);
         }
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use portcullis_detectors::radiography::{ImageModel, ImageScoring, RadiographyInterpreter};
 use portcullis_detectors::{Interpretation, LearnedModel, LearnedModels};
 use portcullis_domain::codec::from_bytes;
-use portcullis_domain::evidence::{Ability, Modality, ThreatFamily};
+use portcullis_domain::evidence::{DetectionCapability, Modality, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::{GoodsItem, Manifest};
@@ -62,7 +62,7 @@ pub(crate) fn is_held(result: &Interpretation) -> bool {
             >= family_setting("review")
     };
     // `Shielded` means that the image is inconclusive.
-    result.ability == Ability::Shielded
+    result.ability == DetectionCapability::Shielded
         || has_finding(result, FindingCode::LoadInEmpty)
         || ThreatFamily::ALL.iter().any(reaches_review_threshold)
 }

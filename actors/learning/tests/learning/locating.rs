@@ -9,7 +9,7 @@ use flate2::write::GzEncoder;
 use image::imageops::{self, FilterType};
 use image::{DynamicImage, GrayImage, ImageBuffer, ImageFormat, Luma, Rgb, RgbImage};
 use portcullis_detectors::radiography::{Corners, Outline, RadiographyInterpreter, View};
-use portcullis_domain::evidence::{Ability, Modality};
+use portcullis_domain::evidence::{DetectionCapability, Modality};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{
@@ -365,7 +365,7 @@ fn outline_of(file: &[u8], size_type: &str) -> Outline {
         "{result:?}"
     );
     // `Shielded` would mean that the image is inconclusive.
-    assert_ne!(result.ability, Ability::Shielded, "{result:?}");
+    assert_ne!(result.ability, DetectionCapability::Shielded, "{result:?}");
     let outline = interpreter.outline(&manifest).expect("a container");
     assert_eq!(outline.reefer_unit, None);
     outline
@@ -477,7 +477,7 @@ fn partial_container_is_not_stretched_to_full_length() {
         .findings
         .iter()
         .any(|finding| finding.code == FindingCode::ColumnsMissing);
-    assert!(result.ability == Ability::Shielded && has_missing_columns, "{result:?}");
+    assert!(result.ability == DetectionCapability::Shielded && has_missing_columns, "{result:?}");
 
     let middle = Scan::read(&encoded(whole.crop_imm(300, 0, 390, whole.height()), ImageFormat::Png)).unwrap();
     let error = middle.strips(&geometry_for("45G1")).unwrap_err().to_string();

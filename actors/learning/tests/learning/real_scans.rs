@@ -9,7 +9,7 @@ use std::path::PathBuf;
 
 use portcullis_detectors::Interpretation;
 use portcullis_detectors::radiography::{ImageScoring, RadiographyInterpreter};
-use portcullis_domain::evidence::{Ability, ThreatFamily};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{ImageStrip, TRANSMISSION_FULL};
@@ -211,7 +211,7 @@ fn detects_objects_in_penetrable_loads_with_few_false_positives() {
     let [mut penetrated, mut opaque] = [(); 2].map(|()| (Vec::new(), Vec::new()));
     for (seed, real) in (0..).zip(&loads) {
         let result = interpret(&real.strips, &real.manifest, &model);
-        let (compliant, trials) = if result.ability == Ability::Shielded {
+        let (compliant, trials) = if result.ability == DetectionCapability::Shielded {
             &mut opaque
         } else {
             &mut penetrated

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_domain::evidence::{Ability, Modality};
+use portcullis_domain::evidence::{DetectionCapability, Modality};
 use portcullis_domain::id::{InspectionNo, LaneId, SourceId, Timestamp};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::policy::Tier;
@@ -270,9 +270,9 @@ impl Tally {
         for (sensor, capability) in &facts.sensors {
             let [clear, degraded, inconclusive] = self.sensors.entry(*sensor).or_default();
             *match capability {
-                Ability::Clear => clear,
-                Ability::Degraded => degraded,
-                Ability::Shielded => inconclusive,
+                DetectionCapability::Clear => clear,
+                DetectionCapability::Degraded => degraded,
+                DetectionCapability::Shielded => inconclusive,
             } += 1;
         }
     }

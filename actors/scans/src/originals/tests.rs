@@ -126,7 +126,7 @@ fn inseparable_containers_are_marked_shielded() {
     let originals = read_images(&[&sample_file("honest.png")], ImageSetup::default());
     // `Shielded` means that the evidence is inconclusive.
     let capability = |empty: &[bool]| measure(&originals, empty, 0)[0].evidence.final_step().unwrap().ability;
-    assert!(capability(&[false]) < Ability::Shielded && capability(&[false; 2]) == Ability::Shielded);
+    assert!(capability(&[false]) < DetectionCapability::Shielded && capability(&[false; 2]) == DetectionCapability::Shielded);
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn truncated_image_is_reported_and_portal_file_is_still_used() {
         panic!()
     };
     assert!(has_finding(image, FindingCode::ImageUnusable) && has_finding(portal, FindingCode::GammaAlarm));
-    assert_eq!(image.evidence.final_step().unwrap().ability, Ability::Shielded);
+    assert_eq!(image.evidence.final_step().unwrap().ability, DetectionCapability::Shielded);
 }
 
 /// Builds an uncompressed 8-bit TIFF file from `pages`.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use portcullis_domain::evidence::{
-    Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
+    DetectionCapability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
 };
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{FusionCase, judge};
@@ -43,7 +43,7 @@ fn evidence(modality: Modality, findings: Vec<FindingCode>, steps: Vec<Step>) ->
     }
 }
 
-fn step(sample: u32, ability: Ability, family: ThreatFamily, weight: i32) -> Step {
+fn step(sample: u32, ability: DetectionCapability, family: ThreatFamily, weight: i32) -> Step {
     Step {
         sample: SampleNo(sample),
         ability,
@@ -95,9 +95,9 @@ fn radiation_evidence(source: &ReadingSource, visit: &Visit) -> Evidence {
                 // The evidence is inconclusive (`Shielded`) until the whole vehicle has passed.
                 let is_last_sample = sample.0 == visit.pass_samples();
                 let ability = if is_last_sample {
-                    Ability::Clear
+                    DetectionCapability::Clear
                 } else {
-                    Ability::Shielded
+                    DetectionCapability::Shielded
                 };
                 steps.push(step(sample.0, ability, ThreatFamily::Nuclear, weight));
             }
@@ -128,7 +128,7 @@ fn weighing_evidence(source: &ReadingSource, visit: &Visit) -> Evidence {
     evidence(
         Modality::Weighbridge,
         vec![],
-        vec![step(1, Ability::Clear, ThreatFamily::Undeclared, weight)],
+        vec![step(1, DetectionCapability::Clear, ThreatFamily::Undeclared, weight)],
     )
 }
 
@@ -138,9 +138,9 @@ fn ocr_evidence(source: &ReadingSource, visit: &Visit) -> Evidence {
     };
     let best = recognition.candidates.first();
     let ability = if best.is_none() {
-        Ability::Shielded
+        DetectionCapability::Shielded
     } else {
-        Ability::Clear
+        DetectionCapability::Clear
     };
     let differs = best.is_some_and(|best| best.text != visit.equipment.as_str());
     let findings = if differs {

@@ -3,7 +3,7 @@
 //! to a truck speed of 4 km/h.
 
 use portcullis_detectors::magnetometer;
-use portcullis_domain::evidence::{Ability, ThreatFamily};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::MagneticProfile;
 use portcullis_simulator::{PortOptions, PortPlan, Sensors, Visit};
@@ -111,8 +111,8 @@ fn count_outcomes(recording: &Recording, added: AddedNoise, has_weapons: bool, p
                 .iter()
                 .any(|finding| finding.code == FindingCode::MagneticDipole),
         );
-        tally.degraded += usize::from(result.ability == Ability::Degraded);
-        tally.inconclusive += usize::from(result.ability == Ability::Shielded);
+        tally.degraded += usize::from(result.ability == DetectionCapability::Degraded);
+        tally.inconclusive += usize::from(result.ability == DetectionCapability::Shielded);
     }
     tally
 }

@@ -2,7 +2,7 @@
 //! sensor models.
 
 use portcullis_detectors::{Interpretation, magnetometer, nqr::NqrInterpreter};
-use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::SampleNo;
 use portcullis_simulator::sensors::{CARRIER_COUNT, CoilAccess};
@@ -68,7 +68,7 @@ fn closed_container_always_shields_nqr() {
         let result = interpret_nqr(visit, CoilAccess::Shut);
         assert_eq!(
             (result.ability, result.weights),
-            (Ability::Shielded, Weights::ZERO),
+            (DetectionCapability::Shielded, Weights::ZERO),
             "{}",
             visit.equipment
         );
@@ -121,7 +121,7 @@ fn magnetometer_detects_weapons_in_iron_free_goods_with_few_false_alarms() {
     let weight = |result: &Interpretation| result.weights.for_family(ThreatFamily::Weapons);
     // A few containers are too short for the interpreter to tell their middle from their ends. It reports them as
     // `Shielded`, meaning inconclusive.
-    let is_conclusive = |result: &Interpretation| result.ability != Ability::Shielded;
+    let is_conclusive = |result: &Interpretation| result.ability != DetectionCapability::Shielded;
     let weapons_plan = plan(ThreatFamily::Weapons, 1_000, 120);
     let large_weapon_loads = weapons_plan
         .visits()

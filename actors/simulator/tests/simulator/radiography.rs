@@ -2,7 +2,7 @@
 
 use portcullis_detectors::Interpretation;
 use portcullis_detectors::radiography::RadiographyInterpreter;
-use portcullis_domain::evidence::{Ability, ThreatFamily};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::SampleNo;
 use portcullis_simulator::{CargoModel, ConcealedItem, Sensors, Visit};
@@ -92,7 +92,7 @@ fn mass_of_penetrable_goods_is_estimated_within_five_percent() {
         let result = interpreter.interpret(&visit.announcement.manifest);
         eprintln!("{code}: {:+.1} %, {:?}", error * 100.0, result.ability);
         // If the beam does not penetrate the load, the estimate is only a lower bound.
-        if result.ability != Ability::Clear {
+        if result.ability != DetectionCapability::Clear {
             assert!(error < 0.05, "{code}: {kg:.0} kg");
             continue;
         }
@@ -167,7 +167,7 @@ fn declared_empty_container_is_verified_or_flagged_as_loaded() {
         let verified = vec![FindingCode::ContainerLocated, FindingCode::EmptyVerified];
         assert_eq!(
             (result.ability, codes(&result)),
-            (Ability::Clear, verified),
+            (DetectionCapability::Clear, verified),
             "{result:?}"
         );
         assert!(result.weights.for_family(ThreatFamily::Undeclared) < 0, "{result:?}");
@@ -240,7 +240,7 @@ fn partial_image_yields_degraded_evidence_from_received_columns() {
         let whole = scan(SEED, &visit, 1.0).interpret(&visit.announcement.manifest);
         let part = scan(SEED, &visit, 0.6);
         let result = part.interpret(&visit.announcement.manifest);
-        assert_eq!(result.ability, Ability::Degraded, "{result:?}");
+        assert_eq!(result.ability, DetectionCapability::Degraded, "{result:?}");
         assert!(codes(&result).contains(&FindingCode::ColumnsMissing), "{result:?}");
         let weight = |result: &Interpretation| result.weights.for_family(ThreatFamily::Narcotics);
         assert!(
@@ -261,7 +261,7 @@ fn impenetrable_load_is_shielded_and_lowers_no_risk_score() {
     for visit in &laden_dry_visits(4) {
         let impenetrable = loaded_with(visit, "260800", 120_000);
         let result = interpret(SEED, &impenetrable);
-        assert_eq!(result.ability, Ability::Shielded, "{result:?}");
+        assert_eq!(result.ability, DetectionCapability::Shielded, "{result:?}");
         assert!(codes(&result).contains(&FindingCode::NotPenetrated), "{result:?}");
         assert!(result.weights.0.iter().all(|weight| *weight >= 0), "{result:?}");
         assert!(result.weights.for_family(ThreatFamily::Undeclared) <= 0, "{result:?}");

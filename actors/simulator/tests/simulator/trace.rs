@@ -2,7 +2,7 @@
 
 use portcullis_detectors::Interpretation;
 use portcullis_detectors::trace::TraceInterpreter;
-use portcullis_domain::evidence::{Ability, Modality, ThreatFamily};
+use portcullis_domain::evidence::{DetectionCapability, Modality, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::SampleNo;
 use portcullis_simulator::{ReadingSource, SensorSet, Sensors, Visit};
@@ -40,7 +40,7 @@ fn calibration_succeeds_across_temperature_and_pressure() {
             .iter()
             .find(|finding| matches!(finding.code, FindingCode::CalibrantMissing | FindingCode::TraceUnusable));
         assert_eq!(failure, None);
-        assert_ne!(result.ability, Ability::Shielded);
+        assert_ne!(result.ability, DetectionCapability::Shielded);
     }
 }
 
@@ -80,7 +80,7 @@ fn blank_reveals_contaminated_instrument() {
             .any(|finding| finding.code == FindingCode::BlankContaminated)
         {
             contaminated_blanks += 1;
-            assert_eq!(result.ability, Ability::Degraded);
+            assert_eq!(result.ability, DetectionCapability::Degraded);
         }
     }
     assert!((4..25).contains(&contaminated_blanks), "{contaminated_blanks} of 400");

@@ -2,7 +2,7 @@
 //! and seals.
 
 use portcullis_detectors::{ocr, weighbridge};
-use portcullis_domain::evidence::{Ability, ThreatFamily};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::TerminalId;
 use portcullis_simulator::{PortOptions, PortPlan, Sensors, Visit};
@@ -42,7 +42,7 @@ fn ocr_detects_swapped_containers_with_few_false_alarms() {
         } else {
             compliant += 1;
             flagged += u32::from(mismatch || weight > 1_000);
-            degraded += u32::from(result.ability != Ability::Clear);
+            degraded += u32::from(result.ability != DetectionCapability::Clear);
         }
     }
     eprintln!("swapped: {found} of {swaps} found; compliant: {flagged} of {compliant} flagged, {degraded} degraded");

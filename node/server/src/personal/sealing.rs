@@ -58,7 +58,7 @@ impl SealedBatch<'_> {
 
     /// Stores the unsealed names if the cluster reached version 3 while the commands were in flight, because the ledger
     /// then holds only their commitments. Call this after proposing and before responding.
-    pub(crate) async fn store_if_upgraded(&mut self) {
+    pub(crate) async fn store_names_if_cluster_upgraded(&mut self) {
         let (personal, records) = (self.personal, std::mem::take(&mut self.unsealed));
         if records.is_empty() {
             return;

@@ -94,7 +94,7 @@ impl Core {
             None => {}
         }
         // Before cluster version 3, names are not sealed. Store them now if the cluster has just reached that version.
-        sealed.store_if_upgraded().await;
+        sealed.store_names_if_cluster_upgraded().await;
         if !applied
             .as_ref()
             .is_err_and(|status| status.code() == tonic::Code::Unknown)

@@ -187,7 +187,7 @@ impl Core {
         let remaining = rpc.timeout.saturating_sub(started.elapsed());
         let mut outcomes = self.consensus.propose_within(commands, remaining).await;
         // Before cluster version 3, names are not sealed. Store them now if the cluster has just reached that version.
-        sealed.store_if_upgraded().await;
+        sealed.store_names_if_cluster_upgraded().await;
         if !outcomes
             .iter()
             .any(|outcome| matches!(outcome, Err(ProposeError::Unknown { .. })))

@@ -7,7 +7,7 @@ use serde_json::json;
 use crate::cli::json::to_json;
 use crate::cli::request::{RequestOptions, build_context};
 use crate::client::Cluster;
-use crate::drill::{self, Members, StopOutcome, words as describe_action};
+use crate::drill::{self, Members, StopOutcome, describe_action};
 use crate::failure::{Exit, Failure};
 use crate::layout::Column;
 use crate::output::Output;

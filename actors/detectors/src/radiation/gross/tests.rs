@@ -1,6 +1,6 @@
 //! Tests the gross-count alarms against a simulated radiation portal with plastic scintillator panels.
 
-use portcullis_domain::evidence::{Ability, ThreatFamily};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::reading::DetectorMaterial;
@@ -226,14 +226,14 @@ fn a_point_source_inside_fertiliser_is_held() {
 #[test]
 fn pass_without_empty_lane_gives_no_negative_weight() {
     let complete_pass = interpret(&NO_BACKGROUND.simulate_pass(3, &[]), &Manifest::default());
-    assert!(weight(&complete_pass) < 0 && complete_pass.ability == Ability::Clear, "{complete_pass:?}");
+    assert!(weight(&complete_pass) < 0 && complete_pass.ability == DetectionCapability::Clear, "{complete_pass:?}");
     // Keep only samples taken while the radioactive load was in view.
     let mut pass = NO_BACKGROUND.simulate_pass(3, &[Source::load(3.0, CAESIUM)]);
     let count = pass.samples.len();
     pass.samples = pass.samples[count / 2..count * 3 / 4].to_vec();
     let result = interpret(&pass, &Manifest::default());
     assert!(
-        weight(&result) >= 0 && result.ability == Ability::Degraded,
+        weight(&result) >= 0 && result.ability == DetectionCapability::Degraded,
         "{result:?}"
     );
     assert!(has_finding(&result, FindingCode::BackgroundMissing), "{result:?}");
@@ -250,7 +250,7 @@ fn a_dead_panel_is_reported_and_hides_no_source() {
         is_held(&result) && has_finding(&result, FindingCode::DetectorSilent),
         "{result:?}"
     );
-    assert_eq!(result.ability, Ability::Degraded);
+    assert_eq!(result.ability, DetectionCapability::Degraded);
 }
 
 #[test]

@@ -40,7 +40,7 @@ mod transport;
 
 use std::sync::OnceLock;
 
-use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
+use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::RadiationSample;
 
@@ -69,7 +69,7 @@ const SAMPLES_PER_SECOND: usize = 4;
 const FALLBACK_BACKGROUND_SECONDS: usize = 2;
 /// Limit on stored one-second slices. Older slices only contribute to the summed spectrum.
 const MAX_STORED_SECONDS: usize = 240;
-/// Below this live-time fraction, counts are too distorted for `Ability::Clear`.
+/// Below this live-time fraction, counts are too distorted for `DetectionCapability::Clear`.
 const MIN_CLEAR_LIVE_FRACTION: f64 = 0.5;
 /// The portal is occupied while counts differ from the background by this fraction and by three standard deviations.
 const OCCUPANCY_THRESHOLD: f64 = 0.05;
@@ -328,9 +328,9 @@ impl SpectralInterpreter {
         Progress {
             weights: Weights::ZERO.with_weight(ThreatFamily::Nuclear, weight),
             ability: match (self.finished && has_usable_spectra, clear) {
-                (false, _) => Ability::Shielded,
-                (true, true) => Ability::Clear,
-                (true, false) => Ability::Degraded,
+                (false, _) => DetectionCapability::Shielded,
+                (true, true) => DetectionCapability::Clear,
+                (true, false) => DetectionCapability::Degraded,
             },
         }
     }

@@ -150,9 +150,9 @@ fn pass_without_source_has_small_negative_weight() {
             "{:?}",
             interpreter.explanation()
         );
-        assert_eq!(interpreter.progress().ability, Ability::Clear);
+        assert_eq!(interpreter.progress().ability, DetectionCapability::Clear);
         // `Shielded` means inconclusive, which the result is until the pass has ended.
-        assert!(steps[..40].iter().all(|step| step.ability == Ability::Shielded));
+        assert!(steps[..40].iter().all(|step| step.ability == DetectionCapability::Shielded));
         let scale = interpreter.explanation().unwrap().background_scale;
         assert!((0.85..0.95).contains(&scale), "{scale}");
         assert!(
@@ -338,7 +338,7 @@ fn invalid_spectra_are_reported_and_ignored() {
         interpreter.push(&bad);
         interpreter.push(&bad);
         assert_eq!(interpreter.explanation().cloned(), before);
-        assert_eq!(interpreter.finish().ability, Ability::Shielded);
+        assert_eq!(interpreter.finish().ability, DetectionCapability::Shielded);
         finding_codes(&interpreter)
     };
     assert!(codes_after_corrupting(&|bad| bad.live_time_us = 0).contains(&FindingCode::LiveTimeMissing));
@@ -364,7 +364,7 @@ fn pass_without_spectra_is_inconclusive() {
         interpreter.finish();
         interpreter.interpretation()
     };
-    assert_eq!((result.weights, result.ability), (Weights::ZERO, Ability::Shielded));
+    assert_eq!((result.weights, result.ability), (Weights::ZERO, DetectionCapability::Shielded));
     assert!(finding_codes(&interpreter).contains(&FindingCode::SpectrumMissing));
 }
 
@@ -415,7 +415,7 @@ fn recorded_pass_yields_occupancy_background_and_per_second_evidence() {
             });
         }
     }
-    assert_eq!(interpreter.finish().ability, Ability::Degraded);
+    assert_eq!(interpreter.finish().ability, DetectionCapability::Degraded);
     assert!((30..=STEPS_MAX).contains(&steps.len()), "{}", steps.len());
     assert!(interpreter.background().unwrap().cps() > 50.0);
     let occupancy = interpreter.occupancy().unwrap();

@@ -1,6 +1,6 @@
 //! The assessment of a container's image, and the merging of two containers on one trailer.
 
-use portcullis_domain::evidence::Ability;
+use portcullis_domain::evidence::DetectionCapability;
 use portcullis_domain::finding::{Finding, FindingCode};
 
 use super::ImageWeights;
@@ -8,7 +8,7 @@ use super::ImageWeights;
 /// The evidence from an image, before vendor reports are merged in.
 pub(super) struct ImageAssessment {
     pub(super) weights: ImageWeights,
-    pub(super) ability: Ability,
+    pub(super) ability: DetectionCapability,
     pub(super) findings: Vec<Finding>,
     /// The descriptions of the image regions that are highlighted for an officer, most important first.
     pub(super) marks: Vec<String>,
@@ -17,7 +17,7 @@ pub(super) struct ImageAssessment {
 impl ImageAssessment {
     pub(super) const INCONCLUSIVE: Self = Self {
         weights: [None; 6],
-        ability: Ability::Shielded,
+        ability: DetectionCapability::Shielded,
         findings: Vec::new(),
         marks: Vec::new(),
     };

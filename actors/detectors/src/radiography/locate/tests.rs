@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use portcullis_domain::evidence::Ability;
+use portcullis_domain::evidence::DetectionCapability;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{EnergyImage, FlatFieldCalibration, ImageStrip, RowRange, TRANSMISSION_FULL};
@@ -159,7 +159,7 @@ impl FinishedPass {
     }
 
     /// Returns how well the load could be observed. `Shielded` means that the image is inconclusive.
-    fn ability(&self) -> Ability {
+    fn ability(&self) -> DetectionCapability {
         self.interpreter.interpret(&self.manifest).ability
     }
 
@@ -196,7 +196,7 @@ fn map_pixels(strips: &mut [ImageStrip], change: impl Fn(u32, u16) -> u16) {
 fn load_excludes_cab_chassis_roof_and_floor() {
     let pass = Drawing::truck().with_cab().scan();
     pass.assert_container(0, FRONT..DOORS, 3);
-    assert_eq!((pass.ability(), pass.outline().boxes.len()), (Ability::Clear, 1));
+    assert_eq!((pass.ability(), pass.outline().boxes.len()), (DetectionCapability::Clear, 1));
     assert!(pass.load().goods_kg.abs() < 50.0, "{:?}", pass.load());
     let located = pass.finding_detail(FindingCode::ContainerLocated);
     assert_eq!(located.unwrap(), "6.1 m container (pixels 399,60 to 1008,297)");
@@ -222,7 +222,7 @@ fn inaccurate_reported_rows_are_corrected() {
     ] {
         let pass = FinishedPass::new(&Drawing::truck().strips(Some(rows.clone())), "22G1");
         pass.assert_container(0, FRONT..DOORS, 3);
-        assert_eq!(pass.ability(), Ability::Clear, "{rows:?}");
+        assert_eq!(pass.ability(), DetectionCapability::Clear, "{rows:?}");
         assert!(pass.load().goods_kg.abs() < 50.0, "{rows:?}: {:?}", pass.load());
     }
 }
@@ -268,7 +268,7 @@ fn tilted_container_is_rectified_without_unsteady_beam_finding() {
     for tilt in [-0.035, 0.012, 0.035] {
         for rows in [None, Some(CEILING..FLOOR)] {
             let pass = FinishedPass::new(&Drawing { tilt, ..level.clone() }.strips(rows), "22G1");
-            assert_eq!(pass.ability(), Ability::Clear, "{tilt}");
+            assert_eq!(pass.ability(), DetectionCapability::Clear, "{tilt}");
             assert_eq!(pass.finding_detail(FindingCode::BeamUnsteady), None);
             let [left, right, _, below] = pass.outline().boxes[0].map(|(x, y)| (f64::from(x), f64::from(y)));
             assert!(
@@ -302,7 +302,7 @@ fn twin_containers_are_split_and_skip_mass_comparison() {
         );
         let load = pass.load();
         assert!(!load.mass_comparable && load.goods_kg.abs() < 100.0, "{gap}: {load:?}");
-        assert_eq!(pass.ability(), Ability::Clear, "{gap}");
+        assert_eq!(pass.ability(), DetectionCapability::Clear, "{gap}");
     }
 }
 
@@ -447,7 +447,7 @@ fn small_length_error_is_corrected_and_large_error_is_reported() {
         FinishedPass::new(&strips.collect::<Vec<_>>(), "22G1")
     };
     for pass in [8_500, 11_500].map(with_column_width) {
-        assert_eq!(pass.ability(), Ability::Clear);
+        assert_eq!(pass.ability(), DetectionCapability::Clear);
         assert!(
             (pass.load().goods_kg / expected_kg - 1.0).abs() < 0.02,
             "{:?}",
@@ -459,7 +459,7 @@ fn small_length_error_is_corrected_and_large_error_is_reported() {
         with_column_width(14_000),
         FinishedPass::new(&strips, "42G1"),
     ] {
-        assert_ne!(pass.ability(), Ability::Clear);
+        assert_ne!(pass.ability(), DetectionCapability::Clear);
         assert!(!pass.load().mass_comparable);
         assert!(
             pass.finding_detail(FindingCode::OutlineUnknown)
@@ -475,7 +475,7 @@ fn image_without_container_is_inconclusive_with_finding() {
     let grey = Drawing::air().with_rect(0..COLUMNS, 0..ROWS, 0.5);
     for drawing in [Drawing::air(), chassis.clone(), chassis.with_cab(), grey] {
         let pass = drawing.scan();
-        assert_eq!(pass.ability(), Ability::Shielded);
+        assert_eq!(pass.ability(), DetectionCapability::Shielded);
         assert_eq!(pass.interpreter.outline(&pass.manifest), None);
         assert!(pass.finding_detail(FindingCode::OutlineUnknown).is_some());
         assert_eq!(pass.finding_detail(FindingCode::ContainerLocated), None);
@@ -510,7 +510,7 @@ fn dead_rows_are_interpolated_whether_dark_stuck_or_reported() {
     for strips in [stuck_at(0), stuck_at(20_000), stuck_at(TRANSMISSION_FULL), dead_in_calibration] {
         let pass = FinishedPass::new(&strips, "22G1");
         assert!(pass.finding_detail(FindingCode::RowsDead).unwrap().starts_with("4 of "));
-        assert_eq!(pass.ability(), Ability::Clear);
+        assert_eq!(pass.ability(), DetectionCapability::Clear);
         assert!(
             (pass.load().goods_kg / healthy_kg - 1.0).abs() < 0.005,
             "{:?}",
@@ -528,7 +528,7 @@ fn steel_shelf_is_not_a_dead_row_but_dead_module_degrades_image() {
         &mut strips,
         |row, pixel| if (200..216).contains(&row) { 0 } else { pixel },
     );
-    assert_ne!(FinishedPass::new(&strips, "22G1").ability(), Ability::Clear);
+    assert_ne!(FinishedPass::new(&strips, "22G1").ability(), DetectionCapability::Clear);
 }
 
 #[test]
@@ -541,11 +541,11 @@ fn eight_bit_load_counts_as_penetrated_unless_fully_black() {
         FinishedPass::new(&strips, "22G1")
     };
     let (faint, steady) = (with_grey(|row| u16::from(row % 3 == 0)), with_grey(|_| 1));
-    assert_eq!((faint.ability(), faint.load().dark_fraction), (Ability::Clear, 0.0));
+    assert_eq!((faint.ability(), faint.load().dark_fraction), (DetectionCapability::Clear, 0.0));
     // A zero pixel represents half a grey level, rather than the 16-bit penetration limit.
     let ratio = faint.load().goods_kg / steady.load().goods_kg;
     assert!((1.05..1.15).contains(&ratio), "{ratio}");
-    assert_eq!(with_grey(|_| 0).ability(), Ability::Shielded);
+    assert_eq!(with_grey(|_| 0).ability(), DetectionCapability::Shielded);
 }
 
 impl FinishedPass {
@@ -578,7 +578,7 @@ fn black_bands_around_vehicle_are_ignored() {
         pass.assert_container(0, FRONT..DOORS, 3);
         assert_eq!(
             (pass.ability(), pass.outline().boxes.len()),
-            (Ability::Clear, 1),
+            (DetectionCapability::Clear, 1),
             "{lead_in}"
         );
         assert!(pass.finding_detail(FindingCode::EmptyVerified).is_some(), "{lead_in}");
@@ -591,7 +591,7 @@ fn truncated_container_is_inconclusive_and_not_verified_empty() {
         for columns in [0..FRONT + 30, DOORS - 30..COLUMNS] {
             let strips = fill_columns(Drawing::truck().strips(None), columns.clone(), level);
             let pass = FinishedPass::new(&strips, "22G1").declared_empty();
-            assert_eq!(pass.ability(), Ability::Shielded, "{level} {columns:?}");
+            assert_eq!(pass.ability(), DetectionCapability::Shielded, "{level} {columns:?}");
             assert_eq!(pass.finding_detail(FindingCode::EmptyVerified), None);
             assert!(
                 pass.finding_detail(FindingCode::ColumnsMissing)
@@ -607,17 +607,17 @@ fn truncated_scan_without_planned_length_is_inconclusive() {
     let mut strips = Drawing::truck().strips(None);
     strips.iter_mut().for_each(|strip| strip.columns_planned = None);
     let ability = |strips: &[ImageStrip]| FinishedPass::new(strips, "22G1").declared_empty().ability();
-    assert_eq!(ability(&strips), Ability::Clear);
+    assert_eq!(ability(&strips), DetectionCapability::Clear);
     // The cut is in the cargo space, in front of the doors.
     strips.retain(|strip| strip.first_column + strip.width < DOORS - 30);
-    assert_eq!(ability(&strips), Ability::Shielded);
+    assert_eq!(ability(&strips), DetectionCapability::Shielded);
 }
 
 #[test]
 fn empty_container_does_not_offset_unpenetrated_twin() {
     let twins = Drawing::truck().with_container(DOORS + 30);
     let pass = twins.with_rect(FRONT + 20..DOORS - 20, FLOOR - 100..FLOOR, 0.0).scan();
-    assert_eq!((pass.ability(), pass.outline().boxes.len()), (Ability::Shielded, 2));
+    assert_eq!((pass.ability(), pass.outline().boxes.len()), (DetectionCapability::Shielded, 2));
 }
 
 #[test]
@@ -637,7 +637,7 @@ fn twins_are_assessed_separately_and_worse_result_wins() {
                 .any(|finding| finding.code == FindingCode::EmptyVerified),
         )
     });
-    assert_eq!(results, [(Ability::Shielded, false), (Ability::Clear, true)]);
+    assert_eq!(results, [(DetectionCapability::Shielded, false), (DetectionCapability::Clear, true)]);
     assert!(
         pass.finding_detail(FindingCode::EmptyVerified).is_none()
             && pass.finding_detail(FindingCode::LoadInEmpty).is_some()

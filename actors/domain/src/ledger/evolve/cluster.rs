@@ -74,11 +74,11 @@ impl Ledger {
             }
             Event::VersionActivated { version } => {
                 // Some features need initial state for the open inspections when a new version enables them.
-                let was_reconciling = self.reconciles_reports();
+                let was_reconciling = self.uses_v5_visit_rules();
                 let was_tracking_releases = self.is_rule_active(Rule::ReleasesCoverOneLoad);
                 self.version = version;
                 self.schedule_lane_check(None);
-                if self.reconciles_reports() && !was_reconciling {
+                if self.uses_v5_visit_rules() && !was_reconciling {
                     for no in Vec::from_iter(
                         self.cases
                             .iter_from(crate::base::id::InspectionNo(0))

@@ -55,7 +55,7 @@ impl Ledger {
         let case = self
             .cases
             .get(no)
-            .filter(|case| self.reconciles_reports() && !case.is_exercise());
+            .filter(|case| self.uses_v5_visit_rules() && !case.is_exercise());
         let Some((call, terminal)) = case.and_then(|case| Some((case.routing().inbound?, case.terminal.clone())))
         else {
             return;

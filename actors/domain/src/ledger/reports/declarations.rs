@@ -113,7 +113,7 @@ impl Ledger {
                 && self.needs_no_visit(announcement)
                 && (self.predates_visit(open, &report) || is_before_exit_report())
         };
-        self.reconciles_reports()
+        self.uses_v5_visit_rules()
             && !is_exercise(&announcement.findings)
             && (is_stale_arrival(open, announcement) || is_empty_return())
     }

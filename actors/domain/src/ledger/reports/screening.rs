@@ -33,7 +33,7 @@ impl Ledger {
     /// version 5.
     pub fn held_bills(&self) -> impl Iterator<Item = (&BillNo, Timestamp)> {
         self.agency_holds().filter_map(|record| match &record.stop.key.target {
-            StopTarget::Bill(number) if self.reconciles_reports() => Some((number, record.stop.at)),
+            StopTarget::Bill(number) if self.uses_v5_visit_rules() => Some((number, record.stop.at)),
             _ => None,
         })
     }
@@ -56,7 +56,7 @@ impl Ledger {
     /// their names, because otherwise a duplicate document would appear to have different parties.
     pub fn parties_of_ended_visit(&self, body: &ExternalBody) -> Vec<Party> {
         let visit = match body {
-            _ if !self.reconciles_reports() => None,
+            _ if !self.uses_v5_visit_rules() => None,
             ExternalBody::Announce(announcement)
             | ExternalBody::Document(DocumentCommand::Declare { announcement, .. })
                 if self.is_for_ended_visit(announcement) =>

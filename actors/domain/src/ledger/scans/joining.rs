@@ -30,7 +30,7 @@ use crate::screening::join::{
     Sighting, Tolerance, Vehicle, VehicleMatch, group_into_vehicles, match_by_plate, match_by_time, unexplained_reads,
 };
 use crate::screening::policy::{Policy, Tier};
-use crate::sensing::evidence::{Ability, Evidence, Modality};
+use crate::sensing::evidence::{DetectionCapability, Evidence, Modality};
 use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FileKind, Scan, joined_placeholder_number};
 
 /// Radiation portal records this close together may belong to one truck that interrupted the beam twice. At a real
@@ -572,7 +572,7 @@ fn is_unremarkable_evidence(evidence: &Evidence) -> bool {
         Modality::Radiation => {
             evidence
                 .final_step()
-                .is_some_and(|step| step.ability != Ability::Shielded)
+                .is_some_and(|step| step.ability != DetectionCapability::Shielded)
                 && evidence
                     .findings
                     .iter()

@@ -205,8 +205,8 @@ impl Ledger {
         // Withdrawal must not clear anything: waived controls (`suspended`) and open disputes carry over too.
         let controls = &mut Arc::make_mut(&mut selection).controls;
         controls.add(&case.targeting.suspended);
-        // `reconciles_reports()` is a version gate: it is true from cluster version 5.
-        controls.review |= match self.reconciles_reports() {
+        // `uses_v5_visit_rules()` is a version gate: it is true from cluster version 5.
+        controls.review |= match self.uses_v5_visit_rules() {
             // A missing manifest or house bill needs no review, because the next announcement requires a manifest
             // anyway.
             true => case

@@ -130,13 +130,13 @@ impl Ledger {
 
     /// Returns the holds on a bill. From cluster version 5, numbers match even if one of them omits the carrier code.
     pub fn holds_on_bill<'a>(&'a self, bill: &BillNo) -> impl Iterator<Item = &'a StopKey> + use<'a> {
-        // `reconciles_reports()` is a version gate: it is true from cluster version 5.
+        // `uses_v5_visit_rules()` is a version gate: it is true from cluster version 5.
         let mut numbers = self.bill_number_variants(bill);
         numbers.extend(
             self.agency_holds
                 .bills_by_unprefixed_number
                 .get(bill)
-                .filter(|_| self.reconciles_reports())
+                .filter(|_| self.uses_v5_visit_rules())
                 .into_iter()
                 .flatten()
                 .cloned(),
@@ -152,7 +152,7 @@ impl Ledger {
 
     fn bill_number_variants(&self, bill: &BillNo) -> Vec<BillNo> {
         bill.spellings()
-            .take(if self.reconciles_reports() { 2 } else { 1 })
+            .take(if self.uses_v5_visit_rules() { 2 } else { 1 })
             .collect()
     }
 
@@ -300,7 +300,7 @@ impl Ledger {
             at: position.at,
         };
         let numbers = BTreeSet::from_iter(bills.iter().flat_map(|bill| self.bill_number_variants(&bill.number)));
-        let is_v5_active = self.reconciles_reports();
+        let is_v5_active = self.uses_v5_visit_rules();
         if is_v5_active {
             self.reinstate_cause(&Cause::Find(inspection));
             let AgencyHolds {
@@ -361,7 +361,7 @@ impl Ledger {
 
     fn agency_hold_event_for(&self, case: &Inspection) -> Option<Event> {
         let (inspection, equipment, registry) = (case.no, case.equipment.clone(), &self.agency_holds);
-        let bills = match self.reconciles_reports() {
+        let bills = match self.uses_v5_visit_rules() {
             true => case.possible_bills(),
             false => case.routing().bills.into_iter().map(|bill| bill.number).collect(),
         };
@@ -443,7 +443,7 @@ impl Ledger {
                             .pending_checks
                             .extend(self.cases.get_by_equipment(equipment).map(|case| case.no));
                     }
-                    StopTarget::Bill(number) if self.reconciles_reports() => {
+                    StopTarget::Bill(number) if self.uses_v5_visit_rules() => {
                         self.recheck_agency_holds_where(|case| {
                             case.possible_bills().iter().any(|bill| bill.is_compatible_with(number))
                         });

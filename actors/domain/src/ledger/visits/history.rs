@@ -230,8 +230,8 @@ impl Ledger {
         let mut documents = to_bytes(&Documents {
             routing: case.routing(),
             declarations: kept.map(|(_, declaration)| declaration.clone()).collect(),
-            // `reconciles_reports()` is a version gate: it is true from cluster version 5.
-            terminal_and_reports: match self.reconciles_reports() && end_reason != EndReason::Retracted {
+            // `uses_v5_visit_rules()` is a version gate: it is true from cluster version 5.
+            terminal_and_reports: match self.uses_v5_visit_rules() && end_reason != EndReason::Retracted {
                 true => (Some(case.terminal.clone()), case.reports.clone()),
                 false => Default::default(),
             },

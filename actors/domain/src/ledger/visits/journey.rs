@@ -103,9 +103,9 @@ impl Ledger {
         has_document: bool,
     ) -> Option<Event> {
         // Declarations and yard lists routinely follow an arrival, but an announcement without a document does not, so
-        // it casts doubt on the release sooner. `reconciles_reports()` is a version gate: it is true from cluster
+        // it casts doubt on the release sooner. `uses_v5_visit_rules()` is a version gate: it is true from cluster
         // version 5.
-        let is_repeat = self.reconciles_reports() && !has_document && open.visit.arrival.is_some();
+        let is_repeat = self.uses_v5_visit_rules() && !has_document && open.visit.arrival.is_some();
         let trusted_ms = if is_repeat {
             ROLLOVER_WINDOW_MS
         } else {
@@ -182,7 +182,7 @@ impl Ledger {
                 let first_vessel_due_at = known.inbound.as_ref().and_then(|first| first.arrives_at);
                 // If no arrival time is known for the first vessel, nothing shows that it is still to come. The
                 // container's ready time is then used instead.
-                let first_vessel_due_at = first_vessel_due_at.or((self.reconciles_reports() && declares_goods(manifest)).then_some(open.ready_at));
+                let first_vessel_due_at = first_vessel_due_at.or((self.uses_v5_visit_rules() && declares_goods(manifest)).then_some(open.ready_at));
                 let first_vessel_has_called =
                     first_vessel_due_at.is_some_and(|at| self.now.millis_since(at.max(open.announced_at)) > ROLLOVER_WINDOW_MS);
                 (open.was_physically_present() || was_due_long_ago || first_vessel_has_called)

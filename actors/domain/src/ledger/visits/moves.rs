@@ -110,9 +110,9 @@ impl Ledger {
                 .iter()
                 .any(|declaration| DocumentKind::of(declaration) == DocumentKind::CargoManifest)
         };
-        // `reconciles_reports()` is a version gate: it is true from cluster version 5.
+        // `uses_v5_visit_rules()` is a version gate: it is true from cluster version 5.
         let is_required_by_policy = || {
-            self.reconciles_reports()
+            self.uses_v5_visit_rules()
                 && self.response_to_difference(Difference::MissingGateIn) == Response::Stop
                 && (last_gate_in_at.is_some() || has_cargo_manifest())
         };
@@ -133,7 +133,7 @@ impl Ledger {
         // A first arrival at a terminal other than the announced one needs no permit, because only a caller with a role
         // at both terminals can report it.
         let may_arrive_at = |to| {
-            self.is_permitted_destination(case, to) || (self.reconciles_reports() && !case.was_physically_present())
+            self.is_permitted_destination(case, to) || (self.uses_v5_visit_rules() && !case.was_physically_present())
         };
         let transferred = report.routing.arrived.is_some() && other_terminal.is_some_and(may_arrive_at);
         let in_transit = transferred || case.visit.is_in_transit();
@@ -163,7 +163,7 @@ impl Ledger {
         let routing = routing_update(case, report).filter(|_| !in_transit || arrived.is_none());
         let planned_mass_g = report
             .planned_mass_g
-            .filter(|mass| !self.reconciles_reports() && Some(*mass) != case.planned_mass_g());
+            .filter(|mass| !self.uses_v5_visit_rules() && Some(*mass) != case.planned_mass_g());
         let has_changes =
             planned_mass_g.is_some() || routing.is_some() || arrived.is_some() || amendment != Amendment::default();
         has_changes.then(|| Event::Moved {

@@ -58,7 +58,7 @@ fn drift_baseline() -> DriftBaseline {
 
 /// Builds evidence whose weights at sample 1 add up to `total_weight`. `ability` is the measurement quality at sample
 /// 9, which comes after the sample that the test verdicts use.
-fn evidence(device: Option<&str>, total_weight: i32, ability: Ability) -> Evidence {
+fn evidence(device: Option<&str>, total_weight: i32, ability: DetectionCapability) -> Evidence {
     Evidence {
         modality: match device {
             Some(_) => Modality::Radiation,
@@ -79,7 +79,7 @@ fn evidence(device: Option<&str>, total_weight: i32, ability: Ability) -> Eviden
         steps: vec![
             Step {
                 sample: SampleNo(1),
-                ability: Ability::Clear,
+                ability: DetectionCapability::Clear,
                 weights: Weights([total_weight + 500, 0, 0, 0, 0, -500]),
             },
             Step {
@@ -120,7 +120,7 @@ fn first_alarm(shift: i32, containers: u64, seed: u64) -> Option<DriftAlarm> {
     let mut rng = TestRng(seed);
     let mut charts = Charts::default();
     (0..containers).find_map(|_| {
-        let item = evidence(Some("portal"), -3_000 + shift + rng.normal(), Ability::Clear);
+        let item = evidence(Some("portal"), -3_000 + shift + rng.normal(), DetectionCapability::Clear);
         observe(&mut charts, &[&item], &verdict(Tier::Release)).pop()
     })
 }
@@ -165,7 +165,7 @@ fn run_length_estimates_change_point() {
     let alarm = loop {
         count += 1;
         let shift = if count > 5_000 { -1_500 } else { 0 };
-        let item = evidence(Some("portal"), -3_000 + shift + rng.normal(), Ability::Clear);
+        let item = evidence(Some("portal"), -3_000 + shift + rng.normal(), DetectionCapability::Clear);
         if let Some(alarm) = observe(&mut charts, &[&item], &verdict(Tier::Release)).pop() {
             break alarm;
         }
@@ -177,7 +177,7 @@ fn run_length_estimates_change_point() {
 #[test]
 fn outliers_are_clamped() {
     let mut charts = Charts::default();
-    let item = evidence(Some("portal"), 70_000, Ability::Clear);
+    let item = evidence(Some("portal"), 70_000, DetectionCapability::Clear);
     observe(&mut charts, &[&item], &verdict(Tier::Release));
     let chart = charts.get(&"device:portal".parse().unwrap()).unwrap();
     // Three standard deviations at 0.25 nats each, minus the allowance.
@@ -187,13 +187,13 @@ fn outliers_are_clamped() {
 
 #[test]
 fn late_or_shielded_evidence_has_no_weight() {
-    let mut late = evidence(Some("portal"), 0, Ability::Clear);
+    let mut late = evidence(Some("portal"), 0, DetectionCapability::Clear);
     late.steps.remove(0);
     assert_eq!(charted_weight(&late, &verdict(Tier::Release)), None);
-    let mut shielded = evidence(Some("portal"), 0, Ability::Clear);
-    shielded.steps[0].ability = Ability::Shielded;
+    let mut shielded = evidence(Some("portal"), 0, DetectionCapability::Clear);
+    shielded.steps[0].ability = DetectionCapability::Shielded;
     assert_eq!(charted_weight(&shielded, &verdict(Tier::Release)), None);
-    let item = evidence(Some("portal"), -42, Ability::Shielded);
+    let item = evidence(Some("portal"), -42, DetectionCapability::Shielded);
     assert_eq!(charted_weight(&item, &verdict(Tier::Release)), Some(-42));
 }
 
@@ -235,18 +235,18 @@ fn hiding_share_counts_inconclusive_scans_with_other_suspicious_evidence() {
     let mut inconclusive = verdict(Tier::Review);
     inconclusive.reasons = vec![Reason::NotSeen {
         modality: Modality::Radiography,
-        ability: Ability::Shielded,
+        ability: DetectionCapability::Shielded,
         tier: Tier::Review,
     }];
     let with_weights = |first: i32, second: i32| {
-        let mut item = evidence(None, 0, Ability::Clear);
+        let mut item = evidence(None, 0, DetectionCapability::Clear);
         item.steps[0].weights = Weights([first, second, -9_000, -9_000, -9_000, -9_000]);
         item
     };
     let is_counted = |evidence: &[&Evidence], verdict: &Verdict| Share::Hiding.includes(evidence, verdict);
     let (manifest, device) = (
         with_weights(4_000, -6_000),
-        evidence(Some("portal"), -3_000, Ability::Clear),
+        evidence(Some("portal"), -3_000, DetectionCapability::Clear),
     );
     // 4,000 - 3,000 + 500 for the first family.
     assert!(is_counted(&[&manifest, &device], &inconclusive));
@@ -260,7 +260,7 @@ fn hiding_share_counts_inconclusive_scans_with_other_suspicious_evidence() {
     );
     assert!(!is_counted(&[], &inconclusive));
     let mut shielded = with_weights(4_000, 4_000);
-    shielded.steps[0].ability = Ability::Shielded;
+    shielded.steps[0].ability = DetectionCapability::Shielded;
     assert!(
         !is_counted(&[&shielded], &inconclusive),
         "shielded evidence has no weight"
@@ -275,7 +275,7 @@ fn hiding_share_counts_inconclusive_scans_with_other_suspicious_evidence() {
 #[test]
 fn active_alarm_pauses_chart_until_reset() {
     let mut charts = Charts::default();
-    let manifest = evidence(None, 0, Ability::Clear);
+    let manifest = evidence(None, 0, DetectionCapability::Clear);
     let alarm = loop {
         if let Some(alarm) = observe(&mut charts, &[&manifest], &verdict(Tier::Release)).pop() {
             break alarm;

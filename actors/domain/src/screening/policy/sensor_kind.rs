@@ -3,7 +3,7 @@
 use super::check::{CheckResult, invalid_field};
 use super::{FamilyRule, Policy};
 use crate::base::codec::canonical;
-use crate::sensing::evidence::{Ability, CustomName, Evidence, Modality, Score, ThreatFamily, WEIGHT_LIMIT};
+use crate::sensing::evidence::{DetectionCapability, CustomName, Evidence, Modality, Score, ThreatFamily, WEIGHT_LIMIT};
 use crate::sensing::reading::SCORE_INTERPRETER;
 
 /// The maximum number of custom sensor kinds per policy.
@@ -186,7 +186,7 @@ pub(super) fn check_calibration(field: &str, points: &[ScorePoint]) -> CheckResu
 fn is_inconclusive(evidence: &Evidence) -> bool {
     evidence
         .final_step()
-        .is_none_or(|step| step.ability == Ability::Shielded)
+        .is_none_or(|step| step.ability == DetectionCapability::Shielded)
 }
 
 impl Policy {

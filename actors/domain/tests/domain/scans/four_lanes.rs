@@ -232,7 +232,7 @@ impl Site {
                 sample: SampleNo(1),
                 finding,
             });
-            (evidence.steps[0].ability, evidence.digest) = (Ability::Shielded, Digest([0xde; 32]));
+            (evidence.steps[0].ability, evidence.digest) = (DetectionCapability::Shielded, Digest([0xde; 32]));
         }
         evidence
     }

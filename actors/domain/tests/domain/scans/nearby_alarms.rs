@@ -287,7 +287,7 @@ fn inconclusive_record_needs_review_but_stops_no_container(version: Version) {
     }
     // `Shielded` means that the sensor could not see the load, so its result is inconclusive.
     let defects: [fn(&mut Evidence); 4] = [
-        |evidence| evidence.steps[0].ability = Ability::Shielded,
+        |evidence| evidence.steps[0].ability = DetectionCapability::Shielded,
         |evidence| add_finding(evidence, FindingCode::BackgroundMissing),
         |evidence| add_finding(evidence, FindingCode::DetectorSilent),
         |evidence| add_finding(evidence, FindingCode::GammaAlarm),

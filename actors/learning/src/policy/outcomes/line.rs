@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{
-    Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, WEIGHT_LIMIT, Weights,
+    DetectionCapability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, WEIGHT_LIMIT, Weights,
 };
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{DeviceId, Digest, SampleNo, Timestamp};
@@ -156,7 +156,7 @@ fn parse_evidence(path: &str, entry: EvidenceEntry, at: Timestamp) -> Result<Evi
         .modality
         .parse()
         .map_err(|error: portcullis_domain::id::InvalidId| field_error(field("modality"), error.to_string()))?;
-    let abilities = [Ability::Clear, Ability::Degraded, Ability::Shielded];
+    let abilities = [DetectionCapability::Clear, DetectionCapability::Degraded, DetectionCapability::Shielded];
     let ability = abilities
         .into_iter()
         .find(|ability| ability.as_str() == entry.ability)

@@ -1,7 +1,7 @@
 use portcullis_detectors::DeclaredContainer;
 use portcullis_detectors::radiography::ImageScoring;
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::evidence::{Ability, Evidence, Modality};
+use portcullis_domain::evidence::{DetectionCapability, Evidence, Modality};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::Manifest;
@@ -101,7 +101,7 @@ fn findings_match_recorded_alarms_with_or_without_dates() {
                 "{:?}",
                 evidence.findings
             );
-            assert_eq!(evidence.final_step().unwrap().ability, Ability::Clear);
+            assert_eq!(evidence.final_step().unwrap().ability, DetectionCapability::Clear);
         }
     }
 }

@@ -11,7 +11,7 @@ use image::codecs::png::PngEncoder;
 use image::{ExtendedColorType, ImageEncoder as _};
 use portcullis_detectors::{DeclaredContainer, LearnedModel, LearnedModels};
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::evidence::{Ability, Evidence};
+use portcullis_domain::evidence::{DetectionCapability, Evidence};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::fusion::{FusionCase, FusionRule};
 use portcullis_domain::id::Timestamp;
@@ -368,7 +368,7 @@ fn image_defects_are_reported_and_make_evidence_inconclusive() {
         assert!(outcome.unreadable.contains(expected), "{expected}: {outcome:?}");
         for step in outcome.evidence.iter().flat_map(|item| &item.steps) {
             // `Shielded` means inconclusive. Such evidence must never lower a threat score.
-            assert!(step.ability == Ability::Shielded && step.weights.0.iter().all(|weight| *weight >= 0));
+            assert!(step.ability == DetectionCapability::Shielded && step.weights.0.iter().all(|weight| *weight >= 0));
         }
     }
     assert!(screen_image("pgm", &Picture::sample("hidden").with_tone_curve(pale).pgm()).is_suspicious);

@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use portcullis_actors::reanalyse_pass;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
-use portcullis_domain::evidence::{Ability, Evidence, Modality};
+use portcullis_domain::evidence::{DetectionCapability, Evidence, Modality};
 use portcullis_domain::id::{CommandNo, Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
@@ -92,7 +92,7 @@ impl Scans {
             evidence.extend(case.scan_evidence(recorded).into_iter().cloned());
             let steps = evidence.iter_mut().flat_map(|item| &mut item.steps);
             // `Shielded` marks the evidence as inconclusive.
-            steps.for_each(|step| step.ability = Ability::Shielded);
+            steps.for_each(|step| step.ability = DetectionCapability::Shielded);
         }
         Ok(Analysis {
             evidence,

@@ -149,7 +149,7 @@ fn clearest_image_is_used_without_discarding_findings_from_worse_image() {
             let degrade_image = |evidence: &mut [Evidence]| {
                 let image = evidence.iter_mut().find(|item| item.modality == Radiography).unwrap();
                 // `Shielded` means that the sensor could not see the load, so its result is inconclusive.
-                image.steps[0].ability = Ability::Shielded;
+                image.steps[0].ability = DetectionCapability::Shielded;
                 image.steps[0].weights = build::narcotics_weights(weight);
                 image.findings.extend(code.map(|code| SampleFinding {
                     sample: SampleNo(1),

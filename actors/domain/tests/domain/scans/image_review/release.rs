@@ -123,7 +123,7 @@ fn release_before_scan_does_not_override_scan_conclusion(version: Version) {
         port.adjudicate(CONTAINER, Ruling::Release).unwrap();
         port.refer(CONTAINER, Channel::Scan).unwrap();
         port.pass_with(CONTAINER, SCANNING_LANE, |evidence| {
-            evidence.steps[0].ability = Ability::Shielded
+            evidence.steps[0].ability = DetectionCapability::Shielded
         })
         .unwrap();
         set_police_hold(&mut port, CONTAINER, true).unwrap();
