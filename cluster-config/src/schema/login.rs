@@ -177,9 +177,10 @@ impl LoginShape {
 
 /// Secrets are sent to these URLs, so they need TLS or loopback.
 fn is_https_or_loopback(url: &str) -> bool {
-    let http_host = url.strip_prefix("http://").map(|rest| rest.split(['/', ':']).next());
-    (url.starts_with("https://") && url.len() > "https://".len())
-        || matches!(http_host, Some(Some("127.0.0.1" | "localhost")))
+    let is_loopback = |parsed: url::Url| matches!(parsed.host_str(), Some("127.0.0.1" | "localhost"));
+    // URL parsers disagree on whether a backslash ends the host.
+    let is_local_http = url.starts_with("http://") && !url.contains('\\') && url.parse().is_ok_and(is_loopback);
+    is_local_http || (url.starts_with("https://") && url.len() > "https://".len())
 }
 
 impl From<&LoginSection> for LoginShape {
@@ -199,6 +200,26 @@ impl From<&LoginSection> for LoginShape {
             trusted_proxies: section.trusted_proxies.iter().map(ToString::to_string).collect(),
             hours: section.longest.as_secs() / 3600,
             idle_minutes: section.idle.as_secs() / 60,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn plain_http_is_accepted_only_if_the_host_is_loopback() {
+        for (url, is_accepted) in [
+            ("https://login.example/realm", true),
+            ("http://localhost:8080/realm", true),
+            ("http://127.0.0.1", true),
+            ("http://login.example", false),
+            ("http://localhost.login.example", false),
+            ("http://localhost:80@login.example/", false),
+            ("http://localhost:80\\@login.example/", false),
+        ] {
+            assert_eq!(is_https_or_loopback(url), is_accepted, "{url}");
         }
     }
 }
