@@ -83,7 +83,7 @@ fn with_completion_values(command: clap::Command) -> clap::Command {
                 .map(|stage| &*words::stage(stage).leak())
                 .collect(),
             Some("kind") if is_set_device => DeviceKind::KEYWORDS.to_vec(),
-            Some("kind") => EVENT_KINDS.iter().copied().chain([CLEARANCE_CHANGED]).collect(),
+            Some("kind") if arg.get_possible_values().is_empty() => EVENT_KINDS.iter().copied().chain([CLEARANCE_CHANGED]).collect(),
             _ => return arg,
         };
         arg.value_parser(PossibleValuesParser::new(values))
@@ -103,6 +103,18 @@ fn write_man_pages(dir: &Path) -> Result<(), Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn scanner_kinds_are_not_completed_with_event_kinds() {
+        let kinds = |root: clap::Command| {
+            let add = root.find_subcommand("scanner").unwrap().find_subcommand("add").unwrap();
+            let kind = add.get_arguments().find(|arg| arg.get_long() == Some("kind")).unwrap();
+            kind.get_possible_values()
+        };
+        let accepted = kinds(Cli::command());
+        assert!(!accepted.is_empty());
+        assert_eq!(kinds(with_completion_values(Cli::command())), accepted);
+    }
 
     #[test]
     fn stages_and_kinds_are_completed() {
