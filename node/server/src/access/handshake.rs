@@ -15,12 +15,11 @@ use super::{Authentication, ConnectionLimiter, DENIAL_LOG_INTERVAL, Monitor, Pee
 use crate::log_throttle::LogThrottle;
 use crate::platform::{Connection, Incoming};
 
-/// The timeout of a handshake.
+/// Covers the handshake and the wait for the first request, because the server's own timeouts start only at the first
+/// byte.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum number of handshakes in progress.
 const CONCURRENT_HANDSHAKES_MAX: usize = 256;
-/// The timeout for the first request after the handshake. The server's own timeouts start only at the first byte.
-const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The first byte that a TLS client sends.
 const TLS_HANDSHAKE_RECORD: u8 = 0x16;
 
@@ -126,8 +125,7 @@ async fn handshake(
     let (stream, name) = identity.accept(stream).await?;
     let revoked = identity.wait_for_revocation(&stream);
     let mut stream = BufReader::with_capacity(1, stream);
-    let first_read = tokio::time::timeout(FIRST_REQUEST_TIMEOUT, stream.fill_buf()).await;
-    if first_read.map_or(true, |first_read| first_read.map_or(true, <[u8]>::is_empty)) {
+    if stream.fill_buf().await.map_or(true, <[u8]>::is_empty) {
         return Err(std::io::ErrorKind::TimedOut.into());
     }
     let peer = Peer {
