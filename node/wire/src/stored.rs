@@ -3,6 +3,7 @@
 use portcullis_domain::evidence::{Evidence, ReadingRange, SampleFinding, Score, Step};
 use portcullis_domain::id::{SampleNo, Timestamp};
 use portcullis_domain::manifest::Manifest;
+use portcullis_domain::routing::ArrivalMode;
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::decode_manifest;
@@ -15,7 +16,15 @@ use crate::vocabulary::{decode_ability, decode_any_modality, decode_finding, dec
 /// Fails if a field is invalid.
 pub fn decode_stored_manifest(mut manifest: pb::Manifest) -> Result<Manifest, InvalidField> {
     manifest.parties.clear();
-    decode_manifest(manifest, &[0; 16])
+    // `decode_manifest` is meant for requests, and rejects this output-only field.
+    let arrived = manifest.routing.as_mut().map(|routing| std::mem::take(&mut routing.arrived));
+    let mut decoded = decode_manifest(manifest, &[0; 16])?;
+    decoded.routing.arrived = match arrived.map(pb::ArrivalMode::try_from) {
+        Some(Ok(pb::ArrivalMode::Discharge)) => Some(ArrivalMode::Discharge),
+        Some(Ok(pb::ArrivalMode::GateIn)) => Some(ArrivalMode::GateIn),
+        _ => None,
+    };
+    Ok(decoded)
 }
 
 /// Decodes evidence. Responses contain only the final total, not the running total after each sample, so the result has
@@ -59,4 +68,19 @@ pub fn decode_stored_evidence(evidence: pb::Evidence) -> Result<Evidence, Invali
             weights: decode_weights(total.weights.unwrap_or_default()),
         }],
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::announcement::encode_manifest;
+
+    #[test]
+    fn manifest_with_an_arrival_round_trips() {
+        for arrived in [None, Some(ArrivalMode::Discharge), Some(ArrivalMode::GateIn)] {
+            let mut manifest = Manifest::default();
+            manifest.routing.arrived = arrived;
+            assert_eq!(decode_stored_manifest(encode_manifest(&manifest, false)).unwrap(), manifest);
+        }
+    }
 }
