@@ -80,13 +80,13 @@ impl Prometheus {
             .replace("targets: []", &format!("targets: {edi_gateways:?}"))
             .replace(r#"["127.0.0.1:7491"]"#, &format!("{scanner_gateways:?}"));
         let rules = std::fs::read_to_string(deploy_path("prometheus/alerts.yml")).unwrap();
-        let undelayed = rules.lines().map(|line| match line.trim_start().starts_with("for:") {
+        let rules_without_delays = rules.lines().map(|line| match line.trim_start().starts_with("for:") {
             true => "        for: 0s",
             false => line,
         });
         std::fs::write(
             folder.path().join("alerts.yml"),
-            undelayed.collect::<Vec<_>>().join("\n"),
+            rules_without_delays.collect::<Vec<_>>().join("\n"),
         )
         .unwrap();
         std::fs::write(folder.path().join("prometheus.yml"), config).unwrap();
@@ -139,11 +139,11 @@ impl Prometheus {
         }
     }
 
-    async fn wait_for_alert(&self, alert: &str, fires: bool) {
+    async fn wait_for_alert(&self, alert: &str, should_fire: bool) {
         let expression = format!("ALERTS{{alertname=\"Portcullis{alert}\",alertstate=\"firing\"}}");
-        eventually(&format!("{alert} fires: {fires}"), async || {
+        eventually(&format!("{alert} fires: {should_fire}"), async || {
             let found = self.query(&expression).await?;
-            if found.is_empty() == fires {
+            if found.is_empty() == should_fire {
                 Err(format!("{found:?}"))
             } else {
                 Ok(())
@@ -199,21 +199,21 @@ async fn every_panel_has_data_and_faults_fire_and_resolve_alerts() {
         let args: Vec<&str> = args.split(' ').chain(["--endpoint", endpoint]).collect();
         portcullis(&args, Duration::from_secs(20)).await
     };
-    // The time to the first hold depends on machine speed, so time out only on lack of progress, and cap the number of
-    // log entries instead.
-    let mut entries = 0;
+    // The time until the first container is held depends on machine speed, so there is no overall deadline. The wait
+    // fails if the log stops growing, or if it reaches 3,000 entries without a hold.
+    let mut log_size = 0;
     let held = loop {
         let list = eventually("the log grows", async || {
             let list = run("inspection ls --stage held -o json").await.ok_json();
-            let grown = list["read_point"]["log_size"].as_u64() > Some(entries + 20);
+            let grown = list["read_point"]["log_size"].as_u64() > Some(log_size + 20);
             grown.then(|| list.clone()).ok_or_else(|| list.to_string())
         })
         .await;
         if let Some(held) = list["inspections"][0]["equipment_id"].as_str() {
             break held.to_owned();
         }
-        entries = list["read_point"]["log_size"].as_u64().unwrap();
-        assert!(entries < 3000, "no container is held: {list}");
+        log_size = list["read_point"]["log_size"].as_u64().unwrap();
+        assert!(log_size < 3000, "no container is held: {list}");
     };
     run(&format!("inspection exit {held} --gate 4 -o json")).await.ok_json();
     prometheus.wait_for_alert("ContainerLeft", true).await;

@@ -123,20 +123,20 @@ async fn exporter_uses_otel_variables_drops_rejected_batches_and_flushes_on_exit
 
     let batches = collector.log_batches.lock().unwrap();
     assert_ne!(batches[0], batches[1], "a refused batch is not sent again");
-    let last = batches.last().unwrap();
+    let last_batch = batches.last().unwrap();
     assert!(
         ["node has stopped", "gatehouse", "trial"]
             .iter()
-            .all(|word| last.contains(word)),
-        "{last}"
+            .all(|word| last_batch.contains(word)),
+        "{last_batch}"
     );
     let sent = collector.metrics.lock().unwrap();
     let metrics = &sent.last().unwrap().resource_metrics[0].scope_metrics[0].metrics;
-    let has_leader = metrics
+    let leader_metric = metrics
         .iter()
         .find(|metric| metric.name == "portcullis_raft_has_leader");
     assert_eq!(
-        has_leader.unwrap().unit,
+        leader_metric.unwrap().unit,
         "",
         "a collector would append _ratio for the unit 1"
     );

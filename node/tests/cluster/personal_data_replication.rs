@@ -1,4 +1,5 @@
-//! Durability of personal data (invariant P21) while stores are deleted and nodes join, leave and crash.
+//! Durability of personal data while stores are deleted and nodes join, leave and crash. Every personal record that the
+//! log refers to must be stored on two nodes (invariant P21).
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -29,7 +30,7 @@ fn sorted_file_contents(directory: &Path) -> Vec<Vec<u8>> {
     contents
 }
 
-/// Records an examination with photos, and returns them.
+/// Records an examination with photos, and returns the contents of the photos.
 async fn examine_with_photos(cluster: &Cluster) -> Vec<Vec<u8>> {
     let directory = tempfile::tempdir().unwrap();
     let png = include_bytes!("../../../docs/samples/hidden.png");
@@ -39,7 +40,7 @@ async fn examine_with_photos(cluster: &Cluster) -> Vec<Vec<u8>> {
         std::fs::write(&file, [&png[..], &[number as u8]].concat()).unwrap();
         line += &format!(" --photo {}", file.display());
     }
-    // Nothing is scanned, so no lane is needed.
+    // With a scan budget of 0 nothing is scanned, so no lane is needed.
     let policy = Policy {
         selection: Some(SelectionPolicy::with_budget(0)),
         ..Policy::initial()
@@ -111,8 +112,9 @@ async fn losing_the_only_replica_blocks_removal_and_is_reported_and_recoverable(
     }
     let node = joined[0];
     let status = wait_for_status(&cluster, node, "both lack the photos", |status| {
-        let lacks = |index: usize| status["personal_data"]["nodes"][index]["missing"].as_u64() >= Some(PHOTOS as u64);
-        lacks(1) && lacks(2) && status["health"] == "degraded" && status["nodes"][0]["up"] == false
+        let lacks_photos =
+            |index: usize| status["personal_data"]["nodes"][index]["missing"].as_u64() >= Some(PHOTOS as u64);
+        lacks_photos(1) && lacks_photos(2) && status["health"] == "degraded" && status["nodes"][0]["up"] == false
     })
     .await;
     let missing = status["personal_data"]["nodes"][1]["missing"].clone();
@@ -123,9 +125,9 @@ async fn losing_the_only_replica_blocks_removal_and_is_reported_and_recoverable(
         "{refused:?}"
     );
 
-    let incomplete = back_up(&cluster, node).await;
+    let incomplete_backup = back_up(&cluster, node).await;
     assert_eq!(
-        (incomplete.code, &incomplete.json()["personal_records_missing"]),
+        (incomplete_backup.code, &incomplete_backup.json()["personal_records_missing"]),
         (Some(1), &missing)
     );
     let checked = run(&format!("cluster check-backup --from {url}")).await;
@@ -159,8 +161,8 @@ async fn losing_the_only_replica_blocks_removal_and_is_reported_and_recoverable(
         .ok_json();
     run_at(&cluster, node, "cluster wait").await.ok_json();
 
-    let disk = cluster.nodes[&1].data_dir();
-    let imported = run_at(&cluster, node, &format!("cluster import --from {}", disk.display())).await;
+    let removed_node_dir = cluster.nodes[&1].data_dir();
+    let imported = run_at(&cluster, node, &format!("cluster import --from {}", removed_node_dir.display())).await;
     assert_eq!(imported.ok_json()["personal_data"]["imported"], missing);
     wait_for_status(&cluster, node, "nothing is lost", |status| {
         status["health"] == "healthy" && status["personal_data"]["lost"] == 0
@@ -168,7 +170,8 @@ async fn losing_the_only_replica_blocks_removal_and_is_reported_and_recoverable(
     .await;
     assert!(download_photos(&cluster, joined[1]).await == expected);
 
-    // The newest backup has the longest log and no photo.
+    // The newest backup has the longest log but lacks the photos. The restore must combine its log with the photos from
+    // the older backup.
     let (address, id) = (free_port().unwrap(), ClusterId(rand::random()));
     let mut config = cluster.config("restored", 9, address);
     config.cluster.id = Some(id);
@@ -181,7 +184,7 @@ async fn losing_the_only_replica_blocks_removal_and_is_reported_and_recoverable(
     ))
     .await
     .ok_json();
-    assert_eq!(restored["log_size"], incomplete.json()["log_size"]);
+    assert_eq!(restored["log_size"], incomplete_backup.json()["log_size"]);
     assert_eq!(restored["personal_records_missing"], 0, "{restored}");
     cluster.nodes.clear();
     cluster.id = id;

@@ -86,15 +86,15 @@ async fn activated_policy_applies_to_later_conclusions_and_survives_a_crash() {
     let (initial_policy, strict) = (Policy::initial(), strict_policy());
 
     let initial_records = list_policies(&cluster, 2).await;
-    let [only] = &initial_records[..] else {
+    let [only_policy] = &initial_records[..] else {
         panic!("{initial_records:?}")
     };
-    assert_eq!(only.sha256.as_ref(), initial_policy.digest().0);
-    assert_eq!((only.name.as_str(), only.algorithm, only.active), ("first", 1, true));
-    let activation = only.activation.as_ref().unwrap();
+    assert_eq!(only_policy.sha256.as_ref(), initial_policy.digest().0);
+    assert_eq!((only_policy.name.as_str(), only_policy.algorithm, only_policy.active), ("first", 1, true));
+    let activation = only_policy.activation.as_ref().unwrap();
     assert_eq!((activation.entry, activation.principal.as_str()), (0, ""));
-    let before = announce_and_scan(&cluster, &plan.visits()[0], 1).await;
-    assert_eq!(policy_and_tier(&before).0, initial_policy.digest().0);
+    let earlier_case = announce_and_scan(&cluster, &plan.visits()[0], 1).await;
+    assert_eq!(policy_and_tier(&earlier_case).0, initial_policy.digest().0);
 
     // Activation works through a follower, and a retry on any node is idempotent.
     let follower = cluster.follower().await;
@@ -111,10 +111,10 @@ async fn activated_policy_applies_to_later_conclusions_and_survives_a_crash() {
             .await;
         assert_eq!(again.unwrap().into_inner().encode_to_vec(), response.encode_to_vec());
     }
-    let once_more = activate(&cluster, &activation_request("strict-2", &strict))
+    let redundant_activation = activate(&cluster, &activation_request("strict-2", &strict))
         .await
         .unwrap();
-    assert_eq!(once_more.applied.unwrap().entry, None, "the policy is already active");
+    assert_eq!(redundant_activation.applied.unwrap().entry, None, "the policy is already active");
     let event = cluster.events(follower, entry, entry + 1).await.remove(0);
     assert_eq!(event.kind, "policy_adopted");
     assert_eq!(event.actor.unwrap().text, "gate-clerk via tos-1");
@@ -127,13 +127,13 @@ async fn activated_policy_applies_to_later_conclusions_and_survives_a_crash() {
     );
 
     // The new policy applies to later conclusions. Earlier conclusions do not change.
-    let after = announce_and_scan(&cluster, &plan.visits()[1], 2).await;
-    assert_eq!(policy_and_tier(&after).0, strict.digest().0);
-    assert_ne!(policy_and_tier(&after).1, pb::Tier::Release);
-    let reloaded = cluster.inspection(2, before.number).await.inspection.unwrap();
-    assert_eq!(policy_and_tier(&reloaded), policy_and_tier(&before));
+    let later_case = announce_and_scan(&cluster, &plan.visits()[1], 2).await;
+    assert_eq!(policy_and_tier(&later_case).0, strict.digest().0);
+    assert_ne!(policy_and_tier(&later_case).1, pb::Tier::Release);
+    let reloaded = cluster.inspection(2, earlier_case.number).await.inspection.unwrap();
+    assert_eq!(policy_and_tier(&reloaded), policy_and_tier(&earlier_case));
     assert_eq!(
-        reloaded.explanation, before.explanation,
+        reloaded.explanation, earlier_case.explanation,
         "the explanation uses the original policy"
     );
 
@@ -172,9 +172,10 @@ async fn activated_policy_applies_to_later_conclusions_and_survives_a_crash() {
     let dry_run = cluster.call_with_retry("the dry run completes", rpc).await.unwrap();
     assert_eq!(dry_run.containers, 2);
     assert!(dry_run.counts.iter().all(|item| item.active() != pb::Tier::Release));
-    let released = dry_run.differences.iter().find(|item| item.inspection == before.number);
-    assert_eq!(released.unwrap().tried(), policy_and_tier(&before).1);
-    assert!(!released.unwrap().because.is_empty());
+    let difference = dry_run.differences.iter().find(|item| item.inspection == earlier_case.number);
+    // `tried` is the tier that the policy under test recommends, and `because` is its reason.
+    assert_eq!(difference.unwrap().tried(), policy_and_tier(&earlier_case).1);
+    assert!(!difference.unwrap().because.is_empty());
 
     // Roll back to the previous policy.
     activate(&cluster, &activation_request("back", &initial_policy))
@@ -219,7 +220,7 @@ async fn invalid_policy_is_rejected_with_its_field_and_changes_nothing() {
             RpcRefusal::new(Code::FailedPrecondition, "LANE_UNABLE", "policy.required[0]"),
         ),
     ];
-    let before = cluster.converged_log_head().await;
+    let head_before = cluster.converged_log_head().await;
     for (number, (mutate, expected)) in cases.into_iter().enumerate() {
         let mut bad_request = activation_request(&format!("bad-{number}"), &strict_policy());
         let mut policy = bad_request.policy.take().unwrap();
@@ -236,13 +237,13 @@ async fn invalid_policy_is_rejected_with_its_field_and_changes_nothing() {
     assert_eq!(RpcRefusal::from_status(&refused), invalid("policy"));
     assert_eq!(
         cluster.converged_log_head().await.size,
-        before.size,
+        head_before.size,
         "the log is unchanged"
     );
-    let [only] = &list_policies(&cluster, 1).await[..] else {
+    let [only_policy] = &list_policies(&cluster, 1).await[..] else {
         panic!("expected exactly one policy")
     };
-    assert!(only.active);
+    assert!(only_policy.active);
 
     activate(&cluster, &activation_request("once", &strict_policy()))
         .await

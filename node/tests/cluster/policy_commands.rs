@@ -96,9 +96,9 @@ async fn policy_round_trips_through_activate_and_export() {
         .collect();
     assert_eq!(changed, ["families.undeclared.review", "name"]);
 
-    let out = policy_command(&cluster, &["export", &digest]).await;
+    let exported = policy_command(&cluster, &["export", &digest]).await;
     assert_eq!(
-        policy_from_toml(&out.stdout).unwrap(),
+        policy_from_toml(&exported.stdout).unwrap(),
         calm_policy,
         "TOML, also when piped"
     );
@@ -131,13 +131,13 @@ async fn errors_name_the_cause_and_the_field() {
     let (needs_missing_sensor, _) = write_policy(folder.path(), "wanting", |policy| {
         policy.required[0].modality = portcullis_domain::evidence::Modality::Nqr;
     });
-    let unknown = "0".repeat(64);
+    let unknown_digest = "0".repeat(64);
     for (arguments, code, expected) in [
         (["activate", &unknown_algorithm], 1, "algorithm"),
         (["activate", &inverted_thresholds], 1, "families.narcotics.review"),
         (["activate", &needs_missing_sensor], 6, "policy.required[0]"),
         (["activate", "nowhere.toml"], 1, "nowhere.toml"),
-        (["activate", &unknown], 5, "UNKNOWN_POLICY"),
+        (["activate", &unknown_digest], 5, "UNKNOWN_POLICY"),
         (["show", "0123456789"], 5, "policy ls"),
         (["export", "calm.toml"], 2, "hexadecimal"),
     ] {

@@ -68,8 +68,9 @@ fn files_containing(path: &Path, text: &str) -> Vec<PathBuf> {
         bytes = unpacked;
     }
     // Most of a preallocated log file is zeros.
-    let used: Vec<&[u8]> = bytes.chunks(4096).filter(|page| *page != [0; 4096]).collect();
-    let content = String::from_utf8_lossy(&used.concat()).into_owned();
+    let nonzero_pages: Vec<&[u8]> = bytes.chunks(4096).filter(|page| *page != [0; 4096]).collect();
+    let content = String::from_utf8_lossy(&nonzero_pages.concat()).into_owned();
+    // A compressed blob, marked by `PBLS`, could hide the text from this search.
     assert!(
         !content.contains("PBLS"),
         "a node compresses only images, and there is no lane: {path:?}"
@@ -133,7 +134,7 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
         "the same parties keep their commitments: {unchanged}"
     );
     announce(&port, &write_declaration(&port, "TEMU3412100", &trader)).await;
-    let mentioning_case = announce(
+    let case_with_tip = announce(
         &port,
         &write_declaration(&port, "CSQU3054383", &format!("<Name>{OTHER_TRADER}</Name>")),
     )
@@ -179,6 +180,7 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
         texts.len() == 7 && texts.contains(&&*tip) && texts.contains(&TRADER_ID),
         "{export}"
     );
+    // `access looks` prints the access log, which records who has read what.
     let access_log = port.run_as("person-ana", &["access", "looks"]).await.stdout;
     assert!(
         ["parties", "party-search", "export"]
@@ -205,11 +207,13 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
     }
 
     let counts = |parties, notes| json!({ "parties": parties, "hits": 0, "notes": notes, "photos": 0, "documents": 1 });
-    let open_inspections = json!([first["inspection"], mentioning_case["inspection"]]);
+    let open_inspections = json!([first["inspection"], case_with_tip["inspection"]]);
     let unforced = port
         .run_as(BEN, &["privacy", "erase", TRADER_NAME, "--reason", "request"])
         .await;
     assert_eq!(unforced.code, Some(6), "{unforced:?}");
+    // `spared` counts the records retained for open cases, and `spared_open` lists those cases. `kept` counts the
+    // records retained under a legal hold.
     let unforced = unforced.json();
     assert_eq!(
         (&unforced["spared"], &unforced["spared_open"], &unforced["kept"]),
@@ -224,12 +228,12 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
 
     // Force overrides the open inspections, but not the legal hold.
     port.nodes[2].kill().await.unwrap();
-    let partial = force_erase(&port).await;
-    assert_eq!(partial["forced"], open_inspections, "{partial}");
+    let partial_erasure = force_erase(&port).await;
+    assert_eq!(partial_erasure["forced"], open_inspections, "{partial_erasure}");
     assert_eq!(
-        (&partial["erased"], &partial["kept"]),
+        (&partial_erasure["erased"], &partial_erasure["kept"]),
         (&counts(2, 1), &counts(2, 0)),
-        "{partial}"
+        "{partial_erasure}"
     );
     assert_eq!(
         importer_entries(&parties(&port, "TEMU3412100").await),
@@ -241,11 +245,11 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
     )
     .await
     .ok_json();
-    let rest = force_erase(&port).await;
-    assert_eq!(rest["erased"], counts(2, 0), "{rest}");
+    let final_erasure = force_erase(&port).await;
+    assert_eq!(final_erasure["erased"], counts(2, 0), "{final_erasure}");
     assert!(
-        rest["unconfirmed_nodes"].as_array().unwrap().contains(&json!(3)),
-        "{rest}"
+        final_erasure["unconfirmed_nodes"].as_array().unwrap().contains(&json!(3)),
+        "{final_erasure}"
     );
     // Node 3 is down, so it must fetch this record after it restarts.
     announce(
@@ -266,8 +270,8 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
     port.run_as("person-ana", &["debug", "bundle", "--to", &bundle])
         .await
         .ok_json();
-    let others = [bundle, port.path("log-1"), port.path("log-2"), port.path("log-3")].map(PathBuf::from);
-    for path in data.iter().chain(&others) {
+    let diagnostic_files = [bundle, port.path("log-1"), port.path("log-2"), port.path("log-3")].map(PathBuf::from);
+    for path in data.iter().chain(&diagnostic_files) {
         for text in ["Quillfeather", TRADER_ID] {
             assert_eq!(files_containing(path, text), Vec::<PathBuf>::new(), "{text}");
         }

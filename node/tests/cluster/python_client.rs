@@ -76,10 +76,10 @@ async fn python_device_completes_a_pass_across_a_lane_failover() {
     let key = dir.path().join("radiation.key");
     std::fs::write(&key, signing_key_hex("lane-1-radiation")).unwrap();
     let address = |node| cluster.nodes[&node].address.to_string();
-    let (first, second) = (address(2), address(3));
+    let (first_address, failover_address) = (address(2), address(3));
     let arguments = [
         "--endpoint",
-        &first,
+        &first_address,
         "--lane",
         "1",
         "--device",
@@ -92,6 +92,7 @@ async fn python_device_completes_a_pass_across_a_lane_failover() {
         "50",
     ];
     let mut device = Script::start(&python, "device.py", &arguments);
+    // Each line holds seconds, gamma counts and neutron counts. An empty line starts the pass.
     let (background, half_a_pass) = ("0.5 400 1\n".repeat(20), "0.2 150 0\n".repeat(15));
     device.write_stdin(&format!("{background}\n{half_a_pass}")).await;
     cluster.wait_for_stage(1, inspection, pb::Stage::InPass).await;
@@ -100,16 +101,16 @@ async fn python_device_completes_a_pass_across_a_lane_failover() {
 
     let output = device.finish().await;
     let attached: Vec<&str> = output.iter().filter_map(|line| line["attached"].as_str()).collect();
-    assert_eq!(attached, [&first, &second], "the device follows its lane");
-    let order = output.last().unwrap();
+    assert_eq!(attached, [&first_address, &failover_address], "the device follows its lane");
+    let barrier_order = output.last().unwrap();
     assert_eq!(
-        (&order["inspection"], &order["samples"]),
+        (&barrier_order["inspection"], &barrier_order["samples"]),
         (&inspection.into(), &30.into())
     );
 
     let case = cluster.inspection(1, inspection).await.inspection.unwrap();
     let tier = case.conclusion.as_ref().expect("the case is concluded").tier();
-    assert_eq!(order["barrier"] == "open", tier == pb::Tier::Release);
+    assert_eq!(barrier_order["barrier"] == "open", tier == pb::Tier::Release);
     let mut evidence = case.evidence.iter();
     let radiation = evidence.find(|evidence| evidence.modality() == pb::Modality::Radiation);
     let findings = &radiation.expect("radiation evidence exists").findings;

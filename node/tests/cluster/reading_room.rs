@@ -12,7 +12,7 @@ use crate::tls_cluster::{TestSeaport, assert_denied, run};
 
 const AUDITOR: &str = "person-ana";
 const SENIOR: &str = "person-ben";
-/// An image analyst and nothing else.
+/// A user whose only role is image analyst.
 const IDA: &str = "person-ida";
 /// An image analyst who is an officer too.
 const JON: &str = "person-jon";
@@ -123,7 +123,7 @@ async fn assert_verdict_is_hidden(port: &TestSeaport, user: &str, container: &st
 }
 
 fn report_cell(report: &Value, section: &str, analyst: &str, column: &str) -> Value {
-    let with_id = |list: &Value, id: &str| {
+    let find_by_id = |list: &Value, id: &str| {
         list.as_array()
             .unwrap()
             .iter()
@@ -131,7 +131,7 @@ fn report_cell(report: &Value, section: &str, analyst: &str, column: &str) -> Va
             .unwrap()
             .clone()
     };
-    with_id(&with_id(&report["sections"], section)["rows"], analyst)["cells"][column]["value"].take()
+    find_by_id(&find_by_id(&report["sections"], section)["rows"], analyst)["cells"][column]["value"].take()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -147,7 +147,7 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
     set_up_users(&port).await;
     port.grant("person/ida", "image-analyst", &[]).await;
     activate_review_policy(&port, 1_000_000, 600).await;
-    let numbers = [
+    let container_numbers = [
         "TSTU2000008",
         "TSTU2111110",
         "TSTU2222221",
@@ -155,16 +155,17 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
         "TSTU2444445",
     ]
     .map(str::to_owned);
-    announce_empty_containers(&port, &numbers.each_ref(), "T1").await;
+    announce_empty_containers(&port, &container_numbers.each_ref(), "T1").await;
     let site = ScannerSite::register(&port, "north", "T1").await;
-    for (number, image) in numbers.iter().zip(load_images(&data, "empty")) {
+    for (number, image) in container_numbers.iter().zip(load_images(&data, "empty")) {
         fs::write(site.folder.join(format!("{number}.jpg")), image).unwrap();
     }
     let _gateway = site.start_gateway(&port, &port.addresses);
     let mut awaiting_only_review = Vec::new();
-    for number in &numbers {
+    for number in &container_numbers {
         let case = wait_for_case(&port, number, |case| case["conclusion"].is_object()).await;
         assert_eq!(case["may_leave"], false);
+        // `release_gate` lists the conditions that still block the release of the container.
         awaiting_only_review.extend(case["release_gate"][1].is_null().then_some(number));
     }
     let [compliant, disputed, contraband, ..] = awaiting_only_review[..] else {
@@ -173,7 +174,7 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
     assert!(!run_as(&port, SENIOR, "queue").await.stdout.contains(compliant));
 
     run_as(&port, IDA, "images start").await.ok_json();
-    review_images(&port, IDA, numbers.len(), &[disputed, contraband]).await;
+    review_images(&port, IDA, container_numbers.len(), &[disputed, contraband]).await;
     assert_verdict_is_hidden(&port, JON, contraband).await;
     let show = format!("images show {contraband}");
     assert_eq!(
@@ -214,7 +215,7 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
         .unwrap() as usize;
     port.nodes[leader - 1].kill().await.unwrap();
     assert_eq!(current_task(&port, JON).await, before);
-    review_images(&port, JON, numbers.len(), &[contraband]).await;
+    review_images(&port, JON, container_numbers.len(), &[contraband]).await;
     wait_for_case(&port, compliant, |case| case["may_leave"] == true).await;
     wait_for_case(&port, contraband, |case| {
         case["release_gate"][0]["kind"] == "suspicious_image"
@@ -256,9 +257,9 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
         run_as(&port, IDA, "images status").await.ok_json()["disputes"],
         json!([])
     );
-    let room = run_as(&port, SENIOR, "images status").await.ok_json();
-    assert_eq!([&room["waiting"], &room["disputed"]], [0, 1]);
-    let arbitrate = format!("images arbitrate {} clear", room["disputes"][0]["review"]);
+    let review_status = run_as(&port, SENIOR, "images status").await.ok_json();
+    assert_eq!([&review_status["waiting"], &review_status["disputed"]], [0, 1]);
+    let arbitrate = format!("images arbitrate {} clear", review_status["disputes"][0]["review"]);
     assert_denied(&run_as(&port, JON, &arbitrate).await, "senior-officer");
     run_as(&port, SENIOR, &arbitrate).await.ok_json();
     wait_for_case(&port, disputed, |case| case["may_leave"] == true).await;
@@ -307,7 +308,7 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
     let listed = listed["inspections"].as_array().unwrap();
     let found = listed.iter().find(|item| item["equipmentId"] == **contraband).unwrap();
     let review = &found["imageReviews"][0];
-    assert_eq!(listed.len(), numbers.len());
+    assert_eq!(listed.len(), container_numbers.len());
     assert_eq!(review["readings"][0]["marks"][0]["mark"]["top"], 5500);
     assert_eq!(
         found["evidence"][review["evidence"][0].as_u64().unwrap() as usize]["modality"],
@@ -348,14 +349,14 @@ async fn analyst_sees_only_allocated_images_until_timeout_or_revocation() {
     )
     .await
     .ok_json();
-    let scan = |name: &str| {
+    let deliver_scan = |name: &str| {
         fs::copy(
             format!("{SAMPLES}/{name}"),
             site.folder.join(format!("{CONTAINER}_{name}")),
         )
         .unwrap()
     };
-    scan("honest.png");
+    deliver_scan("honest.png");
     let _gateway = site.start_gateway(&port, &port.addresses);
     let case = wait_for_case(&port, CONTAINER, |case| case["conclusion"].is_object()).await;
     let verdict_command = |args: &str| format!("images verdict {} {args}", case["image_reviews"][0]["id"]);
@@ -363,7 +364,7 @@ async fn analyst_sees_only_allocated_images_until_timeout_or_revocation() {
         let request = json!({ "inspection": case["number"], "pass": case["scans"][0]["pass"], "decode": decode });
         call_json_api(&port, IDA, "ScanService/GetScanFile", request).await
     };
-    let references = async |user| {
+    let reference_images = async |user| {
         let request = json!({ "inspection": case["number"], "consistency": "CONSISTENCY_QUORUM" });
         call_json_api(&port, user, "ReadingRoomService/ListReferenceImages", request).await
     };
@@ -380,7 +381,7 @@ async fn analyst_sees_only_allocated_images_until_timeout_or_revocation() {
             .contains("a different scope")
     );
     assert_eq!(get_scan_file(true).await["code"], "permission_denied");
-    assert_eq!(references(IDA).await["code"], "permission_denied");
+    assert_eq!(reference_images(IDA).await["code"], "permission_denied");
     for line in [
         &format!("inspection show {CONTAINER}"),
         "queue",
@@ -426,12 +427,12 @@ async fn analyst_sees_only_allocated_images_until_timeout_or_revocation() {
     run_as(&port, JON, &verdict_command("clear")).await.ok_json();
     wait_for_case(&port, CONTAINER, |case| case["may_leave"] == true).await;
 
-    scan("hidden.png");
+    deliver_scan("hidden.png");
     wait_for_case(&port, CONTAINER, |case| {
         case["may_leave"] == false && case["image_reviews"][1]["state"] == "waiting"
     })
     .await;
-    let earlier = references(JON).await["images"][0].take();
+    let earlier = reference_images(JON).await["images"][0].take();
     assert_eq!(earlier["relation"], "RELATION_SAME_CONTAINER");
     assert_eq!(earlier["inspection"]["evidence"][0]["pass"], case["scans"][0]["pass"]);
 

@@ -124,14 +124,14 @@ async fn readings_are_replicated_by_conclusion_and_survive_replacing_every_node(
     for lost in [3, 2] {
         cluster.node(lost).kill().await;
         cluster.nodes.remove(&lost);
-        let new = cluster.join(&format!("instead-of-{lost}"), 1).await;
+        let replacement_node = cluster.join(&format!("instead-of-{lost}"), 1).await;
         let removal = run(&cluster, 1, &["cluster", "remove", &lost.to_string()])
             .await
             .ok_json();
         assert_eq!(removal["readings"]["lost"], 0, "{removal}");
         wait_until_replicated(&cluster, &all_digests).await;
         cluster.wait_until_ready().await;
-        assert!(cluster.ids().contains(&new));
+        assert!(cluster.ids().contains(&replacement_node));
     }
 
     // Removing a live node must not lose readings either.
@@ -209,11 +209,11 @@ async fn requests_for_missing_readings_fail(cluster: &Cluster, inspection: &pb::
         let refused = RpcRefusal::from_status(&get_readings(cluster, 5, target, false).await.unwrap_err());
         assert_eq!(refused, RpcRefusal::new(Code::NotFound, "READING_MISSING", field));
     }
-    let short = get_readings(cluster, 5, Target::Digest(vec![7; 5].into()), false)
+    let short_digest_error = get_readings(cluster, 5, Target::Digest(vec![7; 5].into()), false)
         .await
         .unwrap_err();
     assert_eq!(
-        RpcRefusal::from_status(&short),
+        RpcRefusal::from_status(&short_digest_error),
         RpcRefusal::new(Code::InvalidArgument, "INVALID_ARGUMENT", "digest")
     );
 }
@@ -237,7 +237,7 @@ async fn unreplicated_readings_are_reported_and_copied_to_a_new_node() {
     wait_until_replicated(&cluster, &digests).await;
 
     // Both nodes now store the same readings, so a backup of the new node is complete.
-    let (data, to) = (
+    let (data, backup_dir) = (
         cluster.node(2).data_dir(),
         cluster.node(2).data_dir().with_extension("backup"),
     );
@@ -251,7 +251,7 @@ async fn unreplicated_readings_are_reported_and_copied_to_a_new_node() {
             "--data-dir",
             path_str(&data),
             "--to",
-            path_str(&to),
+            path_str(&backup_dir),
         ],
     )
     .await
@@ -274,19 +274,19 @@ async fn backup_fetches_readings_from_peers_or_reports_them_missing() {
     let data = cluster.node(3).data_dir();
     cluster.node(3).stop().await;
     let backup = async |cluster: &Cluster, name: &str| {
-        let to = data.with_extension(name);
+        let backup_dir = data.with_extension(name);
         let args = [
             "cluster",
             "backup",
             "--data-dir",
             path_str(&data),
             "--to",
-            path_str(&to),
+            path_str(&backup_dir),
         ];
         let output = run(cluster, 1, &args).await;
-        (to, output)
+        (backup_dir, output)
     };
-    let (to, output) = backup(&cluster, "whole").await;
+    let (backup_dir, output) = backup(&cluster, "whole").await;
     let output = output.ok_json();
     assert_eq!(
         (&output["readings"], &output["readings_missing"]),
@@ -296,14 +296,14 @@ async fn backup_fetches_readings_from_peers_or_reports_them_missing() {
     // The backup is self-contained.
     let target = data.with_extension("restored");
     let args = ["cluster", "restore", "--node-id", "9", "--address", "127.0.0.1:7401"];
-    let args = [&args[..], &["--from", path_str(&to), "--data-dir", path_str(&target)]].concat();
+    let args = [&args[..], &["--from", path_str(&backup_dir), "--data-dir", path_str(&target)]].concat();
     let restored = run(&cluster, 1, &args).await.ok_json();
     assert_eq!(restored["readings_missing"], 0, "{restored}");
 
     cluster.node(1).stop().await;
     cluster.node(2).kill().await;
-    // Replica placement depends on the inspection numbers, so this node may have all readings. Delete them to make the
-    // backup incomplete.
+    // Replica placement depends on the inspection numbers, so node 3 may have all readings. Delete that node's readings
+    // to make the backup incomplete.
     for pack in std::fs::read_dir(data.join("blobs")).unwrap() {
         std::fs::remove_file(pack.unwrap().path()).unwrap();
     }
@@ -341,7 +341,7 @@ async fn retention_deletes_readings_but_preserves_evidence() {
         "nothing is deleted by default"
     );
 
-    let rule = [
+    let set_retention = [
         "retention",
         "set",
         "--released",
@@ -351,7 +351,7 @@ async fn retention_deletes_readings_but_preserves_evidence() {
         "--reason",
         "the code",
     ];
-    run(&cluster, 1, &rule).await.ok_json();
+    run(&cluster, 1, &set_retention).await.ok_json();
     eventually("the readings of the container that left are deleted", async || {
         let mut remaining_copies = 0;
         for digest in reading_digests(departed) {

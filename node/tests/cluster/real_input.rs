@@ -94,12 +94,12 @@ async fn declaration_and_recorded_pass_lead_to_a_review_with_all_findings() {
     for family in families {
         let number = |name: &str| family[name].as_i64().unwrap_or_default();
         let contributions = family["contributions"].as_array().unwrap();
-        let added: i64 = contributions
+        let contribution_sum: i64 = contributions
             .iter()
             .filter_map(|item| item["adds_milli_decibans"].as_i64())
             .sum();
         assert_eq!(
-            number("prior_milli_decibans") + added,
+            number("prior_milli_decibans") + contribution_sum,
             number("score_milli_decibans"),
             "{family}"
         );
@@ -107,9 +107,9 @@ async fn declaration_and_recorded_pass_lead_to_a_review_with_all_findings() {
     // The case shows every finding from both the declaration and the N42 record.
     let case_findings = case["findings"].as_array().unwrap();
     for finding in declaration_findings {
-        let same = |item: &&Value| item["code"] == finding["code"] && item["detail"] == finding["detail"];
+        let is_same_finding = |item: &&Value| item["code"] == finding["code"] && item["detail"] == finding["detail"];
         assert!(
-            case_findings.iter().any(|item| same(&item)),
+            case_findings.iter().any(|item| is_same_finding(&item)),
             "{finding} is not shown: {case_findings:?}"
         );
     }
@@ -119,20 +119,20 @@ async fn declaration_and_recorded_pass_lead_to_a_review_with_all_findings() {
         .iter()
         .find(|evidence| evidence["modality"] == "radiation")
         .expect("radiation evidence exists");
-    let noted: Vec<&Value> = radiation["findings"]
+    let radiation_findings: Vec<&Value> = radiation["findings"]
         .as_array()
         .unwrap()
         .iter()
-        .map(|noted| &noted["finding"])
+        .map(|entry| &entry["finding"])
         .collect();
     let record = portcullis_detectors::n42::read(&std::fs::read(&n42).unwrap()).unwrap();
     assert!(!record.findings.is_empty());
     for finding in &record.findings {
         let code = finding.code.as_str();
-        let shown = noted
+        let shown = radiation_findings
             .iter()
             .any(|item| item["code"] == code && item["field"] == finding.field.as_str());
-        assert!(shown, "{finding:?} is not shown: {noted:?}");
+        assert!(shown, "{finding:?} is not shown: {radiation_findings:?}");
     }
 
     read_commands_work_against_a_follower(&cli).await;
@@ -209,7 +209,7 @@ async fn every_declaration_is_announced_or_refused_with_the_file_and_the_element
     }
     assert!(announced > 0, "some of the declarations name containers");
     // A malformed declaration is rejected with its file name, and announces nothing.
-    let before = json_u64(&cli.run_ok(&["log", "head"]).await["size"]);
+    let log_size_before = json_u64(&cli.run_ok(&["log", "head"]).await["size"]);
     let valid = std::fs::read(data.join("wco-dm/declarations/TT_IM004a.xml")).unwrap();
     let dir = tempfile::tempdir().unwrap();
     let deeply_nested = "<a>".repeat(100_000);
@@ -234,7 +234,7 @@ async fn every_declaration_is_announced_or_refused_with_the_file_and_the_element
         );
         assert!(output.elapsed < Duration::from_secs(10), "{output:?}");
     }
-    assert_eq!(json_u64(&cli.run_ok(&["log", "head"]).await["size"]), before);
+    assert_eq!(json_u64(&cli.run_ok(&["log", "head"]).await["size"]), log_size_before);
 }
 
 fn sorted_files(folder: &Path) -> Vec<std::path::PathBuf> {

@@ -53,17 +53,18 @@ async fn holds_and_watch_lists_match_any_cell_before_or_after_announcement() {
         ("Misc", ""),
     ];
     let flagged_values = ["EXL2600124", "TIP7700124", "EXL2600125", "TIP7700125"];
-    let container = |value: usize, cell: usize| format!("TSTU{value:03}{cell:03}");
+    let container = |value_index: usize, column: usize| format!("TSTU{value_index:03}{column:03}");
     let mut rows = vec![format!("Container,{}", cells.map(|(header, _)| header).join(","))];
-    for (number, value) in flagged_values.into_iter().enumerate() {
-        // The last container is a control, with no flagged value.
+    for (value_index, value) in flagged_values.into_iter().enumerate() {
+        // Each container has the flagged value in a different column. The last container has it in no column, and must
+        // not be blocked.
         for column in 0..=cells.len() {
             let row = (0..)
                 .zip(cells)
                 .map(|(cell, (_, default_value))| if cell == column { value } else { default_value });
             rows.push(format!(
                 "{},{}",
-                container(number, column),
+                container(value_index, column),
                 Vec::from_iter(row).join(",")
             ));
         }
@@ -74,11 +75,11 @@ async fn holds_and_watch_lists_match_any_cell_before_or_after_announcement() {
     week.wait_for_status(&T1, &[&container(3, cells.len())], RELEASED).await;
     hold_bill(&week, flagged_values[2]).await;
     import_watchlist(&week, "after", &format!("Identifier\n{}\n", flagged_values[3])).await;
-    for (number, condition) in ["agency_hold", "watchlist_hit"].repeat(2).into_iter().enumerate() {
+    for (value_index, condition) in ["agency_hold", "watchlist_hit"].repeat(2).into_iter().enumerate() {
         for column in 0..cells.len() {
-            week.wait_until_blocked(&container(number, column), condition).await;
+            week.wait_until_blocked(&container(value_index, column), condition).await;
         }
-        assert_eq!(week.case(&container(number, cells.len())).await["may_leave"], true);
+        assert_eq!(week.case(&container(value_index, cells.len())).await["may_leave"], true);
     }
 }
 
@@ -90,17 +91,19 @@ async fn rejected_and_late_documents_raise_alarms_but_test_messages_do_not() {
         ["MSKU1234565", "TEMU3412100", "CSQU3054383"],
     );
     import_watchlist(&week, "own", "Name,Seal\nNordlicht Handel GmbH,\n,TIP777001\n").await;
-    let both = [truncated, departed];
-    let manifest = |function| PETREL.manifest("M1", function, &[Cargo::new("EXL100", &both, "COFFEE")]);
+    let containers = [truncated, departed];
+    // EDIFACT message function codes: 53 is a test message, 9 an original and 4 a change.
+    let manifest = |function| PETREL.manifest("M1", function, &[Cargo::new("EXL100", &containers, "COFFEE")]);
     assert_ne!(submit_document(&week, manifest(53)).await, Some(0));
     week.assert_fails(OFFICER, &format!("inspection show {departed}"), "UNKNOWN_CONTAINER")
         .await;
     assert!(!week.run_ok(OFFICER, "alarm ls").await.to_string().contains("refused"));
     week.send(&T1, &manifest(9)).await;
-    week.wait_for_status(&T1, &both, RELEASED).await;
+    week.wait_for_status(&T1, &containers, RELEASED).await;
 
+    // Code 36 is a gate-out.
     week.send(&T1, &gate_move(36, "G1", departed)).await;
-    let watchlisted_cargo = Cargo::new("EXL100", &both[1..], "COFFEE").shipped_by("Nordlicht Handel GmbH");
+    let watchlisted_cargo = Cargo::new("EXL100", &containers[1..], "COFFEE").shipped_by("Nordlicht Handel GmbH");
     week.send(&T1, &PETREL.manifest("M1", 4, &[watchlisted_cargo])).await;
     week.wait_for_alarm(&format!("late:{departed}")).await;
     assert_eq!(week.case(departed).await["stage"], "departed");

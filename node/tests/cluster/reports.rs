@@ -54,8 +54,8 @@ async fn report(port: &TestSeaport, user: &str, line: &str) -> Value {
 
 /// Returns the cells of a row, or null if the row does not exist.
 fn cells<'a>(report: &'a Value, section: &str, row: &str) -> &'a Value {
-    let with_id = |list: &'a Value, id: &str| list.as_array()?.iter().find(|item| item["id"] == id);
-    let row = with_id(&report["sections"], section).and_then(|section| with_id(&section["rows"], row));
+    let find_by_id = |list: &'a Value, id: &str| list.as_array()?.iter().find(|item| item["id"] == id);
+    let row = find_by_id(&report["sections"], section).and_then(|section| find_by_id(&section["rows"], row));
     row.map_or(&Value::Null, |row| &row["cells"])
 }
 
@@ -69,7 +69,7 @@ async fn each_role_reads_its_reports_and_a_lasting_disparity_raises_the_alarm() 
     let truth = write_history(&port, period);
     port.nodes = vec![port.spawn_node(1, true)];
     port.wait_for_administrator().await;
-    let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
+    let (ana, ben, terminal_system) = ("person-ana", "person-ben", "system-tos-1");
     port.grant("system/tos-1", "system", &[]).await;
     port.grant("person/ben", "analyst", &[]).await;
 
@@ -80,9 +80,9 @@ async fn each_role_reads_its_reports_and_a_lasting_disparity_raises_the_alarm() 
         cells(&kpi, "costs", "total")["value"]["value"],
         12.0 * truth.scanned.events as f64
     );
-    let quantum = report(&port, ben, "kpi --compare-sensors quantum").await;
+    let comparison = report(&port, ben, "kpi --compare-sensors quantum").await;
     let scanned =
-        ["value", "compared"].map(|column| cells(&quantum, "counts", "scanned")[column]["value"].as_u64().unwrap());
+        ["value", "compared"].map(|column| cells(&comparison, "counts", "scanned")[column]["value"].as_u64().unwrap());
     assert_eq!(scanned[0] + scanned[1], truth.scanned.events);
     let unknown = port.run_as(ben, &["report", "kpi", "--lanes", "9"]).await;
     assert!(unknown.stderr.contains("lane-9 did not exist"), "{unknown:?}");
@@ -98,7 +98,7 @@ async fn each_role_reads_its_reports_and_a_lasting_disparity_raises_the_alarm() 
         alarms.contains("origin XD (delayed)").then_some(()).ok_or(alarms)
     })
     .await;
-    let alarms = port.run_as(tos, &["alarm", "ls"]).await.stdout;
+    let alarms = port.run_as(terminal_system, &["alarm", "ls"]).await.stdout;
     assert!(
         alarms.contains("fairness:disparity") && !alarms.contains("XD"),
         "{alarms}"
@@ -112,17 +112,17 @@ async fn each_role_reads_its_reports_and_a_lasting_disparity_raises_the_alarm() 
             .as_array()
             .is_some_and(|rows| !rows.is_empty())
     );
-    let public = report(&port, ana, "transparency").await;
+    let transparency = report(&port, ana, "transparency").await;
     // Only completed months are reported. Late in a month, the whole history may fall within the current month.
     let has_completed_month =
         Date::from_timestamp(period.from).month_number() < Date::from_timestamp(Timestamp(unix_ms())).month_number();
     assert_eq!(
-        cells(&public, "counts", "total").is_object(),
+        cells(&transparency, "counts", "total").is_object(),
         has_completed_month,
-        "{public}"
+        "{transparency}"
     );
 
-    assert_denied(&port.run_as(tos, &["report", "transparency"]).await, "NOT_PERMITTED");
+    assert_denied(&port.run_as(terminal_system, &["report", "transparency"]).await, "NOT_PERMITTED");
     for name in ["kpi", "fairness", "compliance", "forecast"] {
         assert_denied(&port.run_as(ana, &["report", name]).await, "NOT_PERMITTED");
     }

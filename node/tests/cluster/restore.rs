@@ -27,11 +27,11 @@ fn documented_args(prefix: &str, substitutions: &[(&str, &str)]) -> Vec<String> 
     let line = MANUAL.lines().find(|line| line.starts_with(prefix));
     let line = line.unwrap_or_else(|| panic!("the manual has no line {prefix:?}"));
     let line = line.split('#').next().unwrap();
-    let word = |word: &str| {
+    let substitute = |word: &str| {
         let replacement = substitutions.iter().find(|(original, _)| *original == word);
         replacement.map_or(word, |(_, replacement)| *replacement).to_owned()
     };
-    line.split_whitespace().skip(1).map(word).collect()
+    line.split_whitespace().skip(1).map(substitute).collect()
 }
 
 /// Announces containers until `stop` is cancelled, and returns how many were acknowledged.
@@ -131,9 +131,9 @@ async fn a_restore_lists_the_holds_erasures_and_webhooks_that_it_undoes() {
         free_port().unwrap().to_string(),
         std::net::TcpListener::bind("127.0.0.1:0").unwrap(),
     );
-    let (config, hook) = (path("node.toml"), format!("http://{}", receiver.local_addr().unwrap()));
+    let (config, url) = (path("node.toml"), format!("http://{}", receiver.local_addr().unwrap()));
     let settings = format!(
-        "[cluster]\nbootstrap = true\n[node]\nid = 1\ndata_dir = {:?}\nlisten = {address:?}\n[webhooks]\nallow = [{hook:?}]",
+        "[cluster]\nbootstrap = true\n[node]\nid = 1\ndata_dir = {:?}\nlisten = {address:?}\n[webhooks]\nallow = [{url:?}]",
         path("data")
     );
     std::fs::write(&config, settings).unwrap();
@@ -151,10 +151,10 @@ async fn a_restore_lists_the_holds_erasures_and_webhooks_that_it_undoes() {
     };
     std::fs::create_dir(path("store")).unwrap();
     let store = format!("file://{}", path("store"));
-    let back_up = format!("cluster backup --config {config} --to {store}");
+    let backup_command = format!("cluster backup --config {config} --to {store}");
 
     run("cluster wait").await.ok_json();
-    run(&format!("webhook add tos {hook}")).await.ok_json();
+    run(&format!("webhook add tos {url}")).await.ok_json();
     let active = run("policy rollout").await.ok_json()["active_sha256"].take();
     let policy = run(&format!("policy export {} -o table", active.as_str().unwrap()))
         .await
@@ -172,14 +172,14 @@ async fn a_restore_lists_the_holds_erasures_and_webhooks_that_it_undoes() {
     })
     .await;
     run("inspection note MSKU1234565 Quillfeather").await.ok_json();
-    let older = run(&back_up).await.ok_json();
+    let older = run(&backup_command).await.ok_json();
     run("inspection refer MSKU1234565 --reason tip").await.ok_json();
     run("hold place CSQU3054383 --reason tip").await.ok_json();
     run("privacy erase Quillfeather --force --reason request-114")
         .await
         .ok_json();
-    run(&format!("webhook add customs {hook}/customs")).await.ok_json();
-    let newer = run(&back_up).await.ok_json();
+    run(&format!("webhook add customs {url}/customs")).await.ok_json();
+    let newer = run(&backup_command).await.ok_json();
 
     let restore = async |backup: &Value, to: &str, format: &str| {
         let (id, to) = (backup["id"].as_str().unwrap(), path(to));
@@ -222,8 +222,8 @@ async fn a_restore_lists_the_holds_erasures_and_webhooks_that_it_undoes() {
     let (cluster, id) = (newer["cluster_id"].as_str().unwrap(), newer["id"].as_str().unwrap());
     let record = std::fs::read(path(&format!("store/{cluster}/backups/{id}.json"))).unwrap();
     let deltas = serde_json::from_slice::<Value>(&record).unwrap()["state"]["deltas"].take();
-    let last = deltas.as_array().unwrap().last().unwrap()[0].as_str().unwrap();
-    std::fs::write(path(&format!("store/{cluster}/state/1/{last}")), "damaged").unwrap();
+    let last_delta = deltas.as_array().unwrap().last().unwrap()[0].as_str().unwrap();
+    std::fs::write(path(&format!("store/{cluster}/state/1/{last_delta}")), "damaged").unwrap();
     let undone = restore(&older, "d", "json").await.ok_json()["undone"].take();
     assert!(undone["comparison_error"].is_string(), "{undone}");
     assert_eq!(undone["unknown_after_ms"], undone["restored_until_ms"]);

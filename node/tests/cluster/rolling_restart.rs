@@ -117,10 +117,10 @@ async fn announce_with_retry(
     max_attempts: usize,
     results: &mut LoadResults,
 ) -> pb::AnnounceResponse {
-    let end = Instant::now() + REQUEST_TIMEOUT;
+    let give_up_at = Instant::now() + REQUEST_TIMEOUT;
     let mut errors = Vec::new();
     for attempt in 0..max_attempts {
-        let remaining = end.saturating_duration_since(Instant::now());
+        let remaining = give_up_at.saturating_duration_since(Instant::now());
         assert!(
             !remaining.is_zero(),
             "{id} got no response within {REQUEST_TIMEOUT:?}: {errors:?}"
@@ -204,13 +204,13 @@ async fn leadership_moves_under_load_and_no_request_has_to_be_sent_twice() {
                 context: request_context(&format!("move-{}", pauses.len())),
                 node: Some(target),
             };
-            let moved = cluster
+            let transfer = cluster
                 .cluster_client(target)
                 .transfer_leader(deadline(request, REQUEST_TIMEOUT))
                 .await;
-            let moved = moved.unwrap().into_inner();
-            assert_eq!(moved.leader, target);
-            pauses.push(Duration::from_micros(moved.held_us));
+            let transfer = transfer.unwrap().into_inner();
+            assert_eq!(transfer.leader, target);
+            pauses.push(Duration::from_micros(transfer.held_us));
             assert_eq!(cluster.leader().await, target);
         }
     }

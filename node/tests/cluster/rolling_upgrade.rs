@@ -12,12 +12,13 @@ use tokio_util::sync::CancellationToken;
 use crate::support::{BINARY_PATH, Cluster, CommandOutput, DEADLINE, announce_request, eventually, portcullis};
 use crate::upgrade::unpack_release;
 
-/// Runs the upgrade script on three nodes, upgrading the first endpoint last. The restart command signals this test
-/// through a file and does not wait for readiness, like `systemctl restart` of a simple service. Returns the restarted
-/// nodes, and the script's stderr if it failed.
+/// Runs the upgrade script on nodes 3, 2 and 1, so the first endpoint is upgraded last. To restart a node, the script
+/// creates a file, and this function performs the restart. Like `systemctl restart` of a simple service, it does not
+/// wait until the node is ready. `broken_node` is restarted with an invalid configuration. Returns the restarted nodes,
+/// and the script's stderr if it failed.
 async fn run_upgrade_script(
     cluster: &mut Cluster,
-    wait: &str,
+    wait_timeout: &str,
     broken_node: Option<u64>,
 ) -> (Vec<u64>, Result<(), String>) {
     let folder = tempfile::tempdir().unwrap();
@@ -35,7 +36,7 @@ async fn run_upgrade_script(
             format!("{}:/usr/bin:/bin", Path::new(BINARY_PATH).parent().unwrap().display()),
         )
         .env("PORTCULLIS_ENDPOINT", endpoints.join(","))
-        .env("WAIT", wait)
+        .env("WAIT", wait_timeout)
         .current_dir(folder.path())
         .kill_on_drop(true)
         .output();
@@ -47,17 +48,17 @@ async fn run_upgrade_script(
             let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
             return (restarted, output.status.success().then_some(()).ok_or(stderr));
         }
-        let next = 3 - restarted.len() as u64;
-        if folder.path().join(format!("asked-{next}")).exists() {
-            let node = cluster.node(next);
+        let next_node = 3 - restarted.len() as u64;
+        if folder.path().join(format!("asked-{next_node}")).exists() {
+            let node = cluster.node(next_node);
             node.stop().await;
             node.program = BINARY_PATH.into();
-            if broken_node == Some(next) {
+            if broken_node == Some(next_node) {
                 node.append_config("[typo]");
             }
             node.start();
-            restarted.push(next);
-            std::fs::write(folder.path().join(format!("done-{next}")), "").unwrap();
+            restarted.push(next_node);
+            std::fs::write(folder.path().join(format!("done-{next_node}")), "").unwrap();
         }
     }
 }
@@ -91,8 +92,8 @@ async fn assert_importers(node: &str, announced: &[(u64, String)]) {
     }
 }
 
-/// Upgrades all nodes and the cluster version while containers with an importer are announced, and checks that each is logged
-/// once. Returns their inspections and container numbers.
+/// Upgrades all nodes and then the cluster version. Meanwhile, announces containers whose manifests name an importer.
+/// Checks that each announcement is logged once, and returns the inspection number and container number of each.
 async fn upgrade_under_load(cluster: &mut Cluster) -> Vec<(u64, String)> {
     let endpoints = endpoints(cluster);
     let premature_finish = run_at(&endpoints[0], "cluster upgrade finish").await;
@@ -154,7 +155,7 @@ async fn upgrade_from_0_2_0_keeps_every_write_and_erasure_reports_legacy_data() 
     let first = acknowledged[0].0;
 
     let node = cluster.endpoint(1);
-    // This includes any announcement that was in flight when the new cluster version was activated.
+    // The check includes any announcement that was in flight when the new cluster version was activated.
     assert_importers(&node, &acknowledged).await;
     let export = run_at(&node, "privacy export importer-of-load0").await.ok_json();
     assert_eq!(export["legacy"]["open_inspections"], json!([first]), "{export}");
@@ -225,7 +226,8 @@ async fn assert_upgrade_keeps_personal_data_and_keys(binary: &str, image_model: 
             )
     };
     let node = cluster.endpoint(1);
-    // Screening needs both the watch list and the secret key for random sampling. `selection show` verifies the draw.
+    // Screens a container and returns the public key for random sampling. Screening needs both the watch list and the
+    // secret sampling key. `selection show` verifies the proof of the random draw.
     let screen = async |container: &str| {
         let declared = file(&format!("{container}.xml"), declaration(container).as_bytes());
         run_at(&node, &format!("announce --declaration {declared}"))
@@ -261,7 +263,7 @@ async fn assert_upgrade_keeps_personal_data_and_keys(binary: &str, image_model: 
     .ok_json();
     let list = file("list.csv", b"Name,Type\nZarvenko Shipping,company\n");
     run_at(&node, &format!("watchlist import local {list}")).await.ok_json();
-    let draw_key = screen("MSKU1234565").await;
+    let sampling_key = screen("MSKU1234565").await;
     run_at(&node, "inspection note MSKU1234565 nervous-driver")
         .await
         .ok_json();
@@ -309,7 +311,7 @@ async fn assert_upgrade_keeps_personal_data_and_keys(binary: &str, image_model: 
         .await;
         assert_eq!(signed.code, Some(0), "{signed:?}");
     }
-    assert_eq!(screen("CSQU3054383").await, draw_key);
+    assert_eq!(screen("CSQU3054383").await, sampling_key);
     run_at(&node, "cluster wait").await.ok_json();
 }
 
@@ -357,7 +359,7 @@ async fn assert_mixed_cluster_elects_and_transfers_leadership(binary: &str) {
         node.program = BINARY_PATH.into();
         node.start();
         run_at(&all_endpoints, "cluster wait").await.ok_json();
-        // Every ordered pair of nodes.
+        // This sequence transfers leadership from every node to every other node.
         for to in [1, 2, 3, 1, 3, 2, 1] {
             let moved = run_at(&all_endpoints, &format!("cluster transfer-leader {to}"))
                 .await
@@ -366,7 +368,8 @@ async fn assert_mixed_cluster_elects_and_transfers_leadership(binary: &str) {
             write(&cluster).await;
         }
     }
-    // Only the survivor with the longer log can win, and it needs the vote of the other release.
+    // `voter` misses a write, and then the leader is killed. Only `winner` can be elected, because its log is longer.
+    // It needs the vote of `voter`, which runs a different release.
     for (winner, voter) in [(1, 3), (3, 1)] {
         run_at(&all_endpoints, "cluster transfer-leader 2").await.ok_json();
         cluster.node(voter).kill().await;

@@ -112,7 +112,8 @@ fn tier_and_policy(case: &pb::Inspection) -> (pb::Tier, Digest) {
     )
 }
 
-/// Returns the X-ray evidence, reduced to its interpreter and total weights.
+/// Returns the X-ray evidence with only two fields set: the analysis that produced it (`interpreter`), and its total
+/// weights of evidence.
 fn image_evidence(case: &pb::Inspection) -> pb::Evidence {
     let mut images = case
         .evidence
@@ -139,7 +140,7 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
         passes: 0,
     };
 
-    // The candidate has an image model, and holds everything.
+    // The candidate policy has an image model, and holds every container.
     let folder = tempfile::tempdir().unwrap();
     let model = include_bytes!("../../../cluster-config/models/images.model");
     let mut bad_policy = Policy::initial();
@@ -153,13 +154,13 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
     std::fs::write(folder.path().join("images.model"), model).unwrap();
     std::fs::write(&file, policy_to_toml(&bad_policy).unwrap()).unwrap();
     std::fs::write(&evaluation, report.to_string()).unwrap();
-    let released = (pb::Tier::Release, Policy::initial().digest());
+    let released_by_initial_policy = (pb::Tier::Release, Policy::initial().digest());
 
     fixture.run_as("ana", "lane observe 1 --reason trial").await.ok_json();
     let (observed, mut controller) = fixture.scan().await;
     assert_eq!(
         (observed.stage(), tier_and_policy(&observed)),
-        (pb::Stage::Observed, released)
+        (pb::Stage::Observed, released_by_initial_policy)
     );
     let depart = pb::ReportDepartureRequest {
         context: request_context("gone"),
@@ -198,12 +199,12 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
         premature_canary.stderr.contains("CHECKPOINT_UNMET"),
         "{premature_canary:?}"
     );
-    assert_eq!(tier_and_policy(&fixture.scan_and_depart().await), released);
+    assert_eq!(tier_and_policy(&fixture.scan_and_depart().await), released_by_initial_policy);
     fixture.fail_over().await;
-    let in_shadow = fixture.scan_and_depart().await;
+    let shadow_case = fixture.scan_and_depart().await;
     assert_eq!(
-        (tier_and_policy(&in_shadow), image_evidence(&in_shadow)),
-        (released, image_evidence(&observed))
+        (tier_and_policy(&shadow_case), image_evidence(&shadow_case)),
+        (released_by_initial_policy, image_evidence(&observed))
     );
     let rollout = fixture.wait_for_rollout(2).await;
     assert_eq!(
@@ -211,7 +212,7 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
         (&json!(2), &json!(0)),
         "{rollout}"
     );
-    assert_eq!(rollout["disagreements"][0]["inspection"], in_shadow.number);
+    assert_eq!(rollout["disagreements"][0]["inspection"], shadow_case.number);
     eventually("the candidate has its fairness check", async || {
         let check = fixture.run_as("", "policy rollout").await.ok_json()["candidates"][0]["fairness"].clone();
         (check == json!({ "containers": 2, "disparities": 0 }))
@@ -227,10 +228,10 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
         .await
         .ok_json();
     fixture.run_as("ana", &canary).await.ok_json();
-    let by_canary = fixture.scan_and_depart().await;
-    assert_eq!(tier_and_policy(&by_canary), (pb::Tier::Review, bad_policy.digest()));
+    let canary_case = fixture.scan_and_depart().await;
+    assert_eq!(tier_and_policy(&canary_case), (pb::Tier::Review, bad_policy.digest()));
     assert_ne!(
-        image_evidence(&by_canary).interpreter,
+        image_evidence(&canary_case).interpreter,
         image_evidence(&observed).interpreter
     );
     fixture.fail_over().await;
@@ -238,7 +239,7 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
     fixture.scan_and_depart().await;
     assert_eq!(
         tier_and_policy(&fixture.scan_and_depart().await),
-        released,
+        released_by_initial_policy,
         "the fourth hold triggers the rollback"
     );
     assert_eq!(fixture.wait_for_rollout(4).await["state"], "rolled_back_high");
@@ -256,7 +257,7 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
         .ok_json();
     assert_eq!(
         image_evidence(&fixture.scan_and_depart().await),
-        image_evidence(&by_canary)
+        image_evidence(&canary_case)
     );
 }
 
@@ -296,19 +297,19 @@ async fn observe_only_pilot_compares_reference_results_and_switches_to_enforceme
         .into_inner()
         .rows;
     assert_eq!(rows[1].problem(), pb::reference_row::Problem::NoVisit);
-    let found = rows[0].result.unwrap();
+    let imported_result = rows[0].result.unwrap();
     let corrected = pb::ReferenceResult {
         outcome: pb::ReferenceOutcome::Released.into(),
-        ..found
+        ..imported_result
     };
-    for (id, result, differs) in [("list", found, true), ("correction", corrected, false)] {
+    for (id, result, expect_disagreement) in [("list", imported_result, true), ("correction", corrected, false)] {
         let request = pb::RecordReferenceResultsRequest {
             context: request_context(id),
             results: vec![result],
         };
         pilot.record_reference_results(request).await.unwrap();
         let report = fixture.run_as("", "report agreement").await.ok_json().to_string();
-        assert_eq!(report.contains(&first.equipment_id), differs, "{report}");
+        assert_eq!(report.contains(&first.equipment_id), expect_disagreement, "{report}");
     }
 
     let (second, _) = fixture.scan().await;

@@ -66,6 +66,7 @@ pub(crate) async fn wait_for_alarm(port: &TestSeaport, name: &str, cause: Option
     eventually(&format!("the alarm {name} is {cause:?}"), async || {
         let listed = run_as(port, ANA, "alarm ls").await.ok_json();
         let mut alarms = listed["alarms"].as_array().into_iter().flatten();
+        // `returned_at_ms` is the time at which the cause of the alarm cleared.
         let active = alarms.find(|entry| entry["name"] == name && entry["returned_at_ms"].is_null());
         let matches = match (active, cause) {
             (Some(alarm), Some(cause)) => alarm["detail"].as_str().is_some_and(|detail| detail.contains(cause)),
@@ -110,7 +111,8 @@ async fn lane_mode_canary_and_reports_apply_to_file_scans() {
     );
     run_as(&port, ANA, "lane observe 3 --reason trial").await.ok_json();
 
-    // The candidate has the built-in image analysis instead of the shipped model, so the image is interpreted again.
+    // The candidate policy uses the built-in image analysis instead of the shipped model, so the image has to be
+    // analysed a second time for the candidate.
     let shipped = fs::read_to_string(repository_file("cluster-config/policies/x-ray-only.toml")).unwrap();
     let lines = shipped.lines().filter(|line| !line.starts_with("image_model"));
     let candidate = port.path("candidate.toml");
@@ -188,8 +190,8 @@ async fn a_vanished_folder_and_a_dead_gateway_raise_an_alarm_unless_the_lane_is_
     let killed_at = std::time::Instant::now();
     wait_for_alarm(&port, "scanner:north", None).await;
     // A heartbeat stays valid for longer than the timeout of `eventually`, so wait in two steps.
-    let is_due = async || (killed_at.elapsed().as_secs() >= 30).then_some(()).ok_or(String::new());
-    eventually("half of the heartbeat's validity has passed", is_due).await;
+    let has_waited_30_s = async || (killed_at.elapsed().as_secs() >= 30).then_some(()).ok_or(String::new());
+    eventually("half of the heartbeat's validity has passed", has_waited_30_s).await;
     wait_for_scanner_state(&port, "gateway_silent").await;
     wait_for_alarm(&port, "scanner:north", Some("has stopped reporting")).await;
 
@@ -252,6 +254,7 @@ async fn a_portal_alarm_without_a_number_stops_its_truck_and_a_clean_record_open
         fs::write(portal.folder.join(format!("{name}.n42")), without_dates(&record)).unwrap();
     }
 
+    // `release_gate` lists the conditions that still block the release of the container.
     let is_stopped = |case: &Value| case["release_gate"][0]["kind"] == "radiation" && case["conclusion"].is_object();
     wait_for_case(&port, CONTAINER, is_stopped).await;
     wait_for_alarm(&port, &format!("radiation:{CONTAINER}"), Some("Cs-137")).await;
@@ -379,6 +382,7 @@ async fn three_scanners_feed_one_decision_and_the_terminal_gets_each_instruction
     port.nodes[1].kill().await.unwrap();
     port.nodes[1] = port.spawn_node(2, true);
     let case = wait_for_case(&port, CONTAINER, |case| case["conclusion"].is_object()).await;
+    // `joined` means that a scan had no container number, and the lane matched it to this container.
     let joined = Vec::from_iter(
         case["scans"]
             .as_array()
@@ -399,8 +403,8 @@ async fn three_scanners_feed_one_decision_and_the_terminal_gets_each_instruction
     .await
     .ok_json();
     wait_for_instruction(&port, "scan_again", "SCAN AGAIN AT LANE 3").await;
-    let is_back = async || (first_pass.elapsed().as_secs() > 20).then_some(()).ok_or(String::new());
-    eventually("the truck has had time to return", is_back).await;
+    let truck_could_have_returned = async || (first_pass.elapsed().as_secs() > 20).then_some(()).ok_or(String::new());
+    eventually("the truck has had time to return", truck_could_have_returned).await;
     // Insert a PNG text chunk after the header, to get a different file with the same pixels.
     image.splice(33..33, *b"\0\0\0\x06tEXtPass\x002\x59\xff\xc9\x66");
     fs::write(x_ray.folder.join(format!("{CONTAINER}_2.png")), &image).unwrap();

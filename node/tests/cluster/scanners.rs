@@ -21,6 +21,8 @@ use crate::tls_cluster::{TestSeaport, assert_denied, run};
 
 const ANA: &str = "person-ana";
 const OFFICER: &str = "person-ben";
+/// A text replacement for `Scan::edited_record` that matches nothing.
+const NO_REPLACEMENT: (&str, &str) = ("\0", "");
 
 /// A row of `expected.csv`, paired with a real image that shows the same number of containers.
 struct Scan {
@@ -53,7 +55,7 @@ pub(crate) fn load_images(data: &Path, set: &str) -> impl Iterator<Item = Vec<u8
 }
 
 fn load_scans(data: &Path) -> Vec<Scan> {
-    let (mut single, mut twins) = (load_images(data, "empty"), load_images(data, "two"));
+    let (mut one_container_images, mut two_container_images) = (load_images(data, "empty"), load_images(data, "two"));
     let expected = fs::read_to_string(data.join("scanner-xml/expected.csv")).unwrap();
     let scan = |row: &str| {
         let cells = Vec::from_iter(row.trim().split(','));
@@ -62,9 +64,9 @@ fn load_scans(data: &Path) -> Vec<Scan> {
             record_path: data.join("scanner-xml").join(cells[0]),
             time: cells[3].to_owned(),
             image: if containers.len() == 2 {
-                twins.next()
+                two_container_images.next()
             } else {
-                single.next()
+                one_container_images.next()
             }
             .unwrap(),
             containers,
@@ -281,14 +283,14 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
     let deliver = |scans: &[Scan], site| {
         scans
             .iter()
-            .for_each(|scan| scan.write(site, &scan.edited_record(&now, ("\0", "")), [10; 2]))
+            .for_each(|scan| scan.write(site, &scan.edited_record(&now, NO_REPLACEMENT), [10; 2]))
     };
-    let numbers = |scans| Vec::from_iter(<[Scan]>::iter(scans).flat_map(|scan| &scan.containers));
-    announce_empty_containers(&port, &numbers(north_scans), "T1").await;
+    let container_numbers = |scans| Vec::from_iter(<[Scan]>::iter(scans).flat_map(|scan| &scan.containers));
+    announce_empty_containers(&port, &container_numbers(north_scans), "T1").await;
 
     // Half-written files wait, and do not block the scans after them.
-    north_scans[0].write(&north, &north_scans[0].edited_record(&now, ("\0", "")), [5, 10]);
-    north_scans[1].write(&north, &north_scans[1].edited_record(&now, ("\0", "")), [10, 5]);
+    north_scans[0].write(&north, &north_scans[0].edited_record(&now, NO_REPLACEMENT), [5, 10]);
+    north_scans[1].write(&north, &north_scans[1].edited_record(&now, NO_REPLACEMENT), [10, 5]);
     deliver(&north_scans[2..3], &north);
     let mut gateway = north.start_gateway(&port, &port.addresses);
     north
@@ -336,7 +338,7 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
     port.nodes[leader - 1].kill().await.unwrap();
     south.wait_for_metrics(&[("pending_scans", 0), ("failing", 0)]).await;
     port.nodes[leader - 1] = port.spawn_node(leader, true);
-    announce_empty_containers(&port, &numbers(south_scans), "T2").await;
+    announce_empty_containers(&port, &container_numbers(south_scans), "T2").await;
 
     // A misread container number goes to an officer, with the correct number as a suggestion.
     let (misread, correct) = ("TSTU1000887", &north_scans[7].containers[0]);
@@ -353,13 +355,13 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
         .await
         .ok_json();
 
-    for number in numbers(&scans) {
+    for number in container_numbers(&scans) {
         let case = wait_for_case(&port, number, |case| case["conclusion"].is_object()).await;
         assert_eq!(case["may_leave"], false, "{number} is unread");
     }
     clear_images(&port, [OFFICER, "person-ida"]).await;
     let mut stages: BTreeMap<String, Vec<&String>> = BTreeMap::new();
-    for number in numbers(&scans) {
+    for number in container_numbers(&scans) {
         let case = wait_for_case(&port, number, |case| case["conclusion"].is_object()).await;
         assert!(
             case["scans"][1].is_null() && case["scans"][0]["signed_by_gateway"] == true,
@@ -390,7 +392,7 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
         case["stage"] == "under_review" && case["scans"][1].is_null()
     })
     .await;
-    let (loaded, file) = (
+    let (laden_container, file) = (
         stages["released"][0],
         port.path(&format!("{}.jpg", stages["released"][0])),
     );
@@ -408,7 +410,8 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
     for result in ["recorded", "known"] {
         assert_eq!(run_as(&port, "system-north", &submit).await.ok_json()["result"], result);
     }
-    wait_for_case(&port, loaded, |case| {
+    // `leading` marks the scan that the case's headline and explanation describe.
+    wait_for_case(&port, laden_container, |case| {
         case["stage"] != "released" && case["scans"][1]["leading"] == true
     })
     .await;
@@ -418,20 +421,21 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
         [0, 1].map(|index| listed["scanners"][index]["scans_last_day"].clone()),
         [9, 8]
     );
-    let (originals, twin) = (port.path("originals"), &scans[13]);
+    let (originals, two_container_scan) = (port.path("originals"), &scans[13]);
     let shown = run_as(
         &port,
         OFFICER,
-        &format!("scanner show {} --to {originals}", twin.containers[1]),
+        &format!("scanner show {} --to {originals}", two_container_scan.containers[1]),
     )
     .await
     .ok_json();
     assert_eq!(shown["records"][0]["plates"], json!(["ZZZ0Z06"]));
-    assert!(fs::read(format!("{originals}/1-1-{}", twin.image_name)).unwrap() == twin.image);
+    assert!(fs::read(format!("{originals}/1-1-{}", two_container_scan.image_name)).unwrap()
+        == two_container_scan.image);
 
     let [key, log, case] = ["key", "log-pack", "case-pack"].map(|name| port.path(name));
     fs::write(&key, run_as(&port, ANA, "log key").await.stdout).unwrap();
-    for (scope, pack) in [(String::new(), &log), (format!(" --case {loaded}"), &case)] {
+    for (scope, pack) in [(String::new(), &log), (format!(" --case {laden_container}"), &case)] {
         run_as(&port, ANA, &format!("audit export{scope} --to {pack}"))
             .await
             .ok_json();
@@ -441,15 +445,15 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
         );
     }
     let events = run_as(&port, ANA, "events tail --no-follow").await.stdout;
-    let submitted = |kind: &str| {
+    let count_external_events = |kind: &str| {
         events
             .lines()
             .filter(|line| line.contains(&format!("\"{kind}\"")) && line.contains("\"external\""))
             .count()
     };
-    // One record per container, plus the rewritten record and the second scan. Only the officer's identification
-    // bypasses the lane.
-    assert_eq!((submitted("record_received"), submitted("scan_recorded")), (18 + 2, 1));
+    // `record_received` is logged for each of the 18 containers, the rewritten record and the second scan. Only the
+    // officer's correction of the misread number bypasses the lane, and is logged directly as `scan_recorded`.
+    assert_eq!((count_external_events("record_received"), count_external_events("scan_recorded")), (18 + 2, 1));
     assert!(
         !events.contains("ZZZ0Z06") && !events.contains("OP.10"),
         "plates and logins are not in the log"
@@ -490,7 +494,8 @@ async fn an_image_is_stored_once_and_its_readings_survive_backup_and_import() {
     let stores = [1, 2, 3].map(|node| cluster.nodes[&node].data_dir().join("blobs"));
     assert_copies(&Vec::from_iter(stores.iter().flat_map(|store| files_below(store))), 2);
 
-    // The command compares the readings with the digest that was logged for the analysed strips. One node has no replica.
+    // The readings are strips of the image, derived on demand. `inspection readings` checks them against the digest
+    // that was logged when the image was analysed. The command must also work on the one node that has no replica.
     let save = format!("inspection readings {CONTAINER} --to {directory}/saved");
     let saved = run_at(&cluster, 1, &save).await.ok_json();
     assert!(saved["saved"][0]["bytes"].as_u64().unwrap() > 5 * image.len() as u64);
@@ -512,8 +517,9 @@ async fn an_image_is_stored_once_and_its_readings_survive_backup_and_import() {
     objects.retain(|path| path.iter().any(|part| part == "readings"));
     assert_copies(&objects, 1);
 
-    // A recipe (the parameters for deriving readings from the image) is rejected if it yields different readings. Its
-    // last byte is part of the capture time.
+    // A recipe holds the parameters for deriving readings from the image. An imported recipe is rejected if its
+    // readings do not match the digest. To cause a mismatch, change the last byte of the recipe, which is part of the
+    // capture time.
     let digest: Digest = saved["saved"][0]["sha256"].as_str().unwrap().parse().unwrap();
     let blob = fs::read(objects.iter().find(|path| path.ends_with(digest.to_string())).unwrap()).unwrap();
     let recipe = &mut DerivedReadings::decode(&blob).unwrap().recipe.to_vec();
@@ -531,13 +537,14 @@ async fn an_image_is_stored_once_and_its_readings_survive_backup_and_import() {
 
     // Lose and repair one replica at a time. Then lose all replicas and import them from the backup.
     for lost in [&[1][..], &[2], &[3], &[1, 2, 3]] {
-        let has_pack = |store: &&PathBuf| {
-            let is_full = |file: &PathBuf| file.metadata().is_ok_and(|file| file.len() > image.len() as u64);
-            files_below(store).iter().any(is_full)
+        let has_replica = |store: &&PathBuf| {
+            let is_larger_than_image =
+                |file: &PathBuf| file.metadata().is_ok_and(|file| file.len() > image.len() as u64);
+            files_below(store).iter().any(is_larger_than_image)
         };
         eventually("there are two replicas", async || {
             let copies = run_at(&cluster, 1, "cluster status").await.json()["readings"].take();
-            let repaired = stores.iter().filter(has_pack).count() >= 2 && copies["missing"] == 0;
+            let repaired = stores.iter().filter(has_replica).count() >= 2 && copies["missing"] == 0;
             repaired.then_some(()).ok_or(copies.to_string())
         })
         .await;
@@ -545,7 +552,8 @@ async fn an_image_is_stored_once_and_its_readings_survive_backup_and_import() {
         for node in lost {
             cluster.node(*node).stop().await;
             fs::remove_dir_all(cluster.node(*node).data_dir().join("blobs")).unwrap();
-            // Without this checkpoint, the node checks the whole log for missing readings at once.
+            // Delete the replication checkpoint, so that the node immediately checks the whole log for missing
+            // readings.
             let _ = fs::remove_file(cluster.node(*node).data_dir().join("meta/copies"));
         }
         lost.iter().for_each(|node| cluster.node(*node).start());

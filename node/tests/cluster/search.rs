@@ -111,15 +111,15 @@ async fn open_and_closed_inspections_are_found_and_a_deleted_index_gives_the_sam
     assert_eq!(search_containers(&cluster, &[]).await, [coffee, tyres, departed]);
 
     cluster.kill_all().await;
-    let mut other = Cluster::start_with_short_timeouts(1, Vec::new()).await;
-    announce_goods(&other, coffee, "090111", "Coffee", "BR").await;
-    other.kill_all().await;
-    let foreign = other.node(1).data_dir().join("search");
-    std::fs::remove_dir_all(&foreign).unwrap();
-    std::fs::rename(&index, &foreign).unwrap();
-    other.node(1).start();
+    let mut other_cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
+    announce_goods(&other_cluster, coffee, "090111", "Coffee", "BR").await;
+    other_cluster.kill_all().await;
+    let other_index = other_cluster.node(1).data_dir().join("search");
+    std::fs::remove_dir_all(&other_index).unwrap();
+    std::fs::rename(&index, &other_index).unwrap();
+    other_cluster.node(1).start();
     assert_eq!(
-        search_containers(&other, &[]).await,
+        search_containers(&other_cluster, &[]).await,
         [coffee],
         "the index of another log is not used"
     );
@@ -134,7 +134,7 @@ async fn a_rule_is_back_tested_and_a_missing_field_is_neither_a_match_nor_a_miss
     }
     assert_eq!(search_containers(&cluster, &[]).await.len(), 4);
     let endpoint = cluster.endpoint(1);
-    let test = async |args: &[&str]| {
+    let test_rule = async |args: &[&str]| {
         portcullis(
             &[&["rule", "test", "--endpoint", &endpoint], args].concat(),
             COMMAND_TIMEOUT,
@@ -142,7 +142,7 @@ async fn a_rule_is_back_tested_and_a_missing_field_is_neither_a_match_nor_a_miss
         .await
     };
     let rule = "goods.exists(g, g.hs_code.startsWith('08') && g.origin == 'EC')";
-    let tested = test(&[rule]).await.ok_json();
+    let tested = test_rule(&[rule]).await.ok_json();
     assert_eq!(
         [&tested["inspections"], &tested["matched"], &tested["unknown"]],
         [4, 2, 1],
@@ -153,8 +153,8 @@ async fn a_rule_is_back_tested_and_a_missing_field_is_neither_a_match_nor_a_miss
         tested["unknown_reason"].as_str().unwrap().contains("origin"),
         "{tested}"
     );
-    assert_eq!(test(&[rule, "--until", "2020-01-01"]).await.ok_json()["inspections"], 0);
-    let misspelt = test(&["container.gros_kg > 1"]).await;
+    assert_eq!(test_rule(&[rule, "--until", "2020-01-01"]).await.ok_json()["inspections"], 0);
+    let misspelt = test_rule(&["container.gros_kg > 1"]).await;
     assert!(
         misspelt.code == Some(1) && misspelt.stderr.contains("container.gross_kg"),
         "{misspelt:?}"

@@ -83,6 +83,7 @@ async fn repeated_refusals_and_bulk_reads_raise_alarms_and_structured_events() {
         .await
         .ok_json();
     let number = run_as_ana("inspection ls").await.ok_json()["inspections"][0]["number"].clone();
+    // `access looks` prints the access log, which records who has read what.
     let access_log = run_as_ana(&format!("access looks --inspection {number}")).await.stdout;
     assert!(
         access_log.contains(r#""what":"readings""#),
@@ -125,7 +126,7 @@ async fn leader_with_expired_certificate_steps_down_and_recovers_after_renewal()
     })
     .await;
     assert_eq!(http_get(&port.addresses[2], "/readyz").await.unwrap().0, 503);
-    // A certificate is valid throughout its last second.
+    // Retry, because the client still accepts a certificate during the last second of its validity.
     eventually("the client reports the expired certificate", async || {
         let direct = run(&[
             "cluster",
@@ -298,7 +299,7 @@ async fn the_console_works_behind_nginx_with_the_shipped_configuration() {
         logged_in.starts_with("HTTP/1.1 303") && logged_in.contains("; Secure") && logged_in.contains("same-origin"),
         "{logged_in}"
     );
-    let page = async |status: &str| {
+    let wait_for_queue_status = async |status: &str| {
         eventually(status, async || {
             let page = curl(&port, &[&format!("{base}/queue")]).await;
             page.starts_with(&format!("HTTP/1.1 {status}"))
@@ -307,9 +308,9 @@ async fn the_console_works_behind_nginx_with_the_shipped_configuration() {
         })
         .await;
     };
-    page("403").await;
+    wait_for_queue_status("403").await;
     port.grant("person/ben", "observer", &[]).await;
-    page("200").await;
+    wait_for_queue_status("200").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -56,10 +56,10 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
             .announce(&announce_request(container, container, "T1"))
             .await
             .inspection;
-        let orders = join_all(drivers.iter().map(|driver| run_driver(container, driver))).await;
+        let barrier_orders = join_all(drivers.iter().map(|driver| run_driver(container, driver))).await;
         let case = cluster.inspection(1, number).await.inspection.unwrap();
         let conclusion = case.conclusion.as_ref().unwrap();
-        assert_eq!(orders[0]["barrier"] == "open", conclusion.tier() == pb::Tier::Release);
+        assert_eq!(barrier_orders[0]["barrier"] == "open", conclusion.tier() == pb::Tier::Release);
         (conclusion.reasons[0].clone(), case)
     };
     let bio_driver = |lines| [("score_device.py", 20, "bio-20", lines)];
@@ -72,9 +72,9 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
     let evidence = held.evidence.iter().find(|item| item.sensor_kind == "bio_agent");
     assert_eq!(evidence.unwrap().score_millionths, Some(930_000));
     let explanation = held.explanation.as_ref().unwrap();
-    let worst = &explanation.families[0];
+    let top_threat_family = &explanation.families[0];
     assert_eq!(
-        (worst.custom_family.as_str(), worst.score_milli_decibans),
+        (top_threat_family.custom_family.as_str(), top_threat_family.score_milli_decibans),
         ("biological", -5_000)
     );
     assert!(explanation.sentence.contains("biological"), "{}", explanation.sentence);
@@ -82,16 +82,17 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
     let (reason, _) = run_pass("MSKU1234565", &bio_driver("0.02\n")).await;
     assert_eq!(reason.tier(), pb::Tier::Release);
 
+    // A detector fault makes the required evidence inconclusive (`NotSeen`).
     let (reason, _) = run_pass("MSKU7654328", &bio_driver("fault\n")).await;
     assert!(
         matches!(reason.reason, Some(pb::reason::Reason::NotSeen(_))),
         "{reason:?}"
     );
 
-    let counts = format!("{}\n{}", "0.5 400 1\n".repeat(20), "0.2 150 0\n".repeat(10));
-    // The detector is attached, and ends the pass without a reading.
+    let radiation_counts = format!("{}\n{}", "0.5 400 1\n".repeat(20), "0.2 150 0\n".repeat(10));
+    // The bio-agent detector is attached, and ends the pass without a reading.
     let drivers = [
-        ("device.py", 21, "rpm-21", counts.as_str()),
+        ("device.py", 21, "rpm-21", radiation_counts.as_str()),
         ("score_device.py", 21, "bio-21", "\n"),
     ];
     let (reason, _) = run_pass("TEMU3412100", &drivers).await;

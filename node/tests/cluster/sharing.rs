@@ -1,4 +1,5 @@
-//! Private matching between two clusters, each under TLS with its own CA.
+//! Private watch list matching between two clusters, each under TLS with its own CA. The list's owner grants the port a
+//! share, which is the right to query the list up to a daily quota.
 
 use std::process::Command;
 
@@ -35,7 +36,7 @@ async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
     )
     .await;
     let key = grant_share(&owner, "north", "system/north-port", 100).await;
-    let foreign_key = grant_share(&owner, "south", "system/south-port", 5).await;
+    let other_share_key = grant_share(&owner, "south", "system/south-port", 5).await;
 
     let (addresses, certificate) = (&owner.addresses, owner.path("system-north-port.pem"));
     let entry = format!("[[partners]]\nname = \"customs\"\naddresses = {addresses:?}\ncertificate = {certificate:?}\n");
@@ -50,11 +51,11 @@ async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
 
     // Access to another agency's share is denied, even with that share's key. Selection still completes for the
     // container.
-    add_partner(&port, "south", &foreign_key).await;
+    add_partner(&port, "south", &other_share_key).await;
     announce_with_importer(&port, LISTED, CLEAN_TRADER).await;
     assert_eq!(wait_for_hits(&port, LISTED, &["customs"]).await, json!([]));
     wait_for_partner_problem(&port, "refuses access").await;
-    add_partner(&port, "north", &foreign_key).await;
+    add_partner(&port, "north", &other_share_key).await;
     wait_for_partner_problem(&port, "not the pinned one").await;
 
     // With the correct key, the container is checked without a new announcement.
@@ -86,7 +87,8 @@ async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
     // Usage exceeds five only if a response was lost.
     assert!(shares["shares"][0]["used_today"].as_u64() >= Some(5), "{shares}");
 
-    // A rotation keeps the pinned key. Everything is checked again, and known hits are not repeated.
+    // Rotating the share does not change the key that the port has pinned. All containers are checked again, and known
+    // hits are not reported twice.
     let rotate = ["sharing", "rotate", "north", "--reason", "test"];
     owner.run_as(BEN, &rotate).await.ok_json();
     assert_eq!(grant_share(&owner, "north", "system/north-port", 100).await, key);
@@ -95,14 +97,15 @@ async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
     wait_for_partner_problem(&port, "").await;
 
     assert_denied(&port.run_as(TERMINAL, &["sharing", "ls"]).await, "NOT_PERMITTED");
-    let seen = port.run_as(TERMINAL, &["inspection", "show", LISTED]).await.ok_json();
-    assert!(!seen.to_string().contains("partner"), "{seen}");
+    let terminal_view = port.run_as(TERMINAL, &["inspection", "show", LISTED]).await.ok_json();
+    assert!(!terminal_view.to_string().contains("partner"), "{terminal_view}");
     assert_denied(
         &owner.run_as("system-north-port", &["watchlist", "ls"]).await,
         "NOT_PERMITTED",
     );
 
-    // The first identifier in each list is a positive control for the file search.
+    // Neither cluster may store the other's identifiers. The first identifier in each array is the cluster's own, and
+    // shows that the file search works.
     let secrets = [
         LISTED_UNANNOUNCED,
         CLEAN,
@@ -130,7 +133,7 @@ async fn import_watchlist(owner: &TestSeaport, csv: &str) {
     std::fs::remove_file(file).unwrap();
 }
 
-/// Returns the key to pin.
+/// Lets `grantee` query the list, and returns the public key that the grantee must pin.
 async fn grant_share(owner: &TestSeaport, share: &str, grantee: &str, quota: u32) -> String {
     let line = format!("sharing grant {share} --list tips --to {grantee} --quota {quota} --reason test");
     let granted = owner.run_as(BEN, &Vec::from_iter(line.split(' '))).await.ok_json();
@@ -163,8 +166,8 @@ async fn wait_for_partner_problem(port: &TestSeaport, cause: &str) {
         let listed = port.run_as(BEN, &["sharing", "ls"]).await;
         let json = serde_json::from_str::<Value>(&listed.stdout).map_err(|_| listed.stderr)?;
         let problem = json["partners"][0]["problem"].as_str().unwrap();
-        let is_wanted = problem.contains(cause) && problem.is_empty() == cause.is_empty();
-        is_wanted.then_some(()).ok_or(listed.stdout)
+        let is_expected = problem.contains(cause) && problem.is_empty() == cause.is_empty();
+        is_expected.then_some(()).ok_or(listed.stdout)
     })
     .await;
 }

@@ -55,8 +55,8 @@ async fn announce_with_consignee(cluster: &Cluster, container: &str, consignee: 
     cluster.announce(&request).await;
 }
 
-async fn assert_has_data(cluster: &Cluster, node: u64, cases: &[pb::Inspection]) {
-    for case in cases {
+async fn assert_has_data(cluster: &Cluster, node: u64, scanned_cases: &[pb::Inspection]) {
+    for case in scanned_cases {
         let directory = tempfile::tempdir().unwrap();
         let command = format!(
             "inspection readings {} --to {}",
@@ -81,8 +81,8 @@ async fn off_site_copy_state(node: &Node) -> Value {
     findings.find(|finding| finding["about"] == "off-site copy").unwrap()["state"].clone()
 }
 
-/// Waits until all actors run on voters, and returns the voters. A lost site's actors move only after its nodes time
-/// out.
+/// Waits until all actors run on voting nodes, and returns the IDs of the voters. The wait is needed because actors
+/// move away from a lost site only after its nodes time out.
 async fn voters(cluster: &Cluster, node: u64) -> Vec<u64> {
     eventually("only voters run actors", async || {
         let status = cluster
@@ -91,7 +91,7 @@ async fn voters(cluster: &Cluster, node: u64) -> Vec<u64> {
             .await
             .unwrap()
             .into_inner();
-        let hosts = Vec::from_iter(
+        let actor_hosts = Vec::from_iter(
             status
                 .placements
                 .iter()
@@ -99,12 +99,12 @@ async fn voters(cluster: &Cluster, node: u64) -> Vec<u64> {
                 .map(|actor| actor.node),
         );
         assert!(
-            status.nodes.iter().all(|node| node.voter || !hosts.contains(&node.id)),
+            status.nodes.iter().all(|node| node.voter || !actor_hosts.contains(&node.id)),
             "{status:?}"
         );
         let voters = Vec::from_iter(status.nodes.iter().filter(|node| node.voter).map(|node| node.id));
-        let settled = hosts.iter().all(|host| voters.contains(host));
-        settled.then_some(voters).ok_or(format!("actors are on {hosts:?}"))
+        let settled = actor_hosts.iter().all(|host| voters.contains(host));
+        settled.then_some(voters).ok_or(format!("actors are on {actor_hosts:?}"))
     })
     .await
 }
@@ -114,7 +114,7 @@ async fn voters(cluster: &Cluster, node: u64) -> Vec<u64> {
 async fn a_hung_standby_stops_nothing_and_all_data_survives_promotion_and_failback() {
     let mut cluster = Cluster::start_with_short_timeouts(1, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 8, PortOptions::for_terminal("T1").unwrap());
-    let mut cases = vec![announce_and_scan(&cluster, &plan.visits()[0], 1).await];
+    let mut scanned_cases = vec![announce_and_scan(&cluster, &plan.visits()[0], 1).await];
     announce_with_consignee(&cluster, "CSQU3054383", ERASED_NAME).await;
     assert_eq!(off_site_copy_state(&cluster.nodes[&1]).await, "doubtful");
     let standby = add_standby(&cluster).await;
@@ -130,7 +130,7 @@ async fn a_hung_standby_stops_nothing_and_all_data_survives_promotion_and_failba
     // If the hung standby were a voter or a synchronous replica, all of the following steps would block.
     standby.signal(Signal::STOP);
     announce_with_consignee(&cluster, "MSKU1234565", RETAINED_NAME).await;
-    cases.push(announce_and_scan(&cluster, &plan.visits()[1], 2).await);
+    scanned_cases.push(announce_and_scan(&cluster, &plan.visits()[1], 2).await);
     run_at(&cluster, 1, "cluster wait").await.ok_json();
     let erased = run(&[
         "privacy",
@@ -163,7 +163,7 @@ async fn a_hung_standby_stops_nothing_and_all_data_survives_promotion_and_failba
     let promoted = run_with_config(&standby, "cluster promote").await.ok_json();
     cluster.id = promoted["cluster_id"].as_str().unwrap().parse::<ClusterId>().unwrap();
     cluster.nodes.insert(2, standby);
-    assert_has_data(&cluster, 2, &cases).await;
+    assert_has_data(&cluster, 2, &scanned_cases).await;
     old_primary.start();
     assert!(
         !old_primary.wait_for_exit().await && old_primary.stderr().contains("CLUSTER_SUPERSEDED"),
@@ -176,7 +176,7 @@ async fn a_hung_standby_stops_nothing_and_all_data_survives_promotion_and_failba
     run_at(&cluster, failback_node, "cluster wait --node 2").await.ok_json();
     assert_eq!(voters(&cluster, failback_node).await, [failback_node]);
     cluster.node(2).kill().await;
-    assert_has_data(&cluster, failback_node, &cases).await;
+    assert_has_data(&cluster, failback_node, &scanned_cases).await;
     run_at(&cluster, failback_node, "hold place MSKU1234565 --reason tip")
         .await
         .ok_json();

@@ -58,7 +58,7 @@ async fn submit_batches(
 async fn each_batch_gets_a_response_and_writes_are_readable_on_every_node() {
     let cluster = Cluster::start(3, Vec::new()).await;
     let follower = cluster.follower().await;
-    let first = [
+    let mixed_submissions = [
         announce_submission("req-1", "MSKU1234565"),
         // Invalid: no command.
         pb::Submission { command: None },
@@ -73,7 +73,7 @@ async fn each_batch_gets_a_response_and_writes_are_readable_on_every_node() {
     let batches = [
         pb::SubmitRequest {
             batch: 7,
-            submissions: first.to_vec(),
+            submissions: mixed_submissions.to_vec(),
         },
         pb::SubmitRequest {
             batch: 8,
@@ -89,18 +89,18 @@ async fn each_batch_gets_a_response_and_writes_are_readable_on_every_node() {
     let results = submit_batches(cluster.inspection_client(follower), batches).await;
     assert_eq!(results.keys().copied().collect::<Vec<_>>(), [7, 8, 9]);
 
-    let mixed = &results[&7];
-    let number = inspection_number(&mixed[0]);
-    assert!(number > 0 && inspection_number(&mixed[2]) > 0 && inspection_number(&mixed[2]) != number);
-    assert_eq!(mixed[3], mixed[0]);
-    let missing_command = failure(&mixed[1]);
+    let mixed_results = &results[&7];
+    let number = inspection_number(&mixed_results[0]);
+    assert!(number > 0 && inspection_number(&mixed_results[2]) > 0 && inspection_number(&mixed_results[2]) != number);
+    assert_eq!(mixed_results[3], mixed_results[0]);
+    let missing_command = failure(&mixed_results[1]);
     assert_eq!(missing_command.code, tonic::Code::InvalidArgument as i32);
     assert!(
         missing_command.message.contains("submissions[1].command"),
         "{}",
         missing_command.message
     );
-    let not_released = failure(&mixed[4]);
+    let not_released = failure(&mixed_results[4]);
     assert_eq!(not_released.code, tonic::Code::FailedPrecondition as i32);
     assert!(!not_released.details.is_empty());
 

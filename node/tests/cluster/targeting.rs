@@ -28,27 +28,28 @@ const TIP: &str = "informant Nightjar";
 #[ignore = "slow: screening"]
 async fn selection_takes_two_officers_to_undo_and_its_reasons_are_hidden_from_terminals() {
     let port = selective_port().await;
-    let first = announce(&port, RULE_TARGET, "steel").await;
-    let released = wait_for_stage(&port, RULE_TARGET, "released").await["selection"].take();
+    let first_inspection = announce(&port, RULE_TARGET, "steel").await;
+    let first_selection = wait_for_stage(&port, RULE_TARGET, "released").await["selection"].take();
     assert_eq!(
-        (&released["channel"], &released["grounds"]),
+        (&first_selection["channel"], &first_selection["grounds"]),
         (&json!("release"), &json!([]))
     );
-    assert_eq!(released["draw"]["verified"], true);
+    assert_eq!(first_selection["draw"]["verified"], true);
 
     a_new_rule_reselects(&port).await;
 
-    // Re-announcing with goods that the rule does not match changes neither the random draw nor the required scan.
+    // Announce the container again, with goods that the rule does not match. Its random draw stays the same, and the
+    // required scan is carried over from the withdrawn inspection.
     let withdraw = ["inspection", "withdraw", RULE_TARGET, "--reason", "rebooked"];
     port.run_as(TERMINAL, &withdraw).await.ok_json();
-    let second = announce(&port, RULE_TARGET, "flowers").await;
-    assert_ne!(first, second);
-    let again = wait_for_stage(&port, RULE_TARGET, "queued").await["selection"].take();
+    let second_inspection = announce(&port, RULE_TARGET, "flowers").await;
+    assert_ne!(first_inspection, second_inspection);
+    let second_selection = wait_for_stage(&port, RULE_TARGET, "queued").await["selection"].take();
     assert_eq!(
-        (&again["draw"], &again["grounds"][0]["kind"]),
-        (&released["draw"], &json!("carried"))
+        (&second_selection["draw"], &second_selection["grounds"][0]["kind"]),
+        (&first_selection["draw"], &json!("carried"))
     );
-    let closed = port.run_as(BEN, &["selection", "show", &first]).await.ok_json();
+    let closed = port.run_as(BEN, &["selection", "show", &first_inspection]).await.ok_json();
     assert_eq!(closed["selection"]["grounds"][0]["rule"]["definition"]["name"], RULE);
 
     let waive = ["selection", "waive", RULE_TARGET, "--reason", "diplomatic consignment"];
@@ -70,8 +71,8 @@ async fn selection_takes_two_officers_to_undo_and_its_reasons_are_hidden_from_te
     wait_for_stage(&port, RULE_TARGET, "released").await;
 
     let tip_inspection = a_hold_precedes_the_announcement(&port).await;
-    let proof = released["draw"]["proof"].as_str().unwrap();
-    assert_no_leak_to_terminal(&port, &[&first, &second, &tip_inspection], proof).await;
+    let proof = first_selection["draw"]["proof"].as_str().unwrap();
+    assert_no_leak_to_terminal(&port, &[&first_inspection, &second_inspection, &tip_inspection], proof).await;
     assert_needs_two_officers(
         &port,
         &["hold", "lift", TIP_TARGET, "--reason", "wrong container"],
@@ -82,7 +83,7 @@ async fn selection_takes_two_officers_to_undo_and_its_reasons_are_hidden_from_te
     assert_eq!(port.run_as(BEN, &["hold", "ls"]).await.ok_json()["holds"], json!([]));
 
     let status = port.run_as(BEN, &["selection", "status"]).await.ok_json();
-    assert_eq!(status["public_key"], released["draw"]["public_key"]);
+    assert_eq!(status["public_key"], first_selection["draw"]["public_key"]);
     let total = |count: &str| {
         ["today", "yesterday"]
             .map(|day| status[day][count].as_u64().unwrap())
@@ -105,17 +106,18 @@ async fn selection_takes_two_officers_to_undo_and_its_reasons_are_hidden_from_te
         "retired"
     );
 
-    let reads = port.run_as(BEN, &["access", "looks"]).await.ok_json();
+    // `access looks` prints the access log, which records who has read what.
+    let access_log = port.run_as(BEN, &["access", "looks"]).await.ok_json();
     for (field, read) in [("what", "selection"), ("detail", "rules"), ("detail", "holds")] {
-        let mut entries = reads["looks"].as_array().unwrap().iter();
+        let mut entries = access_log["looks"].as_array().unwrap().iter();
         assert!(
             entries.any(|entry| entry["name"] == "person/ben" && entry[field] == read),
-            "{read}: {reads}"
+            "{read}: {access_log}"
         );
     }
 }
 
-/// A cluster whose policy has a budget of 0, so that only rules and holds select.
+/// Starts a cluster with a scan budget of 0, so that only rules and holds select containers for a scan.
 async fn selective_port() -> TestSeaport {
     let port = TestSeaport::launch().await;
     for person in ["cleo", "dan"] {
@@ -171,7 +173,7 @@ async fn a_new_rule_reselects(port: &TestSeaport) {
         (&json!(1), &json!("person/dan"))
     );
 
-    // The deepest rule that is allowed fits on the stack of a node's worker thread.
+    // A rule with the maximum nesting depth must not overflow the stack of a node's worker thread.
     let depth = portcullis_rules::BRACKETS_MAX;
     let deep = format!("{}true{}", "(".repeat(depth), ")".repeat(depth));
     assert_eq!(port.run_as(DAN, &["rule", "test", &deep]).await.ok_json()["matched"], 1);
@@ -198,8 +200,8 @@ async fn a_hold_precedes_the_announcement(port: &TestSeaport) -> String {
     inspection
 }
 
-/// Asserts that `command` needs a second officer. Neither a repeat by the first officer nor an officer of another
-/// terminal counts.
+/// Asserts that `command` takes effect only after a second officer repeats it. The first officer cannot act as the
+/// second, nor can an officer of another terminal.
 async fn assert_needs_two_officers(port: &TestSeaport, command: &[&str], container: &str, stage: &str) {
     assert_eq!(port.run_as(BEN, command).await.ok_json()["awaits_officer"], true);
     assert_fails_with(&port.run_as(BEN, command).await, "another officer");
@@ -230,7 +232,7 @@ async fn assert_no_leak_to_terminal(port: &TestSeaport, inspections: &[&str], pr
         .flat_map(|text| [(*text).to_owned(), hex::encode(text)])
         .collect();
     secrets.push(proof.to_owned());
-    let leaked = |output: &CommandOutput| {
+    let secrets_in = |output: &CommandOutput| {
         let found = secrets
             .iter()
             .filter(|secret| output.stdout.contains(*secret) || output.stderr.contains(*secret));
@@ -252,7 +254,7 @@ async fn assert_no_leak_to_terminal(port: &TestSeaport, inspections: &[&str], pr
     for command in commands {
         let output = port.run_as(TERMINAL, &command).await;
         assert!(
-            output.code == Some(0) && leaked(&output).is_empty(),
+            output.code == Some(0) && secrets_in(&output).is_empty(),
             "{command:?}: {output:?}"
         );
     }
@@ -266,11 +268,11 @@ async fn assert_no_leak_to_terminal(port: &TestSeaport, inspections: &[&str], pr
         for command in [["log", "entry", &entry], ["log", "proof", &entry]] {
             let output = port.run_as(TERMINAL, &command).await;
             assert!(
-                matches!(output.code, Some(0 | 4)) && leaked(&output).is_empty(),
+                matches!(output.code, Some(0 | 4)) && secrets_in(&output).is_empty(),
                 "{command:?}: {output:?}"
             );
         }
-        seen_by_auditor.extend(leaked(&port.run_as(BEN, &["log", "entry", &entry]).await));
+        seen_by_auditor.extend(secrets_in(&port.run_as(BEN, &["log", "entry", &entry]).await));
     }
     // An auditor does find the rule and the proof in these entries. Notes are not in the log at all.
     assert!(

@@ -37,8 +37,8 @@ async fn nodes_respond_consistently_and_survive_leader_and_full_cluster_crashes(
     pagination_works_across_nodes(&cluster).await;
     a_lane_closes_and_opens(&cluster).await;
     verify_log(&cluster).await;
-    let token = watch_resumes_on_another_node_without_gaps_or_duplicates(&cluster).await;
-    let before = cluster.converged_log_head().await;
+    let (resume_token, resume_entry) = watch_resumes_on_another_node_without_gaps_or_duplicates(&cluster).await;
+    let head_before_crashes = cluster.converged_log_head().await;
 
     // The leader dies.
     let leader = cluster.leader().await;
@@ -51,6 +51,7 @@ async fn nodes_respond_consistently_and_survive_leader_and_full_cluster_crashes(
     );
     let second = announce_request("req-2", "CSQU3054383", LANELESS_TERMINAL);
     let second_response = cluster.announce(&second).await;
+    // `known` is set if the inspection already existed.
     assert!(!second_response.known);
     cluster.node(leader).start();
     cluster.wait_until_ready().await;
@@ -75,23 +76,23 @@ async fn nodes_respond_consistently_and_survive_leader_and_full_cluster_crashes(
         refused_departure(&cluster, 3, "req-depart", "MSKU1234565").await,
         refused
     );
-    let after = verify_log(&cluster).await;
+    let leaves_after_crashes = verify_log(&cluster).await;
     assert_eq!(
-        root_of(&after[..usize::try_from(before.size).unwrap()]),
-        before.root.as_ref(),
+        root_of(&leaves_after_crashes[..usize::try_from(head_before_crashes.size).unwrap()]),
+        head_before_crashes.root.as_ref(),
         "no entry has changed"
     );
-    let missed = watch(
+    let resumed_events = watch(
         &cluster,
         2,
         pb::WatchRequest {
-            resume_token: token.0,
+            resume_token,
             ..Default::default()
         },
         1,
     )
     .await;
-    assert_eq!(missed[0].0, token.1, "the resume token survives a restart");
+    assert_eq!(resumed_events[0].0, resume_entry, "the resume token survives a restart");
 }
 
 async fn direct_attach_is_redirected_to_the_lanes_node(cluster: &Cluster) {
@@ -104,9 +105,9 @@ async fn direct_attach_is_redirected_to_the_lanes_node(cluster: &Cluster) {
         RpcRefusal::from_status(&refused),
         RpcRefusal::new(Code::FailedPrecondition, "LANE_ELSEWHERE", "hello.home_only")
     );
-    let home = LaneOwner::from_status(&refused).expect("the error names the node");
+    let lane_host = LaneOwner::from_status(&refused).expect("the error names the node");
     assert_eq!(
-        (home.node, home.address),
+        (lane_host.node, lane_host.address),
         (NodeId(2), cluster.nodes[&2].address.to_string())
     );
     let mut device = attach(2).await.expect("node 2 hosts the lane");
@@ -127,12 +128,12 @@ async fn devices_complete_a_pass_through_a_relaying_node() {
         .await
         .unwrap()
         .into_inner();
-    let home = status
+    let lane_host = status
         .placements
         .iter()
         .find(|placement| placement.text == "lane/1")
         .expect("the lane is placed");
-    assert_eq!(home.node, 2, "the lane runs on its configured node");
+    assert_eq!(lane_host.node, 2, "the lane runs on its configured node");
     let channel = cluster.nodes[&3].channel.clone();
     direct_attach_is_redirected_to_the_lanes_node(&cluster).await;
 
@@ -191,9 +192,9 @@ async fn devices_complete_a_pass_through_a_relaying_node() {
     let explanation = case.explanation.expect("the case has an explanation");
     assert_eq!(explanation.families.len(), 6);
     for family in &explanation.families {
-        let added: i32 = family.contributions.iter().map(|item| item.adds_milli_decibans).sum();
+        let contribution_sum: i32 = family.contributions.iter().map(|item| item.adds_milli_decibans).sum();
         assert_eq!(
-            family.prior_milli_decibans + added,
+            family.prior_milli_decibans + contribution_sum,
             family.score_milli_decibans,
             "{family:?}"
         );
@@ -291,17 +292,18 @@ macro_rules! reflect {
                 .await
                 .unwrap();
             let mut responses = responses.into_inner();
-            let (mut services, mut described) = (Vec::new(), false);
+            let (mut services, mut has_descriptor) = (Vec::new(), false);
             while let Some(response) = responses.message().await.unwrap() {
                 match response.message_response.unwrap() {
                     MessageResponse::ListServicesResponse(list) => {
-                        // Each reflection version lists only its own service, so exclude both.
+                        // Each version of reflection lists itself but not the other version. Exclude the reflection
+                        // services, so that the two lists can be compared.
                         services = list.service.into_iter().map(|service| service.name).collect();
                         services.retain(|name| !name.starts_with("grpc.reflection."));
                         services.sort_unstable();
                     }
                     MessageResponse::FileDescriptorResponse(files) => {
-                        described = files
+                        has_descriptor = files
                             .file_descriptor_proto
                             .iter()
                             .any(|file| String::from_utf8_lossy(file).contains("AnnounceRequest"));
@@ -309,7 +311,7 @@ macro_rules! reflect {
                     other => panic!("{other:?}"),
                 }
             }
-            (services, described)
+            (services, has_descriptor)
         }
     };
 }

@@ -48,11 +48,11 @@ async fn unannounced_container_is_weighed_and_checked_against_its_late_manifest(
     );
     scale.send(FromDevice::Reading(reading)).await;
     scale.send(FromDevice::PassEnded { inspection, pass }).await;
-    let opens = |message| match message {
+    let barrier_open_flag = |message| match message {
         ToDevice::Barrier { open, .. } => Some(open),
         _ => None,
     };
-    assert!(!controller.expect_message("a barrier order", opens).await);
+    assert!(!controller.expect_message("a barrier order", barrier_open_flag).await);
 
     assert_eq!(
         cluster

@@ -162,7 +162,8 @@ async fn downgraded_node_blocks_the_upgrade_even_while_down(cluster: &mut Cluste
         (&"ready".into(), &1.into())
     );
     restart_with_binary(cluster, 3, &old_release.program).await;
-    // The first release reports ready before the leader has logged its version.
+    // A node of the first release reports ready before the leader has logged that node's version, so wait for the
+    // entry.
     crate::support::eventually("the old version is logged", async || {
         let status = upgrade_command(cluster, 1, &["status"]).await.ok_json();
         (status["progress"] == "waiting")
@@ -253,7 +254,8 @@ async fn only_new_clusters_get_the_newest_version_automatically() {
     };
     let mut old = Cluster::start_with_binary(&old_release.program, 1, Vec::new()).await;
     old.announce(&announce_request("r-1", "MSKU1234565", "T9")).await;
-    // A single node becomes leader before it has replayed its log.
+    // A single node becomes leader before it has replayed its log. It must not mistake itself for a new cluster and
+    // activate the newest version.
     restart_with_binary(&mut old, 1, Path::new(BINARY_PATH)).await;
     old.announce(&announce_request("r-2", "MSKU1234570", "T9")).await;
     assert_eq!(cluster_version(&old, 1).await, 1);
@@ -304,7 +306,7 @@ fn start_gateway(program: &Path, folder: &Path, endpoints: &str) -> tokio::proce
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
 async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_scans_and_log() {
-    // The stored Raft membership fixes these addresses.
+    // The nodes must use these addresses, because the stored Raft membership contains them.
     const NODES: [&str; 3] = ["127.0.0.1:29320", "127.0.0.1:29321", "127.0.0.1:29322"];
     let Some(archive) = released_file("opening a stored cluster", "0.5.0/cluster.tar.xz") else {
         return;
@@ -362,7 +364,7 @@ async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_
         .await
     };
     assert!(deliver("honest.png", "TSTU2000034").await["scanner_lane"].is_null());
-    let decided = async || {
+    let decided_cases = async || {
         let listed = run(
             &all_endpoints,
             "inspection ls --stage released,under_review,held --limit 0",
@@ -372,7 +374,7 @@ async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_
         let cases = listed["inspections"].as_array().unwrap().iter();
         Vec::from_iter(cases.map(|case| (case["number"].clone(), case["stage"].clone())))
     };
-    let before = decided().await;
+    let before = decided_cases().await;
     let output = crate::support::eventually("the upgrade is finished", async || {
         let output = portcullis(
             &["cluster", "upgrade", "finish", "--endpoint", &all_endpoints],
@@ -388,10 +390,11 @@ async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_
     assert_eq!(output["cluster_version"], NEWEST_VERSION);
     assert!(!before.is_empty());
     assert_eq!(
-        decided().await,
+        decided_cases().await,
         before,
         "the upgrade opens no review and revokes no release"
     );
+    // The upgrade gives each installed scanner a lane of its own, numbered from 9001.
     let lane = deliver("hidden.png", "TSTU2000055").await["scanner_lane"].take();
     assert!(lane.as_u64() > Some(9000), "{lane}");
 

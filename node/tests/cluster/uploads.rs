@@ -90,13 +90,13 @@ async fn a_clerk_uploads_a_list_a_scan_and_gate_outs_and_cannot_release_the_scan
     ScannerSite::register(&port, "north", "T1").await;
 
     assert!(send(&port, "kim", "", &[], 200).await.contains("Upload scan"));
-    let pasted = format!("-Fnumbers={CONTAINER}");
-    send(&port, "ben", "/gate-outs", &[&pasted], 403).await;
+    let container_numbers_arg = format!("-Fnumbers={CONTAINER}");
+    send(&port, "ben", "/gate-outs", &[&container_numbers_arg], 403).await;
     send(
         &port,
         "kim",
         "/gate-outs",
-        &[&pasted, "-HSec-Fetch-Site: cross-site"],
+        &[&container_numbers_arg, "-HSec-Fetch-Site: cross-site"],
         403,
     )
     .await;
@@ -111,12 +111,12 @@ async fn a_clerk_uploads_a_list_a_scan_and_gate_outs_and_cannot_release_the_scan
     send_list(&port, "Green coffee", "101N").await;
 
     let image = format!("-Ffile=@{ROOT}/docs/samples/honest.png;filename={CONTAINER}.png");
-    let captured = form_field(&send(&port, "kim", "", &[], 200).await, "captured");
+    let capture_time_field = form_field(&send(&port, "kim", "", &[], 200).await, "captured");
     send(
         &port,
         "kim",
         "/scan",
-        &[&image, "-F", &captured, "-Fscanner=north", "-Frequest=s"],
+        &[&image, "-F", &capture_time_field, "-Fscanner=north", "-Frequest=s"],
         200,
     )
     .await;
@@ -129,23 +129,25 @@ async fn a_clerk_uploads_a_list_a_scan_and_gate_outs_and_cannot_release_the_scan
     .await;
     run_as(&port, "person-ben", &release).await.ok_json();
 
-    let preview = send(&port, "kim", "/gate-outs", &[&pasted], 200).await;
+    let preview = send(&port, "kim", "/gate-outs", &[&container_numbers_arg], 200).await;
     assert!(preview.contains(" checked>"), "{preview}");
-    let exit = form_field(&preview, "exit");
-    let result = send(&port, "kim", "/gate-outs/confirm", &["-d", &exit, "-drequest=e1"], 200).await;
+    let gate_out_field = form_field(&preview, "exit");
+    let result = send(&port, "kim", "/gate-outs/confirm", &["-d", &gate_out_field, "-drequest=e1"], 200).await;
     assert!(result.contains("Gate-out recorded"), "{result}");
 
-    // The container returns. Neither the old form nor the old list ends its new visit.
+    // The container returns. Its new visit must stay open if the clerk resubmits the old gate-out confirmation, or
+    // pastes the old list of gate-outs again.
     send_list(&port, "Ceramic tiles", "102N").await;
-    let result = send(&port, "kim", "/gate-outs/confirm", &["-d", &exit, "-drequest=e2"], 200).await;
+    let result = send(&port, "kim", "/gate-outs/confirm", &["-d", &gate_out_field, "-drequest=e2"], 200).await;
     assert!(result.contains("Skipped"), "{result}");
-    let preview = send(&port, "kim", "/gate-outs", &[&pasted], 200).await;
+    let preview = send(&port, "kim", "/gate-outs", &[&container_numbers_arg], 200).await;
     assert!(
         preview.contains("has an open visit") && !preview.contains(" checked>"),
         "{preview}"
     );
 
-    // The confirmation has to carry the layout too.
+    // A manifest in a custom XML layout is uploaded with a mapping file. The confirmation form has to include the
+    // mapping too.
     let xml = std::fs::read_to_string(format!("{ROOT}/actors/edifact/src/read/tests/asycuda.xml")).unwrap();
     let national_manifest = file_upload_arg(&port, "manifest.xml", &xml.replace("ctn_segment", "Box"));
     let layout = file_upload_arg(

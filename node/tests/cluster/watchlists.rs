@@ -15,10 +15,15 @@ const BEN: &str = "person-ben";
 const CLEO: &str = "person-cleo";
 const TERMINAL: &str = "system-tos-1";
 
+/// A container of `TRADER` that is released before the list matches the name.
 const EARLIER: &str = "MSKU1234565";
+/// A container of `TRADER` that arrives after the hit was dismissed.
 const RETURNING: &str = "CSQU3054383";
+/// A container whose number is on the second version of the list.
 const LISTED: &str = "CBHU6192031";
+/// A container that is announced without a manifest.
 const UNDECLARED: &str = "MSKU0000006";
+/// A container of another listed company, announced after the failover.
 const LATER: &str = "TEMU3412100";
 
 /// How declarations spell the listed company OOO Zarvenko Shipping.
@@ -63,7 +68,7 @@ async fn hit_requires_review_and_dismissal_survives_list_updates_new_visits_and_
     damaged_files_do_not_change_the_list(&port, first_list, &imported["version"]).await;
     dismissal_needs_two_officers(&port).await;
 
-    // In the new version the entry is on another line.
+    // In the second version of the list, the entry whose hit was dismissed is on a different line.
     let second_list = first_list.replace("Reason\n", &format!("Reason\n,{LISTED},tip-off\nDorvath Metals,,\n"));
     assert_eq!(import(&port, &second_list, &[]).await.ok_json()["previous_entries"], 3);
     announce_with_importer(&port, LISTED, "Honest Cocoa BV").await;
@@ -112,6 +117,7 @@ async fn hit_requires_review_and_dismissal_survives_list_updates_new_visits_and_
         json!([])
     );
     assert_eq!(hits(&port, LATER).await[0]["listed"]["entry_name"], "Dorvath Metals");
+    // `access looks` prints the access log, which records who has read what.
     let access_log = port.run_as(BEN, &["access", "looks"]).await.stdout;
     assert!(
         access_log.contains("watchlist hits") && access_log.contains("watchlist check"),
@@ -130,27 +136,29 @@ async fn send_edifact(port: &TestSeaport, kind: &str, body: &str) {
 }
 
 async fn names_in_goods_and_plans_are_hits(port: &TestSeaport) {
-    let [described, planned, replanned, compliant] = ["MSKU0000011", "MSKU0000027", "MSKU0000032", "MSKU0000048"];
+    let [named_in_goods, plan_before_manifest, plan_after_manifest, compliant] =
+        ["MSKU0000011", "MSKU0000027", "MSKU0000032", "MSKU0000048"];
     let declare = async |id: &str, goods: &str| {
         let body = format!("BGM+85+M{id}+9'EQD+CN+{id}'CNI+1'GID+1'FTX+AAA+++{goods}'SGP+{id}'");
         send_edifact(port, "CUSCAR", &body).await;
     };
-    declare(described, "Bilge pumps for Brellik Marine in crates").await;
-    declare(replanned, "Cocoa butter").await;
+    declare(named_in_goods, "Bilge pumps for Brellik Marine in crates").await;
+    declare(plan_after_manifest, "Cocoa butter").await;
     declare(compliant, "Cocoa butter").await;
-    let cells = [
-        (planned, "Dorvath Metals"),
-        (replanned, "Dorvath Metals"),
+    let stowage_cells = [
+        (plan_before_manifest, "Dorvath Metals"),
+        (plan_after_manifest, "Dorvath Metals"),
         (compliant, "Example Line"),
     ];
-    let cells = cells.map(|(id, carrier)| format!("LOC+147+1'EQD+CN+{id}+45G1+++5'NAD+CA+++{carrier}'"));
-    send_edifact(port, "BAPLIE", &format!("BGM++P1+9'{}", cells.concat())).await;
-    declare(planned, "Cocoa butter").await;
-    for (id, field) in [(described, "goods"), (planned, "carrier")] {
+    let stowage_cells =
+        stowage_cells.map(|(id, carrier)| format!("LOC+147+1'EQD+CN+{id}+45G1+++5'NAD+CA+++{carrier}'"));
+    send_edifact(port, "BAPLIE", &format!("BGM++P1+9'{}", stowage_cells.concat())).await;
+    declare(plan_before_manifest, "Cocoa butter").await;
+    for (id, field) in [(named_in_goods, "goods"), (plan_before_manifest, "carrier")] {
         wait_for_stage(port, id, "under_review").await;
         assert_eq!(hits(port, id).await[0]["field"], field);
     }
-    wait_for_stage(port, replanned, "under_review").await;
+    wait_for_stage(port, plan_after_manifest, "under_review").await;
     wait_for_stage(port, compliant, "released").await;
 }
 
@@ -185,8 +193,8 @@ async fn an_overdue_manifest_raises_an_alarm_until_it_arrives(port: &TestSeaport
 
 async fn damaged_files_do_not_change_the_list(port: &TestSeaport, complete_csv: &str, version: &Value) {
     assert_fails_with(&import(port, "", &["--allow-shrink"]).await, "is empty");
-    let cut_in_a_row = &complete_csv[..complete_csv.find("Marine").unwrap()];
-    assert_fails_with(&import(port, cut_in_a_row, &["--allow-shrink"]).await, "local.csv");
+    let cut_mid_row = &complete_csv[..complete_csv.find("Marine").unwrap()];
+    assert_fails_with(&import(port, cut_mid_row, &["--allow-shrink"]).await, "local.csv");
     let cut_between_rows = &complete_csv[..complete_csv.find("Quillon").unwrap()];
     assert_fails_with(
         &import(port, cut_between_rows, &[]).await,
@@ -217,7 +225,7 @@ async fn dismissal_needs_two_officers(port: &TestSeaport) {
     assert!(logged.contains("[importer] is not [listed entry]"), "{logged}");
 }
 
-/// A cluster whose policy has a budget of 0, so that only the lists select.
+/// Starts a cluster with a scan budget of 0, so that only watch lists select containers for a scan.
 async fn selective_port() -> TestSeaport {
     let port = TestSeaport::launch_with_short_timeouts().await;
     port.issue_certificate(&port.path("pki"), "person", "cleo").await;
@@ -256,6 +264,7 @@ async fn wait_for_alarm_state(port: &TestSeaport, name: &str, expect_active: boo
         let listed = port.run_as("person-ana", &["alarm", "ls"]).await;
         let alarms = serde_json::from_str::<Value>(&listed.stdout).map_err(|_| listed.stderr)?;
         let mut entries = alarms["alarms"].as_array().unwrap().iter();
+        // `returned_at_ms` is the time at which the cause of the alarm cleared.
         let is_active = entries.any(|alarm| alarm["name"] == name && alarm["returned_at_ms"].is_null());
         (is_active == expect_active).then_some(()).ok_or(listed.stdout)
     })

@@ -22,8 +22,9 @@ use crate::tls_cluster::{TestSeaport, assert_denied};
 const ADMIN: &str = "person-ana";
 const OFFICER: &str = "person-ben";
 const TERMINAL: &str = "system-tos-1";
-/// `FIRST` is held after the leader is killed, and `SECOND` while the receiver is down.
+/// A container that is put on hold after the leader is killed.
 const FIRST: &str = "MSKU1234565";
+/// A container that is put on hold while the receiver is down.
 const SECOND: &str = "CSQU3054383";
 
 /// The example receiver, with HTTPS under the port's own CA.
@@ -74,7 +75,8 @@ fn entry_number(event: &Value) -> u64 {
     event["data"]["entry"].as_str().unwrap().parse().unwrap()
 }
 
-/// Waits until a container's clearances have arrived as expected; a superseded release counts as `null`.
+/// Waits until the sequence of `mayLeave` values received for a container equals `expected`. A release that was revoked
+/// before its delivery is marked `superseded`, and appears in the sequence as `null`.
 async fn wait_for_clearances(port: &TestSeaport, container: &str, expected: Value) {
     eventually("the clearances arrive", async || {
         let events = deduplicated_events(port)
@@ -152,6 +154,7 @@ async fn kill_leader(port: &mut TestSeaport) -> usize {
     let leader = eventually("the leader responds", async || {
         let listing = port.run_as(ADMIN, &["webhook", "ls"]).await.stdout;
         let json = serde_json::from_str(&listing).unwrap_or(Value::Null);
+        // `live` is true if the response comes from the leader.
         json["read_point"]["node"]
             .as_u64()
             .filter(|_| json["live"] == true)
@@ -288,12 +291,12 @@ async fn delivered_events_match_the_watch_stream(port: &TestSeaport) {
         .iter()
         .map(|event| (entry_number(event), event["data"]["kind"].clone()));
     assert_eq!(Vec::from_iter(entries_and_kinds.take(expected.len())), expected);
-    let to_leave = Vec::from_iter(
+    let leave_instructions = Vec::from_iter(
         arrived
             .iter()
             .filter(|event| event["data"]["instruction"]["action"] == "ACTION_LEAVE"),
     );
-    assert!(!to_leave.is_empty() && to_leave.iter().all(|event| event["data"]["mayLeave"] == true));
+    assert!(!leave_instructions.is_empty() && leave_instructions.iter().all(|event| event["data"]["mayLeave"] == true));
     for selected in arrived
         .iter()
         .filter(|event| event["type"] == "portcullis.event.selected")
@@ -306,7 +309,7 @@ async fn delivered_events_match_the_watch_stream(port: &TestSeaport) {
 }
 
 async fn old_secret_is_valid_only_during_the_overlap(port: &TestSeaport) {
-    let test = async || {
+    let send_test_event = async || {
         eventually("the receiver responds to a test event", async || {
             let tested = port.run_as(ADMIN, &["webhook", "test", "tos"]).await;
             match tested.stdout.contains("http_status") {
@@ -322,15 +325,15 @@ async fn old_secret_is_valid_only_during_the_overlap(port: &TestSeaport) {
             .await;
         rotated.ok_json()["secret"].as_str().unwrap().to_owned()
     };
-    let second = rotate("1").await;
-    assert_eq!(test().await.ok_json()["http_status"], 204, "under the old secret");
-    std::fs::write(port.path("secret"), second).unwrap();
-    test().await.ok_json();
-    let third = rotate("0").await;
-    let rejected = test().await;
+    let second_secret = rotate("1").await;
+    assert_eq!(send_test_event().await.ok_json()["http_status"], 204, "under the old secret");
+    std::fs::write(port.path("secret"), second_secret).unwrap();
+    send_test_event().await.ok_json();
+    let third_secret = rotate("0").await;
+    let rejected = send_test_event().await;
     assert_eq!((rejected.code, &rejected.json()["http_status"]), (Some(1), &json!(401)));
-    std::fs::write(port.path("secret"), third).unwrap();
-    test().await.ok_json();
+    std::fs::write(port.path("secret"), third_secret).unwrap();
+    send_test_event().await.ok_json();
 }
 
 async fn the_secret_is_only_in_the_personal_store(port: &TestSeaport, secret: &str) {

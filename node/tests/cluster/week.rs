@@ -10,16 +10,18 @@ use self::harness::{DETAINED, FOOD_SAFETY, OFFICER, POLICE, RELEASED, T1, T2, WA
 use self::messages::{Cargo, Vessel, gate_move, now_ms};
 use crate::tls_cluster::assert_denied;
 
-/// These three share `COFFEE_BILL`.
+/// `SEIZED`, `TRANSFERRED` and `SIBLING` are on the same bill of lading, `COFFEE_BILL`.
 const SEIZED: &str = "WEKU000001";
 const TRANSFERRED: &str = "WEKU000002";
 const SIBLING: &str = "WEKU000003";
+/// A container whose shipper is put on a watch list.
 const LISTED: &str = "WEKU000004";
 const AMENDED: &str = "WEKU000005";
 const EXPLOSIVE: &str = "WEKU000006";
 const UNDECLARED: &str = "WEKU000007";
 const FISH: &str = "WEKU000008";
 const RETURNING: &str = "WEKU000009";
+/// A container that is rolled, which means rebooked onto another vessel.
 const ROLLED: &str = "WEKU000010";
 const FOR_HAMBURG: &str = "WEKU000011";
 const EXPORT: &str = "WEKU000012";
@@ -95,6 +97,7 @@ async fn manifests_release_containers_without_contradictions(week: &WeekFixture)
         Cargo::new("EXL500", &[RETURNING], "TOYS"),
         Cargo::new("EXL600", &[FOR_HAMBURG], "TEA").with_ports("BRSSZ", "DEHAM"),
     ];
+    // The second argument is the message function: 9 is an original, 5 a replacement and 1 a cancellation.
     week.send(&T1, &PETREL.manifest("M1", 9, &cargo)).await;
     let coffee = Cargo::new("EXL700", &[AMENDED], "COFFEE");
     week.send(&T1, &PETREL.manifest("M2", 9, &[coffee])).await;
@@ -149,6 +152,7 @@ async fn an_amendment_and_a_hit_revoke_releases(week: &WeekFixture) {
 }
 
 async fn an_unreleased_exit_raises_alarms_and_is_closed(week: &WeekFixture) {
+    // Code 36 is a gate-out, and 34 is a gate-in.
     week.deliver(&T1, &gate_move(36, "G1", UNDECLARED)).await;
     week.wait_for_alarm(&format!("exit:{UNDECLARED}")).await;
     let number = week.case(UNDECLARED).await["number"].take();
@@ -192,18 +196,18 @@ async fn gate_out_at_another_terminal_does_not_prevent_a_hold(week: &WeekFixture
 }
 
 async fn each_agency_lifts_its_own_hold(week: &WeekFixture) {
-    let police = format!("--bill {FISH_BILL} --agency police --reason {TIP}");
-    let food = format!("hold lift {FISH} --agency food-safety --reason {TIP}");
-    week.run_ok(POLICE[0], &format!("hold place {police}")).await;
-    week.assert_fails(OFFICER, &food, "OTHER_AGENCY").await;
+    let police_hold_args = format!("--bill {FISH_BILL} --agency police --reason {TIP}");
+    let lift_food_safety_hold = format!("hold lift {FISH} --agency food-safety --reason {TIP}");
+    week.run_ok(POLICE[0], &format!("hold place {police_hold_args}")).await;
+    week.assert_fails(OFFICER, &lift_food_safety_hold, "OTHER_AGENCY").await;
     for person in FOOD_SAFETY {
-        week.run_ok(person, &food).await;
+        week.run_ok(person, &lift_food_safety_hold).await;
     }
     let release = format!("inspection adjudicate {FISH} release --reason ok");
     week.assert_fails(OFFICER, &release, "CONTROL_OUTSTANDING").await;
-    week.run_ok(POLICE[0], &format!("hold lift {police}")).await;
+    week.run_ok(POLICE[0], &format!("hold lift {police_hold_args}")).await;
     week.wait_for_status(&T1, &[FISH], DETAINED).await;
-    week.run_ok(POLICE[1], &format!("hold lift {police}")).await;
+    week.run_ok(POLICE[1], &format!("hold lift {police_hold_args}")).await;
     week.wait_for_status(&T1, &[FISH], RELEASED).await;
 }
 
@@ -220,8 +224,8 @@ async fn a_permit_moves_a_container_without_releasing_it(week: &WeekFixture) {
     week.run_ok(OFFICER, &release).await;
     week.wait_for_status(&T2, &[TRANSFERRED], RELEASED).await;
     week.wait_for_may_leave(&T1, TRANSFERRED, false).await;
-    let collector = "--haulier Tolvane --plate 12-AB-34 --driver Wexcombe --identity-check failed";
-    let exit = format!("inspection exit {TRANSFERRED} {collector}");
+    let pickup_args = "--haulier Tolvane --plate 12-AB-34 --driver Wexcombe --identity-check failed";
+    let exit = format!("inspection exit {TRANSFERRED} {pickup_args}");
     let output = week.run(T2.identity, &exit).await;
     assert_eq!(week.case(TRANSFERRED).await["stage"], "departed", "{output:?}");
     week.wait_for_alarm(&format!("collector:{TRANSFERRED}")).await;
@@ -232,7 +236,7 @@ async fn loading_ends_a_visit(week: &WeekFixture) {
     week.send(&T2, &FULMAR.export_manifest("M6", &[machines])).await;
     week.send(&T2, &gate_move(34, "G5", EXPORT)).await;
     week.wait_for_status(&T2, &[EXPORT], RELEASED).await;
-    // T2 is now known to report gate-ins.
+    // T2 has now reported a gate-in, so its later exports are not released until their gate-in is reported.
     let pumps = Cargo::new("EXL1001", &[NEXT_EXPORT], "PUMPS").with_ports("NLRTM", "USNYC");
     week.send(&T2, &FULMAR.export_manifest("M9", &[pumps])).await;
     week.wait_until_blocked(NEXT_EXPORT, "arrival").await;
@@ -283,8 +287,8 @@ async fn nothing_leaked_to_terminals(week: &WeekFixture) {
     }
     let show = format!("inspection show {SEIZED}");
     week.assert_fails(T2.identity, &show, "UNKNOWN_CONTAINER").await;
-    let own = week.run_ok(T1.identity, &show).await.to_string();
-    assert!(!own.contains(TIP), "{own}");
+    let own_terminal_view = week.run_ok(T1.identity, &show).await.to_string();
+    assert!(!own_terminal_view.contains(TIP), "{own_terminal_view}");
     assert_denied(&week.run(T2.identity, "risk ls").await, "NOT_PERMITTED");
     let calls = week.run_ok(T2.identity, "vessel ls").await.to_string();
     assert!(calls.contains("555W") && !calls.contains("\"T1\""), "{calls}");

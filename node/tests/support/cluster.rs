@@ -120,9 +120,9 @@ impl Cluster {
     /// Starts a new node that joins through `via`, waits until it is a voter, and returns its assigned ID.
     pub(crate) async fn join(&mut self, name: &str, via: u64) -> u64 {
         let node = Node::spawn(&self.join_config(name, via));
-        let mut status = self.cluster_client(via);
+        let mut client = self.cluster_client(via);
         let id = eventually("the new node votes", async || {
-            let status = call_with_timeout(status.get_status(deadline(pb::GetStatusRequest {}, RPC_TIMEOUT))).await?;
+            let status = call_with_timeout(client.get_status(deadline(pb::GetStatusRequest {}, RPC_TIMEOUT))).await?;
             let address = node.address.to_string();
             let new = status.nodes.iter().find(|new| new.address == address);
             match new {
@@ -178,10 +178,11 @@ impl Cluster {
                     .await
                     .map_err(|error| format!("{error}; {}", self.log_tails()))?;
                 let up = status.nodes.iter().filter(|node| node.up).count();
-                let live = status.placements.iter().filter(|placement| placement.live).count();
-                if up != self.nodes.len() || live != expected_actors || status.leader.is_none() || !status.has_quorum {
+                let running = status.placements.iter().filter(|placement| placement.live).count();
+                if up != self.nodes.len() || running != expected_actors || status.leader.is_none() || !status.has_quorum
+                {
                     return Err(format!(
-                        "node {id} sees {up} nodes up, {live} of {expected_actors} actors, leader {:?}; see {}",
+                        "node {id} sees {up} nodes up, {running} of {expected_actors} actors, leader {:?}; see {}",
                         status.leader,
                         self.log_tails()
                     ));
@@ -382,12 +383,12 @@ impl Node {
         let epoch = now - now % (3600 * 1000);
         let origin = epoch + days * 24 * 3600 * 1000;
         let text = std::fs::read_to_string(&self.config).unwrap();
-        let moved = text.replace(
+        let updated_text = text.replace(
             "[clock]\n",
             &format!("[clock]\norigin_ms = {origin}\nepoch_ms = {epoch}\n"),
         );
-        assert_ne!(text, moved, "the configuration has a [clock] section");
-        std::fs::write(&self.config, moved).unwrap();
+        assert_ne!(text, updated_text, "the configuration has a [clock] section");
+        std::fs::write(&self.config, updated_text).unwrap();
     }
 
     /// Appends to the configuration file. Takes effect on the next start or reload.
@@ -468,12 +469,12 @@ fn is_other_release(program: &Path) -> bool {
 
 /// Removes the configuration sections that the first release does not support.
 fn strip_newer_sections(text: &str) -> String {
-    let known = ["cluster", "node", "raft", "liveness", "lanes"];
+    let supported_sections = ["cluster", "node", "raft", "liveness", "lanes"];
     let mut keep_section = true;
     let lines = text.lines().filter(|line| {
         if line.starts_with('[') {
             let name = line.trim_start_matches('[').split(['.', ']']).next();
-            keep_section = name.is_some_and(|name| known.contains(&name));
+            keep_section = name.is_some_and(|name| supported_sections.contains(&name));
         }
         keep_section
     });

@@ -42,8 +42,8 @@ pub(crate) fn portcullis_process() -> Command {
     clean_env_command(Path::new(BINARY_PATH))
 }
 
-/// Like `portcullis_process`, for the binary at `path`. Waits for a cluster slot first, because many commands start
-/// nodes.
+/// Like `portcullis_process`, for the binary at `path`. Many commands start nodes, so this first waits for one of the
+/// slots that limit how many tests run clusters at once.
 pub(crate) fn clean_env_command(path: &Path) -> Command {
     take_cluster_slot();
     let mut command = Command::new(path);

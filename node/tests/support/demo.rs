@@ -59,7 +59,7 @@ impl Demo {
             .unwrap();
         let mut stderr_reader = BufReader::new(child.stderr.take().unwrap()).lines();
         let mut stderr_lines = Vec::new();
-        // A demo with a history first has to write and index it.
+        // Allow extra time, because a demo with `--history` has to write and index that history before it is ready.
         let endpoints = timeout(3 * DEADLINE, async {
             loop {
                 let line = stderr_reader

@@ -58,7 +58,8 @@ pub(crate) fn sensor_spec(lane: u32, modality: Modality) -> DeviceSpec {
 }
 
 impl TestDevice {
-    /// Makes one attempt to attach through a node, and returns the node's error if it refuses.
+    /// Makes one attempt to attach through a node, and returns the node's error if it refuses. `boot` is the device's
+    /// boot number, which increases with each start of the device.
     pub(crate) async fn try_attach(channel: Channel, lane: u32, name: &str, boot: u64) -> Result<Self, Status> {
         Self::handshake(channel, lane, name, boot, false).await
     }
@@ -73,13 +74,13 @@ impl TestDevice {
         Self::handshake(channel, lane, name, boot, true).await
     }
 
-    async fn handshake(channel: Channel, lane: u32, name: &str, boot: u64, home_only: bool) -> Result<Self, Status> {
+    async fn handshake(channel: Channel, lane: u32, name: &str, boot: u64, no_relay: bool) -> Result<Self, Status> {
         let signer = ReadingSigner::new(DeviceId::new(name).unwrap(), boot, signing_key(name));
         let hello = Hello {
             lane: LaneId(lane),
             device: signer.id().clone(),
             boot,
-            home_only,
+            home_only: no_relay,
             pass_reports: true,
         };
         let mut attachment = Attachment::open(channel, hello, 256, DEADLINE).await?;
@@ -118,10 +119,10 @@ impl TestDevice {
         description: &str,
         mut pick: impl FnMut(ToDevice) -> Option<T>,
     ) -> T {
-        let mut others = Vec::new();
+        let mut received = Vec::new();
         let found = timeout(DEADLINE, async {
             while let Some(message) = self.inbox.recv().await {
-                others.push(format!("{message:?}"));
+                received.push(format!("{message:?}"));
                 if let Some(found) = pick(message) {
                     return Some(found);
                 }
@@ -131,7 +132,7 @@ impl TestDevice {
         let found = found.await.ok().flatten();
         found.unwrap_or_else(|| {
             panic!(
-                "{}: {description} did not arrive; received {others:?}",
+                "{}: {description} did not arrive; received {received:?}",
                 self.signer.id()
             )
         })
@@ -204,6 +205,7 @@ impl TestDevice {
             if matches!(self.inbox.try_recv(), Ok(ToDevice::Stop { .. })) {
                 break;
             }
+            // Sample 0 is measured before the pass, so it is not attributed to a pass or a container.
             let subject = (sample != SampleNo(0)).then_some(((inspection, pass), &visit.equipment));
             let reading = self.signed_reading(content, subject, sample);
             self.send(FromDevice::Reading(reading)).await;

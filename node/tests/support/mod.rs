@@ -25,7 +25,8 @@ pub(crate) use request::{RpcRefusal, announce_request, manifest, request_context
 pub(crate) use timeouts::Timeouts;
 pub(crate) use wait::{DEADLINE, eventually};
 
-/// A free loopback address. Waits for a cluster slot first, so that the port does not go stale during the wait.
+/// Returns a free loopback address. First waits for one of the slots that limit how many tests run clusters at once. If
+/// the port were chosen before that wait, another process could take it in the meantime.
 pub(crate) fn free_port() -> anyhow::Result<std::net::SocketAddr> {
     portcullis_test_support::take_cluster_slot();
     portcullis_client::loopback::free_port()

@@ -68,7 +68,8 @@ pub(crate) async fn announce_and_scan(cluster: &Cluster, visit: &Visit, boot: u6
     cluster.inspection(1, number).await.inspection.unwrap()
 }
 
-/// Runs a complete pass on [`full_lane`] through node 1, up to the barrier order. `boot` must increase with each call.
+/// Runs a complete pass on [`full_lane`] through node 1, until the lane sends its order to the barrier. `boot` is the
+/// devices' boot number, and must increase with each call.
 pub(crate) async fn scan_visit(cluster: &Cluster, inspection: u64, visit: &Visit, boot: u64) {
     let channel = cluster.nodes[&1].channel.clone();
     let source = ReadingSource::new(7, SensorSet::Basic);
@@ -93,7 +94,7 @@ pub(crate) async fn scan_visit(cluster: &Cluster, inspection: u64, visit: &Visit
         .await;
 }
 
-/// Releases a container, with a second officer if that is needed, as after a radiation alarm.
+/// Releases a container. A second officer confirms the release if required, for example after a radiation alarm.
 async fn release(cluster: &Cluster, inspection: u64, request_id: &str) {
     for officer in ["ana", "ben"] {
         let adjudicate = pb::AdjudicateRequest {
@@ -106,11 +107,11 @@ async fn release(cluster: &Cluster, inspection: u64, request_id: &str) {
             reason: "looked at".to_owned(),
             ..pb::AdjudicateRequest::default()
         };
-        let ruled = cluster
+        let response = cluster
             .inspection_client(1)
             .adjudicate(deadline(adjudicate, RPC_TIMEOUT))
             .await;
-        if !ruled.unwrap().into_inner().awaits_officer {
+        if !response.unwrap().into_inner().awaits_officer {
             return;
         }
     }

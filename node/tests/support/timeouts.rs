@@ -4,10 +4,12 @@ use std::time::Duration;
 
 use portcullis_config::NodeConfig;
 
-/// How soon a test cluster replaces a silent leader. The shipped defaults suit dedicated machines and are shorter than both.
+/// How soon a test cluster replaces an unresponsive leader. The production defaults suit dedicated machines, and are
+/// even shorter than `Short`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Timeouts {
-    /// The default: a busy machine does not cause an election, so a test can treat any outage as a failure.
+    /// The default for tests. Long enough that a busy machine does not cause an election, so a test can treat any
+    /// outage as a failure.
     ///
     /// The first election and a leadership transfer do not wait for a timeout.
     Long,

@@ -11,8 +11,8 @@ const POLL_BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::
 
 /// Polls `probe` until it returns `Ok`. After `DEADLINE`, panics with the last error.
 pub(crate) async fn eventually<T>(description: &str, mut probe: impl AsyncFnMut() -> Result<T, String>) -> T {
-    // The probe may start a process. Take the cluster slot first, so that waiting for it does not count against the
-    // deadline.
+    // The probe may start a process, which needs one of the slots that limit how many tests run clusters at once. Take
+    // the slot first, so that waiting for it does not count against the deadline.
     take_cluster_slot();
     let end = Instant::now() + DEADLINE;
     // Back off, because most probes start a process that competes with the nodes for CPU.

@@ -47,7 +47,8 @@ async fn documented_procedure_activates_a_policy_with_the_reported_hold_rate() {
         .output();
     let output = tokio::time::timeout(COMMAND_TIMEOUT, shell).await.unwrap().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let [report, second, rollout, search] = ["result/report", "second/report", "policy-rollout", "inspection-search"]
+    let [report, second_report, rollout, search] =
+        ["result/report", "second/report", "policy-rollout", "inspection-search"]
         .map(|name| read_json(&folder.path().join(format!("{name}.json"))));
 
     let reported_rate = &report["hold_rate"];
@@ -60,11 +61,13 @@ async fn documented_procedure_activates_a_policy_with_the_reported_hold_rate() {
         report["detection"]["low"].as_f64() > reported_rate["value"].as_f64(),
         "{report}"
     );
+    // Counts the compliant (`honest`) containers that were held for a cause: `found` is a score or a finding, and
+    // `not_seen` is an inconclusive scan.
     let count = |load: &Value, cause: &str| load["honest"][cause]["count"].as_u64().unwrap();
     let loads = report["by_load"].as_array().unwrap().iter();
-    let by_cause = loads.map(|load| count(load, "found") + count(load, "not_seen"));
-    assert_eq!(by_cause.sum::<u64>(), 3, "{report}");
-    for rates in [&report, &report["baseline"], &second, &second["baseline"]] {
+    let holds_per_load = loads.map(|load| count(load, "found") + count(load, "not_seen"));
+    assert_eq!(holds_per_load.sum::<u64>(), 3, "{report}");
+    for rates in [&report, &report["baseline"], &second_report, &second_report["baseline"]] {
         let parts = rates["hold_parts"].as_array().unwrap();
         let sum = |field: &str| {
             parts
@@ -75,25 +78,25 @@ async fn documented_procedure_activates_a_policy_with_the_reported_hold_rate() {
         assert_eq!(sum("/held/count").unwrap(), rates["hold_rate"]["count"], "{rates}");
         assert_eq!(sum("/scans").unwrap(), rates["hold_rate"]["of"], "{rates}");
     }
-    assert_eq!(second["baseline"]["policy_digest"], report["policy_digest"]);
-    let projected = |rates: &Value| rates["by_load"][0]["threats"]["found"]["of"].as_u64().unwrap();
-    assert_eq!(projected(&second["baseline"]), projected(&second));
+    assert_eq!(second_report["baseline"]["policy_digest"], report["policy_digest"]);
+    let projected_threat_count = |rates: &Value| rates["by_load"][0]["threats"]["found"]["of"].as_u64().unwrap();
+    assert_eq!(projected_threat_count(&second_report["baseline"]), projected_threat_count(&second_report));
     let page = std::fs::read_to_string(folder.path().join("second/report.html")).unwrap();
     assert!(page.contains("of projected threats found in laden containers") && page.contains("Before: commissioned"));
     assert_eq!(rollout["rollout"]["state"], "running", "{rollout}");
     let tiers = search["results"].as_array().unwrap().iter();
     let tiers = Vec::from_iter(tiers.map(|item| item["inspection"]["conclusion"]["tier"].as_str().unwrap()));
-    let held = tiers.iter().filter(|tier| **tier != "release").count() as f64 / tiers.len() as f64;
+    let measured_hold_rate = tiers.iter().filter(|tier| **tier != "release").count() as f64 / tiers.len() as f64;
     let interval = reported_rate["low"].as_f64().unwrap()..=reported_rate["high"].as_f64().unwrap();
     assert!(
-        tiers.len() == 48 && interval.contains(&held),
+        tiers.len() == 48 && interval.contains(&measured_hold_rate),
         "{tiers:?} against {reported_rate}"
     );
 
     let policies = run(&["policy", "ls", "--endpoint", &demo.endpoints[0]]).await.ok_json();
     assert_eq!(policies["policies"][0]["name"], "commissioned", "{policies}");
-    assert!(second["image_model"]["scans"].as_u64() >= Some(30), "{second}");
-    for report in [report, second] {
+    assert!(second_report["image_model"]["scans"].as_u64() >= Some(30), "{second_report}");
+    for report in [report, second_report] {
         let families = report["thresholds"].as_array().unwrap();
         let nuclear = families.iter().find(|item| item["family"] == "nuclear").unwrap();
         assert_eq!(nuclear["before"], nuclear["after"]);
@@ -155,9 +158,9 @@ async fn insufficient_training_data_is_rejected_or_only_evaluated() {
     assert_eq!(report["data"]["duplicates"][0]["file"], "copy.jpg");
     assert_eq!(report["data"]["unreadable"][0]["file"], "<b>broken.png");
     let injected = report["portal"]["injected"].as_array().unwrap();
-    let held = |nth: usize| injected[nth]["held"]["value"].as_f64().unwrap();
+    let hold_rate_for_source = |nth: usize| injected[nth]["held"]["value"].as_f64().unwrap();
     assert!(
-        held(0) < 0.5 && held(4) > 0.8,
+        hold_rate_for_source(0) < 0.5 && hold_rate_for_source(4) > 0.8,
         "the weakest and the strongest source: {injected:?}"
     );
     let page = std::fs::read_to_string(out.join("report.html")).unwrap();

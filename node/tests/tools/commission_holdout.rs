@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::support::{portcullis, test_data};
 
 const TIMEOUT: Duration = Duration::from_secs(1_800);
-/// File names end in a counter. A larger gap between consecutive counters starts a new shipment.
+/// File names end in a counter. If two consecutive counters differ by more than this, the second starts a new shipment.
 const MAX_COUNTER_GAP: u32 = 16;
 
 /// Copies the scans of the selected shipments to `to`, and adds a shipment column to their labels.
@@ -17,12 +17,12 @@ fn copy_subset(scans: &Path, to: &Path, is_selected: impl Fn(u32) -> bool) {
     let mut rows = Vec::from_iter(labels.lines());
     let mut selected = format!("{},shipment\n", rows.remove(0));
     rows.sort_unstable();
-    let (mut shipment, mut last) = (0, 0_u32);
+    let (mut shipment, mut previous_counter) = (0, 0_u32);
     for row in rows {
         let (name, _) = row.split_once(".jpg").unwrap();
         let counter = u32::from_str_radix(&name[name.len() - 6..], 16).unwrap();
-        shipment += u32::from(last.abs_diff(counter) > MAX_COUNTER_GAP);
-        last = counter;
+        shipment += u32::from(previous_counter.abs_diff(counter) > MAX_COUNTER_GAP);
+        previous_counter = counter;
         if is_selected(shipment) {
             let file = format!("{name}.jpg");
             fs::create_dir_all(to.join(&file).parent().unwrap()).unwrap();

@@ -16,15 +16,16 @@ const DEMO_TIMEOUT: Duration = Duration::from_secs(110);
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: demo"]
 async fn leader_crash_and_paused_lane_host_do_not_change_conclusions() {
-    // One demo at a time: the test holds one cluster slot.
+    // Run the demos one after another, because each test is allowed only one cluster at a time.
     let (baseline, _) = run_demo(None).await;
-    let killed = run_until_drill_passes("kill-leader@40", |_| true).await;
-    // In about one run in ten, the paused node has no command in flight and nothing is fenced, so retry.
-    let paused = run_until_drill_passes("pause-lane-host@40", |report| {
+    let leader_crash_reports = run_until_drill_passes("kill-leader@40", |_| true).await;
+    // When the paused node resumes, its stale commands must be rejected (fenced). In about one run in ten it has no
+    // command in flight, so retry until a command is fenced.
+    let paused_host_reports = run_until_drill_passes("pause-lane-host@40", |report| {
         report["fenced_commands"].as_u64() > Some(0)
     })
     .await;
-    for report in [&baseline].into_iter().chain(&killed).chain(&paused) {
+    for report in [&baseline].into_iter().chain(&leader_crash_reports).chain(&paused_host_reports) {
         let containers = &report["containers"];
         assert_eq!(
             (&containers["announced"], &containers["concluded"]),
@@ -55,7 +56,7 @@ async fn leader_crash_and_paused_lane_host_do_not_change_conclusions() {
             "{report}"
         );
     }
-    for report in killed.iter().chain(&paused) {
+    for report in leader_crash_reports.iter().chain(&paused_host_reports) {
         assert!(report["recovery_ms"].as_u64().is_some(), "{report}");
     }
 }
@@ -77,11 +78,13 @@ async fn with_a_scan_budget_the_rest_is_released_on_documents_and_every_threat_i
     assert_eq!(count("/containers/concluded"), scanned, "{report}");
     assert_eq!(count("/containers/on_documents"), 200 - scanned, "{report}");
     assert_eq!(sum(&mut selection["channels"].as_object().unwrap().values()), 200);
-    // The sampling key is random, and the scan count may deviate from the budget by at most 12.
-    let used = selection["budget_used_percent"].as_f64().unwrap();
-    assert!((24.0..=36.0).contains(&used), "{report}");
+    // The sampling key is random, so the number of scans varies. It may deviate from the budget by at most 12
+    // containers, which is 6 percentage points.
+    let scanned_percent = selection["budget_used_percent"].as_f64().unwrap();
+    assert!((24.0..=36.0).contains(&scanned_percent), "{report}");
 
     assert_eq!(count("/selection/examinations"), count("/decisions/exam"), "{report}");
+    // `/truth/threats` counts the containers with a threat as `[released, reviewed, examined]`.
     assert_eq!(count("/selection/threats/found"), count("/truth/threats/2"), "{report}");
     let missed = count("/selection/threats/released_on_documents") + count("/selection/threats/released_after_scan");
     assert_eq!(missed, count("/truth/threats/0"), "{report}");
@@ -90,8 +93,8 @@ async fn with_a_scan_budget_the_rest_is_released_on_documents_and_every_threat_i
     assert!(threats > 0 && count("/selection/examinations") > 0, "{report}");
 }
 
-/// Reruns the demo until the fault has run as a passing drill and some report satisfies `accept`. Returns the reports
-/// of all attempts, because the invariants must hold in each.
+/// Reruns the demo until the drill that injects `fault` has passed at least once, and some report satisfies `accept`.
+/// Returns the reports of all attempts, because the invariants must hold in each.
 async fn run_until_drill_passes(fault: &str, accept: impl Fn(&Value) -> bool) -> Vec<Value> {
     let (mut reports, mut any_passed) = (Vec::new(), false);
     for _ in 0..4 {
@@ -130,14 +133,14 @@ async fn run_demo(fault: Option<&str>) -> (Value, bool) {
     ];
     arguments.extend(fault.into_iter().flat_map(|fault| ["--fault", fault]));
     let output = match fault {
-        // The demo's own timeouts are short.
+        // A fault needs a quick failover, so keep the demo's own short election timeouts.
         Some(_) => portcullis(&arguments, DEMO_TIMEOUT).await,
         None => portcullis_with_timeouts(Timeouts::Long, &arguments, DEMO_TIMEOUT).await,
     };
     let report = output.ok_json();
     let passed = output.stderr.contains("drill passed");
-    // On a busy machine the failure detector may suspect a node just then. The cluster then refuses the drill, and the
-    // demo injects the fault with a signal instead.
+    // On a busy machine the failure detector may suspect a node just as the drill is due. The cluster then refuses the
+    // drill, and the demo injects the fault with a signal instead.
     let refused = output.stderr.contains("no drill can start");
     assert_eq!(passed || refused, fault.is_some(), "{output:?}");
     assert_eq!(report["faults"].as_array().unwrap().len(), usize::from(fault.is_some()));

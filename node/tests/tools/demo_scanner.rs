@@ -125,6 +125,7 @@ async fn continuous_demo_joins_files_from_three_devices_into_one_case() {
         is_decided.then(|| case.clone()).ok_or(case.to_string())
     })
     .await;
+    // `joined` means that a scan had no container number, and the lane matched it to this container.
     let scans = case["scans"].as_array().unwrap().iter();
     assert_eq!(
         Vec::from_iter(scans.map(|scan| scan["joined"] == true)),

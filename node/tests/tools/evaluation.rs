@@ -37,12 +37,12 @@ async fn trained_policy_meets_its_error_rates_in_its_scenario() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("calm.toml");
     let file = file.to_str().unwrap();
-    let calm = scenario_path("calm.toml");
+    let calm_scenario = scenario_path("calm.toml");
     let trained = run_json(&[
         "policy",
         "learn",
         "--world",
-        &calm,
+        &calm_scenario,
         "--containers",
         "30000",
         "--to",
@@ -56,7 +56,7 @@ async fn trained_policy_meets_its_error_rates_in_its_scenario() {
         "evaluate",
         "fusion",
         "--world",
-        &calm,
+        &calm_scenario,
         "--containers",
         "20000",
         "--policy",
@@ -68,6 +68,7 @@ async fn trained_policy_meets_its_error_rates_in_its_scenario() {
     assert!(false_positive_rate < 0.135, "{false_positive_rate}");
     assert!(rate_value(&report, "missed") < 0.05, "{report}");
     assert!(report["missed"]["low"].as_f64() >= report["bayes_limit_missed"]["low"].as_f64());
+    // `claimed_needless` is the false positive rate that the fusion method predicts for itself.
     let naive = &report["naive"];
     let naive_false_positive_rate = rate_value(naive, "needless_review") + rate_value(naive, "needless_exam");
     assert!(

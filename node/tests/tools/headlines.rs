@@ -40,7 +40,7 @@ fn with_event(case: &Inspection, event: Event) -> Inspection {
     case
 }
 
-/// Screens a visit with every detector, and from above too if the policy orders a rescan.
+/// Screens a visit with every detector. If the policy orders a rescan, adds an X-ray image taken from above.
 fn screen_visit(policy: &Policy, models: &LearnedModels, source: &ReadingSource, visit: &Visit) -> Inspection {
     let readings = |modality| {
         (
@@ -150,7 +150,7 @@ struct Tally {
     decided_by_score: u32,
     /// Cases in `decided_by_score` where an image was decisive and contains a hidden object.
     decided_by_image: u32,
-    /// Cases in `decided_by_image` whose first mark overlaps a hidden object.
+    /// Cases in `decided_by_image` where the first region marked on the image overlaps a hidden object.
     marks_on_object: u32,
 }
 
@@ -176,8 +176,8 @@ fn check_headlines(seed: u64, cases: u32) -> Tally {
         ..PortOptions::for_terminal("T1").unwrap()
     };
     let source = ReadingSource::new(seed, SensorSet::Full);
-    let shown = |case: &Inspection| {
-        let shown = encode_inspection_for(
+    let render = |case: &Inspection| {
+        let encoded_case = encode_inspection_for(
             Audience::Customs,
             case,
             Some(&policy),
@@ -185,12 +185,12 @@ fn check_headlines(seed: u64, cases: u32) -> Tally {
             Timestamp::ZERO,
         );
         let report = ScreeningReport {
-            case: &shown,
+            case: &encoded_case,
             readings: &[],
             not_checked: &[],
             inputs: &[],
         };
-        (report.html(), shown)
+        (report.html(), encoded_case)
     };
     let mut tally = Tally::default();
     for visit in PortPlan::new(seed, 5 * cases, options).visits() {
@@ -201,8 +201,8 @@ fn check_headlines(seed: u64, cases: u32) -> Tally {
         let case = screen_visit(&policy, &models, &source, visit);
         let tier = case.conclusion.as_ref().unwrap().verdict.tier;
         for (case, status) in later_states(&case, tier) {
-            let (page, shown) = shown(&case);
-            let headline = shown.headline.unwrap();
+            let (page, encoded_case) = render(&case);
+            let headline = encoded_case.headline.unwrap();
             assert_eq!(headline.sentence, format!("{status} {}", headline.reason));
             let in_console = format!("{status}</b> {}</p>", headline.reason);
             assert!(
@@ -212,27 +212,28 @@ fn check_headlines(seed: u64, cases: u32) -> Tally {
         }
         tally.cases += u32::from(tier != Tier::Release);
 
-        let (page, shown) = shown(&case);
-        let headline = shown.headline.unwrap();
+        let (page, encoded_case) = render(&case);
+        let headline = encoded_case.headline.unwrap();
         let Some(pb::reason::Reason::ScoreReached(score)) = headline.cause.unwrap().reason else {
             continue;
         };
-        let sums = shown.explanation.unwrap().families;
-        let sum = sums.iter().find(|sum| sum.family == score.family).unwrap();
-        let largest = sum
+        let family_scores = encoded_case.explanation.unwrap().families;
+        let family_score = family_scores.iter().find(|family_score| family_score.family == score.family).unwrap();
+        let largest = family_score
             .contributions
             .iter()
             .max_by_key(|item| item.adds_milli_decibans)
             .unwrap();
-        // The base rate alone can be above a threshold that a rescan has lowered.
-        let largest = Some(largest.modality).filter(|_| largest.adds_milli_decibans > 0);
-        // The headline may cite a finding that adds at least 3 dB instead of a larger contribution that has no finding.
+        // There may be no positive contribution: if a rescan has lowered the threshold, the prior alone can exceed it.
+        let strongest_modality = Some(largest.modality).filter(|_| largest.adds_milli_decibans > 0);
+        // The headline normally cites the largest contribution. If that contribution has no finding, the headline may
+        // instead cite a finding that adds at least 3 decibans.
         let cites_finding = headline.decisive.as_ref().is_some_and(|cited| {
-            let mut matching = sum.contributions.iter().filter(|item| item.modality == cited.modality);
+            let mut matching = family_score.contributions.iter().filter(|item| item.modality == cited.modality);
             cited.finding.is_some() && matching.any(|item| item.adds_milli_decibans >= 3_000)
         });
         let cited = headline.decisive.as_ref().map(|item| item.modality);
-        assert!(cited == largest || cites_finding, "{}", headline.sentence);
+        assert!(cited == strongest_modality || cites_finding, "{}", headline.sentence);
         tally.decided_by_score += 1;
 
         let Some(decisive) = headline.decisive else { continue };
@@ -245,7 +246,7 @@ fn check_headlines(seed: u64, cases: u32) -> Tally {
             continue;
         };
         // A headline about the whole load has no position. In that case, expect the decisive image's first mark.
-        let image = shown
+        let image = encoded_case
             .evidence
             .iter()
             .find(|item| item.modality == decisive.modality)
@@ -256,15 +257,15 @@ fn check_headlines(seed: u64, cases: u32) -> Tally {
             .and_then(|finding| finding.place)
             .or_else(|| marks.next());
         if let Some(place) = place {
-            let tenths = (place.from_front_mm + 50) / 100;
-            let position = format!(">{}.{} m from the front", tenths / 10, tenths % 10);
+            let decimetres = (place.from_front_mm + 50) / 100;
+            let position = format!(">{}.{} m from the front", decimetres / 10, decimetres % 10);
             assert!(
                 first_mark(&page).contains(&position),
                 "{position}: {}",
                 first_mark(&page)
             );
         }
-        let hit = place.and_then(|place| place.pixels).is_some_and(|mark| {
+        let mark_is_on_object = place.and_then(|place| place.pixels).is_some_and(|mark| {
             let mark = portcullis_simulator::PixelBox {
                 columns: mark.column..mark.column + mark.width,
                 rows: mark.row..mark.row + mark.height,
@@ -272,8 +273,8 @@ fn check_headlines(seed: u64, cases: u32) -> Tally {
             hidden.iter().any(|object| object.bounds.overlaps(&mark))
         });
         tally.decided_by_image += 1;
-        tally.marks_on_object += u32::from(hit);
-        if !hit {
+        tally.marks_on_object += u32::from(mark_is_on_object);
+        if !mark_is_on_object {
             println!("{}, {}: {}", visit.equipment, visit.truth.summary(), headline.sentence);
         }
     }

@@ -94,15 +94,18 @@ impl ComposeCluster {
 }
 
 /// Removes the cluster and its images on drop, even if the test panics.
-struct CleanupGuard(ComposeCluster, [String; 2]);
+struct CleanupGuard {
+    cluster: ComposeCluster,
+    images: [String; 2],
+}
 
 impl Drop for CleanupGuard {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            let _ = self.0.command("logs --tail 20").status();
+            let _ = self.cluster.command("logs --tail 20").status();
         }
-        let _ = self.0.command("down --volumes --timeout 5").output();
-        let _ = std::process::Command::new("docker").arg("rmi").args(&self.1).output();
+        let _ = self.cluster.command("down --volumes --timeout 5").output();
+        let _ = std::process::Command::new("docker").arg("rmi").args(&self.images).output();
     }
 }
 
@@ -126,7 +129,10 @@ async fn compose_cluster_survives_crash_partition_upgrade_and_drill() {
         .unwrap();
     run(Command::new("docker").arg("tag").args(&images)).await.unwrap();
     let mut cluster = ComposeCluster::new(project, images[0].clone()).await;
-    let _cleanup = CleanupGuard(cluster.clone(), images.clone());
+    let _cleanup = CleanupGuard {
+        cluster: cluster.clone(),
+        images: images.clone(),
+    };
     cluster.compose("up --detach").await.unwrap();
     cluster.wait_until_healthy().await;
     eventually("the operator role is granted", async || {

@@ -38,8 +38,8 @@ fn explanation_sentence(case: &Value) -> &str {
 
 #[tokio::test]
 async fn table_output_fits_one_screen_and_omits_zero_contributions() {
-    let (declaration, pass) = (sample("declaration.xml"), sample("caesium.n42"));
-    let line = ["screen", "--declaration", &declaration, "--n42", &pass, "-o", "table"];
+    let (declaration, n42_file) = (sample("declaration.xml"), sample("caesium.n42"));
+    let line = ["screen", "--declaration", &declaration, "--n42", &n42_file, "-o", "table"];
     let short = run(&line).await.stdout;
     assert!(short.lines().count() <= 24 && short.contains("Cs-137"), "{short}");
     assert!(
@@ -64,8 +64,8 @@ async fn output_discloses_that_the_image_model_was_trained_on_simulated_scans() 
 
 #[tokio::test]
 async fn compliant_samples_are_released_and_missing_sensors_are_listed() {
-    let (declaration, image, pass) = (sample("declaration.xml"), sample("honest.png"), sample("quiet.n42"));
-    let screened = screen(&["--declaration", &declaration, "--image", &image, "--n42", &pass]).await;
+    let (declaration, image, n42_file) = (sample("declaration.xml"), sample("honest.png"), sample("quiet.n42"));
+    let screened = screen(&["--declaration", &declaration, "--image", &image, "--n42", &n42_file]).await;
     assert_eq!(screened["tier"], "release", "{screened}");
     assert_eq!(
         screened["not_checked"],
@@ -80,14 +80,14 @@ async fn html_report_shows_image_and_spectrum_and_escapes_declared_text() {
     let [declaration, report] = ["declaration.xml", "case.html"].map(|name| path_string(folder.path().join(name)));
     let declared = std::fs::read_to_string(sample("declaration.xml")).unwrap();
     std::fs::write(&declaration, declared.replace("Green coffee", "&lt;script&gt;")).unwrap();
-    let (image, pass) = (sample("hidden.png"), sample("caesium.n42"));
+    let (image, n42_file) = (sample("hidden.png"), sample("caesium.n42"));
     let screened = screen(&[
         "--declaration",
         &declaration,
         "--image",
         &image,
         "--n42",
-        &pass,
+        &n42_file,
         "--report",
         &report,
     ])
@@ -143,6 +143,7 @@ async fn a_labelled_folder_is_scored_by_detector_and_an_unreadable_file_fails_th
     let [spectra, images] = report["by_detector"].as_array().unwrap().as_slice() else {
         panic!("{report}")
     };
+    // `held` has the hold rate for each labelled class. The class `none` contains the files without a threat.
     let counts = |rate: &Value| (rate["count"].as_u64().unwrap(), rate["of"].as_u64().unwrap());
     assert_eq!(
         [
@@ -219,9 +220,9 @@ async fn live_and_offline_screening_identify_cobalt_with_or_without_a_declared_p
             .await
             .ok_json()
     };
-    let [pass, image] =
+    let [n42_file, image] =
         ["n42/passthrough.n42", "recorded/xray-original/02.jpg"].map(|name| path_string(data.join(name)));
-    let files = ["--n42", &pass, "--image", &image, "--size-type", "45G1"];
+    let files = ["--n42", &n42_file, "--image", &image, "--size-type", "45G1"];
     let key = path_string(demo.dir.join("keys/lane-2-radiation.key"));
     for (declaration, container) in [
         ("wco-dm/declarations/TT_IM004a.xml", "TSTU2000013"),
@@ -257,6 +258,7 @@ async fn live_and_offline_screening_identify_cobalt_with_or_without_a_declared_p
                 "{}",
                 explanation_sentence(case)
             );
+            // The image must be usable: an `ability` of `shielded` means that the scan was inconclusive.
             assert_ne!(evidence(case, "radiography")["total"]["ability"], "shielded", "{case}");
         }
         let weights = |case| evidence(case, "radiation")["total"]["weights"].clone();

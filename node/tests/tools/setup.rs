@@ -126,7 +126,7 @@ impl Installation {
     }
 }
 
-/// The supervisor's child processes, oldest first.
+/// Returns the PIDs of the services that the `setup` process supervises, oldest first.
 fn service_pids(setup: &Child) -> Vec<i32> {
     let id = setup.id().unwrap();
     let children = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap();
@@ -237,14 +237,14 @@ async fn expired_certificates_are_renewed_and_reloaded_by_a_running_gateway() {
     // Revoke the gateway's original certificate, then kill the node to force the gateway to reconnect.
     site.run(&format!("pki revoke --dir {CA_DIR} system/gateway")).await;
     site.run("setup --dir site --renew").await;
-    let before = service_pids(&setup);
-    kill_process(Pid::from_raw(before[0]).unwrap(), Signal::KILL).unwrap();
+    let pids_before = service_pids(&setup);
+    kill_process(Pid::from_raw(pids_before[0]).unwrap(), Signal::KILL).unwrap();
     site.run("cluster wait --timeout 1m").await;
     site.scan().await;
-    let after = service_pids(&setup);
+    let pids_after = service_pids(&setup);
     assert!(
-        !after.contains(&before[0]) && after.contains(&before[1]),
-        "{before:?} {after:?}"
+        !pids_after.contains(&pids_before[0]) && pids_after.contains(&pids_before[1]),
+        "{pids_before:?} {pids_after:?}"
     );
     stop(setup).await;
 }
@@ -300,7 +300,7 @@ async fn document_folder_imports_every_format_and_writes_responses() {
     let setup = site.setup("--address 127.0.0.1 --document-folder in").await;
     let sample = |path: &str| std::fs::read(data.join(path)).unwrap();
     let barbados = |name: &str| sample(&format!("asycuda-manifest/barbados-{name}.xml"));
-    let put = |name: &str, content: &[u8]| std::fs::write(site.path("in").join(name), content).unwrap();
+    let write_document = |name: &str, content: &[u8]| std::fs::write(site.path("in").join(name), content).unwrap();
     let wait_for_response = async |suffix: &str| {
         Box::pin(eventually("the file is answered", async || {
             let entries = std::fs::read_dir(site.path("in/answers")).into_iter().flatten();
@@ -314,10 +314,11 @@ async fn document_folder_imports_every_format_and_writes_responses() {
     };
     let show_case =
         async |container: &str| site.run(&format!("inspection show {container}")).await["inspection"].clone();
+    // `release_gate` lists the conditions that still block the release of the container.
     let awaits_house_bills = |case: &Value| case["release_gate"].to_string().contains("house_bills");
 
-    put("0.xml", &barbados("2-houses")[..2000]);
-    put("1.xml", &barbados("1-manifest"));
+    write_document("0.xml", &barbados("2-houses")[..2000]);
+    write_document("1.xml", &barbados("1-manifest"));
     wait_for_response("-ACCEPTED-1.xml.txt").await;
     assert!(awaits_house_bills(&show_case("EXLU1000042").await) && site.path("in/0.xml").exists());
 
@@ -329,11 +330,11 @@ async fn document_folder_imports_every_format_and_writes_responses() {
         ("6.xlsx", sample("faults-0.3/38-title-block.xlsx")),
         ("7.edi", sample("edifact-ifcsum/ifcsum.edi")),
     ];
-    put("~$other.xlsx", b"a lock file");
+    write_document("~$other.xlsx", b"a lock file");
     for (name, content) in &files {
-        put(name, content);
+        write_document(name, content);
     }
-    put("8.xml", b"<Invoice><Total>12</Total></Invoice>");
+    write_document("8.xml", b"<Invoice><Total>12</Total></Invoice>");
     for (name, _) in &files {
         wait_for_response(&format!("-ACCEPTED-{name}.txt")).await;
     }
@@ -355,9 +356,9 @@ async fn document_folder_imports_every_format_and_writes_responses() {
         ("EXLU6000030", "ethanol"),
     ] {
         let case = show_case(container).await;
-        let is_open = case["release_gate"][0].is_object();
+        let has_release_condition = case["release_gate"][0].is_object();
         assert!(
-            is_open && !awaits_house_bills(&case) && case.to_string().to_lowercase().contains(expected),
+            has_release_condition && !awaits_house_bills(&case) && case.to_string().to_lowercase().contains(expected),
             "{case}"
         );
     }

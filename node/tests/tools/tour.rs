@@ -86,10 +86,10 @@ async fn tour_runs_from_scan_to_seizure_and_cleans_up() {
         demo.wait_for_line(&substitute(line)).await;
     }
 
-    let mut exports = String::new();
+    let mut export_lines = String::new();
     for step in steps {
         let (commands, excerpt) = (
-            substitute(&format!("{exports}{}", step.commands)),
+            substitute(&format!("{export_lines}{}", step.commands)),
             substitute(step.excerpt),
         );
         // Copied files are processed asynchronously, so `show` is retried. All other commands run once.
@@ -98,7 +98,7 @@ async fn tour_runs_from_scan_to_seizure_and_cleans_up() {
         } else if let Err(error) = run(&commands, &excerpt).await {
             panic!("{error}");
         }
-        exports.extend(
+        export_lines.extend(
             step.commands
                 .split_inclusive('\n')
                 .filter(|line| line.starts_with("export ")),

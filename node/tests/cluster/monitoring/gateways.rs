@@ -49,18 +49,18 @@ impl Site {
         run(&Vec::from_iter(line.split(' '))).await
     }
 
-    /// Starts a gateway, and returns the address of its metrics.
+    /// Starts a gateway, and returns its process and the address of its metrics endpoint.
     fn start_gateway(&self, kind: &str, config_flag: &str, settings: &str) -> (Child, String) {
         let (address, file) = (free_port().unwrap().to_string(), self.path(&format!("{kind}.toml")));
         // The EDI gateway takes the address from its config file. The scanner gateway takes it from the environment, as
         // it does under systemd.
-        let (setting, default) = match kind {
+        let (config_line, env_address) = match kind {
             "edi" => (format!("metrics = {address:?}"), "127.0.0.1:0"),
             _ => (String::new(), address.as_str()),
         };
-        fs::write(&file, format!("{setting}\nsettle_ms = 0\n{settings}")).unwrap();
+        fs::write(&file, format!("{config_line}\nsettle_ms = 0\n{settings}")).unwrap();
         let child = portcullis_process()
-            .env("DEFAULT_METRICS_ADDRESS", default)
+            .env("DEFAULT_METRICS_ADDRESS", env_address)
             .args([kind, "run", "--endpoint", &self.cluster.endpoint(1), config_flag])
             .arg(file)
             .stdout(std::process::Stdio::null())
@@ -74,7 +74,7 @@ impl Site {
         self.start_gateway("scanner", "--config", settings)
     }
 
-    /// Waits until the node's log contains `text` after its first `from` bytes, and returns that part.
+    /// Waits until `text` appears in the node's log after byte offset `from`. Returns the log from that offset on.
     async fn wait_for_log(&self, from: usize, text: &str) -> String {
         eventually(text, async || {
             let log = self.cluster.nodes[&1].stderr().split_off(from);
@@ -154,7 +154,7 @@ async fn the_panels_of_gateways_standby_and_backups_have_data() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: telemetry"]
 async fn gateway_scans_are_traced_and_restart_does_not_log_old_changes() {
-    let Some((_collector, [address, _], exported, _folder)) = start_collector().await else {
+    let Some((_collector, [address, _], collector_log, _folder)) = start_collector().await else {
         return;
     };
     let mut site = Site::start().await;
@@ -199,7 +199,7 @@ async fn gateway_scans_are_traced_and_restart_does_not_log_old_changes() {
         eventually(&format!("{container} has a complete trace"), async || {
             let case = site.case(container).await?;
             let spans = trace_spans(
-                &fs::read_to_string(&exported).unwrap(),
+                &fs::read_to_string(&collector_log).unwrap(),
                 case["trace_id"].as_str().ok_or("no trace")?,
             );
             let count = |name: &str| spans.iter().filter(|(span, _)| span.contains(name)).count();
@@ -218,7 +218,7 @@ async fn gateway_scans_are_traced_and_restart_does_not_log_old_changes() {
     eventually("the reassigned scan's trace includes its first analysis", async || {
         let case = site.case(CORRECTED).await?;
         let spans = trace_spans(
-            &fs::read_to_string(&exported).unwrap(),
+            &fs::read_to_string(&collector_log).unwrap(),
             case["trace_id"].as_str().ok_or("no trace")?,
         );
         let count = |name: &str| spans.iter().filter(|(span, _)| span.contains(name)).count();
@@ -227,13 +227,13 @@ async fn gateway_scans_are_traced_and_restart_does_not_log_old_changes() {
             .ok_or(format!("{spans:?}"))
     })
     .await;
-    let exported = fs::read_to_string(&exported).unwrap();
+    let collector_log = fs::read_to_string(&collector_log).unwrap();
     assert!(
-        exported
+        collector_log
             .lines()
             .any(|line| line.contains("portcullis.revokes") && line.contains("true"))
     );
-    assert!(!exported.contains("Brenholm"));
+    assert!(!collector_log.contains("Brenholm"));
 
     let log = site
         .wait_for_log(restart_offset, &format!("alarm raised alarm=radiation:{ANNOUNCED}"))

@@ -78,7 +78,7 @@ async fn events_keep_their_order_and_ids_across_retries_replays_and_a_restore() 
     assert_eq!(respond_to_next(503).await, unanswered.event);
     wait_for_state("stalled").await;
     // Skip further retries of the first event, since attempts may have timed out in the meantime.
-    let second = loop {
+    let second_event = loop {
         let pending = PendingDelivery::accept(&listener).await;
         if pending.event != unanswered.event {
             break pending.respond(410).await;
@@ -86,22 +86,22 @@ async fn events_keep_their_order_and_ids_across_retries_replays_and_a_restore() 
         pending.respond(200).await;
     };
     assert_eq!(
-        (&unanswered.event["subject"], &second["subject"]),
+        (&unanswered.event["subject"], &second_event["subject"]),
         (&"MSKU1234565".into(), &"CSQU3054383".into())
     );
     wait_for_state("suspended").await;
 
-    let too_early = cli(&["webhook", "replay", "gate", "--from", "0"]).await;
-    assert!(too_early.stderr.contains("began at entry"), "{too_early:?}");
+    let replay_before_creation = cli(&["webhook", "replay", "gate", "--from", "0"]).await;
+    assert!(replay_before_creation.stderr.contains("began at entry"), "{replay_before_creation:?}");
     let replay = ["webhook", "replay", "gate", "--from", &first_entry.to_string()];
     cli(&replay).await.ok_json();
     assert_eq!(
         [respond_to_next(200).await, respond_to_next(200).await],
-        [unanswered.event.clone(), second.clone()]
+        [unanswered.event.clone(), second_event.clone()]
     );
     eventually("the cursor is committed", async || {
         let cursor = wait_for_state("active").await["committed_entry"].as_u64().unwrap();
-        (cursor > super::entry_number(&second))
+        (cursor > super::entry_number(&second_event))
             .then_some(())
             .ok_or(cursor.to_string())
     })
@@ -121,11 +121,12 @@ async fn events_keep_their_order_and_ids_across_retries_replays_and_a_restore() 
     cli(&replay).await.ok_json();
     assert_eq!(
         [respond_to_next(200).await, respond_to_next(200).await],
-        [unanswered.event, second.clone()]
+        [unanswered.event, second_event.clone()]
     );
     let restored = respond_to_next(200).await;
     assert_eq!(restored["type"], "portcullis.event.restored");
-    assert!(restored["source"] != second["source"] && restored["sequence"].as_str() > second["sequence"].as_str());
+    assert!(restored["source"] != second_event["source"]
+        && restored["sequence"].as_str() > second_event["sequence"].as_str());
 }
 
 /// Backs up the node and restores it as a new cluster at the same address.

@@ -18,14 +18,16 @@ use crate::tls_cluster::TestSeaport;
 use crate::webhooks::scripted::PendingDelivery;
 
 const ADMIN: &str = "person-ana";
-/// Also an analyst and a privacy officer.
+/// A customs officer who also has the analyst and privacy officer roles.
 pub(crate) const OFFICER: &str = "person-ben";
 pub(crate) const FOOD_SAFETY: [&str; 2] = ["person-fay", "person-finn"];
 pub(crate) const POLICE: [&str; 2] = ["person-pia", "person-paul"];
 
-/// CUSRES status codes.
+/// The status code of a released container in a CUSRES (EDIFACT customs response) message.
 pub(crate) const RELEASED: &str = "4";
+/// The CUSRES status code of a container that is not released yet.
 pub(crate) const WAITING: &str = "5";
+/// The CUSRES status code of a detained container.
 pub(crate) const DETAINED: &str = "7";
 
 pub(crate) struct Terminal {
@@ -163,11 +165,11 @@ impl WeekFixture {
     pub(crate) async fn wait_until_blocked(&self, container: &str, kind: &str) -> Value {
         eventually(&format!("the gate of {container} has {kind}"), async || {
             let case = self.case(container).await;
-            let gate = case["release_gate"].as_array().cloned().unwrap_or_default();
-            let has = |kind: &str| gate.iter().any(|entry| entry["kind"] == kind);
-            match has(kind) && !has("screening") {
+            let open_conditions = case["release_gate"].as_array().cloned().unwrap_or_default();
+            let has_condition = |kind: &str| open_conditions.iter().any(|entry| entry["kind"] == kind);
+            match has_condition(kind) && !has_condition("screening") {
                 true => Ok(case),
-                false => Err(format!("its gate is {gate:?}: {case}")),
+                false => Err(format!("its gate is {open_conditions:?}: {case}")),
             }
         })
         .await
@@ -222,7 +224,7 @@ impl WeekFixture {
         messages.map(str::to_owned).collect()
     }
 
-    /// The codes that a terminal got for a container, oldest first.
+    /// The CUSRES status codes that a terminal received for a container, oldest first.
     fn status_codes(&self, terminal: &Terminal, container: &str) -> Vec<String> {
         let messages = self.outbox(terminal, "CUSRES");
         let matching = messages
@@ -285,9 +287,9 @@ impl WeekFixture {
             self.status_codes(terminal, container),
             self.webhook_events(terminal, container),
         );
-        let releases = |event: &Value| event["data"]["mayLeave"] == true || event["superseded"] == true;
+        let is_release = |event: &Value| event["data"]["mayLeave"] == true || event["superseded"] == true;
         assert!(
-            codes.iter().all(|code| code != RELEASED) && !events.iter().any(releases),
+            codes.iter().all(|code| code != RELEASED) && !events.iter().any(is_release),
             "{} received a release of {container}: {codes:?}, {events:?}",
             terminal.name
         );
@@ -303,8 +305,8 @@ impl WeekFixture {
 
 async fn receive_webhooks(listener: TcpListener, events: Arc<Mutex<Vec<Value>>>) {
     loop {
-        // `accept` panics after a long idle period, which is normal here, so restart it before then. The node retries
-        // an interrupted request.
+        // `accept` panics if no request arrives for a long time. Long idle periods are normal here, so cancel and
+        // restart the call before it panics. If that interrupts a request, the node retries it.
         if let Ok(request) = timeout(Duration::from_secs(20), PendingDelivery::accept(&listener)).await {
             let event = request.respond(200).await;
             let mut events = events.lock().unwrap();

@@ -17,7 +17,7 @@ fn equipment_segment(container: &str) -> String {
     format!("EQD+CN+{container}+45G1+++5'")
 }
 
-/// A CODECO: 34 is a gate-in, 36 a gate-out.
+/// Builds a gate report (CODECO). `code` is 34 for a gate-in and 36 for a gate-out.
 pub(crate) fn gate_move(code: u8, number: &str, container: &str) -> String {
     message(
         "CODECO",
@@ -55,8 +55,8 @@ impl Vessel {
         )
     }
 
-    /// Builds a BAPLIE in which `explosive` is declared as explosives, and the additional container `for_hamburg` stays
-    /// on board.
+    /// Builds a stowage plan (BAPLIE) in which the container `explosive` is declared as explosives, and the additional
+    /// container `for_hamburg` stays on board.
     pub(crate) fn stowage_plan(&self, containers: &[&str], explosive: &str, for_hamburg: &str) -> String {
         let ports = containers.iter().map(|id| (*id, "NLRTM"));
         let stowed = (10..).zip(ports.chain([(for_hamburg, "DEHAM")]));
@@ -77,14 +77,14 @@ impl Vessel {
 
     /// `function` is 9 for an original, 5 for a replacement and 1 for a cancellation.
     pub(crate) fn manifest(&self, number: &str, function: u8, cargo: &[Cargo]) -> String {
-        cuscar(
+        manifest_message(
             &format!("BGM+85+{number}+{function}'{}", self.arrival_segments(60)),
             cargo,
         )
     }
 
     pub(crate) fn export_manifest(&self, number: &str, cargo: &[Cargo]) -> String {
-        cuscar(
+        manifest_message(
             &format!("BGM+85+{number}+9'{}LOC+5+NLRTM'", self.transport_segment()),
             cargo,
         )
@@ -99,16 +99,16 @@ impl Vessel {
     }
 
     fn report(&self, document: &str, location_qualifier: u8, containers: &[&str]) -> String {
-        let moved = String::from_iter(containers.iter().map(|container| equipment_segment(container)));
+        let equipment_segments = String::from_iter(containers.iter().map(|container| equipment_segment(container)));
         let body = format!(
-            "BGM+{document}+9'{}LOC+{location_qualifier}+NLRTM'{moved}",
+            "BGM+{document}+9'{}LOC+{location_qualifier}+NLRTM'{equipment_segments}",
             self.transport_segment()
         );
         message("COARRI", &body)
     }
 }
 
-fn cuscar(header: &str, cargo: &[Cargo]) -> String {
+fn manifest_message(header: &str, cargo: &[Cargo]) -> String {
     let containers = cargo.iter().flat_map(|item| &item.containers);
     let mut segments = Vec::from_iter(containers.map(|item| equipment_segment(item)));
     segments.extend((1..).zip(cargo).map(|(number, item)| item.consignment(number)));
@@ -153,10 +153,10 @@ impl Cargo {
     fn consignment(&self, number: u32) -> String {
         let (bill, goods, [loading, discharge]) = (self.bill, self.goods, self.ports);
         let (consignee, consignor) = (self.consignee, self.consignor);
-        let placed = String::from_iter(self.containers.iter().map(|container| format!("SGP+{container}'")));
+        let placement_segments = String::from_iter(self.containers.iter().map(|container| format!("SGP+{container}'")));
         format!(
             "CNI+{number}'RFF+BM:{bill}'LOC+9+{loading}'LOC+11+{discharge}'NAD+CN+++{consignee}'NAD+CZ+++{consignor}'\
-             GID+1'FTX+AAA+++{goods}'{placed}"
+             GID+1'FTX+AAA+++{goods}'{placement_segments}"
         )
     }
 }
