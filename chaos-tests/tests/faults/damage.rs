@@ -27,8 +27,10 @@ use rustix::mount::{MountFlags, UnmountFlags, mount, mount_remount, unmount};
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// Long enough for a failing node to exit, even on a busy machine.
 const STARTUP_FAILURE_TIMEOUT: Duration = Duration::from_secs(20);
-/// Enough for several snapshots and a bundle of 4096 entries, since each write logs an announcement and a profile.
+/// Enough writes to produce several snapshots and to fill one bundle. Each write adds two decision log entries: a
+/// container's announcement and its risk profile.
 const WRITES: u64 = 2200;
+/// The decision log is stored in files, called bundles, of this many entries each.
 const ENTRIES_PER_BUNDLE: u64 = 4096;
 const CONCURRENT_WRITES: usize = 128;
 /// The node whose data is corrupted.
@@ -46,9 +48,10 @@ const FATAL_DAMAGE_CASES: &[FatalDamage] = &[
     FatalDamage {
         name: "a bit in the middle of the log is flipped",
         inject: |data| {
-            let places = find_bytes(&data.join("raft"), equipment(WRITES / 2).as_bytes()).unwrap();
-            assert!(!places.is_empty(), "the write is in the log");
-            places.iter().for_each(|(file, at)| flip_bit(file, *at).unwrap());
+            // `equipment` returns the container number that the write with this serial number announced.
+            let occurrences = find_bytes(&data.join("raft"), equipment(WRITES / 2).as_bytes()).unwrap();
+            assert!(!occurrences.is_empty(), "the write is in the log");
+            occurrences.iter().for_each(|(file, at)| flip_bit(file, *at).unwrap());
         },
         expected: &["/raft/", ".log at offset", "damaged", "new one with a new id"],
     },
@@ -137,12 +140,12 @@ fn edit_meta(data: &Path, key: &str, line: &str) {
 
 /// Starts the victim on the directory `data`, and asserts that it exits with an error containing every `expected`
 /// phrase.
-async fn assert_start_fails(cluster: &Cluster, data: &Path, set: &[String], expected: &[&str]) {
+async fn assert_start_fails(cluster: &Cluster, data: &Path, overrides: &[String], expected: &[&str]) {
     let node = &cluster.nodes[&VICTIM];
     let mut command = command(node_binary().unwrap());
     command.args(["node", "run", "--config"]).arg(&node.config);
-    for set in set.iter().chain([&format!("node.data_dir={}", data.display())]) {
-        command.args(["--set", set]);
+    for setting in overrides.iter().chain([&format!("node.data_dir={}", data.display())]) {
+        command.args(["--set", setting]);
     }
     let Output { status, stderr, .. } = tokio::time::timeout(STARTUP_FAILURE_TIMEOUT, command.output())
         .await
@@ -164,8 +167,8 @@ fn assert_contains_all(output: &str, phrases: &[&str]) {
 /// Restarts the victim and waits until all nodes have the same log head.
 async fn restart_and_converge(cluster: &mut Cluster, context: &str) -> pb::GetHeadResponse {
     cluster.node(VICTIM).start().unwrap();
-    let agreed = cluster.wait_for_convergence(TIMEOUT).await;
-    agreed.unwrap_or_else(|error| panic!("{context}: {error:#}"))
+    let converged_head = cluster.wait_for_convergence(TIMEOUT).await;
+    converged_head.unwrap_or_else(|error| panic!("{context}: {error:#}"))
 }
 
 /// Restarts the victim, waits for convergence, and checks that it serves every acknowledged write.
@@ -181,11 +184,11 @@ async fn restart_and_verify(cluster: &mut Cluster, load: &LoadGenerator, context
 async fn damaged_data_dir_is_rejected_or_repaired() {
     take_cluster_slot();
     let temp_dir = tempfile::tempdir().unwrap();
-    let blueprint = ClusterSpec {
+    let spec = ClusterSpec {
         set: vec!["raft.snapshot_every=50".to_owned()],
         ..ClusterSpec::new(node_binary().unwrap(), temp_dir.path())
     };
-    let mut cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
+    let mut cluster = Cluster::start(&spec, TIMEOUT).await.unwrap();
     let journal = WriteJournal::open(&temp_dir.path().join("account.jsonl")).unwrap();
     let load = LoadGenerator::new(
         cluster.nodes.values().map(|node| node.channel.clone()).collect(),
@@ -197,7 +200,8 @@ async fn damaged_data_dir_is_rejected_or_repaired() {
     while cluster.wait_for_convergence(TIMEOUT).await.unwrap().size < ENTRIES_PER_BUNDLE {
         rotate_snapshots(&mut cluster, &load).await;
     }
-    // Two rounds are needed: the older snapshot from the first round may have been started before that round.
+    // Rotate twice. One of the snapshots that completes during the first rotation may have been started earlier, before
+    // the bundle was full.
     rotate_snapshots(&mut cluster, &load).await;
     rotate_snapshots(&mut cluster, &load).await;
 
@@ -353,8 +357,8 @@ async fn check_diverged_replica_stops(cluster: &mut Cluster, load: &LoadGenerato
     for (segment, offset) in find_bytes(&data.join("raft"), equipment(serial).as_bytes()).unwrap() {
         forge_record_byte(&segment, offset, b'X').unwrap();
     }
-    // Remove the index. It stores the log root from before the shutdown, which would let the node detect the change
-    // locally.
+    // Remove the index, which stores the log's Merkle root from before the shutdown. Otherwise the node would detect
+    // the change by itself, without comparing its log with the other nodes.
     fs::remove_dir_all(data.join("sled")).unwrap();
     cluster.node(VICTIM).start().unwrap();
     let status = cluster.node(VICTIM).wait_for_exit(TIMEOUT).await.unwrap();

@@ -11,10 +11,10 @@ use std::time::{Duration, Instant};
 
 use portcullis_test_support::{Missing, take_cluster_slot};
 
-const INSTALLING: &str = include_str!("../../../docs/first-cluster.md");
-const CERTIFICATES: &str = include_str!("../../../docs/certificates.md");
-const BACKUP: &str = include_str!("../../../docs/backup.md");
-const RECOVERY: &str = include_str!("../../../docs/recovery.md");
+const INSTALLATION_PAGE: &str = include_str!("../../../docs/first-cluster.md");
+const CERTIFICATES_PAGE: &str = include_str!("../../../docs/certificates.md");
+const BACKUP_PAGE: &str = include_str!("../../../docs/backup.md");
+const RECOVERY_PAGE: &str = include_str!("../../../docs/recovery.md");
 
 /// Machine names and the last octet of their IP addresses.
 const MACHINES: [(&str, u8); 5] = [
@@ -157,14 +157,14 @@ impl Site {
 
     /// Runs and returns the page's code blocks marked `sh MACHINE`, or those marked `sh MACHINE TAG` if `tag` is given.
     fn run_page(&mut self, page: &'static str, tag: Option<&str>) -> Vec<&'static str> {
-        let mut ran = Vec::new();
-        for (kind, block) in page
+        let mut executed_blocks = Vec::new();
+        for (fence_info, block) in page
             .split("```")
             .skip(1)
             .step_by(2)
             .filter_map(|part| part.split_once('\n'))
         {
-            let words: Vec<&str> = kind.split(' ').collect();
+            let words: Vec<&str> = fence_info.split(' ').collect();
             let machines = match words[..] {
                 ["sh", ..] if words.get(2).copied() != tag => continue,
                 ["sh", "nodes", ..] => vec!["node-1", "node-2", "node-3"],
@@ -184,9 +184,9 @@ impl Site {
                     .map(|line| format!("{line}\n"));
                 self.exports.entry(machine.to_owned()).or_default().extend(exports);
             }
-            ran.push(block);
+            executed_blocks.push(block);
         }
-        ran
+        executed_blocks
     }
 
     /// Simulates a power failure.
@@ -223,7 +223,7 @@ fn documented_install_revocation_backup_and_recovery_work() {
     let start_old_service = "printf '[Service]\\nDynamicUser=yes\\nUser=portcullis\\nExecStart=sleep infinity\\n' > /run/systemd/system/old.service
                    systemctl start old; until getent passwd portcullis; do sleep 0.1; done";
     site.run_on("office", start_old_service).unwrap();
-    let ran = site.run_page(INSTALLING, None);
+    let executed_blocks = site.run_page(INSTALLATION_PAGE, None);
     for (machine, command) in [
         (
             "office",
@@ -241,12 +241,12 @@ fn documented_install_revocation_backup_and_recovery_work() {
         site.run_on(machine, command).unwrap();
     }
     site.run_on("office", "grep ^portcullis: /etc/passwd").unwrap();
-    let again = site.run_on(
+    let repeated_setup = site.run_on(
         "office",
         "portcullis node setup node-1.token --config-dir /tmp/again --data-dir /tmp/again/data",
     );
-    assert!(again.unwrap_err().contains("would start a second cluster"));
-    let commands: Vec<&str> = ran
+    assert!(repeated_setup.unwrap_err().contains("would start a second cluster"));
+    let commands: Vec<&str> = executed_blocks
         .iter()
         .flat_map(|block| block.lines())
         .filter(|line| !line.starts_with("export "))
@@ -259,7 +259,7 @@ fn documented_install_revocation_backup_and_recovery_work() {
                    portcullis config check --config /etc/portcullis/node.toml";
     site.run_on("office", check_packaged_files).unwrap();
 
-    site.run_page(CERTIFICATES, None);
+    site.run_page(CERTIFICATES_PAGE, None);
     for node in 1..=3 {
         eventually("the revoked certificate is refused", || {
             let result = site.run_on(
@@ -272,7 +272,7 @@ fn documented_install_revocation_backup_and_recovery_work() {
                 .ok_or("the certificate is still accepted".to_owned())
         });
     }
-    site.run_page(BACKUP, None);
+    site.run_page(BACKUP_PAGE, None);
     site.run_on(
         "node-3",
         "systemctl is-enabled portcullis-backup.timer; ! find /var/lib/portcullis-backup -perm /077 | grep .",
@@ -300,7 +300,7 @@ fn documented_install_revocation_backup_and_recovery_work() {
     let last_hash = site.run_on("office", &print_last_hash).unwrap();
     site.power_off("node-1");
     site.power_off("node-2");
-    assert_eq!(site.run_page(RECOVERY, Some("survivor")).len(), 1);
+    assert_eq!(site.run_page(RECOVERY_PAGE, Some("survivor")).len(), 1);
     assert_eq!(site.run_on("office", &print_last_hash).unwrap(), last_hash);
     let use_recovered_cluster = "export PORTCULLIS_ENDPOINT=10.0.0.3:7401; portcullis cluster wait; portcullis announce --equipment TCLU1234568 --goods tea --terminal T1; portcullis access ls";
     assert!(
@@ -310,7 +310,8 @@ fn documented_install_revocation_backup_and_recovery_work() {
             .contains("person/ben")
     );
 
-    // The installed manual has its examples, and every link in it and in the units leads to a file.
+    // Check that the manual's examples are installed, and that every link in the manual and in the systemd units points
+    // to an existing file.
     let check_manual = r#"cd /usr/share/doc/portcullis; cat examples/selective.toml examples/partners.toml examples/webhook_receiver.py >/dev/null
         for page in $(find . -name '*.md'); do
             for link in $(grep -oE ']\([^):#]+[)#]' $page | tr -d ']()#'); do test -e ${page%/*}/$link || echo $page: $link; done
@@ -319,11 +320,11 @@ fn documented_install_revocation_backup_and_recovery_work() {
     assert_eq!(site.run_on("node-3", check_manual).unwrap().trim(), "");
 
     // Reinstalling preserves data and configuration, and restores the systemd units.
-    let again = "apt remove --yes portcullis; apt install --yes ./portcullis.deb; systemctl is-active portcullis portcullis-backup.timer
+    let reinstall_and_purge = "apt remove --yes portcullis; apt install --yes ./portcullis.deb; systemctl is-active portcullis portcullis-backup.timer
                  grep -q 'Permission is hereby granted' /usr/share/doc/portcullis/copyright; grep -q '^== openraft' /usr/share/doc/portcullis/copyright
                  portcullis cluster wait --config /etc/portcullis/node.toml
                  apt purge --yes portcullis; test ! -e /usr/bin/portcullis; test -d /var/lib/portcullis/data/tlog; ! test -e /etc/portcullis/node.pem";
-    site.run_on("node-3", again).unwrap();
+    site.run_on("node-3", reinstall_and_purge).unwrap();
 }
 
 #[test]
@@ -332,7 +333,7 @@ fn setup_runs_under_systemd_from_the_package_and_from_the_bare_binary() {
     let Some(mut site) = Site::start("ps") else {
         return;
     };
-    site.run_page(INSTALLING, Some("setup"));
+    site.run_page(INSTALLATION_PAGE, Some("setup"));
     let setup_bare_binary = "dpkg-deb -x portcullis.deb /opt/unpacked; cp /opt/unpacked/usr/bin/portcullis /tmp/download; umask 077
                 /tmp/download setup --port 443 --backup-to '/mnt/night backups' --document-folder /srv/in | grep 'https://10.0.0.4:443/'
                 printf 'Container,Goods\\nCSQU3054383,Tiles\\n' >/tmp/list.csv; chmod 644 /tmp/list.csv; mv /tmp/list.csv /srv/in
@@ -372,7 +373,7 @@ fn setup_runs_under_systemd_from_the_package_and_from_the_bare_binary() {
                        ! cmp /etc/portcullis/node.pem /tmp/old.pem";
         site.run_on(machine, check_renewal).unwrap();
     }
-    site.run_page(INSTALLING, Some("grow"));
+    site.run_page(INSTALLATION_PAGE, Some("grow"));
     site.run_on("node-1", "grep 10.0.0.3:7401 /etc/portcullis/gateway.environment")
         .unwrap();
 }

@@ -16,18 +16,20 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 async fn acknowledged_writes_survive_twenty_kills_under_load() {
     take_cluster_slot();
     let dir = tempfile::tempdir().unwrap();
-    let blueprint = ClusterSpec::new(node_binary().unwrap(), dir.path());
+    let spec = ClusterSpec::new(node_binary().unwrap(), dir.path());
     let plan = |cycles| Plan {
         harm: CrashKind::Kill,
         cycles,
         seed: 7,
+        // Timeout for the recovery after each crash.
         within: TIMEOUT,
+        // Time limit for the whole campaign.
         at_most: Duration::MAX,
     };
     // Use two runs, so that the second resumes from the first run's write journal.
-    let campaign = Campaign::start(plan(4), &blueprint, false).await.unwrap();
-    let first = campaign.run(|_| {}).await.unwrap();
-    let campaign = Campaign::start(plan(20), &blueprint, true).await.unwrap();
+    let campaign = Campaign::start(plan(4), &spec, false).await.unwrap();
+    let first_report = campaign.run(|_| {}).await.unwrap();
+    let campaign = Campaign::start(plan(20), &spec, true).await.unwrap();
     let report = campaign.run(|cycle| eprintln!("{cycle:?}")).await.unwrap();
 
     assert_eq!(report.violations, [""; 0]);
@@ -35,7 +37,7 @@ async fn acknowledged_writes_survive_twenty_kills_under_load() {
     assert_eq!(report.cycles, 20);
     assert!(report.victims > 20, "some cycles should kill several nodes: {report:?}");
     // Guard against a vacuous pass.
-    assert!(report.applied > first.applied && report.applied > 200, "{report:?}");
+    assert!(report.applied > first_report.applied && report.applied > 200, "{report:?}");
     assert!(report.readings > 20, "lanes should keep scanning: {report:?}");
     eprintln!("{report:?}");
 }

@@ -1,5 +1,7 @@
-//! Tests that a cluster in network namespaces preserves its invariants under several faults, each verified as injected
-//! and healed. Also tests that a run is cleaned up however it ends. `portcullis-chaos nemesis` covers all faults,
+//! Tests `portcullis-chaos nemesis`, which injects faults into a cluster that runs in network namespaces.
+//!
+//! The cluster must preserve its invariants, and the run must confirm that each fault took effect and was healed. A run
+//! must also be cleaned up, no matter how it ends. These tests use only a few faults. A full run covers all faults,
 //! singly and in pairs.
 
 use std::collections::BTreeSet;
@@ -158,6 +160,7 @@ fn faults_are_injected_and_healed_without_violations_or_leaks() {
     assert_eq!(report["not_reached"].as_array().unwrap().len(), 0);
     let rows = report["faults"].as_array().unwrap();
     assert_eq!(rows.len(), 6);
+    // `done` counts a fault's injections, and `proven` counts those that were confirmed to have taken effect.
     for row in rows {
         assert!(row["done"].as_u64() >= Some(1), "{row}");
         assert_eq!(
@@ -177,6 +180,7 @@ fn faults_are_injected_and_healed_without_violations_or_leaks() {
         "{report}"
     );
     assert!(report["port"]["events"]["barrier_open"].as_u64() > Some(0), "{report}");
+    // `control` is the control experiment, which compares the failover times of Portcullis (`ours`) and etcd.
     assert_eq!(report["control"]["ours"]["count"], 1);
     match report["control"]["skipped"].as_str() {
         Some(reason) => Missing::Program("etcd").skip(reason),
@@ -217,11 +221,11 @@ fn killed_and_interrupted_runs_are_cleaned_up() {
         "a killed run leaves its directory behind: {leftovers:?}"
     );
 
-    let stopped = command.spawn().unwrap();
+    let interrupted = command.spawn().unwrap();
     wait_for_nodes(temp_dir.path());
     assert!(!leftovers[0].exists(), "the next run should remove the stale directory");
-    kill(stopped.id(), rustix::process::Signal::INT);
-    let output = wait_for_output(stopped);
+    kill(interrupted.id(), rustix::process::Signal::INT);
+    let output = wait_for_output(interrupted);
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(130), "{stderr}");
     assert!(stderr.contains("interrupted"), "{stderr}");

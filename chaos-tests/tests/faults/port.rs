@@ -1,4 +1,5 @@
-//! Runs the port workload against three node processes and checks all invariants, with and without killing the leader.
+//! Runs a simulated seaport's workload against three node processes and checks all invariants, with and without killing
+//! the leader.
 
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -16,7 +17,7 @@ use portcullis_test_support::take_cluster_slot;
 const TIMEOUT: Duration = Duration::from_secs(40);
 /// The minimum duration of the load. On a slow machine it continues until the required counts are reached.
 const MIN_LOAD_DURATION: Duration = Duration::from_secs(8);
-/// Seconds of port time per real second.
+/// Simulated seconds per real second.
 const CLOCK_SPEED: f64 = 240.0;
 
 /// A cluster and the port workload that runs against it.
@@ -32,14 +33,14 @@ impl Fixture {
         let nodes = Nodes::default();
         let options = PortOptions {
             seed,
-            // Few enough that containers return during the test.
+            // Keep the pool small, so that the same container visits the port more than once during the test.
             containers: 60,
             operator_pause: Duration::from_millis(700),
             ..PortOptions::default()
         };
         let mut port = Port::new(options, nodes.clone()).unwrap();
         let epoch_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis();
-        let blueprint = ClusterSpec {
+        let spec = ClusterSpec {
             lanes: port.lanes(),
             clock: PortClock {
                 origin: Timestamp(1_767_592_800_000),
@@ -48,7 +49,7 @@ impl Fixture {
             },
             ..ClusterSpec::new(node_binary().unwrap(), dir)
         };
-        let cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
+        let cluster = Cluster::start(&spec, TIMEOUT).await.unwrap();
         for node in cluster.nodes.values() {
             nodes.add(node.id, node.channel.clone());
         }
@@ -56,10 +57,10 @@ impl Fixture {
         Self { cluster, nodes, port }
     }
 
-    /// Runs the load for at least `duration`, and then until `enough` accepts the counts.
-    async fn run_load(&self, duration: Duration, enough: impl Fn(&Counts) -> Result<(), String>) {
+    /// Runs the load for at least `duration`, and then until `check_counts` accepts the counts.
+    async fn run_load(&self, duration: Duration, check_counts: impl Fn(&Counts) -> Result<(), String>) {
         tokio::time::sleep(duration).await;
-        let probe = async || enough(&self.port.counts());
+        let probe = async || check_counts(&self.port.counts());
         eventually("the load reaches its counts", TIMEOUT * 3, probe)
             .await
             .unwrap();
@@ -91,6 +92,7 @@ impl Fixture {
         let counts = self.port.counts();
         let history = self.port.stop().await;
         let mut evidence = Evidence::gather(history, &self.nodes, TIMEOUT).await.unwrap();
+        // A call may overrun its deadline by this much.
         evidence.slack = Duration::from_secs(1);
         // Worst case for one node: every device attaches to it twice, and every actor runs on it.
         let lanes = u64::from(PortOptions::default().lanes);
@@ -140,7 +142,7 @@ fn every_client_acted(counts: &Counts) -> Result<(), String> {
         "get_head",
         "list_lanes",
     ];
-    let operator = [
+    let operator_call_kinds = [
         "define_lane",
         "open_lane",
         "close_lane",
@@ -157,7 +159,7 @@ fn every_client_acted(counts: &Counts) -> Result<(), String> {
         "barrier_open",
         "event",
     ];
-    let operator_calls: u64 = operator.iter().map(|kind| counts.calls_of_kind(kind)).sum();
+    let operator_calls: u64 = operator_call_kinds.iter().map(|kind| counts.calls_of_kind(kind)).sum();
     let mut activities = vec![
         ("three operator calls", operator_calls > 2),
         (
@@ -188,7 +190,7 @@ async fn killing_leader_under_port_workload_preserves_invariants() {
     fixture.cluster.kill(&[leader]).await.unwrap();
     fixture
         .run_load(MIN_LOAD_DURATION / 2, |counts| match counts.total() {
-            (all, known) if known < all => Ok(()),
+            (calls, calls_with_known_outcome) if calls_with_known_outcome < calls => Ok(()),
             _ => Err(format!("no client noticed the loss of the leader: {counts:#?}")),
         })
         .await;

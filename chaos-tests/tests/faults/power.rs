@@ -25,6 +25,7 @@ fn cluster_spec_or_skip(dir: &Path) -> Option<ClusterSpec> {
     }
     take_cluster_slot();
     Some(ClusterSpec {
+        // Use disks that can simulate power loss.
         power: true,
         ..ClusterSpec::new(node_binary().unwrap(), dir)
     })
@@ -34,22 +35,25 @@ fn cluster_spec_or_skip(dir: &Path) -> Option<ClusterSpec> {
 #[ignore = "slow: consensus"]
 async fn acknowledged_writes_survive_single_node_and_total_power_loss() {
     let dir = tempfile::tempdir().unwrap();
-    let Some(blueprint) = cluster_spec_or_skip(dir.path()) else {
+    let Some(spec) = cluster_spec_or_skip(dir.path()) else {
         return;
     };
     let plan = Plan {
         harm: CrashKind::PowerLoss,
         cycles: 6,
         seed: 11,
+        // Timeout for the recovery after each crash.
         within: TIMEOUT,
+        // Time limit for the whole campaign.
         at_most: Duration::MAX,
     };
-    let campaign = Campaign::start(plan, &blueprint, false).await.unwrap();
-    let mut total_outages = 0;
+    let campaign = Campaign::start(plan, &spec, false).await.unwrap();
+    let mut all_node_outages = 0;
     let report = campaign
         .run(|cycle| {
             eprintln!("{cycle:?}");
-            total_outages += u32::from(cycle.harm.ends_with(" all"));
+            // `harm` names the fault, followed by the nodes that it hit.
+            all_node_outages += u32::from(cycle.harm.ends_with(" all"));
         })
         .await
         .unwrap();
@@ -58,7 +62,7 @@ async fn acknowledged_writes_survive_single_node_and_total_power_loss() {
     // Guard against a vacuous pass.
     assert!(report.applied > 40 && report.readings > 5, "{report:?}");
     assert!(
-        total_outages > 0,
+        all_node_outages > 0,
         "the seed is chosen so that all nodes lose power at least once"
     );
 }
@@ -67,10 +71,10 @@ async fn acknowledged_writes_survive_single_node_and_total_power_loss() {
 #[ignore = "slow: consensus"]
 async fn disks_that_lie_about_fsync_are_caught_when_all_nodes_lose_power() {
     let dir = tempfile::tempdir().unwrap();
-    let Some(blueprint) = cluster_spec_or_skip(dir.path()) else {
+    let Some(spec) = cluster_spec_or_skip(dir.path()) else {
         return;
     };
-    let mut cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
+    let mut cluster = Cluster::start(&spec, TIMEOUT).await.unwrap();
     let journal = WriteJournal::open(&dir.path().join("account.jsonl")).unwrap();
     let load = LoadGenerator::new(
         cluster.nodes.values().map(|node| node.channel.clone()).collect(),

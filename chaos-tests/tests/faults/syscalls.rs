@@ -52,10 +52,10 @@ fn contains_bytes(haystack: &[u8], needle: &[u8]) -> bool {
 
 /// Returns the first sync of the Raft log that began after write `serial` was appended to it.
 fn covering_sync<'a>(calls: &'a [Syscall], data: &Path, serial: u64) -> &'a Syscall {
-    let name = equipment(serial);
+    let container_number = equipment(serial);
     let written = calls
         .iter()
-        .find(|call| targets_raft_log(call, data) && contains_bytes(&call.data, name.as_bytes()))
+        .find(|call| targets_raft_log(call, data) && contains_bytes(&call.data, container_number.as_bytes()))
         .unwrap_or_else(|| panic!("write {serial} was never written to the log"));
     calls
         .iter()
@@ -75,16 +75,16 @@ async fn write_ok(cluster: &Cluster, node: u64, serial: u64) -> Vec<u8> {
 #[ignore = "slow: consensus"]
 async fn single_node_responds_after_fsync_and_batches_syncs() {
     let dir = tempfile::tempdir().unwrap();
-    let Some(blueprint) = cluster_spec_or_skip(dir.path(), 1) else {
+    let Some(spec) = cluster_spec_or_skip(dir.path(), 1) else {
         return;
     };
-    let cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
+    let cluster = Cluster::start(&spec, TIMEOUT).await.unwrap();
     let node = &cluster.nodes[&1];
     let data = node.data.clone();
     let pid = node.pid().unwrap();
 
-    let out = dir.path().join("one-by-one");
-    let tracer = Tracer::attach(pid, &out, &["-e", WRITE_SYSCALL_FILTER]).await.unwrap();
+    let trace_path = dir.path().join("one-by-one");
+    let tracer = Tracer::attach(pid, &trace_path, &["-e", WRITE_SYSCALL_FILTER]).await.unwrap();
     let mut responses = Vec::new();
     for serial in 0..20 {
         responses.push((serial, write_ok(&cluster, 1, serial).await));
@@ -95,8 +95,8 @@ async fn single_node_responds_after_fsync_and_batches_syncs() {
     let calls = tracer.finish().await.unwrap();
     assert_synced_before_response(&calls, &data, node.address, &responses);
 
-    let out = dir.path().join("at-once");
-    let tracer = Tracer::attach(pid, &out, &["-e", WRITE_SYSCALL_FILTER]).await.unwrap();
+    let trace_path = dir.path().join("at-once");
+    let tracer = Tracer::attach(pid, &trace_path, &["-e", WRITE_SYSCALL_FILTER]).await.unwrap();
     let mut responses = Vec::new();
     for round in 1..=4 {
         let serials = round * 1000..round * 1000 + CLIENTS;
@@ -106,10 +106,10 @@ async fn single_node_responds_after_fsync_and_batches_syncs() {
     write_ok(&cluster, 1, 21).await;
     let calls = tracer.finish().await.unwrap();
     assert_synced_before_response(&calls, &data, node.address, &responses);
-    let log = || calls.iter().filter(|call| targets_raft_log(call, &data));
+    let raft_log_calls = || calls.iter().filter(|call| targets_raft_log(call, &data));
     let (writes, syncs) = (
-        log().filter(|call| !call.data.is_empty()).count(),
-        log().filter(|call| is_sync(call)).count(),
+        raft_log_calls().filter(|call| !call.data.is_empty()).count(),
+        raft_log_calls().filter(|call| is_sync(call)).count(),
     );
     eprintln!("{} responses, {writes} log writes, {syncs} log syncs", responses.len());
     assert!(
@@ -130,26 +130,26 @@ fn assert_synced_before_response(
     address: std::net::SocketAddr,
     responses: &[(u64, Vec<u8>)],
 ) {
-    let from = format!("TCP:[{address}->");
-    let to_clients = || calls.iter().filter(|call| call.target.starts_with(&from));
+    let socket_prefix = format!("TCP:[{address}->");
+    let to_clients = || calls.iter().filter(|call| call.target.starts_with(&socket_prefix));
     let mut connections: Vec<&str> = to_clients().map(|call| call.target.as_str()).collect();
     connections.sort_unstable();
     connections.dedup();
-    let sent: Vec<_> = connections
+    let frames: Vec<_> = connections
         .iter()
         .flat_map(|connection| data_frames(to_clients().filter(|call| call.target == *connection)))
         .collect();
     for (serial, response) in responses {
         // Skip gRPC's five-byte prefix: the compression flag and the message length.
-        let sent = sent
+        let response_frame = frames
             .iter()
-            .find(|sent| sent.data.get(5..) == Some(response))
+            .find(|frame| frame.data.get(5..) == Some(response))
             .unwrap_or_else(|| panic!("the response to write {serial} was never sent"));
         let sync = covering_sync(calls, data, *serial);
         assert!(
-            sync.ended < sent.began,
+            sync.ended < response_frame.began,
             "write {serial} was answered in line {} of the trace, but its sync ended in line {}",
-            sent.began + 1,
+            response_frame.began + 1,
             sync.ended + 1
         );
     }
@@ -159,10 +159,10 @@ fn assert_synced_before_response(
 #[ignore = "slow: consensus"]
 async fn follower_needed_for_quorum_syncs_before_client_response() {
     let dir = tempfile::tempdir().unwrap();
-    let Some(blueprint) = cluster_spec_or_skip(dir.path(), 3) else {
+    let Some(spec) = cluster_spec_or_skip(dir.path(), 3) else {
         return;
     };
-    let mut cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
+    let mut cluster = Cluster::start(&spec, TIMEOUT).await.unwrap();
     let leader = cluster.leader(TIMEOUT).await.unwrap();
     let others: Vec<u64> = cluster.ids().into_iter().filter(|id| *id != leader).collect();
     let [follower, dead] = others[..] else {
@@ -171,8 +171,8 @@ async fn follower_needed_for_quorum_syncs_before_client_response() {
     cluster.kill(&[dead]).await.unwrap();
 
     let node = &cluster.nodes[&follower];
-    let out = dir.path().join("follower");
-    let tracer = Tracer::attach(node.pid().unwrap(), &out, &["-e", WRITE_SYSCALL_FILTER])
+    let trace_path = dir.path().join("follower");
+    let tracer = Tracer::attach(node.pid().unwrap(), &trace_path, &["-e", WRITE_SYSCALL_FILTER])
         .await
         .unwrap();
     let mut response_times = Vec::new();
@@ -196,10 +196,10 @@ async fn follower_needed_for_quorum_syncs_before_client_response() {
 #[ignore = "slow: consensus"]
 async fn fsync_failure_stops_node_without_data_loss() {
     let dir = tempfile::tempdir().unwrap();
-    let Some(blueprint) = cluster_spec_or_skip(dir.path(), 3) else {
+    let Some(spec) = cluster_spec_or_skip(dir.path(), 3) else {
         return;
     };
-    let mut cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
+    let mut cluster = Cluster::start(&spec, TIMEOUT).await.unwrap();
     let journal = WriteJournal::open(&dir.path().join("account.jsonl")).unwrap();
     let load = LoadGenerator::new(
         cluster.nodes.values().map(|node| node.channel.clone()).collect(),
@@ -210,10 +210,10 @@ async fn fsync_failure_stops_node_without_data_loss() {
     load.wait_for_next_send().await;
 
     // The kernel reports a write error only once. A retried sync would succeed without persisting the data.
-    let out = dir.path().join("eio");
+    let trace_path = dir.path().join("eio");
     let pid = cluster.nodes[&leader].pid().unwrap();
     let inject = ["-e", "trace=fdatasync", "-e", "inject=fdatasync:error=EIO:when=1"];
-    let tracer = Tracer::attach(pid, &out, &inject).await.unwrap();
+    let tracer = Tracer::attach(pid, &trace_path, &inject).await.unwrap();
     let status = cluster.node(leader).wait_for_exit(TIMEOUT).await.unwrap();
     let failed_at = std::time::Instant::now();
     let calls = tracer.finish().await.unwrap();

@@ -1,4 +1,5 @@
-//! Conversions between protobuf and domain types belong in `node/wire`. The server depends on both, so its source is checked.
+//! Checks that conversions between protobuf and domain types are in `node/wire` and not in the server. The server
+//! depends on both sets of types, so the compiler cannot enforce this rule. The test scans the source instead.
 //!
 //! A function counts as a conversion if it is named `encode`, `decode`, `encode_*` or `decode_*`. It also counts if it
 //! has no `.await` and its signature (including the `impl` header) mentions both a protobuf type and a domain type.
@@ -103,11 +104,11 @@ fn conversions(source: &str) -> Vec<String> {
         let Some(name) = function_name(line) else { continue };
         let rest = &lines[index..];
         let signature = join_until(rest, |line| line.ends_with(['{', '}', ';']));
-        let end = format!("{}}}", &line[..line.len() - line.trim_start().len()]);
-        let awaits = signature.ends_with('{') && join_until(rest, |line| line == end).contains(".await");
-        let types = format!("{impl_header} {signature}");
+        let closing_brace_line = format!("{}}}", &line[..line.len() - line.trim_start().len()]);
+        let awaits = signature.ends_with('{') && join_until(rest, |line| line == closing_brace_line).contains(".await");
+        let full_signature = format!("{impl_header} {signature}");
         let has_conversion_name = matches!(name.split('_').next(), Some("encode" | "decode"));
-        if has_conversion_name || (!awaits && mentions(&types, &protobuf) && mentions(&types, &domain)) {
+        if has_conversion_name || (!awaits && mentions(&full_signature, &protobuf) && mentions(&full_signature, &domain)) {
             found.push(name.to_owned());
         }
     }
@@ -145,7 +146,7 @@ fn imports<'a>(code: &'a str, krate: &'a str) -> BTreeSet<&'a str> {
     let trees = code.split(&prefix).skip(1).filter_map(|rest| rest.split(';').next());
     let items = trees.flat_map(|tree| tree.split(','));
     let names = items.filter_map(|item| {
-        let mut words = item.rsplit(|c| !is_identifier(c));
+        let mut words = item.rsplit(|c| !is_identifier_char(c));
         words.find(|word| !["", "self"].contains(word))
     });
     names.chain([krate]).collect()
@@ -153,11 +154,11 @@ fn imports<'a>(code: &'a str, krate: &'a str) -> BTreeSet<&'a str> {
 
 /// Whether a type in `text` is one of `names`, or has a path that starts with one.
 fn mentions(text: &str, names: &BTreeSet<&str>) -> bool {
-    let mut paths = text.split(|c| !is_identifier(c) && c != ':');
+    let mut paths = text.split(|c| !is_identifier_char(c) && c != ':');
     paths.any(|path| names.contains(path.split_once("::").map_or(path, |(first, _)| first)))
 }
 
-fn is_identifier(c: char) -> bool {
+fn is_identifier_char(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 

@@ -34,7 +34,7 @@ fn dependencies(manifest: &toml::Table) -> BTreeSet<String> {
 /// Parses the code map into each directory's package name and workspace dependencies.
 fn code_map() -> BTreeMap<String, (String, BTreeSet<String>)> {
     let page = std::fs::read_to_string(root().join("ARCHITECTURE.md")).unwrap();
-    let row = |line: &str| {
+    let parse_row = |line: &str| {
         let cells: Vec<&str> = line.split('|').map(str::trim).collect();
         let ["", directory, package, _, depends_on, ""] = cells[..] else {
             return None;
@@ -46,7 +46,7 @@ fn code_map() -> BTreeMap<String, (String, BTreeSet<String>)> {
             .starts_with("portcullis")
             .then(|| (directory, (package.to_owned(), names)))
     };
-    page.lines().filter_map(row).collect()
+    page.lines().filter_map(parse_row).collect()
 }
 
 #[test]
@@ -72,10 +72,10 @@ fn the_code_map_lists_every_member_of_the_workspace() {
 #[test]
 fn restricted_libraries_are_used_only_where_allowed() {
     for directory in members() {
-        let all = dependencies(&manifest(&directory));
+        let dependency_names = dependencies(&manifest(&directory));
         for (library, allowed) in RESTRICTED_LIBRARIES {
             assert!(
-                !all.contains(*library) || allowed.contains(&directory.as_str()),
+                !dependency_names.contains(*library) || allowed.contains(&directory.as_str()),
                 "{directory} depends on {library}, which belongs in {allowed:?}"
             );
         }
@@ -84,9 +84,9 @@ fn restricted_libraries_are_used_only_where_allowed() {
 
 #[test]
 fn the_domain_stays_pure() {
-    let all = dependencies(&manifest("actors/domain"));
+    let dependency_names = dependencies(&manifest("actors/domain"));
     for banned in BANNED_FROM_DOMAIN {
-        assert!(!all.contains(*banned), "actors/domain depends on {banned}");
+        assert!(!dependency_names.contains(*banned), "actors/domain depends on {banned}");
     }
     for path in sources(&root().join("actors/domain/src")) {
         let text = std::fs::read_to_string(&path).unwrap();
@@ -102,7 +102,7 @@ fn the_domain_stays_pure() {
             assert!(!text.contains(banned), "{} uses {banned}", path.display());
         }
         let floats = text.contains("f64") || text.contains("f32");
-        // Readings are raw measurements and not replicated state.
+        // Sensor readings may use floats, because they are raw measurements and not part of the replicated state.
         assert!(
             !floats || path.ends_with("reading.rs") || path.ends_with("reading/detector.rs"),
             "{} uses floats",
@@ -111,7 +111,8 @@ fn the_domain_stays_pure() {
     }
 }
 
-/// Mutants may be enabled only by dev-dependencies or by an explicit `--features` flag.
+/// The `mutants` feature compiles in deliberate bugs for mutation testing. Only dev-dependencies or an explicit
+/// `--features` flag may enable it.
 #[test]
 fn normal_builds_exclude_mutants() {
     let has_mutants = |edges: &str| {
@@ -140,9 +141,9 @@ fn core_crates_do_not_depend_on_protobuf() {
         "actors/simulator",
         "cluster-config",
     ] {
-        let all = dependencies(&manifest(directory));
+        let dependency_names = dependencies(&manifest(directory));
         assert!(
-            !all.contains("prost") && !all.contains("tonic"),
+            !dependency_names.contains("prost") && !dependency_names.contains("tonic"),
             "{directory} depends on prost or tonic"
         );
     }

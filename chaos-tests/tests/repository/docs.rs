@@ -121,23 +121,23 @@ fn collect_files(folder: &Path, prefix: &str, files: &mut Files) {
 }
 
 fn check_page(page: &str, text: &str, files: &Files) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut problems = Vec::new();
     // Inline code may span lines, but not paragraphs.
-    let (mut in_block, mut in_code) = (false, false);
+    let (mut in_fenced_block, mut in_inline_code) = (false, false);
     for (number, line) in text.lines().enumerate() {
-        let mut report = |message: String| found.push(format!("{page}:{}: {message}", number + 1));
+        let mut report = |message: String| problems.push(format!("{page}:{}: {message}", number + 1));
         for prefix in LOCAL_PATH_PREFIXES.iter().filter(|prefix| line.contains(**prefix)) {
             report(format!("{prefix} is a machine-specific path"));
         }
         if line.trim_start().starts_with("```") {
-            (in_block, in_code) = (!in_block, false);
-        } else if in_block {
+            (in_fenced_block, in_inline_code) = (!in_fenced_block, false);
+        } else if in_fenced_block {
             missing_paths(line, false, files).for_each(&mut report);
         } else {
-            in_code &= !line.trim().is_empty();
+            in_inline_code &= !line.trim().is_empty();
             for (index, part) in line.split('`').enumerate() {
-                in_code ^= index > 0;
-                if in_code {
+                in_inline_code ^= index > 0;
+                if in_inline_code {
                     missing_paths(part, !part.contains(' '), files).for_each(&mut report);
                 } else {
                     let links = part.split("](").skip(1).filter_map(|rest| rest.split(')').next());
@@ -148,7 +148,7 @@ fn check_page(page: &str, text: &str, files: &Files) -> Vec<String> {
             }
         }
     }
-    found
+    problems
 }
 
 /// Returns an error for each nonexistent path mentioned in `code`. A bare file name may refer to the user's own file,
@@ -165,8 +165,8 @@ fn missing_paths<'a>(code: &'a str, is_whole_span: bool, files: &'a Files) -> im
             (is_file || is_in_repo_dir) && !word.starts_with(['/', '.'])
         })
         .filter(|word| {
-            let end = format!("/{word}");
-            !exists(word, files) && !files.iter().any(|(path, _)| path.ends_with(&end))
+            let path_suffix = format!("/{word}");
+            !exists(word, files) && !files.iter().any(|(path, _)| path.ends_with(&path_suffix))
         })
         .map(|word| format!("there is no {word}"))
 }
@@ -176,7 +176,7 @@ fn exists(path: &str, files: &Files) -> bool {
     let folder = format!("{path}/");
     files
         .iter()
-        .any(|(known, _)| known == path || known.starts_with(&folder))
+        .any(|(file_path, _)| file_path == path || file_path.starts_with(&folder))
 }
 
 /// Returns an error message if a link within the repository is broken.
@@ -201,11 +201,11 @@ fn check_link(page: &str, link: &str, files: &Files) -> Option<String> {
     }
     let text = files
         .iter()
-        .find(|(known, _)| *known == path)
+        .find(|(file_path, _)| *file_path == path)
         .and_then(|(_, text)| text.as_deref());
     let mut headings = text.unwrap_or_default().lines().filter(|line| line.starts_with('#'));
-    let known = heading.is_empty() || headings.any(|line| anchor(line) == heading);
-    (!known).then(|| format!("{target} has no heading #{heading}"))
+    let heading_exists = heading.is_empty() || headings.any(|line| anchor(line) == heading);
+    (!heading_exists).then(|| format!("{target} has no heading #{heading}"))
 }
 
 /// Converts a heading to its link anchor.

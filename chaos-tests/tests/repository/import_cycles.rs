@@ -57,7 +57,7 @@ fn detects_cycles_through_reexports_and_relative_paths() {
     }
 }
 
-/// Maps each group to the groups it imports, each with one file that contains the import.
+/// The import graph. `imports[a][b]` is the path of one file in group `a` that imports from group `b`.
 type Imports = BTreeMap<String, BTreeMap<String, String>>;
 
 /// Recursively collects the Rust files in `dir` as (relative path, content).
@@ -92,25 +92,25 @@ fn imports(sources: &[(String, String)]) -> Imports {
     });
 
     // Resolve `crate::Name` to the group from which the crate root re-exports it.
-    let mut groups = BTreeMap::new();
+    let mut group_by_root_name = BTreeMap::new();
     for (_, tokens) in parsed.iter().filter(|(file, _)| is_crate_root(file)) {
         for pos in (0..tokens.len()).filter(|pos| tokens[*pos] == "use") {
             for path in parse_use_tree(tokens, &mut (pos + 1)) {
                 let group = path.iter().find(|part| !is_relative(part)).cloned();
-                groups.insert(path.last().cloned(), group);
+                group_by_root_name.insert(path.last().cloned(), group);
             }
         }
     }
     parsed.retain(|(file, _)| !is_crate_root(file));
     let group_of = |file: &str| file.split(['/', '.']).next().map(str::to_owned);
-    groups.extend(parsed.iter().map(|(file, _)| (group_of(file), group_of(file))));
+    group_by_root_name.extend(parsed.iter().map(|(file, _)| (group_of(file), group_of(file))));
 
     let mut imports = Imports::new();
     for (file, tokens) in &parsed {
         let group = group_of(file).unwrap();
         let imported = imports.entry(group.clone()).or_default();
         for name in names_at_root(file, tokens) {
-            if let Some(Some(other)) = groups.get(&Some(name)).filter(|other| **other != Some(group.clone())) {
+            if let Some(Some(other)) = group_by_root_name.get(&Some(name)).filter(|other| **other != Some(group.clone())) {
                 imported.entry(other.clone()).or_insert_with(|| (*file).clone());
             }
         }
@@ -142,8 +142,8 @@ fn names_at_root(file: &str, tokens: &[String]) -> Vec<String> {
             "crate" | "super" | "self" if starts_path && tokens.get(pos + 1).is_some_and(|next| next == "::") => {
                 let depth = depth + open_braces.iter().filter(|module| **module).count();
                 for path in parse_use_tree(tokens, &mut pos) {
-                    let up = path.iter().filter(|part| *part == "super").count();
-                    if path[0] == "crate" || up >= depth {
+                    let super_count = path.iter().filter(|part| *part == "super").count();
+                    if path[0] == "crate" || super_count >= depth {
                         names.extend(path.into_iter().find(|part| !is_relative(part)));
                     }
                 }
@@ -202,27 +202,27 @@ fn without_tests(tokens: &[String]) -> (Vec<String>, Vec<String>) {
         }
         pos += CFG_TEST.len();
         let begin = pos;
-        let (mut depth, mut is_item) = (0, false);
+        let (mut depth, mut may_contain_commas) = (0, false);
         while let Some(token) = tokens.get(pos) {
             match token.as_str() {
                 "{" | "(" | "[" => depth += 1,
                 "}" | ")" | "]" => depth -= 1,
-                "enum" | "fn" | "impl" | "struct" | "trait" => is_item = true,
+                "enum" | "fn" | "impl" | "struct" | "trait" => may_contain_commas = true,
                 _ => {}
             }
             if depth < 0 {
                 break;
             }
             pos += 1;
-            let ends = match token.as_str() {
+            let ends_item = match token.as_str() {
                 ";" => true,
                 // A comma ends a field or an argument.
-                "," => !is_item,
+                "," => !may_contain_commas,
                 // In `use a::{b};`, the item continues after the brace.
                 "}" => tokens.get(pos).is_none_or(|next| next != ";"),
                 _ => false,
             };
-            if depth == 0 && ends {
+            if depth == 0 && ends_item {
                 break;
             }
         }
@@ -290,9 +290,9 @@ fn block_comment_len(text: &str) -> usize {
 
 /// Returns the length of the raw string literal at the start of `text`, if there is one.
 fn raw_string_len(text: &str) -> Option<usize> {
-    let hashes = text.strip_prefix("br").or_else(|| text.strip_prefix('r'))?;
-    let content = hashes.trim_start_matches('#');
-    let end = format!("\"{}", &hashes[..hashes.len() - content.len()]);
+    let after_prefix = text.strip_prefix("br").or_else(|| text.strip_prefix('r'))?;
+    let content = after_prefix.trim_start_matches('#');
+    let end = format!("\"{}", &after_prefix[..after_prefix.len() - content.len()]);
     let content = content.strip_prefix('"')?;
     let length = content.find(&end)? + end.len();
     Some(text.len() - content.len() + length)
@@ -327,7 +327,8 @@ fn cycle_through<'a>(imports: &'a Imports, start: &'a String) -> Option<Vec<&'a 
     let mut queue = VecDeque::from([vec![start]]);
     let mut seen = BTreeSet::new();
     while let Some(path) = queue.pop_front() {
-        // A re-export from another crate has no entry.
+        // If the crate root re-exports a name from another crate, that crate can appear as an imported group. It is not
+        // a key of `imports`, so the search ends there.
         for next in imports.get(path[path.len() - 1]).into_iter().flat_map(BTreeMap::keys) {
             if next == start {
                 return Some(path);

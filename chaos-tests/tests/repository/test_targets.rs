@@ -1,5 +1,5 @@
-//! Targets without tests set `test = false` or `doctest = false` to save build time. Cargo would silently skip a test that is
-//! added to one of them later.
+//! Checks that Cargo targets with `test = false` or `doctest = false` really contain no such tests. These settings save
+//! build time, but Cargo would silently skip a test that is added to the target later.
 
 use std::path::PathBuf;
 
@@ -18,14 +18,14 @@ fn has_unit_test(source: &str) -> bool {
 
 /// Whether a doc comment has a fenced block that rustdoc would compile.
 fn has_doctest(source: &str) -> bool {
-    let rust = ["", "rust", "no_run", "should_panic", "compile_fail"];
+    let rust_fence_tags = ["", "rust", "no_run", "should_panic", "compile_fail"];
     source
         .lines()
         .map(str::trim_start)
         .filter_map(|line| line.strip_prefix("///").or_else(|| line.strip_prefix("//!")))
         .filter_map(|comment| comment.trim().strip_prefix("```"))
         .step_by(2)
-        .any(|language| language.split(',').any(|word| rust.contains(&word.trim())))
+        .any(|language| language.split(',').any(|word| rust_fence_tags.contains(&word.trim())))
 }
 
 fn assert_no_tests(files: &[PathBuf], has_test: fn(&str) -> bool, member: &str, key: &str) {
@@ -39,7 +39,7 @@ fn assert_no_tests(files: &[PathBuf], has_test: fn(&str) -> bool, member: &str, 
 }
 
 /// Returns the files of a binary that shares `src` with a library: its root and the modules declared there.
-fn binary_sources(main: PathBuf, all: &[PathBuf]) -> Vec<PathBuf> {
+fn binary_sources(main: PathBuf, package_sources: &[PathBuf]) -> Vec<PathBuf> {
     let text = std::fs::read_to_string(&main).unwrap();
     let modules: Vec<PathBuf> = text
         .lines()
@@ -47,20 +47,20 @@ fn binary_sources(main: PathBuf, all: &[PathBuf]) -> Vec<PathBuf> {
         .map(|name| main.with_file_name(name))
         .collect();
     let is_module = |file: &&PathBuf| modules.iter().any(|module| file.with_extension("").starts_with(module));
-    all.iter().filter(is_module).cloned().chain([main]).collect()
+    package_sources.iter().filter(is_module).cloned().chain([main]).collect()
 }
 
 #[test]
 fn no_target_with_tests_has_them_disabled() {
     for member in members() {
         let manifest = manifest(&member);
-        let all = sources(&root().join(&member).join("src"));
+        let package_sources = sources(&root().join(&member).join("src"));
         if let Some(library) = manifest.get("lib") {
             if is_disabled(library, "test") {
-                assert_no_tests(&all, has_unit_test, &member, "test");
+                assert_no_tests(&package_sources, has_unit_test, &member, "test");
             }
             if is_disabled(library, "doctest") {
-                assert_no_tests(&all, has_doctest, &member, "doctest");
+                assert_no_tests(&package_sources, has_doctest, &member, "doctest");
             }
         }
         let binaries = manifest
@@ -70,7 +70,7 @@ fn no_target_with_tests_has_them_disabled() {
             .flatten();
         for binary in binaries.filter(|binary| is_disabled(binary, "test")) {
             let main = root().join(&member).join(binary["path"].as_str().unwrap());
-            assert_no_tests(&binary_sources(main, &all), has_unit_test, &member, "test");
+            assert_no_tests(&binary_sources(main, &package_sources), has_unit_test, &member, "test");
         }
     }
 }

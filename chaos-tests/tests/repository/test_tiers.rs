@@ -2,8 +2,9 @@
 
 use crate::{members, root, sources};
 
-/// Tests in these directories start processes, so they are slow unless `.ci/suites.toml` lists them as default.
-const PROCESS_TESTS: [&str; 3] = ["node/tests/", "chaos-tests/tests/faults/", "chaos-tests/sim/tests/"];
+/// Tests in these directories start processes. Each must be marked as slow or manual, unless `.ci/suites.toml` lists it
+/// in the default tier (the tests that a plain `cargo test` runs).
+const PROCESS_TEST_DIRS: [&str; 3] = ["node/tests/", "chaos-tests/tests/faults/", "chaos-tests/sim/tests/"];
 /// A longer suite would leave too little of the CI time budget for the others.
 const SUITE_SECONDS_MAX: i64 = 240;
 
@@ -35,7 +36,7 @@ fn check_file(tiers: &toml::Table, file: &str, source: &str) -> Vec<String> {
     let check_test = |(name, ignore): (&str, Option<&str>)| {
         let test = format!("{file}::{name}");
         let Some(attribute) = ignore else {
-            let starts_processes = PROCESS_TESTS.iter().any(|directory| file.starts_with(directory));
+            let starts_processes = PROCESS_TEST_DIRS.iter().any(|directory| file.starts_with(directory));
             let is_default = strings(&tiers["default"]["tests"]).any(|listed| listed == file || listed == test);
             return (starts_processes && !is_default)
                 .then(|| format!("{test} starts processes: add #[ignore = \"slow: SUITE\"], or list it as default"));
@@ -74,17 +75,17 @@ fn suites_are_short_and_list_existing_paths_and_tests() {
         let seconds = suite["seconds"].as_integer().unwrap();
         assert!((1..=SUITE_SECONDS_MAX).contains(&seconds), "split the suite {name}");
         for path in strings(&suite["paths"]) {
-            let (directory, start) = path.rsplit_once('/').unwrap_or(("", path));
+            let (directory, name_prefix) = path.rsplit_once('/').unwrap_or(("", path));
             let mut entries = std::fs::read_dir(root().join(directory)).into_iter().flatten();
-            let exists = entries.any(|entry| entry.unwrap().file_name().to_str().unwrap().starts_with(start));
+            let exists = entries.any(|entry| entry.unwrap().file_name().to_str().unwrap().starts_with(name_prefix));
             assert!(exists, "the suite {name} names {path}, which does not exist");
         }
     }
     for listed in strings(&tiers["default"]["tests"]) {
         let (file, name) = listed.split_once("::").unwrap_or((listed, ""));
         let source = std::fs::read_to_string(root().join(file)).unwrap_or_default();
-        let runs = |(test, ignore): &(&str, Option<&str>)| ignore.is_none() && (name.is_empty() || name == *test);
-        assert!(tests(&source).iter().any(runs), "the default tier has no test {listed}");
+        let matches_and_is_enabled = |(test, ignore): &(&str, Option<&str>)| ignore.is_none() && (name.is_empty() || name == *test);
+        assert!(tests(&source).iter().any(matches_and_is_enabled), "the default tier has no test {listed}");
     }
 }
 

@@ -139,8 +139,8 @@ async fn missing_foreign_and_revoked_certificates_are_refused_with_a_reason() {
 
     // A node's certificate permits only the operations that nodes need.
     port.run_as("node-2", &["lane", "ls"]).await.ok_json();
-    let by_node = ["access", "grant", "person/eve", "officer", "--reason", "night"];
-    assert_denied(&port.run_as("node-2", &by_node).await, "NOT_PERMITTED");
+    let grant_role = ["access", "grant", "person/eve", "officer", "--reason", "night"];
+    assert_denied(&port.run_as("node-2", &grant_role).await, "NOT_PERMITTED");
 
     // The revocation also closes the event stream that was already open.
     let mut error_line = String::new();
@@ -180,9 +180,9 @@ async fn certificates_and_ca_rotate_under_load_without_failed_requests() {
     };
     let mut sent = 0;
     // Keeps announcing containers until all nodes have reloaded their certificates.
-    let mut announce_until_reloaded = async |before: [usize; 3]| {
+    let mut announce_until_reloaded = async |previous_reloads: [usize; 3]| {
         let sent_before = sent;
-        while (1..=3).any(|node| reload_count(node) == before[node - 1]) || sent < sent_before + 5 {
+        while (1..=3).any(|node| reload_count(node) == previous_reloads[node - 1]) || sent < sent_before + 5 {
             let equipment = format!("TESU{sent:07}");
             let announce = ["announce", "--equipment", &equipment, "--goods", "steel"];
             port.run_as("system-tos-1", &announce).await.ok_json();
@@ -195,14 +195,14 @@ async fn certificates_and_ca_rotate_under_load_without_failed_requests() {
     let read = |name: &str| std::fs::read_to_string(port.path(name)).unwrap();
     let write = |name: &str, content: &str| replace_secret(Path::new(&port.path(name)), content).unwrap();
 
-    let (pki, before) = (port.path("pki"), reload_counts());
+    let (pki, previous_reloads) = (port.path("pki"), reload_counts());
     for node in &identities[..3] {
         let file = port.path(&format!("{node}.pem"));
         let old = std::fs::read(&file).unwrap();
         run(&["pki", "renew", "--dir", &pki, &file]).await.ok_json();
         assert_ne!(std::fs::read(&file).unwrap(), old);
     }
-    announce_until_reloaded(before).await;
+    announce_until_reloaded(previous_reloads).await;
 
     // Rotate the CA: trust both CAs, issue certificates from the new one, then remove the old one.
     let new_ca_dir = port.path("next");
@@ -210,14 +210,14 @@ async fn certificates_and_ca_rotate_under_load_without_failed_requests() {
         .await
         .ok_json();
     let (old, new) = (read("pki/authority.pem"), read("next/authority.pem"));
-    let before = reload_counts();
+    let previous_reloads = reload_counts();
     write("authorities.pem", &format!("{old}{new}"));
     for name in &identities[3..] {
         let file = format!("{name}.pem");
         write(&file, &format!("{}{new}", read(&file)));
     }
-    announce_until_reloaded(before).await;
-    let before = reload_counts();
+    announce_until_reloaded(previous_reloads).await;
+    let previous_reloads = reload_counts();
     for name in identities {
         let (kind, id) = name.split_once('-').unwrap();
         let to = port.path(&format!("{name}.next"));
@@ -238,10 +238,10 @@ async fn certificates_and_ca_rotate_under_load_without_failed_requests() {
         let issued = std::fs::read_to_string(&to).unwrap();
         write(&format!("{name}.pem"), &format!("{issued}{old}"));
     }
-    announce_until_reloaded(before).await;
-    let before = reload_counts();
+    announce_until_reloaded(previous_reloads).await;
+    let previous_reloads = reload_counts();
     write("authorities.pem", &new);
-    announce_until_reloaded(before).await;
+    announce_until_reloaded(previous_reloads).await;
     // Ben's certificate is still from the old CA.
     assert_denied(&port.run_as("person-ben", &["cluster", "status"]).await, "with the CA");
     let status = port.run_as("person-ana", &["cluster", "status"]).await.ok_json();

@@ -20,6 +20,8 @@ use crate::tls_cluster::{TestSeaport, assert_denied, run};
 const PASSWORD: &str = "gulls over the quay";
 const NEW_PASSWORD: &str = "cranes in the fog";
 const ADMINISTRATOR: &str = "person-ana";
+/// A node's own identity. Whoever holds a node's private key is called root, and can confirm an account when no officer
+/// can.
 const ROOT: &str = "node-1";
 const DISPUTED_CONTAINER: &str = "TGHU1234567";
 
@@ -171,6 +173,8 @@ impl Office {
         Credentials { key, recovery_codes }
     }
 
+    /// Places a hold and asks both officers to lift it. Returns whether the cluster accepted them as two different
+    /// people.
     async fn can_lift_hold(&self, first: &str, second: &str, container: &str) -> bool {
         self.run_as(first, &format!("hold place {container} --reason tip"))
             .await
@@ -214,7 +218,8 @@ impl Office {
         assert_eq!(self.run_as("eva", &seize).await.ok_json()["awaits_officer"], false);
     }
 
-    /// Asserts that no account controlled by the administrator can act as a second officer or confirm one.
+    /// Asserts that the accounts that the administrator controls count as one person. They cannot give each other a
+    /// second approval, or confirm that another account belongs to a separate person.
     async fn assert_admin_accounts_count_as_one(&self, container: &str) {
         let link = self
             .run_as(ADMINISTRATOR, "access link person/ghost --reason test")
@@ -327,10 +332,10 @@ fn assert_no_secrets(office: &Office) {
 /// Asserts that the administrator cannot pose as two officers by using new accounts, a second administrator account or
 /// a promoted spare account.
 async fn assert_takeovers_fail(office: &mut Office) -> [(&'static str, Credentials); 3] {
-    let it2 = office
+    let second_admin = office
         .enrol(ADMINISTRATOR, "user add it2 --role administrator --role officer")
         .await;
-    let x = office.enrol("it2", "user add x --role officer").await;
+    let puppet_officer = office.enrol("it2", "user add x --role officer").await;
     let spare = office.enrol(ADMINISTRATOR, "user add spare --role viewer").await;
     office.run_as("eva", "user confirm spare --reason seen").await.ok_json();
     office.port.grant("person/spare", "officer", &[]).await;
@@ -346,7 +351,7 @@ async fn assert_takeovers_fail(office: &mut Office) -> [(&'static str, Credentia
         &office.run_as(ADMINISTRATOR, "user confirm x --reason seen").await,
         "NOT_PERMITTED",
     );
-    [("it2", it2), ("x", x), ("spare", spare)]
+    [("it2", second_admin), ("x", puppet_officer), ("spare", spare)]
 }
 
 /// Failed logins must not lock the officer out, even if they come from the officer's own IP address.
@@ -428,7 +433,8 @@ async fn restore_and_confirm_with_two_officers(office: &mut Office, eva: &Creden
     assert!(page.contains("has expired"), "{page}");
     office.log_in("eva", PASSWORD, &eva.recovery_codes[1]).await.unwrap();
 
-    // One officer is an administrator and resets the other, so only root can confirm.
+    // Eva, who is also an administrator, resets Kim's credentials and so could control both accounts. Neither officer
+    // may then confirm Kim's account, which leaves only root.
     office.enrol("eva", "user reset kim").await;
     office.assert_cannot_confirm("eva", "kim").await;
     office.assert_cannot_confirm("kim", "kim").await;
@@ -453,9 +459,9 @@ async fn restore_and_confirm_with_two_officers(office: &mut Office, eva: &Creden
 async fn assert_takeovers_fail_after_restore(
     office: &mut Office,
     eva: &Credentials,
-    controlled: &[(&str, Credentials)],
+    admin_controlled_accounts: &[(&str, Credentials)],
 ) {
-    for (name, person) in controlled {
+    for (name, person) in admin_controlled_accounts {
         office.log_in(name, PASSWORD, &person.recovery_codes[0]).await.unwrap();
     }
     office.assert_admin_accounts_count_as_one("TEST0000002").await;
@@ -503,7 +509,7 @@ async fn four_eyes_approval_and_secrecy_survive_failover_and_restore() {
         .enrol(ADMINISTRATOR, "user add eva --role officer --role administrator")
         .await;
     let kim = office.enrol(ADMINISTRATOR, "user add kim --role officer").await;
-    let controlled = Box::pin(assert_takeovers_fail(office)).await;
+    let admin_controlled_accounts = Box::pin(assert_takeovers_fail(office)).await;
     office.create_dispute(DISPUTED_CONTAINER).await;
     Box::pin(assert_used_codes_invalid_after_failover(office, &eva, &kim)).await;
     office.resolve_dispute(DISPUTED_CONTAINER).await;
@@ -545,7 +551,7 @@ async fn four_eyes_approval_and_secrecy_survive_failover_and_restore() {
     assert_no_secrets(office);
 
     Box::pin(restore_and_confirm_with_two_officers(office, &eva, &invitation)).await;
-    Box::pin(assert_takeovers_fail_after_restore(office, &eva, &controlled)).await;
+    Box::pin(assert_takeovers_fail_after_restore(office, &eva, &admin_controlled_accounts)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -53,6 +53,7 @@ async fn declarations_are_merged_and_can_be_amended_and_withdrawn() {
     let first = cluster
         .announce(&announcement("a", declaration("A-1", "0901", 1_300)))
         .await;
+    // `known` is true if the container already had an inspection.
     assert!(!first.known);
     let second = announcement("b", declaration("B-7", "850760", 9_900));
     let merged = cluster.announce(&second).await;
@@ -121,7 +122,7 @@ async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() 
     let visit = &plan.visits()[0];
     let inspection_no = cluster.announce(&visit_announcement(visit, "visit-0")).await.inspection;
     let equipment_id = visit.equipment.to_string();
-    let exit = |request: &str| {
+    let exit_request = |request: &str| {
         let request = pb::RecordExitRequest {
             context: request_context(request),
             equipment_id: equipment_id.clone(),
@@ -130,9 +131,10 @@ async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() 
         };
         deadline(request, RPC_TIMEOUT)
     };
+    // In the response, `was_free` tells whether the container was cleared to leave.
     let unauthorised_exit = cluster
         .inspection_client(1)
-        .record_exit(exit("exit-1"))
+        .record_exit(exit_request("exit-1"))
         .await
         .unwrap()
         .into_inner();
@@ -141,7 +143,7 @@ async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() 
         (false, Some(inspection_no))
     );
     let mut alarms = cluster.alarm_client(1);
-    let list = async |alarms: &mut AlarmServiceClient<_>| {
+    let list_alarms = async |alarms: &mut AlarmServiceClient<_>| {
         let request = pb::ListAlarmsRequest {
             consistency: pb::Consistency::Quorum.into(),
             with_shelved: true,
@@ -150,9 +152,9 @@ async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() 
         message.into_inner().alarms
     };
     let name = format!("exit:{equipment_id}");
-    let active = list(&mut alarms).await;
+    let active = list_alarms(&mut alarms).await;
     assert_eq!(active.iter().map(|alarm| &alarm.name).collect::<Vec<_>>(), [&name]);
-    let message = |request: &str, alarm: &str| {
+    let ack_request = |request: &str, alarm: &str| {
         let request = pb::AcknowledgeAlarmRequest {
             context: request_context(request),
             alarm: alarm.to_owned(),
@@ -160,9 +162,9 @@ async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() 
         };
         deadline(request, RPC_TIMEOUT)
     };
-    alarms.acknowledge_alarm(message("ack-1", &name)).await.unwrap();
+    alarms.acknowledge_alarm(ack_request("ack-1", &name)).await.unwrap();
     let unknown = alarms
-        .acknowledge_alarm(message("ack-2", "exit:MSKU1234565"))
+        .acknowledge_alarm(ack_request("ack-2", "exit:MSKU1234565"))
         .await
         .unwrap_err();
     assert_eq!(
@@ -197,7 +199,7 @@ async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() 
     adjudicate("release-2", pb::Ruling::Release).await.unwrap();
     let authorised_exit = cluster
         .inspection_client(1)
-        .record_exit(exit("exit-2"))
+        .record_exit(exit_request("exit-2"))
         .await
         .unwrap()
         .into_inner();
@@ -211,9 +213,9 @@ async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() 
         .report_departure(deadline(departed, RPC_TIMEOUT))
         .await
         .expect("reporting a departure is idempotent");
-    assert_eq!(list(&mut alarms).await, []);
+    assert_eq!(list_alarms(&mut alarms).await, []);
 
     let events = cluster.events(1, 0, cluster.converged_log_head().await.size).await;
-    let clearance: Vec<bool> = events.iter().filter_map(|event| event.may_leave).collect();
-    assert!(clearance.ends_with(&[true, false, true, false]), "{clearance:?}");
+    let may_leave_history: Vec<bool> = events.iter().filter_map(|event| event.may_leave).collect();
+    assert!(may_leave_history.ends_with(&[true, false, true, false]), "{may_leave_history:?}");
 }

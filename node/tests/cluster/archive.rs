@@ -101,10 +101,10 @@ async fn archive_round_trip(archive_config: &str) -> Vec<Digest> {
     }
     let number = inspection.number.to_string();
     let folder = tempfile::tempdir().unwrap();
-    let to = folder.path().join("saved");
+    let output_dir = folder.path().join("saved");
     let saved = run(
         &cluster,
-        &["inspection", "readings", &number, "--to", to.to_str().unwrap()],
+        &["inspection", "readings", &number, "--to", output_dir.to_str().unwrap()],
     )
     .await;
     assert_eq!(saved.ok_json()["saved"].as_array().unwrap().len(), digests.len());
@@ -132,8 +132,8 @@ async fn readings_round_trip_through_a_directory_archive() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
 async fn readings_round_trip_through_an_s3_archive() {
-    let variable = |name: &str| std::env::var_os(name).map(std::path::PathBuf::from);
-    let (Some(server), Some(_)) = (variable("PORTCULLIS_TEST_S3"), variable("AWS_SECRET_ACCESS_KEY")) else {
+    let env_path = |name: &str| std::env::var_os(name).map(std::path::PathBuf::from);
+    let (Some(server), Some(_)) = (env_path("PORTCULLIS_TEST_S3"), env_path("AWS_SECRET_ACCESS_KEY")) else {
         Missing::S3.skip("set PORTCULLIS_TEST_S3 and the AWS keys, as .ci/run does");
         return;
     };

@@ -36,9 +36,11 @@ fn pack_contains(pack: &str, text: &str) -> bool {
     contents.any(|bytes| bytes.windows(text.len()).any(|part| part == text.as_bytes()))
 }
 
-fn file_count(report: &Value, kind: &str, omitted: Option<&str>) -> u64 {
+/// Returns the report's count of files of `kind` that were left out of the pack for `omission_reason`. With `None`,
+/// returns the count of included files.
+fn file_count(report: &Value, kind: &str, omission_reason: Option<&str>) -> u64 {
     let mut files = report["files"].as_array().unwrap().iter();
-    let found = files.find(|file| file["kind"] == kind && file["omitted"] == json!(omitted));
+    let found = files.find(|file| file["kind"] == kind && file["omitted"] == json!(omission_reason));
     found.map_or(0, |file| file["count"].as_u64().unwrap())
 }
 
@@ -46,7 +48,7 @@ fn file_count(report: &Value, kind: &str, omitted: Option<&str>) -> u64 {
 #[ignore = "slow: privacy"]
 async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
     let mut port = TestSeaport::launch_with_short_timeouts().await;
-    let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
+    let (ana, ben, terminal_system) = ("person-ana", "person-ben", "system-tos-1");
     port.grant("system/tos-1", "system", &[]).await;
     port.grant("person/ben", "officer", &[]).await;
     let policy = Policy {
@@ -59,7 +61,7 @@ async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
     run_as(&port, ana, &format!("policy activate {file}")).await.ok_json();
     let rows = format!("container,goods,consignee\n{CONTAINER},flour,Okonkwo\n{OTHER_CONTAINER},tyres,Lindqvist\n");
     std::fs::write(&list, rows).unwrap();
-    run_as(&port, tos, &format!("announce --declaration {list} --terminal T1"))
+    run_as(&port, terminal_system, &format!("announce --declaration {list} --terminal T1"))
         .await
         .ok_json();
     std::fs::write(&key, run_as(&port, ana, "log key").await.stdout).unwrap();
@@ -122,6 +124,7 @@ async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
     ] {
         assert!(summary.contains(part), "{part}");
     }
+    // `access looks` prints the access log.
     assert!(run_as(&port, ana, "access looks").await.stdout.contains("audit-export"));
     run_as(&port, ana, &format!("{} --shared-documents", export(&shared)))
         .await
@@ -140,18 +143,18 @@ async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
             .any(|text| pack_contains(&no_personal_data, text))
     );
 
-    let period = port.path("packs/period");
-    run_as(&port, ana, &format!("audit export --to {period}"))
+    let period_pack = port.path("packs/period");
+    run_as(&port, ana, &format!("audit export --to {period_pack}"))
         .await
         .ok_json();
-    assert_eq!(file_count(&verify(&period).await, "documents", None), 1);
-    assert!(pack_contains(&period, "Lindqvist"));
+    assert_eq!(file_count(&verify(&period_pack).await, "documents", None), 1);
+    assert!(pack_contains(&period_pack, "Lindqvist"));
 
-    // Even after departure, a seizure protects the case's records from erasure, including the list shared with another
-    // trader.
+    // Even after departure, a seizure protects the case's records from erasure. These records include the CSV container
+    // list, although it also names the other container's consignee.
     for container in [CONTAINER, OTHER_CONTAINER] {
         eventually("the container leaves", async || {
-            let departure = run_as(&port, tos, &format!("inspection depart {container}")).await;
+            let departure = run_as(&port, terminal_system, &format!("inspection depart {container}")).await;
             (departure.code == Some(0)).then_some(()).ok_or(departure.stderr)
         })
         .await;
@@ -191,21 +194,21 @@ async fn demo_log_verifies_and_a_tampered_reading_fails_at_its_entry() {
     let concluded = run(&format!("events tail --from 0 --kind concluded --max 3 {connection}")).await;
     assert_eq!(concluded.code, Some(0), "{concluded:?}");
     let first: Value = serde_json::from_str(concluded.stdout.lines().next().unwrap()).unwrap();
-    let (key, period, case) = (path("key"), path("period"), path("case"));
+    let (key, period_pack, case) = (path("key"), path("period"), path("case"));
     std::fs::write(&key, run(&format!("log key {connection}")).await.stdout).unwrap();
-    run(&format!("audit export --to {period} {connection}")).await.ok_json();
+    run(&format!("audit export --to {period_pack} {connection}")).await.ok_json();
     let number = &first["inspections"][0];
     run(&format!("audit export --case {number} --to {case} {connection}"))
         .await
         .ok_json();
-    let future = run(&format!(
+    let future_export = run(&format!(
         "audit export --since 2999-01-01 --to {} {connection}",
         path("none")
     ))
     .await;
     assert!(
-        future.code == Some(5) && !Path::new(&path("none")).exists(),
-        "{future:?}"
+        future_export.code == Some(5) && !Path::new(&path("none")).exists(),
+        "{future_export:?}"
     );
     let without_witness = run(&format!("audit export --cosigned --to {} {connection}", path("none"))).await;
     assert!(
@@ -214,7 +217,7 @@ async fn demo_log_verifies_and_a_tampered_reading_fails_at_its_entry() {
     );
     demo.interrupt().await;
 
-    let report = run(&format!("audit verify {period} --key {key}")).await.ok_json();
+    let report = run(&format!("audit verify {period_pack} --key {key}")).await.ok_json();
     assert!(report["checked"]["conclusions"].as_u64() >= Some(3), "{report}");
     assert!(
         report["signed_readings"].as_u64() > Some(0) && file_count(&report, "models", None) > 0,

@@ -171,11 +171,11 @@ async fn backup_under_load_restores_with_the_same_node_id() {
     let data = cluster.node(2).data_dir();
     let backup_dir = data.with_extension("backup");
     let endpoint = cluster.endpoint(1);
-    let announcing = async {
+    let announce_forever = async {
         let mut number = 0;
         loop {
             let requests =
-                (number..number + 50).map(|no| announce_request(&format!("load-{no}"), &format!("LOAD{no}"), "T9"));
+                (number..number + 50).map(|serial| announce_request(&format!("load-{serial}"), &format!("LOAD{serial}"), "T9"));
             let requests: Vec<_> = requests.collect();
             let responses = requests.iter().map(|request| cluster.announce(request));
             futures::future::join_all(responses).await;
@@ -186,14 +186,14 @@ async fn backup_under_load_restores_with_the_same_node_id() {
     let paths = [("--data-dir", data.as_path()), ("--to", backup_dir.as_path())];
     let backup = tokio::select! {
         backup = run(&args, &paths) => backup.ok_json(),
-        () = announcing => unreachable!("the load loop never ends"),
+        () = announce_forever => unreachable!("the load loop never ends"),
     };
     assert_eq!(backup["readings_missing"], 0, "{backup}");
     assert!(backup["readings"].as_u64().unwrap() >= 3, "{backup}");
     let checked = run(&["check-backup"], &[("--from", &backup_dir)]).await.ok_json();
     assert_eq!(checked["log_root"], backup["log_root"]);
     let size = backup["log_size"].as_u64().unwrap();
-    let last = cluster.events(2, size - 1, size).await;
+    let last_backed_up_event = cluster.events(2, size - 1, size).await;
     cluster.kill_all().await;
 
     let address = crate::support::free_port().unwrap();
@@ -220,7 +220,7 @@ async fn backup_under_load_restores_with_the_same_node_id() {
     cluster.id = cluster_id;
     cluster.nodes.insert(2, Node::spawn(&config));
     cluster.wait_until_ready().await;
-    assert_eq!(cluster.events(2, size - 1, size).await, last);
+    assert_eq!(cluster.events(2, size - 1, size).await, last_backed_up_event);
     let restored_inspection = cluster.inspection(2, scanned.number).await.inspection.unwrap();
     assert_eq!(restored_inspection.evidence, scanned.evidence);
 }

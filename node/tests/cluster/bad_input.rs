@@ -26,13 +26,13 @@ const TERMINAL_WITHOUT_LANES: &str = "T9";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
 async fn invalid_requests_are_refused_without_side_effects() {
-    let cluster = Cluster::start(3, vec![spare_lane(1)]).await;
-    let good = announce_request("req-1", "MSKU1234565", TERMINAL_WITHOUT_LANES);
-    let inspection = cluster.announce(&good).await.inspection;
+    let cluster = Cluster::start(3, vec![weighbridge_and_ocr_lane(1)]).await;
+    let accepted_request = announce_request("req-1", "MSKU1234565", TERMINAL_WITHOUT_LANES);
+    let inspection = cluster.announce(&accepted_request).await.inspection;
     cluster.wait_for_stage(1, inspection, pb::Stage::Queued).await;
     let before = cluster.converged_log_head().await.size;
 
-    check_invalid_announcements(&cluster, &good).await;
+    check_invalid_announcements(&cluster, &accepted_request).await;
     check_invalid_tokens(&cluster).await;
     check_unknown_ids(&cluster).await;
     check_invalid_device_attachments(&cluster).await;
@@ -61,7 +61,7 @@ async fn invalid_requests_are_refused_without_side_effects() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
 async fn invalid_readings_become_findings_and_never_cause_a_release() {
-    let cluster = Cluster::start(3, vec![spare_lane(1)]).await;
+    let cluster = Cluster::start(3, vec![weighbridge_and_ocr_lane(1)]).await;
     let channel = cluster.nodes[&2].channel.clone();
     let inspection = cluster
         .announce(&announce_request("req-1", "MSKU1234565", "T1"))
@@ -71,7 +71,8 @@ async fn invalid_readings_become_findings_and_never_cause_a_release() {
     let mut camera = TestDevice::attach(&channel, 1, "lane-1-ocr", 5).await;
     let mut controller = TestDevice::attach(&channel, 1, "lane-1-controller", 5).await;
 
-    // A reading before the pass starts is refused, as is the arrival of an unannounced container.
+    // A pass is one trip of a container through the lane. A reading sent before the pass starts is refused, and so is
+    // the arrival of an unannounced container.
     let equipment = EquipmentId::new("MSKU1234565").unwrap();
     let first_pass = (InspectionNo(inspection), PassNo(1));
     let subject = Some((first_pass, &equipment));
@@ -91,9 +92,9 @@ async fn invalid_readings_become_findings_and_never_cause_a_release() {
             equipment: equipment.clone(),
         })
         .await;
-    let (started, pass) = scale.wait_for_pass_start().await;
-    assert_eq!(started.0, inspection);
-    assert_eq!(camera.wait_for_pass_start().await, (started, pass));
+    let (started_inspection, pass) = scale.wait_for_pass_start().await;
+    assert_eq!(started_inspection.0, inspection);
+    assert_eq!(camera.wait_for_pass_start().await, (started_inspection, pass));
     let before = cluster.converged_log_head().await.size;
 
     let mut forged = scale.signed_reading(weighing(), subject, SampleNo(1));
@@ -112,7 +113,7 @@ async fn invalid_readings_become_findings_and_never_cause_a_release() {
         scale.wait_for_refusal().await,
         (4, "READING_FOR_ANOTHER_CONTAINER".to_owned())
     );
-    let wrong_modality = scale.signed_reading(recognition(), subject, SampleNo(1));
+    let wrong_modality = scale.signed_reading(ocr_result(), subject, SampleNo(1));
     scale.send(FromDevice::Reading(wrong_modality)).await;
     assert_eq!(scale.wait_for_refusal().await, (5, "WRONG_MODALITY".to_owned()));
     let valid = scale.signed_reading(weighing(), subject, SampleNo(1));
@@ -131,17 +132,17 @@ async fn invalid_readings_become_findings_and_never_cause_a_release() {
     }
 
     // The device streams remain usable after the refusals.
-    let ocr_reading = camera.signed_reading(recognition(), subject, SampleNo(1));
+    let ocr_reading = camera.signed_reading(ocr_result(), subject, SampleNo(1));
     camera.send(FromDevice::Reading(ocr_reading)).await;
     camera
         .send(FromDevice::PassEnded {
-            inspection: started,
+            inspection: started_inspection,
             pass,
         })
         .await;
     scale
         .send(FromDevice::PassEnded {
-            inspection: started,
+            inspection: started_inspection,
             pass: PassNo(pass.0),
         })
         .await;
@@ -222,7 +223,7 @@ async fn errors_command_lists_node_and_lane_reasons() {
     }
 }
 
-fn spare_lane(lane: u32) -> LaneSpec {
+fn weighbridge_and_ocr_lane(lane: u32) -> LaneSpec {
     LaneSpec {
         id: LaneId(lane),
         terminal: TerminalId::new("T1").unwrap(),
@@ -247,7 +248,7 @@ fn weighing() -> ReadingContent {
     })
 }
 
-fn recognition() -> ReadingContent {
+fn ocr_result() -> ReadingContent {
     let candidate = OcrCandidate {
         text: "MSKU1234565".to_owned(),
         confidence_permille: 990,
@@ -262,7 +263,7 @@ fn refusal<T: std::fmt::Debug>(result: Result<Response<T>, Status>) -> RpcRefusa
     RpcRefusal::from_status(&result.expect_err("the request should be refused"))
 }
 
-async fn check_invalid_announcements(cluster: &Cluster, good: &pb::AnnounceRequest) {
+async fn check_invalid_announcements(cluster: &Cluster, accepted_request: &pb::AnnounceRequest) {
     let invalid = |field: &str| RpcRefusal::new(Code::InvalidArgument, "INVALID_ARGUMENT", field);
     let altered = |alter: &dyn Fn(&mut pb::AnnounceRequest)| {
         let mut request = announce_request("req-bad", "CSQU3054383", TERMINAL_WITHOUT_LANES);
@@ -313,15 +314,15 @@ async fn check_invalid_announcements(cluster: &Cluster, good: &pb::AnnounceReque
         invalid("announcement.terminal"),
     ));
     // Every node refuses a request ID that is reused for another container.
-    let mut reused = good.clone();
+    let mut reused = accepted_request.clone();
     reused.announcement.as_mut().unwrap().equipment_id = "CSQU3054383".to_owned();
     for _ in cluster.ids() {
         let expected = RpcRefusal::new(Code::AlreadyExists, "REQUEST_ID_REUSED", "context.request_id");
         cases.push((reused.clone(), expected));
     }
-    let mut node = cluster.ids().into_iter().cycle();
+    let mut node_ids = cluster.ids().into_iter().cycle();
     for (request, expected) in cases {
-        let id = node.next().unwrap();
+        let id = node_ids.next().unwrap();
         let result = cluster
             .inspection_client(id)
             .announce(deadline(request.clone(), RPC_TIMEOUT))
@@ -355,7 +356,7 @@ async fn check_invalid_announcements(cluster: &Cluster, good: &pb::AnnounceReque
 }
 
 async fn check_invalid_tokens(cluster: &Cluster) {
-    let conditions = FilterHash([0; 8]);
+    let filter_hash = FilterHash([0; 8]);
     let other_cluster = ClusterId([9; 16]);
     let (invalid, out_of_range) = (Code::InvalidArgument, Code::OutOfRange);
     let tokens = [
@@ -363,17 +364,17 @@ async fn check_invalid_tokens(cluster: &Cluster) {
         ("ä".repeat(40), invalid, "TOKEN_MALFORMED"),
         ("A".repeat(5000), invalid, "TOKEN_MALFORMED"),
         (
-            encode_page_token(other_cluster, InspectionNo(1), conditions),
+            encode_page_token(other_cluster, InspectionNo(1), filter_hash),
             out_of_range,
             "TOKEN_OF_OTHER_CLUSTER",
         ),
         (
-            encode_resume_token(cluster.id, EntryNo(1), conditions),
+            encode_resume_token(cluster.id, EntryNo(1), filter_hash),
             invalid,
             "TOKEN_OF_OTHER_CALL",
         ),
         (
-            encode_page_token(cluster.id, InspectionNo(1), conditions),
+            encode_page_token(cluster.id, InspectionNo(1), filter_hash),
             invalid,
             "TOKEN_OF_OTHER_CONDITIONS",
         ),
@@ -389,12 +390,12 @@ async fn check_invalid_tokens(cluster: &Cluster) {
     let tokens = [
         ("garbage".to_owned(), invalid, "TOKEN_MALFORMED"),
         (
-            encode_resume_token(other_cluster, EntryNo(1), conditions),
+            encode_resume_token(other_cluster, EntryNo(1), filter_hash),
             out_of_range,
             "TOKEN_OF_OTHER_CLUSTER",
         ),
         (
-            encode_page_token(cluster.id, InspectionNo(1), conditions),
+            encode_page_token(cluster.id, InspectionNo(1), filter_hash),
             invalid,
             "TOKEN_OF_OTHER_CALL",
         ),

@@ -62,8 +62,8 @@ fn start_example(text: &str, dir: &Path) -> (Vec<Child>, SocketAddr) {
     let path = dir.join("node.toml");
     std::fs::write(&path, text).unwrap();
     let config = NodeConfig::load(Some(&path), std::iter::empty(), &[]).unwrap();
-    let shipped = NodeConfig::with_defaults(config.node.id, dir, config.node.listen).unwrap();
-    assert_eq!(config.raft, shipped.raft, "the examples test the default timeouts");
+    let defaults = NodeConfig::with_defaults(config.node.id, dir, config.node.listen).unwrap();
+    assert_eq!(config.raft, defaults.raft, "the examples test the default timeouts");
     let start = |peer: &Peer| {
         let mut command = portcullis_process();
         if peer.id != config.node.id {
@@ -87,8 +87,8 @@ async fn every_example_starts_with_the_shipped_election_timeouts() {
     for entry in std::fs::read_dir(folder).unwrap() {
         let dir = tempfile::tempdir().unwrap();
         let text = std::fs::read_to_string(entry.unwrap().path()).unwrap();
-        let (nodes, first) = start_example(&text, dir.path());
-        wait_until_healthy(first).await;
+        let (nodes, first_address) = start_example(&text, dir.path());
+        wait_until_healthy(first_address).await;
         for mut node in nodes {
             node.kill().await.unwrap();
             started += 1;
@@ -159,18 +159,18 @@ async fn cluster_recovers_when_all_nodes_restart_at_new_addresses() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let announced = cluster.announce(&announce_request("req-1", "MSKU1234565", "T9")).await;
     cluster.kill_all().await;
-    let mut moved = free_addresses(3);
+    let mut new_addresses = free_addresses(3);
     // Node 1 takes over the old address of node 2.
-    moved.insert(1, cluster.nodes[&2].address);
-    for (id, address) in &moved {
+    new_addresses.insert(1, cluster.nodes[&2].address);
+    for (id, address) in &new_addresses {
         let mut config = cluster.config(&format!("node-{id}"), *id, *address);
-        config.cluster.peers = peers(&moved);
+        config.cluster.peers = peers(&new_addresses);
         cluster.nodes.insert(*id, Node::spawn(&config));
     }
     cluster.wait_until_ready().await;
     assert!(cluster.inspection(3, announced.inspection).await.inspection.is_some());
     // The membership now records the new addresses.
-    wait_until_healthy(moved[&3]).await;
+    wait_until_healthy(new_addresses[&3]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -8,9 +8,12 @@ const OPERATOR: &str = "person-otto";
 /// `EXAMINED`, `SIBLING` and `MISSING` share a bill of lading.
 const EXAMINED: &str = "ORDU000001";
 const SIBLING: &str = "ORDU000002";
+/// On the manifest, but never discharged ("shortlanded").
 const MISSING: &str = "ORDU000003";
+/// Discharged, but not on the manifest ("overlanded").
 const SURPLUS: &str = "ORDU000004";
-const OMITTED: &str = "ORDU000005";
+/// On the second vessel, whose port call is cancelled.
+const ON_CANCELLED_CALL: &str = "ORDU000005";
 const SHIPPER: &str = "Nordlicht Handel GmbH";
 
 const FIRST_VESSEL: Vessel = Vessel::new("AMBER PETREL", "ZZA101", "101W");
@@ -19,71 +22,71 @@ const SECOND_VESSEL: Vessel = Vessel::new("STORM PETREL", "ZZB202", "555W");
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
 async fn bulk_operations_each_take_one_command() {
-    let week = Box::pin(WeekFixture::start()).await;
+    let fixture = Box::pin(WeekFixture::start()).await;
     for (name, role) in [("cora", "officer"), ("otto", "operator")] {
-        week.port
-            .issue_certificate(&week.port.path("pki"), "person", name)
+        fixture.port
+            .issue_certificate(&fixture.port.path("pki"), "person", name)
             .await;
-        week.port.grant(&format!("person/{name}"), role, &[]).await;
+        fixture.port.grant(&format!("person/{name}"), role, &[]).await;
     }
-    Box::pin(vessel_calls_are_moved_and_cancelled(&week)).await;
-    Box::pin(discharge_flags_shortlanded_and_overlanded_containers(&week)).await;
-    Box::pin(a_wrong_list_is_withdrawn(&week)).await;
-    Box::pin(a_wrong_find_is_withdrawn(&week)).await;
-    Box::pin(a_standing_permit_is_issued_and_cancelled(&week)).await;
-    assert_denied(&week, T1.identity, "edi retire T1").await;
-    week.run_ok(OPERATOR, "edi retire T1").await;
-    week.assert_fails(OPERATOR, "edi retire T1", "no gateway").await;
+    Box::pin(vessel_calls_are_moved_and_cancelled(&fixture)).await;
+    Box::pin(discharge_flags_shortlanded_and_overlanded_containers(&fixture)).await;
+    Box::pin(a_wrong_list_is_withdrawn(&fixture)).await;
+    Box::pin(a_wrong_find_is_withdrawn(&fixture)).await;
+    Box::pin(a_standing_permit_is_issued_and_cancelled(&fixture)).await;
+    assert_denied(&fixture, T1.identity, "edi retire T1").await;
+    fixture.run_ok(OPERATOR, "edi retire T1").await;
+    fixture.assert_fails(OPERATOR, "edi retire T1", "no gateway").await;
 }
 
-async fn assert_denied(week: &WeekFixture, user: &str, command: &str) {
-    let output = week.run(user, command).await;
+async fn assert_denied(fixture: &WeekFixture, user: &str, command: &str) {
+    let output = fixture.run(user, command).await;
     assert_eq!(output.code, Some(4), "{user}: {command}: {output:?}");
 }
 
-async fn vessel_calls_are_moved_and_cancelled(week: &WeekFixture) {
+async fn vessel_calls_are_moved_and_cancelled(fixture: &WeekFixture) {
     let all = [EXAMINED, SIBLING, MISSING];
-    week.send(
+    fixture.send(
         &T1,
         &FIRST_VESSEL.manifest("M1", 9, &[Cargo::new("EXL100", &all, "COFFEE").shipped_by(SHIPPER)]),
     )
     .await;
-    week.send(
+    fixture.send(
         &T1,
-        &SECOND_VESSEL.manifest("M2", 9, &[Cargo::new("EXL200", &[OMITTED], "TEA")]),
+        &SECOND_VESSEL.manifest("M2", 9, &[Cargo::new("EXL200", &[ON_CANCELLED_CALL], "TEA")]),
     )
     .await;
-    week.wait_for_status(&T1, &[EXAMINED, SIBLING, MISSING, OMITTED], RELEASED)
+    fixture.wait_for_status(&T1, &[EXAMINED, SIBLING, MISSING, ON_CANCELLED_CALL], RELEASED)
         .await;
-    week.assert_fails(OPERATOR, "vessel cancel PETREL --reason storm", "2 calls match")
+    fixture.assert_fails(OPERATOR, "vessel cancel PETREL --reason storm", "2 calls match")
         .await;
     let command = "vessel move 101W --to T2 --reason berth";
-    assert_denied(week, T1.identity, command).await;
-    let moved = week.run_ok(OPERATOR, command).await;
+    assert_denied(fixture, T1.identity, command).await;
+    let moved = fixture.run_ok(OPERATOR, command).await;
     assert_eq!([&moved["changed"], &moved["unchanged"]], [3, 0], "{moved}");
-    let cancelled = week.run_ok(T1.identity, "vessel cancel 555W --reason storm").await;
+    let cancelled = fixture.run_ok(T1.identity, "vessel cancel 555W --reason storm").await;
     assert_eq!(cancelled["changed"], 1, "{cancelled}");
-    week.wait_for_status(&T2, &all, RELEASED).await;
-    week.wait_for_status(&T1, &[EXAMINED, OMITTED], WAITING).await;
+    fixture.wait_for_status(&T2, &all, RELEASED).await;
+    fixture.wait_for_status(&T1, &[EXAMINED, ON_CANCELLED_CALL], WAITING).await;
 }
 
-async fn discharge_flags_shortlanded_and_overlanded_containers(week: &WeekFixture) {
-    week.send(&T2, &FIRST_VESSEL.discharge_report("D1", &[EXAMINED, SIBLING, SURPLUS]))
+async fn discharge_flags_shortlanded_and_overlanded_containers(fixture: &WeekFixture) {
+    fixture.send(&T2, &FIRST_VESSEL.discharge_report("D1", &[EXAMINED, SIBLING, SURPLUS]))
         .await;
-    let shown = week.run_ok(OFFICER, "vessel show 101W").await;
-    for (mark, container) in [("shortlanded", MISSING), ("overlanded", SURPLUS)] {
-        let marked = shown["containers"]
+    let shown = fixture.run_ok(OFFICER, "vessel show 101W").await;
+    for (flag, container) in [("shortlanded", MISSING), ("overlanded", SURPLUS)] {
+        let flagged = shown["containers"]
             .as_array()
             .unwrap()
             .iter()
-            .filter(|entry| entry[mark] == true);
+            .filter(|entry| entry[flag] == true);
         assert_eq!(
-            Vec::from_iter(marked.map(|entry| entry["inspection"]["equipment_id"].clone())),
+            Vec::from_iter(flagged.map(|entry| entry["inspection"]["equipment_id"].clone())),
             [container],
             "{shown}"
         );
     }
-    let case = week.case(SIBLING).await;
+    let case = fixture.case(SIBLING).await;
     let reports = case["reports"].to_string();
     assert!(
         reports.contains("EXL100") && reports.contains("\"discharge\""),
@@ -91,73 +94,74 @@ async fn discharge_flags_shortlanded_and_overlanded_containers(week: &WeekFixtur
     );
 }
 
-/// Has two officers withdraw `cause`, asserting that it affects the given number of containers.
-async fn withdraw(week: &WeekFixture, cause: &str, containers: u32) {
+/// Has two officers withdraw a reason for stopping containers, and asserts how many containers are affected. `cause` is
+/// the CLI option that names the reason: a watch list or a contraband find.
+async fn withdraw(fixture: &WeekFixture, cause: &str, containers: u32) {
     let command = format!("selection withdraw {cause} --reason mistake");
-    let first = week.run_ok(OFFICER, &command).await;
+    let first = fixture.run_ok(OFFICER, &command).await;
     assert!(
         first["awaits_officer"] == true && first["containers"] == containers,
         "{first}"
     );
-    let pending = week.run_ok(SECOND_OFFICER, "selection approvals").await;
+    let pending = fixture.run_ok(SECOND_OFFICER, "selection approvals").await;
     assert_eq!(pending["withdrawals"][0]["containers"], containers, "{pending}");
-    week.assert_fails(OFFICER, &command, "another officer").await;
-    assert_eq!(week.case(SIBLING).await["may_leave"], false);
-    assert_eq!(week.run_ok(SECOND_OFFICER, &command).await["awaits_officer"], false);
-    week.wait_for_status(&T2, &[SIBLING], RELEASED).await;
-    assert_eq!(week.case(SIBLING).await["may_leave"], true);
+    fixture.assert_fails(OFFICER, &command, "another officer").await;
+    assert_eq!(fixture.case(SIBLING).await["may_leave"], false);
+    assert_eq!(fixture.run_ok(SECOND_OFFICER, &command).await["awaits_officer"], false);
+    fixture.wait_for_status(&T2, &[SIBLING], RELEASED).await;
+    assert_eq!(fixture.case(SIBLING).await["may_leave"], true);
 }
 
-async fn a_wrong_list_is_withdrawn(week: &WeekFixture) {
-    let list = week.port.path("wrong.csv");
+async fn a_wrong_list_is_withdrawn(fixture: &WeekFixture) {
+    let list = fixture.port.path("wrong.csv");
     std::fs::write(&list, format!("Name\n{SHIPPER}\n")).unwrap();
-    week.port
+    fixture.port
         .run_as(OFFICER, &["watchlist", "import", "wrong-list", &list])
         .await
         .ok_json();
     for container in [EXAMINED, SIBLING, MISSING] {
-        week.wait_until_blocked(container, "watchlist_hit").await;
+        fixture.wait_until_blocked(container, "watchlist_hit").await;
     }
-    withdraw(week, "--list wrong-list", 3).await;
-    assert!(!week.all_received(&T2).contains("wrong-list"));
+    withdraw(fixture, "--list wrong-list", 3).await;
+    assert!(!fixture.all_received(&T2).contains("wrong-list"));
 }
 
-async fn a_wrong_find_is_withdrawn(week: &WeekFixture) {
+async fn a_wrong_find_is_withdrawn(fixture: &WeekFixture) {
     for ruling in ["hold", "seize"] {
-        week.run_ok(
+        fixture.run_ok(
             OFFICER,
             &format!("inspection adjudicate {EXAMINED} {ruling} --reason powder"),
         )
         .await;
     }
-    week.wait_until_blocked(SIBLING, "related_find").await;
+    fixture.wait_until_blocked(SIBLING, "related_find").await;
     let cause = format!("--find {EXAMINED}");
-    week.assert_fails(
+    fixture.assert_fails(
         OFFICER,
         &format!("selection withdraw {cause} --reason early"),
         "WRONG_STAGE",
     )
     .await;
     for officer in [OFFICER, SECOND_OFFICER] {
-        week.run_ok(
+        fixture.run_ok(
             officer,
             &format!("inspection reverse-seizure {EXAMINED} --reason flour"),
         )
         .await;
     }
-    withdraw(week, &cause, 2).await;
+    withdraw(fixture, &cause, 2).await;
 }
 
-async fn a_standing_permit_is_issued_and_cancelled(week: &WeekFixture) {
+async fn a_standing_permit_is_issued_and_cancelled(fixture: &WeekFixture) {
     let add = "permit add --from T1 --to T2 --within 4h --reason feeder";
-    assert_denied(week, OPERATOR, add).await;
-    week.run_ok(OFFICER, add).await;
-    for (user, reads_reason) in [(OFFICER, true), (T2.identity, false)] {
-        let listed = week.run_ok(user, "permit ls").await;
+    assert_denied(fixture, OPERATOR, add).await;
+    fixture.run_ok(OFFICER, add).await;
+    for (user, can_see_reason) in [(OFFICER, true), (T2.identity, false)] {
+        let listed = fixture.run_ok(user, "permit ls").await;
         assert_eq!(listed["permits"][0]["within_ms"], 4 * 3_600_000, "{listed}");
-        assert_eq!(listed.to_string().contains("feeder"), reads_reason, "{listed}");
+        assert_eq!(listed.to_string().contains("feeder"), can_see_reason, "{listed}");
     }
     let cancel = "permit cancel --from T1 --to T2 --reason ended";
-    week.run_ok(OFFICER, cancel).await;
-    week.assert_fails(OFFICER, cancel, "no standing permit").await;
+    fixture.run_ok(OFFICER, cancel).await;
+    fixture.assert_fails(OFFICER, cancel, "no standing permit").await;
 }

@@ -67,6 +67,7 @@ impl Auditor {
         self.run_ok(line).await
     }
 
+    /// Asserts that the command exits with code 12 (verification failed) and reports `message`.
     async fn assert_fails(&self, line: &str, message: &str) {
         let output = self.run(line).await;
         let as_expected = output.code == Some(12) && output.stderr.contains(message) && output.stdout.is_empty();
@@ -281,8 +282,8 @@ async fn assert_proofs_match_reference(cluster: &Cluster) {
         assert_eq!(path, (entry < new_size).then_some(expected));
     }
     let (old_size, new_size) = (1, u64::MAX);
-    let beyond = log.get_consistency_proof(pb::GetConsistencyProofRequest { old_size, new_size });
-    assert_eq!(beyond.await.unwrap_err().code(), tonic::Code::OutOfRange);
+    let beyond_head = log.get_consistency_proof(pb::GetConsistencyProofRequest { old_size, new_size });
+    assert_eq!(beyond_head.await.unwrap_err().code(), tonic::Code::OutOfRange);
 }
 
 async fn assert_unsigned_proofs_need_a_root(auditor: &Auditor, head: &Value) {
@@ -367,8 +368,8 @@ async fn external_witness_cosigns_and_its_failures_raise_an_alarm() {
         eventually("the alarm reflects the state of the witness", async || {
             let alarms = run_as_auditor(&["alarm", "ls"]).await.json();
             let mut all = alarms["alarms"].as_array().unwrap().iter();
-            let open = all.find(|item| item["name"] == "witness:audit.example/w" && item["returned_at_ms"].is_null());
-            match (open.and_then(|item| item["detail"].as_str()), expected) {
+            let active_alarm = all.find(|item| item["name"] == "witness:audit.example/w" && item["returned_at_ms"].is_null());
+            match (active_alarm.and_then(|item| item["detail"].as_str()), expected) {
                 (None, None) => Ok(()),
                 (Some(detail), Some(expected)) if detail.contains(expected) => Ok(()),
                 _ => Err(alarms.to_string()),
@@ -376,7 +377,7 @@ async fn external_witness_cosigns_and_its_failures_raise_an_alarm() {
         })
         .await;
     };
-    let register = async || {
+    let register_key_with_witness = async || {
         let key = run_as_auditor(&["log", "key"]).await.stdout.trim().to_owned();
         let origin = key.split('+').next().unwrap();
         let added = witness(&["add-log", "--origin", origin, "--vkey", &key]).output().await;
@@ -387,18 +388,18 @@ async fn external_witness_cosigns_and_its_failures_raise_an_alarm() {
 
     wait_for_alarm(Some("does not know this log")).await;
     let first_key = run_as_auditor(&["log", "key"]).await.stdout.trim().to_owned();
-    let check = ["log", "checkpoint", "--key", &first_key, "--witness", key];
-    let unwitnessed = run_as_auditor(&check).await;
+    let require_cosignature = ["log", "checkpoint", "--key", &first_key, "--witness", key];
+    let unwitnessed = run_as_auditor(&require_cosignature).await;
     assert_eq!(unwitnessed.code, Some(12), "{unwitnessed:?}");
     let wait_for_cosignature = async || {
         wait_for_alarm(None).await;
         eventually("the witness cosigns", async || {
-            let output = run_as_auditor(&check).await;
+            let output = run_as_auditor(&require_cosignature).await;
             (output.code == Some(0)).then_some(()).ok_or(output.stderr)
         })
         .await;
     };
-    assert_eq!(register().await, first_key);
+    assert_eq!(register_key_with_witness().await, first_key);
     wait_for_cosignature().await;
 
     let (rotate, tiles) = (["log", "rotate-key", "--reason", "yearly"], port.path("tiles"));
@@ -409,7 +410,7 @@ async fn external_witness_cosigns_and_its_failures_raise_an_alarm() {
     );
     run_as("person-ana", &rotate).await.ok_json();
     wait_for_alarm(Some("current key")).await;
-    register().await;
+    register_key_with_witness().await;
     wait_for_cosignature().await;
 
     server.kill().await.unwrap();

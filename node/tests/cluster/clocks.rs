@@ -1,4 +1,5 @@
-//! Tests that a clock skewed by an hour never timestamps a log entry, across leader changes and restarts.
+//! Tests that log entries never take their timestamps from a node whose clock is off by an hour, even across leader
+//! changes and restarts.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -34,9 +35,9 @@ struct Machine {
 
 impl Machine {
     fn start(config: NodeConfig, ahead_ms: Arc<AtomicI64>) -> Self {
-        let clock = Arc::clone(&ahead_ms);
+        let clock_offset_ms = Arc::clone(&ahead_ms);
         let platform = Platform {
-            wall: Arc::new(move || unix_ms().saturating_add_signed(clock.load(Ordering::Relaxed))),
+            wall: Arc::new(move || unix_ms().saturating_add_signed(clock_offset_ms.load(Ordering::Relaxed))),
             ..Platform::real()
         };
         let stop = CancellationToken::new();
@@ -89,21 +90,21 @@ async fn skewed_clock_never_timestamps_an_entry() {
     let folder = tempfile::tempdir().unwrap();
     let (mut machines, addresses) = start_machines(folder.path());
     let endpoints: Vec<String> = addresses.iter().map(ToString::to_string).collect();
-    let nodes = FailoverClient::new(endpoints.iter().map(String::as_str), Duration::from_secs(10)).unwrap();
+    let client = FailoverClient::new(endpoints.iter().map(String::as_str), Duration::from_secs(10)).unwrap();
     let mut announced = 0;
     let mut next_request = || {
         announced += 1;
         announce_request(&format!("req-{announced}"), &format!("CLOCK{announced}"), "T9")
     };
-    let write = async |request: pb::AnnounceRequest| {
+    let write_and_check_timestamp = async |request: pb::AnnounceRequest| {
         let before = unix_ms();
         let applied = eventually("the announcement is applied", async || {
-            nodes.call(&request).await.map_err(|error| error.status.to_string())
+            client.call(&request).await.map_err(|error| error.status.to_string())
         });
         let entry = applied.await.applied.unwrap().entry.unwrap();
         let request = pb::GetEntryRequest { entry };
         let leaf = eventually("the entry is read", async || {
-            nodes.call(&request).await.map_err(|error| error.status.to_string())
+            client.call(&request).await.map_err(|error| error.status.to_string())
         });
         let leaf: Leaf = from_bytes(&leaf.await.leaf).unwrap();
         let (from, to) = (before - MAX_TIMESTAMP_ERROR_MS, unix_ms() + MAX_TIMESTAMP_ERROR_MS);
@@ -113,29 +114,29 @@ async fn skewed_clock_never_timestamps_an_entry() {
             leaf.at.0
         );
     };
-    write(next_request()).await;
+    write_and_check_timestamp(next_request()).await;
     for index in [0, 1, 2] {
         for skew_ms in [HOUR_MS, -HOUR_MS] {
-            let clock = Arc::clone(&machines[index].ahead_ms);
-            clock.store(skew_ms, Ordering::Relaxed);
-            write(next_request()).await;
+            let clock_offset_ms = Arc::clone(&machines[index].ahead_ms);
+            clock_offset_ms.store(skew_ms, Ordering::Relaxed);
+            write_and_check_timestamp(next_request()).await;
             // If the skewed node becomes leader, it hands leadership on. The test does not depend on the transfer
             // succeeding.
             let transfer = pb::TransferLeaderRequest {
                 context: next_request().context,
                 node: Some(index as u64 + 1),
             };
-            let _ = nodes.call(&transfer).await;
-            write(next_request()).await;
+            let _ = client.call(&transfer).await;
+            write_and_check_timestamp(next_request()).await;
             // Stop another node, so that one of the two remaining nodes has the skewed clock.
             let other = machines.remove((index + 1) % 3);
-            let other = other.restart(write(next_request())).await;
+            let other = other.restart(write_and_check_timestamp(next_request())).await;
             machines.insert((index + 1) % 3, other);
-            write(next_request()).await;
-            clock.store(0, Ordering::Relaxed);
+            write_and_check_timestamp(next_request()).await;
+            clock_offset_ms.store(0, Ordering::Relaxed);
         }
     }
-    let status = nodes.call(&pb::GetStatusRequest {}).await.unwrap();
+    let status = client.call(&pb::GetStatusRequest {}).await.unwrap();
     assert!(status.has_quorum, "{status:?}");
     for machine in machines {
         machine.stop.cancel();

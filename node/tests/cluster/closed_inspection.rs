@@ -27,15 +27,16 @@ async fn departed_inspection_survives_restart_and_index_loss() {
     let first_response = cluster.announce(&request).await;
     let inspection_no = first_response.inspection;
     scan_visit(&cluster, inspection_no, visit, 1).await;
-    let before = cluster.inspection(1, inspection_no).await;
-    release_and_depart(&cluster, before.inspection.as_ref().unwrap()).await;
+    let before_departure = cluster.inspection(1, inspection_no).await;
+    release_and_depart(&cluster, before_departure.inspection.as_ref().unwrap()).await;
 
     let by_number = fetch_inspection(&cluster, Target::Inspection(inspection_no)).await;
     let case = by_number.inspection.clone().unwrap();
     assert_eq!(case.stage(), pb::Stage::Departed);
     assert!(case.departed_at_ms.is_some());
-    let mut expected = before.inspection.clone().unwrap();
+    let mut expected = before_departure.inspection.clone().unwrap();
     expected.set_stage(pb::Stage::Departed);
+    // `facts` is the number of the last command that changed a fact relevant to a decision.
     (expected.version, expected.facts) = (case.version, case.facts);
     (expected.may_leave, expected.instruction) = (Some(false), None);
     expected.departed_at_ms = case.departed_at_ms;
@@ -52,8 +53,8 @@ async fn departed_inspection_survives_restart_and_index_loss() {
         ("announced", "departed")
     );
     assert_eq!(
-        by_number.timeline[..before.timeline.len()],
-        before.timeline,
+        by_number.timeline[..before_departure.timeline.len()],
+        before_departure.timeline,
         "earlier events are unchanged"
     );
     let by_container = fetch_inspection(&cluster, Target::EquipmentId(visit.equipment.to_string())).await;

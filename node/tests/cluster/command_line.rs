@@ -45,11 +45,11 @@ async fn shortcuts_ages_and_output_formats_work() {
 
     let key = run("log key").await.stdout;
     assert_eq!(run("log key -o json").await.ok_json()["key"], key.trim());
-    let mut preferring_json = portcullis_process();
-    preferring_json
+    let mut command_with_json_env = portcullis_process();
+    command_with_json_env
         .env("PORTCULLIS_OUTPUT", "json")
         .args(["log", "key", "--endpoint", &endpoint]);
-    assert_eq!(preferring_json.output().await.unwrap().stdout, key.as_bytes());
+    assert_eq!(command_with_json_env.output().await.unwrap().stdout, key.as_bytes());
     assert!(run("log checkpoint -o json").await.ok_json()["checkpoint"].is_string());
     assert!(run("lane show").await.stdout.contains("[[lanes]]"));
     assert!(run("lane show -o json").await.ok_json()["lanes"].is_array());
@@ -63,6 +63,7 @@ async fn shortcuts_ages_and_output_formats_work() {
     );
     assert!(!run("alarm list").await.stdout.contains(&alarm));
     let forced = run(&format!("inspection exit {number} --container")).await.ok_json();
+    // The container left without being cleared.
     assert_eq!(forced["was_free"], false);
     assert!(run("alarm list").await.stdout.contains(&alarm));
 }
@@ -109,8 +110,8 @@ async fn command_aliases_and_csv_output_work() {
     }
     assert!(csv("search coffee").await.is_empty());
     assert_eq!(run("search bananas --origin Ecuador").await.code, Some(1));
-    let short = run("case BOX -o table").await.stdout;
-    assert!(short.contains("bananas") && !short.contains("Timeline"), "{short}");
+    let summary = run("case BOX -o table").await.stdout;
+    assert!(summary.contains("bananas") && !summary.contains("Timeline"), "{summary}");
     assert!(run("show BOX --full -o table").await.stdout.contains("Timeline"));
 
     assert_eq!(run("hold add BOX --reason tip -o csv").await.code, Some(2));

@@ -68,12 +68,12 @@ impl Company {
         .await;
     }
 
-    async fn issue(&self, name: &str, issuer: &str, names: &str, usages: &str) {
+    async fn issue(&self, name: &str, issuer: &str, subject_alt_names: &str, usages: &str) {
         self.sign(
             name,
             issuer,
             365,
-            &format!("subjectAltName={names}\nextendedKeyUsage={usages}\n"),
+            &format!("subjectAltName={subject_alt_names}\nextendedKeyUsage={usages}\n"),
         )
         .await;
     }
@@ -276,14 +276,14 @@ async fn revocation_lists_work_in_all_formats_and_after_ca_key_renewal() {
         )
         .await;
     company.sh("cat root.crt >> ben.pem; : > index; printf '[ca]\\ndefault_ca=c\\n[c]\\ndatabase=index\\ndefault_md=sha256\\n' > ca.cnf").await;
-    let ca = |name: &str| format!("openssl ca -config ca.cnf -keyfile {name}.key -cert {name}.crt");
+    let ca_command = |name: &str| format!("openssl ca -config ca.cnf -keyfile {name}.key -cert {name}.crt");
     // Version 1 CRLs that are past their `nextUpdate`.
-    let stale = "-gencrl -crl_lastupdate 20200101000000Z -crl_nextupdate 20200201000000Z";
+    let stale_crl_args = "-gencrl -crl_lastupdate 20200101000000Z -crl_nextupdate 20200201000000Z";
     company
         .sh(&format!(
-            "{} {stale} > list; {} {stale} >> list",
-            ca("root"),
-            ca("renewed")
+            "{} {stale_crl_args} > list; {} {stale_crl_args} >> list",
+            ca_command("root"),
+            ca_command("renewed")
         ))
         .await;
     company.configure(&[("authorities", "both.crt"), ("revoked", "list")]);
@@ -301,8 +301,8 @@ async fn revocation_lists_work_in_all_formats_and_after_ca_key_renewal() {
         })
         .collect();
     std::fs::write(company.path("index"), revoked_entries).unwrap();
-    let renewed = ca("renewed");
-    company.sh(&format!("echo 01 > number; echo crlnumber=number >> ca.cnf; {renewed} -revoke ben.crt; {renewed} -gencrl -crldays 7 | openssl crl -outform DER -out new; mv new list")).await;
+    let renewed_ca_command = ca_command("renewed");
+    company.sh(&format!("echo 01 > number; echo crlnumber=number >> ca.cnf; {renewed_ca_command} -revoke ben.crt; {renewed_ca_command} -gencrl -crldays 7 | openssl crl -outform DER -out new; mv new list")).await;
     assert!(std::fs::metadata(company.path("list")).unwrap().len() > 1 << 20);
     company
         .poll_access_list("ben", "ben is refused", |output| {

@@ -42,24 +42,24 @@ async fn officer_sees_full_case_but_terminal_sees_only_channel_and_clearance() {
         "Held for review. Selected for a document check (declaration risk score)."
     );
     assert_eq!(queue["counts"][3], json!({ "tier": "unspecified", "count": 1 }));
-    let public = port.run_as(TERMINAL, &["inspection", "queue"]).await.ok_json();
+    let redacted = port.run_as(TERMINAL, &["inspection", "queue"]).await.ok_json();
     assert_eq!(
-        public["cases"][0]["because"],
+        redacted["cases"][0]["because"],
         "Held for review. Selected for a document check."
     );
 
     let show = ["inspection", "show", CONTAINER];
-    let (full, public) = (
+    let (full, redacted) = (
         port.run_as(OFFICER, &show).await.ok_json(),
         port.run_as(TERMINAL, &show).await.ok_json(),
     );
     assert_eq!(full["parties"][0]["name"], DECLARANT);
-    assert_eq!(public["inspection"]["channel"], "document_check");
+    assert_eq!(redacted["inspection"]["channel"], "document_check");
     assert!(
-        !public.to_string().contains(DECLARANT) && !public.to_string().contains("risk_milli"),
-        "{public}"
+        !redacted.to_string().contains(DECLARANT) && !redacted.to_string().contains("risk_milli"),
+        "{redacted}"
     );
-    let selected = public["timeline"].as_array().unwrap().last().unwrap();
+    let selected = redacted["timeline"].as_array().unwrap().last().unwrap();
     assert_eq!(
         (&selected["kind"], &selected["may_leave"]),
         (&json!("selected"), &json!(false))
@@ -73,7 +73,8 @@ async fn officer_sees_full_case_but_terminal_sees_only_channel_and_clearance() {
         );
     }
 
-    // The terminal's stream has no gaps: the event with the random sampling key appears as `withheld`.
+    // The terminal must not see `draw_key_set`, the event with the key for random sampling. It gets a `withheld` event
+    // instead, so that its stream has no gaps.
     let events = port.run_as(TERMINAL, &["events", "tail", "--no-follow"]).await.stdout;
     let events: Vec<Value> = events.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert!((0..).zip(&events).all(|(entry, event)| event["entry"] == entry));
@@ -89,6 +90,7 @@ async fn officer_sees_full_case_but_terminal_sees_only_channel_and_clearance() {
 async fn activate_document_checks(port: &TestSeaport) {
     let policy = Policy {
         selection: Some(SelectionPolicy {
+            // The risk threshold for a document check: low enough for every container, and easy to find in output.
             check_from: Some(-987_654),
             ..SelectionPolicy::with_budget(0)
         }),
@@ -104,12 +106,12 @@ async fn activate_document_checks(port: &TestSeaport) {
     assert_denied(&port.run_as(TERMINAL, &show).await, "NOT_PERMITTED");
     port.issue_certificate(&port.path("pki"), "person", "olga").await;
     port.grant("person/olga", "observer", &[]).await;
-    let public = port.run_as(OBSERVER, &show).await.ok_json();
+    let redacted = port.run_as(OBSERVER, &show).await.ok_json();
     assert_eq!(
-        (&public["digest"], &public["selection_redacted"]),
+        (&redacted["digest"], &redacted["selection_redacted"]),
         (&json!(digest), &json!(true))
     );
-    assert!(!public.to_string().contains("987654"), "{public}");
+    assert!(!redacted.to_string().contains("987654"), "{redacted}");
     assert_denied(
         &port.run_as(OBSERVER, &["policy", "export", &digest]).await,
         "customs role",

@@ -14,7 +14,8 @@ use crate::monitoring::kill_demo_nodes;
 use crate::python_client::python_with_modules;
 use crate::support::{CommandOutput, DEADLINE, Demo, eventually, portcullis, test_data};
 
-/// Arguments for the smallest demo that includes the showcase cases and the tip-off.
+/// Arguments for the smallest demo that includes the scripted example cases and the tip-off. The tip-off is a line in
+/// the demo's output that names a container with hidden narcotics.
 const SMALL_DEMO: [&str; 4] = ["--lanes", "3", "--containers", "20"];
 
 /// Python with Playwright, and Chromium.
@@ -55,10 +56,10 @@ impl BrowserTools {
     }
 
     async fn start(self, script: &str, demo: &Demo, addresses: &[&str]) -> BrowserScript {
-        let tip = demo.wait_for_line("tip-off ").await;
+        let tip_off_line = demo.wait_for_line("tip-off ").await;
         let script = format!("{}/tests/support/{script}", env!("CARGO_MANIFEST_DIR"));
         let mut script = Command::new(self.python)
-            .args(["-B", &script, &self.browser, tip.split_whitespace().nth(1).unwrap()])
+            .args(["-B", &script, &self.browser, tip_off_line.split_whitespace().nth(1).unwrap()])
             .args(addresses)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -114,17 +115,18 @@ async fn shift_workflow_with_tls_and_four_eyes_release_during_failover() {
         return;
     };
     let dir = tempfile::tempdir().unwrap();
-    // Use long timeouts even though they slow the failover, because no election may happen earlier in the shift.
+    // `Demo::start` uses long election timeouts. They slow the failover down, but prevent an unplanned election before
+    // the test kills the leader.
     let demo = Demo::start(dir.path(), &[&SMALL_DEMO[..], &["--tls"]].concat()).await;
     let link = async |role: &str| {
         let line = demo.wait_for_line(&format!(" {role}: ")).await;
         let link = line.split(' ').find(|word| word.contains("/login?link="));
         link.unwrap().to_owned()
     };
-    let (first, second) = (link("officer").await, link("senior-officer").await);
-    let analyst = link("analyst").await;
-    let mut shift = tools.start("console.py", &demo, &[&first, &second, &analyst]).await;
-    shift.wait_for_step("first").await;
+    let (officer_link, senior_officer_link) = (link("officer").await, link("senior-officer").await);
+    let analyst_link = link("analyst").await;
+    let mut shift_script = tools.start("console.py", &demo, &[&officer_link, &senior_officer_link, &analyst_link]).await;
+    shift_script.wait_for_step("first").await;
     assert_downloads_are_logged(&demo).await;
     let (leader, term) = eventually("all nodes are healthy", async || {
         let status = cluster_status(&demo, 1).await;
@@ -132,8 +134,8 @@ async fn shift_workflow_with_tls_and_four_eyes_release_during_failover() {
         leader.flatten().ok_or(format!("{status:?}"))
     })
     .await;
-    shift.send_line(&demo.endpoints[leader as usize - 1]).await;
-    shift.wait_for_step("watching").await;
+    shift_script.send_line(&demo.endpoints[leader as usize - 1]).await;
+    shift_script.wait_for_step("watching").await;
     kill_demo_nodes(&demo, &[leader]);
     for node in (1..=3).filter(|node| *node != leader) {
         eventually("the node knows a new leader", async || {
@@ -143,8 +145,8 @@ async fn shift_workflow_with_tls_and_four_eyes_release_during_failover() {
         })
         .await;
     }
-    shift.send_line("elected").await;
-    shift.wait_for_success().await;
+    shift_script.send_line("elected").await;
+    shift_script.wait_for_success().await;
     demo.interrupt().await;
 }
 
@@ -255,8 +257,8 @@ async fn assert_downloads_are_logged(demo: &Demo) {
         let connection = ["--endpoint", &demo.endpoints[0], "--identity", &identity];
         portcullis(&[arguments, &connection].concat(), DEADLINE).await.ok_json()
     };
-    let tip = demo.wait_for_line("tip-off ").await;
-    let (container, to) = (tip.split_whitespace().nth(1).unwrap(), demo.dir.join("download"));
+    let tip_off_line = demo.wait_for_line("tip-off ").await;
+    let (container, to) = (tip_off_line.split_whitespace().nth(1).unwrap(), demo.dir.join("download"));
     let saved = run_as(
         "person-officer-3",
         &["inspection", "readings", container, "--to", to.to_str().unwrap()],

@@ -1,5 +1,5 @@
-//! Tests damaged and full stores: the node reports them proactively, still accepts holds, and does not confirm
-//! erasures.
+//! Tests a node whose stores are damaged or out of space. The node must report the problem without being asked, must
+//! still let officers place holds on containers, and must not confirm that personal data was erased.
 
 use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
@@ -48,6 +48,7 @@ async fn wait_for_alarm(cluster: &Cluster, name: &str, active: bool) -> String {
             .list_alarms(portcullis_proto::v1::ListAlarmsRequest::default())
             .await;
         let alarms = listed.map_err(|status| status.to_string())?.into_inner().alarms;
+        // `returned_at_ms` is set once the alarm's cause has cleared.
         let found = alarms
             .iter()
             .find(|alarm| alarm.name == name && alarm.returned_at_ms.is_none() == active);
@@ -85,7 +86,7 @@ fn declaration(cluster: &Cluster, container: &str, importer: &str) -> String {
     write_file(cluster, "declaration.xml", &text.replace("<ExportCountry>", &party))
 }
 
-/// Announces `CONTAINERS` for one importer and waits until they are released on their documents.
+/// Announces `CONTAINERS` for one importer and waits until they are released based on their documents, without a scan.
 async fn announce_and_release_all(cluster: &Cluster) {
     let policy = Policy {
         selection: Some(SelectionPolicy::with_budget(0)),
@@ -116,7 +117,7 @@ fn personal_data_dir(cluster: &Cluster, node: u64) -> PathBuf {
 }
 
 /// Stops a node, calls `change` with its personal data directory, and starts it again.
-async fn restart(cluster: &mut Cluster, node: u64, change: impl FnOnce(&Path)) {
+async fn restart_with_change(cluster: &mut Cluster, node: u64, change: impl FnOnce(&Path)) {
     cluster.node(node).stop().await;
     change(&personal_data_dir(cluster, node));
     cluster.node(node).start();
@@ -142,13 +143,13 @@ fn zero_page(bytes: &mut [u8], offset: usize) {
 #[ignore = "slow: privacy"]
 async fn corrupt_key_is_reported_and_blocks_erasure_confirmation_until_repaired() {
     let mut cluster = Cluster::start(3, Vec::new()).await;
-    restart(&mut cluster, 3, |store| {
+    restart_with_change(&mut cluster, 3, |store| {
         std::fs::remove_dir_all(store).unwrap();
         Store::open(store, PSEUDONYM_KEY).unwrap();
     })
     .await;
     announce_and_release_all(&cluster).await;
-    restart(&mut cluster, 3, |store| {
+    restart_with_change(&mut cluster, 3, |store| {
         corrupt(store, &PSEUDONYM_KEY, |bytes, at| bytes[at] ^= 1)
     })
     .await;
@@ -175,7 +176,7 @@ async fn corrupt_key_is_reported_and_blocks_erasure_confirmation_until_repaired(
     );
     assert_eq!(erased.json()["erased"]["parties"], 3);
 
-    restart(&mut cluster, 3, |store| std::fs::remove_dir_all(store).unwrap()).await;
+    restart_with_change(&mut cluster, 3, |store| std::fs::remove_dir_all(store).unwrap()).await;
     wait_until_repaired(&cluster, "store:3:personal").await;
     wait_for_output(&cluster, &format!("{ERASE} -o table"), "Every node has confirmed").await;
 }
@@ -185,7 +186,7 @@ async fn corrupt_key_is_reported_and_blocks_erasure_confirmation_until_repaired(
 async fn zeroed_name_pages_block_erasure_but_not_casework() {
     let mut cluster = Cluster::start(1, Vec::new()).await;
     announce_and_release_all(&cluster).await;
-    restart(&mut cluster, 1, |store| corrupt(store, IMPORTER.as_bytes(), zero_page)).await;
+    restart_with_change(&mut cluster, 1, |store| corrupt(store, IMPORTER.as_bytes(), zero_page)).await;
     assert_degraded(
         &cluster,
         "store:1:personal",
@@ -220,7 +221,7 @@ async fn a_trader_whose_history_is_damaged_goes_to_review_until_the_store_is_sal
     announce_and_release_all(&cluster).await;
     // A visit record contains the container number followed by a timestamp.
     let marker = [CONTAINERS[1].as_bytes(), &[1]].concat();
-    restart(&mut cluster, 1, |store| corrupt(store, &marker, zero_page)).await;
+    restart_with_change(&mut cluster, 1, |store| corrupt(store, &marker, zero_page)).await;
     let announce = format!(
         "announce --terminal T1 --declaration {}",
         declaration(&cluster, "TGHU0000008", IMPORTER)
@@ -231,7 +232,7 @@ async fn a_trader_whose_history_is_damaged_goes_to_review_until_the_store_is_sal
     wait_for_alarm(&cluster, "store:1:personal", true).await;
 
     let damaged_store = cluster.nodes[&1].data_dir().with_file_name("aside");
-    restart(&mut cluster, 1, |store| std::fs::rename(store, &damaged_store).unwrap()).await;
+    restart_with_change(&mut cluster, 1, |store| std::fs::rename(store, &damaged_store).unwrap()).await;
     run_on(
         &cluster,
         1,
@@ -260,7 +261,8 @@ async fn a_pause_during_selection_sends_only_the_listed_vessel_to_review() {
         .await
         .ok_json();
     cluster.nodes[&1].signal(Signal::STOP);
-    // Longer than both the timeout of a store call and the grace period.
+    // Pause for longer than the timeout of a store call. The pause also outlasts the grace period after which a
+    // container whose selection keeps failing goes to review.
     tokio::time::sleep(Duration::from_secs(9)).await;
     cluster.nodes[&1].signal(Signal::CONT);
     eventually("all other containers are released", async || {
@@ -317,7 +319,7 @@ async fn on_a_full_volume_holds_take_effect_and_their_notes_are_stored_later() {
         return Missing::Mount.skip("a full volume needs a tmpfs");
     };
     let mut cluster = Cluster::start(1, Vec::new()).await;
-    restart(&mut cluster, 1, |store| {
+    restart_with_change(&mut cluster, 1, |store| {
         for file in store.read_dir().unwrap().map(Result::unwrap) {
             std::fs::copy(file.path(), volume.0.path().join(file.file_name())).unwrap();
         }
@@ -346,11 +348,11 @@ async fn on_a_full_volume_holds_take_effect_and_their_notes_are_stored_later() {
         "POST /targeting",
         &format!("container={second}&reason=dog&request=r1"),
     );
-    let next = placed
+    let redirect_path = placed
         .lines()
         .find_map(|line| line.strip_prefix("location: "))
         .expect(&placed);
-    let page = console_request(&cluster, &format!("GET {}", next.trim_end_matches("#top")), "");
+    let page = console_request(&cluster, &format!("GET {}", redirect_path.trim_end_matches("#top")), "");
     assert!(
         page.contains("its note is not stored yet") && page.contains("informant"),
         "{page}"
@@ -374,7 +376,7 @@ async fn on_a_full_volume_holds_take_effect_and_their_notes_are_stored_later() {
 
     std::fs::remove_file(ballast).unwrap();
     wait_until_repaired(&cluster, "store:1:personal").await;
-    restart(&mut cluster, 1, |_| {}).await;
+    restart_with_change(&mut cluster, 1, |_| {}).await;
     assert_eq!(
         run_on(&cluster, 1, "hold ls").await.stdout.matches("informant").count(),
         3
@@ -408,7 +410,7 @@ async fn damaged_logs_are_reported_and_inspections_stay_readable_during_reindexi
     .await
     .ok_json();
     let (intact_bundle, access_log) = (std::fs::read(&bundle).unwrap(), data.join("looks/2026-01-01.jsonl"));
-    restart(&mut cluster, 1, |_| {
+    restart_with_change(&mut cluster, 1, |_| {
         std::fs::remove_file(&bundle).unwrap();
         std::fs::remove_dir_all(data.join("sled")).unwrap();
         std::fs::create_dir_all(data.join("looks")).unwrap();
@@ -424,7 +426,7 @@ async fn damaged_logs_are_reported_and_inspections_stay_readable_during_reindexi
     assert_degraded(&cluster, "store:1:tlog", &[".bundle is missing"]).await;
     assert_degraded(&cluster, "store:1:looks", &["line 1 of 2026-01-01.jsonl"]).await;
 
-    restart(&mut cluster, 1, |_| {
+    restart_with_change(&mut cluster, 1, |_| {
         std::fs::write(&bundle, intact_bundle).unwrap();
         std::fs::remove_file(&access_log).unwrap();
     })

@@ -61,7 +61,7 @@ fn checks_with_result(report: &Value, result: &str) -> Vec<String> {
 #[ignore = "slow: integrations"]
 async fn correct_driver_passes_and_wrong_unit_is_reported() {
     let key = hex::encode(device_spec("camera-1", portcullis_domain::lane::DeviceKind::Controller).public_key);
-    for (confidence_permille, passes) in [(970, true), (97, false)] {
+    for (confidence_permille, should_pass) in [(970, true), (97, false)] {
         let dir = tempfile::tempdir().unwrap();
         let folder = dir.path().to_str().unwrap();
         let arguments = [
@@ -76,7 +76,8 @@ async fn correct_driver_passes_and_wrong_unit_is_reported() {
         ];
         let check = CheckProcess::start(&arguments);
         let mut camera = TestDevice::attach(&channel(&check.address), 1, "camera-1", 5).await;
-        // The driver does not report the container's arrival, so the check does.
+        // This driver does not report the container's arrival, so `device check` reports it and thereby starts the
+        // pass.
         let (equipment, pass) = camera
             .expect_message("start", |message| match message {
                 ToDevice::Start {
@@ -98,11 +99,11 @@ async fn correct_driver_passes_and_wrong_unit_is_reported() {
         let (inspection, pass) = pass;
         camera.send(FromDevice::PassEnded { inspection, pass }).await;
         let (output, code) = check.finish().await;
-        assert_eq!(output["passed"], passes, "{output:#}");
-        assert_eq!(code, Some(if passes { 0 } else { 12 }));
+        assert_eq!(output["passed"], should_pass, "{output:#}");
+        assert_eq!(code, Some(if should_pass { 0 } else { 12 }));
         let failures = checks_with_result(&output, "wrong");
-        let names_unit = failures.iter().any(|output| output.contains("per cent"));
-        assert_eq!((failures.is_empty(), names_unit), (passes, !passes), "{failures:?}");
+        let mentions_unit = failures.iter().any(|failure| failure.contains("per cent"));
+        assert_eq!((failures.is_empty(), mentions_unit), (should_pass, !should_pass), "{failures:?}");
     }
 }
 
@@ -138,6 +139,7 @@ async fn the_python_device_passes_the_check() {
     assert_eq!(code, Some(0));
 }
 
+/// Reads the description of the phantom, the test object with known properties that the driver must measure.
 fn phantom_text(dir: &Path) -> String {
     std::fs::read_to_string(dir.join("phantom.txt")).unwrap()
 }

@@ -77,7 +77,7 @@ fn has_readings(data_dir: &Path) -> bool {
 async fn removing_last_replicas_needs_force_and_readings_can_be_reimported() {
     let mut cluster = Cluster::start_with_short_timeouts(5, vec![full_lane()]).await;
     let cases = scan(&cluster, 0..1).await;
-    let (replica_nodes, others): (Vec<u64>, Vec<u64>) = cluster
+    let (replica_nodes, nodes_without_replica): (Vec<u64>, Vec<u64>) = cluster
         .ids()
         .into_iter()
         .partition(|id| has_readings(&cluster.nodes[id].data_dir()));
@@ -86,7 +86,7 @@ async fn removing_last_replicas_needs_force_and_readings_can_be_reimported() {
     }
     // On a busy machine, a third node may store a fallback replica, even after the write was acknowledged. Delete such
     // replicas too.
-    let extra_replica_nodes: Vec<u64> = (replica_nodes[2..].iter().chain(&others).copied())
+    let extra_replica_nodes: Vec<u64> = (replica_nodes[2..].iter().chain(&nodes_without_replica).copied())
         .filter(|id| has_readings(&cluster.nodes[id].data_dir()))
         .collect();
     for extra in &extra_replica_nodes {
@@ -96,52 +96,52 @@ async fn removing_last_replicas_needs_force_and_readings_can_be_reimported() {
         std::fs::remove_dir_all(cluster.nodes[extra].data_dir().join("blobs")).unwrap();
         cluster.node(*extra).start();
     }
-    let (alive, dead) = (others[0], [replica_nodes[0].to_string(), replica_nodes[1].to_string()]);
-    wait_for_status(&cluster, alive, "both are down", |status| {
+    let (live_node, dead_nodes) = (nodes_without_replica[0], [replica_nodes[0].to_string(), replica_nodes[1].to_string()]);
+    wait_for_status(&cluster, live_node, "both are down", |status| {
         status["troubles"].as_array().unwrap().len() == 2 && status["health"] == "degraded"
     })
     .await;
-    let refused = run_on(&cluster, alive, &["cluster", "remove", &dead[0]]).await;
+    let refused = run_on(&cluster, live_node, &["cluster", "remove", &dead_nodes[0]]).await;
     assert!(
         refused.code == Some(6) && refused.stderr.contains("READINGS_AT_RISK"),
         "{refused:?}"
     );
-    for node in &dead {
-        run_on(&cluster, alive, &["cluster", "remove", node, "--force"])
+    for node in &dead_nodes {
+        run_on(&cluster, live_node, &["cluster", "remove", node, "--force"])
             .await
             .ok_json();
     }
 
-    let count = cases[0]
+    let reading_count = cases[0]
         .evidence
         .iter()
         .filter(|evidence| evidence.readings.is_some())
         .count();
-    let status = wait_for_status(&cluster, alive, "all readings are lost", |status| {
-        status["readings"]["lost"] == count
+    let status = wait_for_status(&cluster, live_node, "all readings are lost", |status| {
+        status["readings"]["lost"] == reading_count
     })
     .await;
     assert_eq!(status["health"], "degraded");
     eventually("an alarm reports the lost readings", async || {
-        let alarms = run_on(&cluster, alive, &["alarm", "ls"]).await.stdout;
-        alarms.contains(&format!("lost:{count}")).then_some(()).ok_or(alarms)
+        let alarms = run_on(&cluster, live_node, &["alarm", "ls"]).await.stdout;
+        alarms.contains(&format!("lost:{reading_count}")).then_some(()).ok_or(alarms)
     })
     .await;
 
     let disk = cluster.nodes[&replica_nodes[0]].data_dir();
     let imported = run_on(
         &cluster,
-        alive,
+        live_node,
         &["cluster", "import-readings", "--from", path_str(&disk)],
     )
     .await
     .ok_json();
-    assert_eq!(imported["imported"], count);
-    wait_for_status(&cluster, alive, "the cluster is healthy again", |status| {
+    assert_eq!(imported["imported"], reading_count);
+    wait_for_status(&cluster, live_node, "the cluster is healthy again", |status| {
         status["health"] == "healthy"
     })
     .await;
-    assert_readable(&cluster, alive, &cases).await;
+    assert_readable(&cluster, live_node, &cases).await;
 }
 
 /// Removes the cluster ID and the other peers from a node's configuration, as on a new machine.
@@ -281,6 +281,7 @@ async fn recovery_keeps_entries_not_yet_known_to_be_committed() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let (leader, survivor) = (cluster.leader().await, cluster.follower().await);
     // Kill the third node first, so that every acknowledged entry must be on the survivor.
+    // The three node IDs add up to 6.
     let third = 6 - leader - survivor;
     cluster.node(third).kill().await;
     let last = cluster.announce(&announce_request("last", "MSKU1234565", "T9")).await;

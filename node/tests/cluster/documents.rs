@@ -13,11 +13,12 @@ use serde_json::{Value, json};
 use crate::support::{CommandOutput, eventually, test_data};
 use crate::tls_cluster::{TestSeaport, assert_denied};
 
-const TOS: &str = "system-tos-1";
+const TERMINAL_SYSTEM: &str = "system-tos-1";
 const BEN: &str = "person-ben";
 const CONTAINERS: [&str; 3] = ["MSKU1234565", "TEMU3412100", "CSQU3054383"];
 
-/// An interchange with one message.
+/// Builds an EDIFACT interchange with one message. `function` is the message function code: 9 for an original, 5 for a
+/// replacement and 1 for a cancellation.
 fn interchange(kind: &str, number: &str, function: u8, body: &str) -> String {
     let message = format!("UNH+1+{kind}:D:95B:UN'BGM+{number}+{function}'TDT+20+V12+1++MAEU:172+++OXYZ:103'{body}");
     let count = message.matches('\'').count() + 1;
@@ -25,13 +26,13 @@ fn interchange(kind: &str, number: &str, function: u8, body: &str) -> String {
 }
 
 fn stowage_plan(function: u8, containers: &[(&str, &str)]) -> String {
-    let stow =
+    let stowage_segments =
         |(id, port): &(&str, &str)| format!("LOC+147+0010182::5'MEA+WT++KGM:20000'LOC+11+{port}'EQD+CN+{id}+45G1+++5'");
     interchange(
         "BAPLIE",
         "+P1",
         function,
-        &containers.iter().map(stow).collect::<String>(),
+        &containers.iter().map(stowage_segments).collect::<String>(),
     )
 }
 
@@ -48,7 +49,7 @@ async fn submit_document(port: &TestSeaport, content: &str, extra_args: &[&str])
     let file = port.path("document");
     std::fs::write(&file, content).unwrap();
     port.run_as(
-        TOS,
+        TERMINAL_SYSTEM,
         &[&["announce", "--timeout", "35s", "--declaration", &file], extra_args].concat(),
     )
     .await
@@ -82,7 +83,7 @@ fn minimal_manifest(number: &str, transport: &str, container: &str, discharge: &
     interchange("CUSCAR", &format!("85+{number}"), 9, &body)
 }
 
-/// Activates a policy that releases every container with declared goods on its documents.
+/// Activates a policy that releases a container without a scan once its goods are declared.
 async fn activate_selection(port: &TestSeaport) {
     let policy = Policy {
         name: "selective".to_owned(),
@@ -96,8 +97,10 @@ async fn activate_selection(port: &TestSeaport) {
         .ok_json();
 }
 
-/// Asserts that a stowage plan alone releases no laden container. Sends the plan, then a manifest for its last laden
-/// container without dangerous goods or unparsed text. Returns that container, the only laden one released.
+/// Asserts that a stowage plan alone releases no laden container.
+///
+/// Sends the plan, and picks its last laden container that has neither dangerous goods nor unparsed text. Then sends a
+/// manifest for that container, and checks that no other laden container is released. Returns the container's number.
 async fn assert_release_requires_manifest(port: &TestSeaport, plan: &str) -> String {
     let parsed = portcullis_edifact::read(plan.as_bytes(), &ReadOptions::default(), || [0; 16]).unwrap();
     let sent = eventually("the plan is applied", async || {
@@ -147,7 +150,7 @@ async fn reported_as_released<const N: usize>(port: &TestSeaport, containers: [&
     std::fs::write(&partners, include_str!("../../../docs/samples/partners.toml")).unwrap();
     std::fs::create_dir_all(port.path("north-quay/inbox")).unwrap();
     let output = port
-        .run_as(TOS, &["edi", "run", "--partners", &partners, "--once"])
+        .run_as(TERMINAL_SYSTEM, &["edi", "run", "--partners", &partners, "--once"])
         .await;
     assert_eq!(output.code, Some(0), "{output:?}");
     let files = std::fs::read_dir(port.path("north-quay/outbox")).unwrap();
@@ -163,9 +166,11 @@ async fn reported_as_released<const N: usize>(port: &TestSeaport, containers: [&
 async fn assert_vessel_reports_end_and_start_visits(port: &TestSeaport) {
     const HOUR_MS: u64 = 3_600_000;
     let apply = async |content: &str| counts(&submit_document(port, content, &[]).await);
+    // Builds a loading report (document code 270) or a discharge report (98). Each move is a container and its EDIFACT
+    // equipment status. Statuses 5 and 14 mean that the container was only restowed.
     let report = |name: &str, function, moves: &[(&str, u8)]| {
-        let moved = |(id, status): &(&str, u8)| format!("EQD+CN+{id}+45G1++{status}+5'");
-        interchange("COARRI", name, function, &moves.iter().map(moved).collect::<String>())
+        let equipment_segment = |(id, status): &(&str, u8)| format!("EQD+CN+{id}+45G1++{status}+5'");
+        interchange("COARRI", name, function, &moves.iter().map(equipment_segment).collect::<String>())
     };
     let (waiting, released, unknown) = ("VSLU000001", "VSLU000002", "VSLU000003");
     let stowed = stowage_plan(9, &[(waiting, "NLRTM"), (released, "NLRTM")]).replace("+P1+", "+P2+");
@@ -192,14 +197,14 @@ async fn assert_vessel_reports_end_and_start_visits(port: &TestSeaport) {
     }
 
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() * 1000;
-    let arriving = |at: u64| {
+    let arrival_segments = |at: u64| {
         let at = chrono::DateTime::from_timestamp_millis(i64::try_from(at).unwrap()).unwrap();
         format!("LOC+60+NLRTM'DTM+132:{}:204'", at.format("%Y%m%d%H%M%S"))
     };
     let ready_at_ms = async |container: &str| get_inspection(port, container).await["ready_at_ms"].as_u64().unwrap();
     let eta = now + 72 * HOUR_MS;
     assert_eq!(
-        apply(&minimal_manifest("M2", &arriving(eta), released, "DEHAM")).await,
+        apply(&minimal_manifest("M2", &arrival_segments(eta), released, "DEHAM")).await,
         json!({ "skipped": 1 })
     );
     assert_eq!(
@@ -209,7 +214,7 @@ async fn assert_vessel_reports_end_and_start_visits(port: &TestSeaport) {
     );
     let next_voyage = |document: String| document.replace("+V12+", "+V13+");
     assert_eq!(
-        apply(&next_voyage(minimal_manifest("M2", &arriving(eta), released, "NLRTM"))).await,
+        apply(&next_voyage(minimal_manifest("M2", &arrival_segments(eta), released, "NLRTM"))).await,
         json!({ "announced": 1 })
     );
     assert_ne!(get_inspection(port, released).await["number"], first_visit);
@@ -219,7 +224,7 @@ async fn assert_vessel_reports_end_and_start_visits(port: &TestSeaport) {
     assert!(ready_at_ms(released).await < now + HOUR_MS);
     assert_eq!(apply(&discharge).await, json!({ "duplicates": 2 }));
 
-    let distant_arrival = arriving(now + 100 * 24 * HOUR_MS);
+    let distant_arrival = arrival_segments(now + 100 * 24 * HOUR_MS);
     let implausible = submit_document(
         port,
         &minimal_manifest("M3", &distant_arrival, "VSLU000004", "NLRTM"),
@@ -231,7 +236,7 @@ async fn assert_vessel_reports_end_and_start_visits(port: &TestSeaport) {
     assert!(ready_at_ms("VSLU000004").await < now + HOUR_MS);
     submit_document(
         port,
-        &minimal_manifest("M4", &arriving(eta), "VSLU000005", "NLRTM"),
+        &minimal_manifest("M4", &arrival_segments(eta), "VSLU000005", "NLRTM"),
         &["--ready", "+5d"],
     )
     .await
@@ -281,7 +286,7 @@ async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
     let apply = async |content: &str| counts(&submit_document(&port, content, &[]).await);
     let goods = async || get_inspection(&port, CONTAINERS[0]).await["manifest"]["goods"][0]["description"].clone();
 
-    let first = stowage_plan(
+    let original_plan = stowage_plan(
         9,
         &[
             (CONTAINERS[0], "NLRTM"),
@@ -290,15 +295,15 @@ async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
         ],
     );
     assert_denied(
-        &submit_document(&port, &first, &["--terminal", "T2"]).await,
+        &submit_document(&port, &original_plan, &["--terminal", "T2"]).await,
         "NOT_PERMITTED",
     );
-    let truncated = submit_document(&port, &first[..first.len() - 30], &[]).await;
+    let truncated = submit_document(&port, &original_plan[..original_plan.len() - 30], &[]).await;
     assert!(
         truncated.code == Some(1) && truncated.stderr.contains("truncated"),
         "{truncated:?}"
     );
-    assert_eq!(apply(&first).await, json!({ "announced": 2, "skipped": 1 }));
+    assert_eq!(apply(&original_plan).await, json!({ "announced": 2, "skipped": 1 }));
 
     assert_eq!(apply(&manifest(9, "COFFEE")).await, json!({ "amended": 1 }));
     assert_eq!(
@@ -309,21 +314,22 @@ async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
     assert_eq!(apply(&manifest(5, "COCOA")).await, json!({ "amended": 1 }));
     assert_eq!(apply(&manifest(9, "COFFEE")).await, json!({ "duplicates": 1 }));
 
-    // The replacement omits both containers. The one with a manifest stays.
-    let second = stowage_plan(5, &[(CONTAINERS[2], "NLRTM")]);
+    // The replacement plan omits the two containers announced so far. The container that also has a manifest stays
+    // announced, and the other is withdrawn.
+    let replacement_plan = stowage_plan(5, &[(CONTAINERS[2], "NLRTM")]);
     assert_eq!(
-        apply(&second).await,
+        apply(&replacement_plan).await,
         json!({ "announced": 1, "unchanged": 1, "withdrawn": 1 })
     );
     assert_eq!(goods().await, "COCOA");
-    let resent = submit_document(&port, &first, &["--source", "another"]).await;
+    let resent = submit_document(&port, &original_plan, &["--source", "another"]).await;
     assert_eq!(counts(&resent), json!({ "duplicates": 2, "skipped": 1 }));
     assert_eq!(get_inspection(&port, CONTAINERS[1]).await["stage"], "withdrawn");
     assert_eq!(
         apply(&stowage_plan(5, &[(CONTAINERS[1], "NLRTM"), (CONTAINERS[2], "NLRTM")])).await["announced"],
         1
     );
-    assert_eq!(apply(&second).await, json!({ "duplicates": 3 }));
+    assert_eq!(apply(&replacement_plan).await, json!({ "duplicates": 3 }));
     assert_ne!(
         get_inspection(&port, CONTAINERS[1]).await["stage"],
         "withdrawn",
@@ -344,7 +350,7 @@ async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
     assert_eq!(apply(&gate_out).await, json!({ "left_unreleased": 1 }));
 
     assert_denied(
-        &port.run_as(TOS, &["privacy", "documents", CONTAINERS[0]]).await,
+        &port.run_as(TERMINAL_SYSTEM, &["privacy", "documents", CONTAINERS[0]]).await,
         "NOT_PERMITTED",
     );
     let originals = async || {
@@ -362,7 +368,7 @@ async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
     };
     let stored = originals().await;
     assert!(
-        [first.clone(), manifest(9, "COFFEE"), manifest(5, "COCOA")]
+        [original_plan.clone(), manifest(9, "COFFEE"), manifest(5, "COCOA")]
             .iter()
             .all(|sent| stored.contains(sent)),
         "{stored:?}"
@@ -384,7 +390,7 @@ async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
     assert_eq!(apply(&manifest(5, "COCOA")).await, json!({ "duplicates": 1 }));
     let stored = originals().await;
     assert!(
-        stored.contains(&first) && stored.iter().all(|text| !text.contains("WILMA")),
+        stored.contains(&original_plan) && stored.iter().all(|text| !text.contains("WILMA")),
         "{stored:?}"
     );
 
@@ -401,10 +407,10 @@ async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
     let Some(data) = test_data("a vessel's stowage plan") else {
         return;
     };
-    let public = std::fs::read(data.join("edifact-more/baplie_smdg22.edi")).unwrap();
-    assert_release_requires_manifest(&port, &String::from_utf8_lossy(&public)).await;
+    let published_plan = std::fs::read(data.join("edifact-more/baplie_smdg22.edi")).unwrap();
+    assert_release_requires_manifest(&port, &String::from_utf8_lossy(&published_plan)).await;
     let file = data.join("edifact-more/baplie_smdg15.edi");
-    let vessel = [
+    let announce_vessel = [
         "announce",
         "--declaration",
         file.to_str().unwrap(),
@@ -415,7 +421,7 @@ async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
     ];
     // On a busy machine a call times out before the document is applied.
     let response = eventually("the vessel is announced", async || {
-        let sent = port.run_as(TOS, &vessel).await;
+        let sent = port.run_as(TERMINAL_SYSTEM, &announce_vessel).await;
         if sent.code == Some(0) {
             Ok(sent.json())
         } else {

@@ -1,4 +1,5 @@
-//! Drift in a running cluster: the alarm is logged, and every node holds affected containers until the chart is reset.
+//! Tests sensor drift detection in a running cluster. A control chart tracks each monitored device. When a chart raises
+//! an alarm, the alarm is logged, and every node holds the affected containers until an operator resets the chart.
 
 use std::time::Duration;
 
@@ -16,22 +17,26 @@ const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 /// The name of the drift chart for the weighbridge of [`full_lane`].
 const CHART: &str = "device:lane-1-weighbridge";
 
-/// Returns a policy with an unreachable reference for the weighbridge, so the first container raises a drift alarm.
+/// Returns a policy whose baseline for the weighbridge is far above any real result, so that the first container raises
+/// a drift alarm.
 fn drift_policy() -> Policy {
     Policy {
         name: "watching".to_owned(),
         watch: Some(DriftBaseline {
             shift_permille: 1_000,
             limit: 1_000_000,
+            // The expected weight of evidence, in milli-decibans. This is not the container's mass.
             weights: vec![WeightBaseline {
                 modality: Modality::Weighbridge,
                 low: 400_000,
                 high: 420_000,
                 mean: 420_000,
                 deviation: 1_000,
+                // Subtracted for each container from the cumulative sums that detect a rising and a falling mean.
                 rise_toll: 500_000,
                 fall_toll: 500_000,
             }],
+            // Do not monitor the rates of outcome categories.
             shares: Vec::new(),
             device_tier: Tier::Exam,
             port_tier: Tier::Review,

@@ -1,4 +1,4 @@
-//! Drills on a running cluster: reports, preconditions and cleanup.
+//! Tests drills, which deliberately inject faults into a running cluster: their reports, preconditions and cleanup.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -45,6 +45,8 @@ async fn supervised_nodes_lose_no_writes_on_crash_stop_or_disk_failure() {
     .ok_json();
     assert_eq!(report["verdict"], "passed", "{report}");
     for fault in 0..3 {
+        // Each fault must report the time until the first acknowledged write (`first_answer_ms`) and until the node was
+        // back in service (`back_ms`).
         let fault = &report["faults"][fault];
         assert!(
             fault["first_answer_ms"].is_u64() && fault["back_ms"].is_u64(),
@@ -174,13 +176,13 @@ async fn certificate_expires_during_ruling_with_roles_and_second_approver() {
         run_as(operator, "announce --equipment MSKU1234565 --goods tea")
             .await
             .ok_json();
-        let (pass, key) = (
+        let (n42_file, key) = (
             data.join("n42/passthrough.n42"),
             demo.dir.join("keys/lane-2-radiation.key"),
         );
         let replay = format!(
             "lane replay --lane 2 --container MSKU1234565 --fast --n42 {} --key {}",
-            pass.display(),
+            n42_file.display(),
             key.display()
         );
         let denied = run_as(operator, &replay).await;
@@ -208,12 +210,12 @@ async fn assert_lanes_fail_over(fault_kind: &str) {
     .await;
     let endpoint = |node: u64| demo.endpoints[node as usize - 1].as_str();
     // Returns (lane, hosting node) for each lane whose devices are all attached.
-    let complete_lanes = async |node| -> Vec<(u32, u64)> {
+    let fully_attached_lanes = async |node| -> Vec<(u32, u64)> {
         let listed = call(&channel(endpoint(node)), &pb::ListLanesRequest::default(), RPC_TIMEOUT)
             .await
             .unwrap_or_default();
-        let complete = listed.lanes.into_iter().filter(|lane| lane.absent.is_empty());
-        complete
+        let fully_attached = listed.lanes.into_iter().filter(|lane| lane.absent.is_empty());
+        fully_attached
             .filter_map(|lane| Some((lane.definition.filter(|defined| defined.lane <= 6)?.lane, lane.node?)))
             .collect()
     };
@@ -224,7 +226,7 @@ async fn assert_lanes_fail_over(fault_kind: &str) {
     };
     let host = eventually("a follower runs a lane", async || {
         let leader = status(1).await.leader.ok_or("no leader")?;
-        let mut hosts = complete_lanes(1).await.into_iter().map(|(_, node)| node);
+        let mut hosts = fully_attached_lanes(1).await.into_iter().map(|(_, node)| node);
         hosts
             .find(|node| *node != leader)
             .ok_or("no follower runs a lane".to_owned())
@@ -242,7 +244,7 @@ async fn assert_lanes_fail_over(fault_kind: &str) {
         .spawn()
         .unwrap();
     eventually("all lanes and devices have moved to other nodes", async || {
-        let (host_status, lanes) = (status(host).await, complete_lanes(other).await);
+        let (host_status, lanes) = (status(host).await, fully_attached_lanes(other).await);
         let load = host_status
             .nodes
             .iter()
@@ -308,9 +310,9 @@ async fn faults_are_cleared_when_the_drill_process_dies_or_the_quorum_margin_is_
     }
     cluster.wait_until_ready().await;
 
-    let second = run(&["drill", "run", "slow-disks"]).await;
-    assert_eq!(second.code, Some(16), "{second:?}");
-    assert!(second.stderr.contains("is under way"), "{second:?}");
+    let overlapping_drill = run(&["drill", "run", "slow-disks"]).await;
+    assert_eq!(overlapping_drill.code, Some(16), "{overlapping_drill:?}");
+    assert!(overlapping_drill.stderr.contains("is under way"), "{overlapping_drill:?}");
     let mut client = DrillServiceClient::new(cluster.nodes[&1].channel.clone());
     let state = client
         .get_drill(deadline(pb::GetDrillRequest::default(), RPC_TIMEOUT))

@@ -1,4 +1,6 @@
 //! Tests `portcullis edi run` against an mTLS cluster, with pydifact as the partner's parser.
+//!
+//! The gateway sends the partner a status code for each container: 4 (released), 5 (must wait) or 7 (detained).
 
 use std::ffi::OsString;
 use std::fs;
@@ -19,7 +21,8 @@ const PARTNERS: &str = include_str!("../../../docs/samples/partners.toml");
 const COFFEE_CONTAINER: &str = "MSKU1234565";
 const ETHANOL_CONTAINER: &str = "CSQU3054383";
 const HOLD_REASON: &str = "informant Nightjar";
-/// A document number that would add a release to the acknowledgement if it were not escaped.
+/// A document number that contains the EDIFACT segment for a release, `GIS+4`. The acknowledgement quotes the number,
+/// so the gateway must escape it.
 const INJECTION_ATTEMPT: &str = "X'GIS+4'A:B?";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -28,7 +31,7 @@ async fn responses_are_sent_once_and_in_order_across_gateway_and_node_failures()
     let Some(python) = python_with_modules("pydifact").await else {
         return;
     };
-    let mut port = selective_port().await;
+    let mut port = start_port_without_scans().await;
     let partners = port.path("partners.toml");
     let settings = PARTNERS.replace("statuses = ", "contrl = true\nstatuses = ");
     fs::write(&partners, format!("settle_ms = 100\n{settings}")).unwrap();
@@ -36,13 +39,13 @@ async fn responses_are_sent_once_and_in_order_across_gateway_and_node_failures()
         PathBuf::from(port.path("north-quay/inbox")),
         PathBuf::from(port.path("north-quay/outbox")),
     );
-    let once = ["edi", "run", "--partners", &partners, "--once"];
+    let run_gateway_once = ["edi", "run", "--partners", &partners, "--once"];
 
     // An upload stalls, and another file overtakes it.
     fs::create_dir_all(&inbox).unwrap();
     fs::write(inbox.join("1.edi"), &MANIFEST[..200]).unwrap();
     fs::write(inbox.join("2.edi"), MANIFEST.replace("CUSCAR", "IFTSTA")).unwrap();
-    let first = port.run_as("system-tos-1", &once).await;
+    let first = port.run_as("system-tos-1", &run_gateway_once).await;
     assert!(
         first.code == Some(0) && first.stdout.contains("\"incomplete\""),
         "{first:?}"
@@ -59,7 +62,7 @@ async fn responses_are_sent_once_and_in_order_across_gateway_and_node_failures()
     fs::write(inbox.join("1.edi"), MANIFEST.replace("MAN-0042", "X?'GIS?+4?'A?:B??")).unwrap();
     wait_for_last_code(&python, &outbox, COFFEE_CONTAINER, "4").await;
     wait_for_last_code(&python, &outbox, ETHANOL_CONTAINER, "4").await;
-    let second = port.run_as("system-tos-1", &once).await;
+    let second = port.run_as("system-tos-1", &run_gateway_once).await;
     assert!(second.stderr.contains("another gateway uses"), "{second:?}");
 
     // Kill the node at the gateway's first endpoint, then the gateway.
@@ -69,14 +72,14 @@ async fn responses_are_sent_once_and_in_order_across_gateway_and_node_failures()
     gateway.kill().await.unwrap();
     place_hold(&port, ETHANOL_CONTAINER).await;
     for _ in 0..2 {
-        let again = port.run_as("system-tos-1", &once).await;
+        let again = port.run_as("system-tos-1", &run_gateway_once).await;
         assert_eq!(again.code, Some(0), "{again:?}");
     }
 
     let interchanges = parse_outbox(&python, &outbox).await;
     for container in [COFFEE_CONTAINER, ETHANOL_CONTAINER] {
         let codes = status_codes(&interchanges, container);
-        // The first hold is omitted if the container is already released when the gateway polls.
+        // The initial status 5 is not sent if the container is already released when the gateway first polls.
         assert!(
             codes == ["5", "4", "7"] || codes == ["4", "7"],
             "{container}: {codes:?}"
@@ -91,6 +94,7 @@ async fn responses_are_sent_once_and_in_order_across_gateway_and_node_failures()
     let actions: Vec<Value> = of_type("CONTRL")
         .map(|contrl| segment(contrl, "UCI")[4].clone())
         .collect();
+    // These are CONTRL action codes, not container statuses: 4 is rejected and 7 is acknowledged.
     assert_eq!(actions, ["4", "7"]);
     let responses: Vec<Value> = of_type("APERAK")
         .map(|aperak| json!([segment(aperak, "BGM")[4], segment(aperak, "RFF")[1][1]]))
@@ -103,16 +107,16 @@ async fn responses_are_sent_once_and_in_order_across_gateway_and_node_failures()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
 async fn a_partners_rejection_and_a_blocked_inbox_raise_an_alarm() {
-    let port = selective_port().await;
+    let port = start_port_without_scans().await;
     let (partners, inbox) = (port.path("partners.toml"), PathBuf::from(port.path("north-quay/inbox")));
     fs::write(&partners, format!("settle_ms = 100\n{PARTNERS}")).unwrap();
     fs::create_dir_all(&inbox).unwrap();
-    let once = ["edi", "run", "--partners", &partners, "--once"];
+    let run_gateway_once = ["edi", "run", "--partners", &partners, "--once"];
     let alarms = async || port.run_as("person-ben", &["alarm", "ls"]).await.stdout;
     for (function, is_rejected) in [(29, false), (27, true)] {
         let aperak = format!("UNH+1+APERAK:D:00B:UN'BGM+7+A1+{function}'RFF+EQ:{COFFEE_CONTAINER}'UNT+4+1'");
         fs::write(inbox.join("1.edi"), aperak).unwrap();
-        assert_eq!(port.run_as("system-tos-1", &once).await.code, Some(0));
+        assert_eq!(port.run_as("system-tos-1", &run_gateway_once).await.code, Some(0));
         let alarms = alarms().await;
         assert_eq!(
             alarms.contains(&format!("PARTNER_REJECTED for {COFFEE_CONTAINER}")),
@@ -124,7 +128,7 @@ async fn a_partners_rejection_and_a_blocked_inbox_raise_an_alarm() {
     // Replace the inbox with a file. Unlike a permission change, this also blocks root.
     fs::remove_dir(&inbox).unwrap();
     fs::write(&inbox, "").unwrap();
-    assert_ne!(port.run_as("system-tos-1", &once).await.code, Some(0));
+    assert_ne!(port.run_as("system-tos-1", &run_gateway_once).await.code, Some(0));
     let alarms = alarms().await;
     assert!(
         alarms.contains("refused:T1") && alarms.contains("INBOX_BLOCKED"),
@@ -132,8 +136,8 @@ async fn a_partners_rejection_and_a_blocked_inbox_raise_an_alarm() {
     );
 }
 
-/// A cluster that releases on documents unless an officer objects.
-async fn selective_port() -> TestSeaport {
+/// Starts a cluster that releases containers based on their documents, without a scan, unless an officer stops them.
+async fn start_port_without_scans() -> TestSeaport {
     let port = TestSeaport::launch_with_short_timeouts().await;
     port.grant("person/ben", "officer", &[]).await;
     port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;

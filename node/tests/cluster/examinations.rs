@@ -22,9 +22,9 @@ async fn outcomes(port: &TestSeaport) -> Value {
     run_as(port, "person-ben", "policy outcomes").await.ok_json()["outcomes"].clone()
 }
 
-/// A senior officer reassigns the case, which has a note that only customs can read.
+/// Asserts that only customs staff can read a case's notes, and that reassigning the case takes a senior officer.
 async fn assert_notes_and_reassignment(port: &TestSeaport) {
-    let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
+    let (ana, ben, terminal_system) = ("person-ana", "person-ben", "system-tos-1");
     let note = format!("inspection note {CONTAINER} broker-calls-back --request-id note-1");
     let entry = run_as(port, ben, &note).await.ok_json()["entry"].clone();
     assert_eq!(
@@ -37,9 +37,9 @@ async fn assert_notes_and_reassignment(port: &TestSeaport) {
         run_as(port, ana, &notes).await.ok_json()["notes"][0]["text"],
         "broker-calls-back"
     );
-    assert_fails_with(&run_as(port, tos, &notes).await, "NOT_PERMITTED");
-    let foreign = format!("inspection note {CONTAINER} other-terminal");
-    assert_fails_with(&run_as(port, "person-eve", &foreign).await, "NOT_PERMITTED");
+    assert_fails_with(&run_as(port, terminal_system, &notes).await, "NOT_PERMITTED");
+    let other_terminal_note = format!("inspection note {CONTAINER} other-terminal");
+    assert_fails_with(&run_as(port, "person-eve", &other_terminal_note).await, "NOT_PERMITTED");
 
     let reassign = |to: &str| format!("inspection reassign {CONTAINER} --to person/{to}");
     assert_fails_with(&run_as(port, ben, &reassign("ana")).await, "NOT_PERMITTED");
@@ -57,7 +57,7 @@ async fn assert_notes_and_reassignment(port: &TestSeaport) {
 #[ignore = "slow: screening"]
 async fn correcting_an_examination_after_departure_updates_outcomes() {
     let port = TestSeaport::launch().await;
-    let (ana, ben, eve, tos) = ("person-ana", "person-ben", "person-eve", "system-tos-1");
+    let (ana, ben, eve, terminal_system) = ("person-ana", "person-ben", "person-eve", "system-tos-1");
     port.issue_certificate(&port.path("pki"), "person", "eve").await;
     port.grant("system/tos-1", "system", &[]).await;
     port.grant("person/ana", "officer", &[]).await;
@@ -72,7 +72,7 @@ async fn correcting_an_examination_after_departure_updates_outcomes() {
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
     port.run_as(ana, &["policy", "activate", &file]).await.ok_json();
     let announce = format!("announce --equipment {CONTAINER} --goods flour --terminal T1");
-    run_as(&port, tos, &announce).await.ok_json();
+    run_as(&port, terminal_system, &announce).await.ok_json();
 
     let examine = format!("inspection examine {CONTAINER} --method full");
     assert_fails_with(
@@ -94,19 +94,19 @@ async fn correcting_an_examination_after_departure_updates_outcomes() {
     let (photo, fake) = (port.path("floor.jpg"), port.path("fake.jpg"));
     std::fs::write(&photo, &jpeg).unwrap();
     std::fs::write(&fake, "text").unwrap();
-    let found = format!(
+    let record_find = format!(
         "{examine} --found narcotics --goods cocaine --quantity 12.5 --unit kg --hiding-place floor --found undeclared --goods cigars \
          --new-seal CU1 --notes driver-Okonkwo --photo {photo}"
     );
     assert_fails_with(
-        &run_as(&port, ben, &format!("{found} --photo {fake}")).await,
+        &run_as(&port, ben, &format!("{record_find} --photo {fake}")).await,
         "fake.jpg",
     );
     assert_eq!(outcomes(&port).await, json!([]), "a bad photo leaves no record");
-    let found = format!("{found} --request-id exam-1");
-    let entry = run_as(&port, ben, &found).await.ok_json()["entry"].clone();
+    let record_find = format!("{record_find} --request-id exam-1");
+    let entry = run_as(&port, ben, &record_find).await.ok_json()["entry"].clone();
     assert_eq!(
-        run_as(&port, ben, &found).await.ok_json()["entry"],
+        run_as(&port, ben, &record_find).await.ok_json()["entry"],
         entry,
         "a retry adds nothing"
     );
@@ -127,16 +127,16 @@ async fn correcting_an_examination_after_departure_updates_outcomes() {
     assert_eq!(run_as(&port, ben, &reverse).await.ok_json()["awaits_officer"], true);
     assert_fails_with(&run_as(&port, ben, &reverse).await, "another officer");
     assert_eq!(run_as(&port, ana, &reverse).await.ok_json()["awaits_officer"], false);
-    // After a find, one officer's release is not enough.
+    // Once an examination has found contraband, a release needs two officers.
     let depart = format!("inspection depart {CONTAINER}");
     run_as(&port, ben, &adjudicate("release")).await.ok_json();
-    assert_fails_with(&run_as(&port, tos, &depart).await, "NOT_RELEASED");
+    assert_fails_with(&run_as(&port, terminal_system, &depart).await, "NOT_RELEASED");
     run_as(&port, ana, &adjudicate("release")).await.ok_json();
-    run_as(&port, tos, &depart).await.ok_json();
+    run_as(&port, terminal_system, &depart).await.ok_json();
 
-    let correct = format!("{examine} --nothing-found --correct laboratory");
-    assert_denied(&run_as(&port, eve, &correct).await, "NOT_PERMITTED");
-    run_as(&port, ben, &correct).await.ok_json();
+    let record_correction = format!("{examine} --nothing-found --correct laboratory");
+    assert_denied(&run_as(&port, eve, &record_correction).await, "NOT_PERMITTED");
+    run_as(&port, ben, &record_correction).await.ok_json();
     let corrected = outcomes(&port).await;
     assert_eq!(corrected.as_array().unwrap().len(), 1);
     for (field, expected) in [
@@ -150,7 +150,7 @@ async fn correcting_an_examination_after_departure_updates_outcomes() {
     }
 
     let show = format!("inspection examination {CONTAINER} --photos-to {}", port.path("photos"));
-    assert_denied(&run_as(&port, tos, &show).await, "NOT_PERMITTED");
+    assert_denied(&run_as(&port, terminal_system, &show).await, "NOT_PERMITTED");
     let shown = run_as(&port, ben, &show).await.ok_json();
     let (first, second) = (&shown["records"][0], &shown["records"][1]);
     assert_eq!(first["result"]["notes"], "driver-Okonkwo");
@@ -194,7 +194,7 @@ async fn correcting_an_examination_after_departure_updates_outcomes() {
 #[ignore = "slow: screening"]
 async fn nqr_alarm_is_recorded_and_requires_a_new_examination_and_two_officers() {
     let port = TestSeaport::launch().await;
-    let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
+    let (ana, ben, terminal_system) = ("person-ana", "person-ben", "system-tos-1");
     port.grant("system/tos-1", "system", &[]).await;
     port.grant("person/ana", "officer", &[]).await;
     port.grant("person/ben", "officer", &["--terminal", "T1"]).await;
@@ -206,23 +206,25 @@ async fn nqr_alarm_is_recorded_and_requires_a_new_examination_and_two_officers()
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
     port.run_as(ana, &["policy", "activate", &file]).await.ok_json();
     let announce = format!("announce --equipment {CONTAINER} --goods flour --terminal T1");
-    run_as(&port, tos, &announce).await.ok_json();
+    run_as(&port, terminal_system, &announce).await.ok_json();
     eventually("the container is profiled and can be referred", async || {
         let ordered = run_as(&port, ben, &format!("inspection order-nqr {CONTAINER} --reason row-3")).await;
         (ordered.code == Some(0)).then_some(()).ok_or(ordered.stderr)
     })
     .await;
 
+    // Generate sample measurements of nuclear quadrupole resonance (NQR), which identifies substances by their spectral
+    // lines.
     let samples = port.path("samples");
-    let write = ["evaluate", "nqr", "--samples-to", &samples];
-    portcullis(&write, crate::tls_cluster::COMMAND_TIMEOUT).await.ok_json();
+    let write_samples = ["evaluate", "nqr", "--samples-to", &samples];
+    portcullis(&write_samples, crate::tls_cluster::COMMAND_TIMEOUT).await.ok_json();
     let record = |name: &str| format!("inspection record-nqr {CONTAINER} {samples}/{name}.jsonl --package {name}");
-    let lines = port.path("lines.csv");
+    let spectral_lines_file = port.path("lines.csv");
     let rows = "substance,family,khz,khz_tolerance,hz_per_k,hz_per_k_tolerance,width_hz,decay_ms,moles_per_kg,source
 HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
-    let with_lines = format!("{} --lines {lines}", record("empty"));
-    std::fs::write(&lines, rows.replace("1380", "wide")).unwrap();
-    let invalid = run_as(&port, ben, &with_lines).await;
+    let record_with_spectral_lines = format!("{} --lines {spectral_lines_file}", record("empty"));
+    std::fs::write(&spectral_lines_file, rows.replace("1380", "wide")).unwrap();
+    let invalid = run_as(&port, ben, &record_with_spectral_lines).await;
     for part in ["lines.csv", "line 2", "width_hz", "leave out --lines"] {
         assert_fails_with(&invalid, part);
     }
@@ -238,8 +240,8 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
         Vec::from_iter(entries.iter().map(|entry| entry["kind"].as_str().unwrap())).join(" ")
     };
     assert_eq!(release_conditions().await, "nqr_check examination");
-    std::fs::write(&lines, rows).unwrap();
-    assert_eq!(run_as(&port, ben, &with_lines).await.ok_json()["result"], "no_alarm");
+    std::fs::write(&spectral_lines_file, rows).unwrap();
+    assert_eq!(run_as(&port, ben, &record_with_spectral_lines).await.ok_json()["result"], "no_alarm");
     assert_eq!(release_conditions().await, "examination");
     let in_tin = run_as(&port, ben, &record("cocaine-in-tin")).await.ok_json();
     assert_eq!(in_tin["result"], "inconclusive");
@@ -250,8 +252,9 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
         .await
         .ok_json();
 
-    assert_fails_with(&run_as(&port, tos, &record("cocaine")).await, "NOT_PERMITTED");
-    // The second request is a retry. By the third, a new examination is already pending.
+    assert_fails_with(&run_as(&port, terminal_system, &record("cocaine")).await, "NOT_PERMITTED");
+    // The second request retries the first. The third is a separate alarm, which arrives while the examination ordered
+    // by the first is still pending.
     for id in ["nqr-1", "nqr-1", "nqr-2"] {
         let alarm = run_as(&port, ben, &format!("{} --request-id {id}", record("cocaine"))).await;
         assert_eq!(alarm.ok_json()["result"], "alarm");
@@ -277,8 +280,8 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
         .ok_json();
     run_as(&port, ben, &release).await.ok_json();
     assert_eq!(release_conditions().await, "nqr_alarm");
-    let found = format!("{examine} --found narcotics --goods cocaine --correct laboratory");
-    run_as(&port, ben, &found).await.ok_json();
+    let record_find = format!("{examine} --found narcotics --goods cocaine --correct laboratory");
+    run_as(&port, ben, &record_find).await.ok_json();
     let seize = format!("inspection adjudicate {CONTAINER} seize --reason examined");
     run_as(&port, ben, &seize).await.ok_json();
     assert_eq!(

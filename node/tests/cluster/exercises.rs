@@ -1,4 +1,5 @@
-//! Exercises on a running port: they appear in the officers' queue, and their contents are revealed after the ruling.
+//! Tests exercises, which are simulated containers for training officers. They appear in the officers' queue of a
+//! running port, and their true contents are revealed after an officer's ruling.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -19,7 +20,7 @@ async fn unmarked_exercise_is_revealed_after_the_ruling_and_cleaned_up() {
         let all_args = [args, &["--endpoint", &demo.endpoints[0], "-o", "json"]].concat();
         portcullis(&all_args, COMMAND_TIMEOUT).await.ok_json()
     };
-    let exercise = [
+    let exercise_args = [
         "exercise",
         "--containers",
         "40",
@@ -31,7 +32,7 @@ async fn unmarked_exercise_is_revealed_after_the_ruling_and_cleaned_up() {
         "1",
     ];
     let exercise = portcullis_process()
-        .args(exercise)
+        .args(exercise_args)
         .args(["--unmarked", "-o", "json", "--endpoint", &demo.endpoints[1]])
         .stdout(Stdio::piped())
         .spawn()
@@ -64,10 +65,10 @@ async fn unmarked_exercise_is_revealed_after_the_ruling_and_cleaned_up() {
     ])
     .await;
     let shown = run(&["inspection", "show", &number]).await;
-    let truth = &shown["inspection"]["exercise"];
+    let revealed = &shown["inspection"]["exercise"];
     assert!(
-        truth["threat"] == true && truth["truth"].as_str().is_some_and(|truth| !truth.is_empty()),
-        "{truth}"
+        revealed["threat"] == true && revealed["truth"].as_str().is_some_and(|contents| !contents.is_empty()),
+        "{revealed}"
     );
 
     let pid = exercise

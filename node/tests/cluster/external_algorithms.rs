@@ -79,8 +79,8 @@ struct Lane {
 }
 
 impl Lane {
-    /// Scans a container. `before_end` runs between the last strip and the end of the pass, and `after_end` afterwards.
-    /// Returns the inspection number, and whether the barrier opened.
+    /// Scans a container, sending its image in strips. Calls `before_end` after the last strip, then sends `PassEnded`,
+    /// then calls `after_end`. Returns the inspection number, and whether the barrier opened.
     async fn run_pass(
         &mut self,
         cluster: &Cluster,
@@ -184,7 +184,7 @@ async fn model_server_failure_blocks_release_and_verdicts_stay_reproducible() {
         };
         eventually(line, scrape).await;
     };
-    let up = "portcullis_algorithm_up{model=\"cargo\",version=\"1\"}";
+    let up_metric = "portcullis_algorithm_up{model=\"cargo\",version=\"1\"}";
     let (stall, kill) = (|| server.signal(Signal::STOP), async || server.signal(Signal::KILL));
     let compliant = |container| (container, "honest.png");
 
@@ -197,14 +197,14 @@ async fn model_server_failure_blocks_release_and_verdicts_stay_reproducible() {
             .await,
     );
     server.signal(Signal::CONT);
-    wait_for_metric(&format!("{up} 1")).await;
+    wait_for_metric(&format!("{up_metric} 1")).await;
     passes.push(
         lane.run_pass(&cluster, compliant("MSKU1234565"), || (), async || ())
             .await,
     );
     // Suspend the server first, so that it cannot respond before it is killed.
     passes.push(lane.run_pass(&cluster, compliant("CBHU6192031"), stall, kill).await);
-    wait_for_metric(&format!("{up} 0")).await;
+    wait_for_metric(&format!("{up_metric} 0")).await;
     wait_for_metric("outcome=\"ok\"} 2").await;
     eventually("the alarm", async || {
         let alarms = portcullis(&["alarm", "ls", "--endpoint", &endpoint], COMMAND_TIMEOUT)
@@ -223,8 +223,8 @@ async fn model_server_failure_blocks_release_and_verdicts_stay_reproducible() {
         "{doctor:?}"
     );
 
-    let (numbers, opened): (Vec<InspectionNo>, Vec<bool>) = passes.into_iter().unzip();
-    assert_eq!(opened, [false, false, true, false]);
+    let (numbers, barrier_opened): (Vec<InspectionNo>, Vec<bool>) = passes.into_iter().unzip();
+    assert_eq!(barrier_opened, [false, false, true, false]);
     let cases = rebuild_from_log(&cluster, &numbers).await;
     let policy = policy_from_toml(&std::fs::read(&policy).unwrap()).unwrap();
     for (case, failure) in cases.iter().zip([None, Some("timeout"), None, Some("unreachable")]) {
@@ -241,6 +241,6 @@ async fn model_server_failure_blocks_release_and_verdicts_stay_reproducible() {
     }
     let mut findings = algorithm_evidence(&cases[0]).findings.iter();
     assert!(findings.any(|sample_finding| {
-        ImageRegion::parse(&sample_finding.finding.detail).is_some_and(|place| place.pixels.is_some())
+        ImageRegion::parse(&sample_finding.finding.detail).is_some_and(|region| region.pixels.is_some())
     }));
 }

@@ -59,9 +59,9 @@ fn missing_prerequisite() -> Option<Missing<'static>> {
 
 /// Shares `dir/export` on loopback, read-only.
 async fn start_samba(dir: &Path, port: u16) -> ProcessGroup {
-    let (run, config) = (dir.join("run"), dir.join("smb.conf"));
-    fs::create_dir(&run).unwrap();
-    let directories = [
+    let (runtime_dir, config) = (dir.join("run"), dir.join("smb.conf"));
+    fs::create_dir(&runtime_dir).unwrap();
+    let directory_settings = [
         "private dir",
         "lock directory",
         "state directory",
@@ -72,7 +72,7 @@ async fn start_samba(dir: &Path, port: u16) -> ProcessGroup {
     let text = format!(
         "[global]\ninterfaces = 127.0.0.1\nbind interfaces only = yes\nsmb ports = {port}\nmap to guest = bad user\n\
          guest account = root\nload printers = no\n{}[scans]\npath = {}/export\nguest ok = yes\n",
-        directories.map(|key| format!("{key} = {}\n", run.display())).concat(),
+        directory_settings.map(|key| format!("{key} = {}\n", runtime_dir.display())).concat(),
         dir.display()
     );
     fs::write(&config, text).unwrap();
@@ -81,7 +81,7 @@ async fn start_samba(dir: &Path, port: u16) -> ProcessGroup {
             .args(["-F", "--no-process-group", "-s"])
             .arg(config)
             .arg("-l")
-            .arg(run),
+            .arg(runtime_dir),
     );
     eventually("Samba listens", async || {
         std::net::TcpStream::connect(("127.0.0.1", port)).map_err(|error| error.to_string())
@@ -120,7 +120,7 @@ async fn a_share_that_hangs_or_is_unmounted_raises_an_alarm_and_loses_no_scan() 
     let (dir, smb_port) = (tempfile::tempdir().unwrap(), free_port().unwrap().port());
     let export = dir.path().join("export");
     fs::create_dir_all(export.join("archive")).unwrap();
-    let scan = |sample: &str, name: &str| {
+    let add_scan = |sample: &str, name: &str| {
         fs::copy(
             format!("{}/../docs/samples/{sample}", env!("CARGO_MANIFEST_DIR")),
             export.join(name),
@@ -130,7 +130,7 @@ async fn a_share_that_hangs_or_is_unmounted_raises_an_alarm_and_loses_no_scan() 
     let server = start_samba(dir.path(), smb_port).await;
     let mounted = mount(smb_port, &site.folder).await;
     let mut gateway = site.start_gateway(&port, &port.addresses);
-    scan("honest.png", "MSKU1234565.png");
+    add_scan("honest.png", "MSKU1234565.png");
     site.wait_for_metrics(&[("submissions_total", 1), ("failing", 0)]).await;
 
     server.signal(Signal::STOP);
@@ -150,7 +150,7 @@ async fn a_share_that_hangs_or_is_unmounted_raises_an_alarm_and_loses_no_scan() 
     fs::rename(export.join("MSKU1234565.png"), export.join("archive/MSKU1234565.png")).unwrap();
     let _mounted = mount(smb_port, &site.folder).await;
     site.wait_for_metrics(&[("failing", 0)]).await;
-    scan("hidden.png", "TSTU1000019.png");
+    add_scan("hidden.png", "TSTU1000019.png");
     wait_for_case(&port, "TSTU1000019", |case| case["scans"][0].is_object()).await;
     wait_for_alarm(&port, "scanner:north", None).await;
     site.wait_for_metrics(&[("submissions_total", 1), ("pending_scans", 0)])

@@ -142,13 +142,13 @@ async fn releases_resume_only_after_confirmation_and_exclude_held_containers() {
     run(&cluster, &format!("webhook add tos {url} --kind clearance_changed"))
         .await
         .ok_json();
-    let older = back_up(&cluster).await;
+    let backup_before_hold = back_up(&cluster).await;
     run(&cluster, "webhook remove tos").await.ok_json();
     run(&cluster, &format!("hold place {HELD} --reason tip"))
         .await
         .ok_json();
     back_up(&cluster).await;
-    restore(&mut cluster, &older).await;
+    restore(&mut cluster, &backup_before_hold).await;
 
     wait_for_stage(&cluster, COMPLIANT, "under_review").await;
     assert!(!announce(&cluster, COMPLIANT).await.to_string().contains("released"));
@@ -229,13 +229,13 @@ async fn a_barrier_stays_closed_for_a_clean_scan_and_opens_with_the_confirmation
         (pb::Stage::UnderReview, "frozen")
     );
     let mut controller = TestDevice::attach(&cluster.nodes[&1].channel, 1, "lane-1-controller", 2).await;
-    let opens = |message| match message {
+    let barrier_open_flag = |message| match message {
         ToDevice::Barrier { open, .. } => Some(open),
         _ => None,
     };
-    assert!(!controller.expect_message("the order during the freeze", opens).await);
+    assert!(!controller.expect_message("the order during the freeze", barrier_open_flag).await);
     for officer in ["ana", "ben"] {
         confirm(&cluster, officer).await.ok_json();
     }
-    assert!(controller.expect_message("the order after the freeze", opens).await);
+    assert!(controller.expect_message("the order after the freeze", barrier_open_flag).await);
 }

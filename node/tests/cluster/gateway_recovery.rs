@@ -1,4 +1,6 @@
 //! Tests the gateways and web console, over TLS, when the main site is lost, restored elsewhere, and later comes back.
+//!
+//! The EDI gateway sends the terminal a status code for each container: 4 (released), 5 (must wait) or 7 (detained).
 
 use std::fs::{self, File};
 use std::io::Write as _;
@@ -26,14 +28,16 @@ const ORDINARY: &str = "ZLXU8782101";
 const LATE_HELD: &str = "SIMU0000002";
 const LATE_ORDINARY: &str = "MSKU0000011";
 const LATE_DEPARTED: &str = "MSKU0000027";
-/// Node indices: the first of the main site's three nodes, and the recovery site's node.
+/// The index of the first of the main site's three nodes.
 const MAIN: usize = 0;
+/// The index of the recovery site's only node.
 const RECOVERY: usize = 3;
 
 struct Sites(TestSeaport);
 
 impl Sites {
-    /// A cluster that releases on documents unless an officer objects.
+    /// Starts the main site. It releases containers based on their documents, without a scan, unless an officer stops
+    /// them.
     async fn start(partner_settings: &str) -> Self {
         let mut port = TestSeaport::launch().await;
         port.issue_certificate(&port.path("pki"), "node", "4").await;
@@ -237,7 +241,8 @@ fn assert_contains_all(text: &str, parts: &[&str]) {
     }
 }
 
-/// Two officers place the lost holds again and end the freeze.
+/// Uses the console to place the holds that the restore lost. Two officers then confirm the recovery, which ends the
+/// freeze on releases.
 async fn recover_in_the_console(sites: &Sites, stopped: &[&str]) {
     let get = async |path| sites.https(RECOVERY, BEN, path, &[]).await;
     let post = async |user, path, form| sites.https(RECOVERY, user, path, &["--data", form]).await;
@@ -340,19 +345,19 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
         .run_ok(RECOVERY, BEN, &format!("hold place {ORDINARY} --reason tip"))
         .await;
     sites.wait_for_code(&[ORDINARY], '7').await;
-    let former = sites.restart_main_site().await;
-    let refusal = format!("is refused: it belongs to the former cluster {former}");
+    let former_cluster_id = sites.restart_main_site().await;
+    let refusal = format!("is refused: it belongs to the former cluster {former_cluster_id}");
     sites.wait_for_log(&refusal).await;
-    let fresh = "MSKU0000032";
-    sites.deliver_and_await_release(&[fresh]).await;
+    let new_container = "MSKU0000032";
+    sites.deliver_and_await_release(&[new_container]).await;
     assert!(
         !sites
             .run_ok(MAIN, BEN, "inspection ls")
             .await
             .to_string()
-            .contains(fresh)
+            .contains(new_container)
     );
-    let call = ["--json", "{}", "--header", &format!("portcullis-cluster: {former}")];
+    let call = ["--json", "{}", "--header", &format!("portcullis-cluster: {former_cluster_id}")];
     for (node, expected) in [(MAIN, "clusterId"), (RECOVERY, "OTHER_CLUSTER")] {
         assert_contains_all(
             &sites
@@ -364,8 +369,8 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
 
     // A restarted gateway also rejects the former cluster, even if no other cluster responds.
     gateway.kill().await.unwrap();
-    let once = "edi run --partners ./partners.toml --once";
-    let refused = sites.run_at(MAIN, GATEWAY, once).await;
+    let run_gateway_once = "edi run --partners ./partners.toml --once";
+    let refused = sites.run_at(MAIN, GATEWAY, run_gateway_once).await;
     assert!(
         refused.code == Some(6) && refused.stderr.contains(&refusal),
         "{refused:?}"
@@ -375,14 +380,14 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
         .run_ok(
             MAIN,
             GATEWAY,
-            &format!("edi follow --partners ./partners.toml {former}"),
+            &format!("edi follow --partners ./partners.toml {former_cluster_id}"),
         )
         .await;
     assert_contains_all(
-        &sites.run_at(MAIN, GATEWAY, once).await.stdout,
-        &["stops_kept", ORDINARY, fresh],
+        &sites.run_at(MAIN, GATEWAY, run_gateway_once).await.stdout,
+        &["stops_kept", ORDINARY, new_container],
     );
-    assert_eq!(sites.run_at(RECOVERY, GATEWAY, once).await.code, Some(6));
+    assert_eq!(sites.run_at(RECOVERY, GATEWAY, run_gateway_once).await.code, Some(6));
     assert!(sites.status_codes(ORDINARY).ends_with('7'));
     assert_eq!(sites.release_count(&stopped), releases);
 }
@@ -430,7 +435,8 @@ async fn gateway_that_missed_the_recovery_preserves_holds_and_reports_lost_files
     assert_eq!(sites.release_count(&[HELD, LATE_HELD]), 2, "no release after the holds");
     assert!(sites.status_codes(ORDINARY).ends_with('4'));
 
-    // Once two officers lift the hold, the gateway drops it too. The scan that the hold ordered is still pending.
+    // Once two officers lift the hold, the gateway stops reporting the container as detained. The container must still
+    // wait for the scan that was ordered because of the hold.
     for officer in [ANA, BEN] {
         sites
             .run_ok(RECOVERY, officer, &format!("hold lift {HELD} --reason checked"))
@@ -443,14 +449,14 @@ async fn gateway_that_missed_the_recovery_preserves_holds_and_reports_lost_files
 #[ignore = "slow: recovery"]
 async fn inbox_only_partner_resubmits_mapped_files_and_can_be_unfrozen() {
     let mut sites = Sites::start("").await;
-    let put = |name: &str, text: &str| fs::write(sites.0.path(name), text).unwrap();
-    put(
+    let write_file = |name: &str, text: &str| fs::write(sites.0.path(name), text).unwrap();
+    write_file(
         "partners.toml",
         "state_dir = 'state'\nsettle_ms = 0\nkeep_processed_days = 1\n[partners.office]\nterminal = 'T1'\n\
          inbox = 'north-quay/inbox'\ncolumn_mapping = 'mapping.csv'\nlayouts = ['own.toml']",
     );
-    put("mapping.csv", "Column,Meaning\nKiste,container\n");
-    put(
+    write_file("mapping.csv", "Column,Meaning\nKiste,container\n");
+    write_file(
         "own.toml",
         "name = 'own'\nkey = [['call']]\n[bill]\neach = 'bills'\nnumber = 'id'\n[container]\neach = 'boxes'\nnumber = 'id'\n\
          [goods]\neach = 'cargo'\ndescription = 'text'",
@@ -464,7 +470,7 @@ async fn inbox_only_partner_resubmits_mapped_files_and_can_be_unfrozen() {
 
     append(format!("{LATE_ORDINARY},Tiles\n"));
     let bill = json!({ "id": "BILL001", "boxes": [{ "id": LATE_DEPARTED, "cargo": [{ "text": "Rice" }] }] });
-    put(
+    write_file(
         "north-quay/inbox/own.json",
         &json!({ "call": "42", "bills": [bill] }).to_string(),
     );
@@ -523,7 +529,8 @@ async fn scanner_gateway_resubmits_lost_scans_and_rejects_the_former_cluster() {
     sites.wait_for_log("1 files are submitted again").await;
     wait_for_scan(&sites, RECOVERY, LATE_ORDINARY).await;
     wait_for_scan(&sites, RECOVERY, ORDINARY).await;
-    // No EDI gateway runs, so only the scanner's entry can resolve.
+    // `recovery show` lists the entries to resolve after the restore. No EDI gateway is running, so the only entry that
+    // can become resolved is the scanner's.
     let recovery = sites
         .wait_for_output(RECOVERY, BEN, "recovery show", "\"resolved\"")
         .await

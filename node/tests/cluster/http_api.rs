@@ -184,7 +184,8 @@ async fn roles_are_enforced_and_streams_end_on_revocation_but_not_on_timeout() {
 
     let curl = format!("curl -N --cert system-tos-1.pem --cacert pki/authority.pem https://{address}");
     let mut events = EventStream::open(&directory, &format!("{curl}/events?kinds=announced"));
-    // The second keep-alive follows the first by five seconds.
+    // Keep-alives (`bookmark` events) are five seconds apart, so receiving two shows that the stream outlives the
+    // four-second call timeout.
     events.next_event("bookmark").await;
     events.next_event("bookmark").await;
     let announcement = commands[0].replace(&format!("curl http://{address}"), &curl);

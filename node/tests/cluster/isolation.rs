@@ -124,11 +124,11 @@ async fn assert_foreign_container_is_unknown(port: &TestSeaport) {
 }
 
 async fn assert_lists_are_isolated(port: &TestSeaport) {
-    for (command, own, at_t2) in [
+    for (command, at_t1, at_t2) in [
         ("inspection ls", HELD, MOVED),
         ("inspection search --goods tea", HELD, FOREIGN),
     ] {
-        let output = wait_for_output(port, T1, command, own).await;
+        let output = wait_for_output(port, T1, command, at_t1).await;
         assert!(
             !output.contains(MOVED) && !output.contains(FOREIGN) && !leaks_officer_details(&output),
             "{output}"
@@ -152,9 +152,9 @@ async fn assert_lists_are_isolated(port: &TestSeaport) {
             .await
             .contains("person/ben")
     );
-    let public = run_as(port, T1, &show).await.ok_json();
-    assert!(!leaks_officer_details(&public.to_string()), "{public}");
-    let case = &public["inspection"];
+    let terminal_view = run_as(port, T1, &show).await.ok_json();
+    assert!(!leaks_officer_details(&terminal_view.to_string()), "{terminal_view}");
+    let case = &terminal_view["inspection"];
     assert_eq!(
         (&case["stage"], &case["release_gate"][0]["kind"]),
         (&json!("held"), &json!("customs"))
@@ -172,16 +172,16 @@ async fn assert_log_is_isolated(port: &TestSeaport) {
         let printed = wait_for_output(port, user, "events tail --no-follow", "\"amended\"").await;
         Vec::from_iter(printed.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()))
     };
-    let (all, t1_events, t2_events) = (events(OFFICER).await, events(T1).await, events(T2).await);
-    for (events, hidden, may_leave_after_move) in [(&t1_events, FOREIGN, false), (&t2_events, HELD, true)] {
+    let (officer_events, t1_events, t2_events) = (events(OFFICER).await, events(T1).await, events(T2).await);
+    for (events, hidden_container, may_leave_after_move) in [(&t1_events, FOREIGN, false), (&t2_events, HELD, true)] {
         assert!((0..).zip(events).all(|(entry, event)| event["entry"] == entry));
         let text = json!(events).to_string();
-        assert!(!text.contains(hidden) && !leaks_officer_details(&text), "{text}");
+        assert!(!text.contains(hidden_container) && !leaks_officer_details(&text), "{text}");
         let moved = events.iter().find(|event| event["kind"] == "amended").unwrap();
         assert_eq!(moved["may_leave"], may_leave_after_move);
     }
-    let event_for = |container: &str| all.iter().find(|event| event["equipment_id"] == container).unwrap();
-    let ruling = all.iter().find(|event| event.to_string().contains(REASON)).unwrap();
+    let event_for = |container: &str| officer_events.iter().find(|event| event["equipment_id"] == container).unwrap();
+    let ruling = officer_events.iter().find(|event| event.to_string().contains(REASON)).unwrap();
     for command in ["log entry", "log proof"] {
         let read = async |event: &Value| run_as(port, T1, &format!("{command} {}", event["entry"])).await;
         let own = read(event_for(HELD)).await;

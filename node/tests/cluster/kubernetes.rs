@@ -1,4 +1,5 @@
-//! The procedures of `docs/kubernetes.md`, on processes that get their configuration from the manifests.
+//! Tests the procedures in `docs/kubernetes.md`. Local processes stand in for pods, and get their configuration from
+//! the Kubernetes manifests.
 
 use portcullis_test_support::{Missing, take_all_cluster_slots};
 use tokio::process::Command;

@@ -28,7 +28,7 @@ async fn run_until_ok(demo: &Demo, line: &str) -> Value {
     .await
 }
 
-fn section<'a>(report: &'a Value, id: &str) -> &'a [Value] {
+fn section_rows<'a>(report: &'a Value, id: &str) -> &'a [Value] {
     let mut sections = report["sections"].as_array().unwrap().iter();
     sections.find(|section| section["id"] == id).unwrap()["rows"]
         .as_array()
@@ -36,7 +36,7 @@ fn section<'a>(report: &'a Value, id: &str) -> &'a [Value] {
 }
 
 fn count(report: &Value, id: &str) -> u64 {
-    let row = section(report, "counts").iter().find(|row| row["id"] == id).unwrap();
+    let row = section_rows(report, "counts").iter().find(|row| row["id"] == id).unwrap();
     row["cells"]["value"]["value"].as_f64().unwrap() as u64
 }
 
@@ -107,17 +107,17 @@ async fn assert_sql_matches_report(engine: &str, module: &str) {
     let lake = directory.path().join("lake");
     let export = format!("export --to {} --name north", lake.display());
 
-    let mut follow = portcullis_process();
-    follow
+    let mut continuous_export = portcullis_process();
+    continuous_export
         .args(export.split(' '))
         .args(["--follow", "--every", "100ms", "--endpoint", &demo.endpoints[0]]);
-    let mut follow = follow.stdout(Stdio::null()).spawn().unwrap();
+    let mut continuous_export = continuous_export.stdout(Stdio::null()).spawn().unwrap();
     add_cases(&demo).await;
     eventually("the export is under way", async || {
         lake.join("outcomes").exists().then_some(()).ok_or(String::new())
     })
     .await;
-    follow.kill().await.unwrap();
+    continuous_export.kill().await.unwrap();
     run(&demo, &export).await.ok_json();
     let late_correction =
         "inspection examine TEST0000001 --method full --found narcotics --goods Wanjiru --correct Wanjiru";
@@ -151,7 +151,7 @@ async fn assert_sql_matches_report(engine: &str, module: &str) {
     };
 
     assert_eq!(counts[0]["name"], "north");
-    for row in section(&report, "counts") {
+    for row in section_rows(&report, "counts") {
         let id = row["id"].as_str().unwrap();
         assert_eq!(counts[0][id], count(&report, id), "{id}: {counts}");
     }
@@ -168,7 +168,7 @@ async fn assert_sql_matches_report(engine: &str, module: &str) {
     }
     assert!(!days.as_array().unwrap().is_empty());
     for day in days.as_array().unwrap() {
-        let row = section(&report, "daily")
+        let row = section_rows(&report, "daily")
             .iter()
             .find(|row| row["id"] == day["utc_day"])
             .unwrap();

@@ -59,10 +59,10 @@ async fn login_link_is_single_use_and_revocation_ends_the_session_on_all_nodes()
         output.status.success() && String::from_utf8_lossy(&output.stdout).contains("person/ben"),
         "{output:?}"
     );
-    let again = log_in(&port, link, "eve").await;
+    let reused_link = log_in(&port, link, "eve").await;
     assert!(
-        String::from_utf8_lossy(&again.stderr).contains("UNKNOWN_LINK"),
-        "{again:?}"
+        String::from_utf8_lossy(&reused_link.stderr).contains("UNKNOWN_LINK"),
+        "{reused_link:?}"
     );
 
     // A session authenticates like a certificate, and the access log records its owner.
@@ -73,6 +73,7 @@ async fn login_link_is_single_use_and_revocation_ends_the_session_on_all_nodes()
     assert_denied(&port.run_as("ben", &announce).await, "NOT_PERMITTED");
     let sessions = port.run_as("ben", &["access", "sessions"]).await.ok_json();
     assert_eq!(sessions["sessions"][0]["own"], true, "{sessions}");
+    // `access looks` lists the entries of the access log.
     let access_log = port
         .run_as("person-ana", &["access", "looks", "--inspection", &inspection])
         .await
@@ -231,9 +232,10 @@ async fn identity_provider_login_works_in_browser_and_cli() {
     port.start(true);
     port.init(&["--identity", &port.path("person-ana.pem")]).await;
     port.wait_for_administrator().await;
-    let node = format!("http://{}", port.addresses[1]);
-    // The account is called ana, like the administrator's certificate.
-    let page = provider.simulate_user("browse", &[&node]).await;
+    let node_url = format!("http://{}", port.addresses[1]);
+    // The provider's account is called ana, like the administrator. The matching name must not be enough to log in: the
+    // account has to be bound to the person first.
+    let page = provider.simulate_user("browse", &[&node_url]).await;
     assert!(
         page.contains("bound to no person") && !page.contains("Log out"),
         "{page}"
@@ -253,7 +255,7 @@ async fn identity_provider_login_works_in_browser_and_cli() {
     )
     .await
     .ok_json();
-    let page = provider.simulate_user("browse", &[&node]).await;
+    let page = provider.simulate_user("browse", &[&node_url]).await;
     assert!(page.contains(">ana</a>") && page.contains("Log out"), "{page}");
 
     // The CLI uses a separate OAuth client.

@@ -80,8 +80,8 @@ async fn trained_model_scores_manifests_on_every_node_and_survives_a_crash() {
     assert_eq!(trained["digest"], digest.to_string());
     assert_eq!(trained["fits_the_log"], true);
 
-    let by_rules = Box::pin(manifest_evidence(&cluster, 2, "before", "MSKU1234565")).await;
-    assert_eq!(by_rules.interpreter, "manifest-rules/2");
+    let rule_evidence = Box::pin(manifest_evidence(&cluster, 2, "before", "MSKU1234565")).await;
+    assert_eq!(rule_evidence.interpreter, "manifest-rules/2");
 
     // A model must be added before a policy can reference it. The policy goes in a separate directory, because a model
     // file next to it would be uploaded automatically.
@@ -105,37 +105,38 @@ async fn trained_model_scores_manifests_on_every_node_and_survives_a_crash() {
     assert!(again["entry"].is_null(), "the model already exists: {again}");
     run_cli(&cluster, &["policy", "activate", &policy_file]).await.ok_json();
 
-    let by_model = Box::pin(manifest_evidence(&cluster, 3, "after", "CBHU6192031")).await;
+    let model_evidence = Box::pin(manifest_evidence(&cluster, 3, "after", "CBHU6192031")).await;
     assert!(
-        by_model.interpreter.starts_with("manifest-learned/2:"),
+        model_evidence.interpreter.starts_with("manifest-learned/2:"),
         "{}",
-        by_model.interpreter
+        model_evidence.interpreter
     );
-    let findings = by_model.findings.iter().filter_map(|entry| entry.finding.clone());
+    let findings = model_evidence.findings.iter().filter_map(|entry| entry.finding.clone());
     let findings: Vec<_> = findings
         .filter(|finding| finding.code == "DECLARATION_WEIGHED")
         .collect();
-    let [only] = &findings[..] else { panic!("{findings:?}") };
-    assert_eq!(only.field, "narcotics");
-    let weight = by_model.total.unwrap().weights.unwrap().narcotics;
+    let [finding] = &findings[..] else { panic!("{findings:?}") };
+    assert_eq!(finding.field, "narcotics");
+    // The weight of evidence for narcotics, in milli-decibans.
+    let weight = model_evidence.total.unwrap().weights.unwrap().narcotics;
     let expected = format!(
         "goods item 1: {}{}.{:03} dB by simulated trade = ",
         if weight < 0 { '-' } else { '+' },
         weight.abs() / 1000,
         weight.abs() % 1000
     );
-    assert!(only.detail.contains(&expected), "{weight}: {}", only.detail);
+    assert!(finding.detail.contains(&expected), "{weight}: {}", finding.detail);
     // The goods are bananas from Ecuador, whose simulated narcotics rate is four times that of other origins.
-    assert!(weight > 2_000, "{}", only.detail);
+    assert!(weight > 2_000, "{}", finding.detail);
 
     cluster.kill_all().await;
     for id in cluster.ids() {
         cluster.node(id).start();
     }
     cluster.wait_until_ready().await;
-    let later = Box::pin(manifest_evidence(&cluster, 1, "later", "HLXU8095617")).await;
-    assert_eq!(later.interpreter, by_model.interpreter);
-    assert_eq!(later.total.unwrap().weights.unwrap().narcotics, weight);
+    let evidence_after_crash = Box::pin(manifest_evidence(&cluster, 1, "later", "HLXU8095617")).await;
+    assert_eq!(evidence_after_crash.interpreter, model_evidence.interpreter);
+    assert_eq!(evidence_after_crash.total.unwrap().weights.unwrap().narcotics, weight);
     let listed = run_cli(&cluster, &["risk", "ls"]).await.ok_json();
     assert_eq!(listed["models"].as_array().unwrap().len(), 1, "{listed}");
     let table = run_cli(&cluster, &["risk", "ls", "-o", "table"]).await.stdout;

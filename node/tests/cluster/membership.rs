@@ -78,7 +78,7 @@ async fn nodes_join_drain_and_leave_a_running_cluster() {
     leadership_transfers_to_the_requested_node(&cluster, fourth).await;
     join_is_rejected_for_a_foreign_cluster_or_a_used_id(&cluster).await;
     wiped_node_cannot_rejoin_with_its_old_id(&mut cluster, fourth).await;
-    a_replaced_node_leaves_when_the_new_one_votes(&mut cluster, fourth).await;
+    replaced_node_leaves_once_its_replacement_is_a_voter(&mut cluster, fourth).await;
     a_leader_that_is_removed_hands_over_first(&mut cluster).await;
 
     let again = cluster.announce(&announce_request("req-1", "MSKU1234565", "T9")).await;
@@ -144,6 +144,7 @@ async fn join_is_rejected_for_a_foreign_cluster_or_a_used_id(cluster: &Cluster) 
     let mut foreign_config = cluster.join_config("foreign", 1);
     foreign_config.cluster.id = Some(ClusterId([9; 16]));
     let mut node = Node::spawn(&foreign_config);
+    // `wait_for_exit` returns whether the process exited successfully.
     assert!(!node.wait_for_exit().await);
     assert!(node.stderr().contains("this is cluster"), "{}", node.stderr());
 
@@ -176,19 +177,19 @@ async fn wiped_node_cannot_rejoin_with_its_old_id(cluster: &mut Cluster, node: u
     assert!(voters(&status(cluster, node).await).contains(&3));
 }
 
-async fn a_replaced_node_leaves_when_the_new_one_votes(cluster: &mut Cluster, old: u64) {
+async fn replaced_node_leaves_once_its_replacement_is_a_voter(cluster: &mut Cluster, old_id: u64) {
     let config = cluster.join_config("fifth", 3);
     let address = config.node.listen.to_string();
-    let new = Node::spawn(&config);
-    let output = cluster_command(cluster, 1, &["replace", &old.to_string(), "--with", &address]).await;
+    let replacement = Node::spawn(&config);
+    let output = cluster_command(cluster, 1, &["replace", &old_id.to_string(), "--with", &address]).await;
     let output = output.ok_json();
     assert_eq!(
         (&output["node"], &output["replaced_by"], &output["left"]),
-        (&old.into(), &5.into(), &true.into())
+        (&old_id.into(), &5.into(), &true.into())
     );
-    cluster.nodes.insert(5, new);
+    cluster.nodes.insert(5, replacement);
 
-    let mut old_node = cluster.nodes.remove(&old).unwrap();
+    let mut old_node = cluster.nodes.remove(&old_id).unwrap();
     assert!(!old_node.wait_for_exit().await, "a removed node stops itself");
     assert!(
         old_node.stderr().contains("was removed from the cluster"),
@@ -199,9 +200,9 @@ async fn a_replaced_node_leaves_when_the_new_one_votes(cluster: &mut Cluster, ol
     // The ID of a removed node is retired permanently.
     old_node.start();
     assert!(!old_node.wait_for_exit().await);
-    let removed = cluster_command(cluster, 5, &["drain", &old.to_string()]).await;
-    assert_eq!(removed.code, Some(6), "{removed:?}");
-    assert!(removed.stderr.contains("NODE_REMOVED"), "{removed:?}");
+    let drain_removed_node = cluster_command(cluster, 5, &["drain", &old_id.to_string()]).await;
+    assert_eq!(drain_removed_node.code, Some(6), "{drain_removed_node:?}");
+    assert!(drain_removed_node.stderr.contains("NODE_REMOVED"), "{drain_removed_node:?}");
     cluster.wait_until_ready().await;
 }
 

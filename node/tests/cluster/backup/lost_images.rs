@@ -34,9 +34,10 @@ async fn run_until(cluster: &Cluster, line: &str, predicate: fn(&Value) -> bool)
     .await
 }
 
-/// Restores a backup without readings, and keeps the former data directory as `old`.
-async fn lose_readings(cluster: &mut Cluster, old: &Path) {
-    let (config, backup) = (cluster.nodes[&1].config.clone(), old.with_extension("backup"));
+/// Makes the node lose its readings, including images, by restoring it from a backup that omits them. Moves the former
+/// data directory to `old_disk`.
+async fn lose_readings(cluster: &mut Cluster, old_disk: &Path) {
+    let (config, backup) = (cluster.nodes[&1].config.clone(), old_disk.with_extension("backup"));
     let (file, backup) = (config.display(), backup.display());
     run(
         cluster,
@@ -45,7 +46,7 @@ async fn lose_readings(cluster: &mut Cluster, old: &Path) {
     .await
     .ok_json();
     cluster.kill_all().await;
-    fs::rename(cluster.nodes[&1].data_dir(), old).unwrap();
+    fs::rename(cluster.nodes[&1].data_dir(), old_disk).unwrap();
     let id = portcullis_domain::id::ClusterId(rand::random());
     let settings = fs::read_to_string(&config).unwrap();
     fs::write(&config, settings.replace(&cluster.id.to_string(), &id.to_string())).unwrap();
@@ -76,7 +77,7 @@ async fn submit_clear_verdict(cluster: &Cluster) -> CommandOutput {
 #[ignore = "slow: backup"]
 async fn a_lost_image_cannot_be_cleared_until_its_folder_or_an_old_disk_restores_it() {
     let mut cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
-    let [folder, saved, first, second, third] =
+    let [folder, saved, first_old_disk, second_old_disk, third_old_disk] =
         ["scans", "saved", "first", "second", "third"].map(|name| cluster.nodes[&1].data_dir().with_file_name(name));
     fs::create_dir(&folder).unwrap();
     fs::write(folder.join(format!("{CONTAINER}.png")), IMAGE).unwrap();
@@ -95,7 +96,7 @@ async fn a_lost_image_cannot_be_cleared_until_its_folder_or_an_old_disk_restores
     })
     .await;
 
-    Box::pin(lose_readings(&mut cluster, &first)).await;
+    Box::pin(lose_readings(&mut cluster, &first_old_disk)).await;
     for refused in [submit_clear_verdict(&cluster).await, run(&cluster, &save).await] {
         assert!(
             refused.code != Some(0) && refused.stderr.contains("is lost"),
@@ -107,7 +108,7 @@ async fn a_lost_image_cannot_be_cleared_until_its_folder_or_an_old_disk_restores
     }
     run_until(&cluster, "scanner lost", |json| json["lost"][0].is_null()).await;
 
-    Box::pin(lose_readings(&mut cluster, &second)).await;
+    Box::pin(lose_readings(&mut cluster, &second_old_disk)).await;
     let upload = pb::UploadScanRequest {
         context: request_context("upload"),
         scanner: "north".to_owned(),
@@ -127,16 +128,17 @@ async fn a_lost_image_cannot_be_cleared_until_its_folder_or_an_old_disk_restores
     })
     .await
     .into_inner();
+    // `known` means that the scan was already recorded for this container.
     assert!(uploaded.restored > 0 && uploaded.parts[0].known, "{uploaded:?}");
 
-    Box::pin(lose_readings(&mut cluster, &third)).await;
+    Box::pin(lose_readings(&mut cluster, &third_old_disk)).await;
     // Remove the original image from the backup, so that the node refuses the readings derived from it.
-    let store = third.with_file_name("store");
+    let store = third_old_disk.with_file_name("store");
     fs::create_dir(&store).unwrap();
     let url = format!("file://{}", store.display());
     run(
         &cluster,
-        &format!("cluster backup --data-dir {} --to {url}", third.display()),
+        &format!("cluster backup --data-dir {} --to {url}", third_old_disk.display()),
     )
     .await
     .ok_json();
@@ -148,7 +150,7 @@ async fn a_lost_image_cannot_be_cleared_until_its_folder_or_an_old_disk_restores
     let skipped = run(&cluster, &format!("cluster import --from {url}")).await;
     assert!(skipped.stderr.contains("Skipping a reading"), "{skipped:?}");
     assert_eq!(skipped.json()["still_lost"], 2);
-    let imported = run(&cluster, &format!("cluster import --from {}", third.display()))
+    let imported = run(&cluster, &format!("cluster import --from {}", third_old_disk.display()))
         .await
         .ok_json();
     assert_eq!(imported["still_lost"], 0);

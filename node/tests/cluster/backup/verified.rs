@@ -34,7 +34,7 @@ impl Fault {
             std::fs::read(file).unwrap(),
             file.metadata().unwrap().modified().unwrap(),
         );
-        // Preallocated files end with zeros.
+        // Find the middle of the written data, ignoring the zeros at the end of a preallocated file.
         let middle = content.iter().rposition(|byte| *byte != 0).unwrap_or(0) / 2;
         let offset = position_of_name(&content).unwrap_or(middle);
         match self {
@@ -72,10 +72,10 @@ fn newest_file_by_kind(directory: &Path) -> BTreeMap<String, PathBuf> {
     files.retain(|file| file.metadata().unwrap().len() > 0);
     files.sort_by_key(|file| file.metadata().unwrap().modified().unwrap());
     let kind = |file: &Path| {
-        let top = file.strip_prefix(directory).unwrap().iter().next().unwrap().display();
+        let top_dir = file.strip_prefix(directory).unwrap().iter().next().unwrap().display();
         let words = file.file_name().unwrap().to_str().unwrap().split(['.', '-']);
         format!(
-            "{top}/{}",
+            "{top_dir}/{}",
             Vec::from_iter(words.filter(|word| !word.contains(char::is_numeric))).join(".")
         )
     };
@@ -148,7 +148,7 @@ impl Site {
     async fn announce(&self, count: u64) {
         let first = self.cluster.converged_log_head().await.size;
         let requests = Vec::from_iter(
-            (first..first + count).map(|no| announce_request(&format!("r{no}"), &format!("MORE{no}"), "T9")),
+            (first..first + count).map(|serial| announce_request(&format!("r{serial}"), &format!("MORE{serial}"), "T9")),
         );
         futures::future::join_all(requests.iter().map(|request| self.cluster.announce(request))).await;
     }
@@ -240,10 +240,10 @@ impl Site {
 #[ignore = "slow: backup"]
 async fn backup_of_a_damaged_node_either_fails_or_is_restorable() {
     let mut site = Site::with_history().await;
-    let good = site.back_up().await.ok_json();
+    let good_backup = site.back_up().await.ok_json();
     site.cluster.node(1).stop().await;
     let kinds = newest_file_by_kind(&site.data_dir());
-    for top in [
+    for top_dir in [
         "meta",
         "raft",
         "snap",
@@ -253,7 +253,7 @@ async fn backup_of_a_damaged_node_either_fails_or_is_restorable() {
         "looks",
         "backup-cache",
     ] {
-        assert!(kinds.keys().any(|kind| kind.starts_with(top)), "{top}: {kinds:?}");
+        assert!(kinds.keys().any(|kind| kind.starts_with(top_dir)), "{top_dir}: {kinds:?}");
     }
     replace_with_copy(&site.path("intact-data"), &site.data_dir());
     replace_with_copy(&site.path("intact-store"), &site.path("store"));
@@ -263,9 +263,10 @@ async fn backup_of_a_damaged_node_either_fails_or_is_restorable() {
             replace_with_copy(&site.path("store"), &site.path("intact-store"));
             let _ = std::fs::remove_dir_all(site.path("full"));
             fault.inject(file);
-            // A directory backup copies these files as they are.
-            let full = (kind.starts_with("blobs") || kind.starts_with("personal")).then_some("$WORK/full");
-            for to in full.into_iter().chain(["$STORE"]) {
+            // A backup to a plain directory copies blob and personal data files as they are, so test that destination
+            // too.
+            let directory_backup = (kind.starts_with("blobs") || kind.starts_with("personal")).then_some("$WORK/full");
+            for to in directory_backup.into_iter().chain(["$STORE"]) {
                 let backup = site
                     .run(&format!("cluster backup --data-dir $DATA --to {to} --timeout 100ms"))
                     .await;
@@ -274,7 +275,7 @@ async fn backup_of_a_damaged_node_either_fails_or_is_restorable() {
                     let restored = site.assert_restores_completely(to).await;
                     assert_eq!(restored["log_root"], backup.json()["log_root"]);
                     assert_eq!(restored["personal_data_sources"], json!([]));
-                    assert!(restored["log_size"].as_u64() >= good["log_size"].as_u64());
+                    assert!(restored["log_size"].as_u64() >= good_backup["log_size"].as_u64());
                 } else {
                     assert_eq!(backup.code, Some(1));
                     site.assert_restores_completely("$STORE").await;
@@ -288,7 +289,7 @@ async fn backup_of_a_damaged_node_either_fails_or_is_restorable() {
 #[ignore = "slow: backup"]
 async fn damaged_store_fails_test_restore_and_is_repaired_by_next_backup() {
     let site = Site::with_history().await;
-    let test = "cluster test-restore --data-dir $DATA --from $STORE";
+    let test_restore = "cluster test-restore --data-dir $DATA --from $STORE";
     site.back_up().await.ok_json();
     let all_kinds = [
         "backups/json",
@@ -306,10 +307,10 @@ async fn damaged_store_fails_test_restore_and_is_repaired_by_next_backup() {
         for fault in Fault::ALL {
             println!("{fault:?} {kind}");
             fault.inject(&newest_file_by_kind(&site.store_objects_dir())[kind]);
-            // A failed test restore makes the next backup read every object. Skip it for bit flips, which the backup
-            // must detect unaided.
+            // A failed test restore makes the next backup read every object. Skip the test restore after a bit flip,
+            // because the backup must detect that fault by itself.
             if !matches!(fault, Fault::FlipBit) {
-                let tested = site.run(test).await;
+                let tested = site.run(test_restore).await;
                 assert_eq!(
                     tested.code,
                     Some(if kind == all_kinds[0] { 1 } else { 12 }),
@@ -328,7 +329,7 @@ async fn damaged_store_fails_test_restore_and_is_repaired_by_next_backup() {
         }
     }
     assert_eq!(site.metric("restore_test_timestamp_seconds").await, 0.0);
-    assert_eq!(site.run(test).await.ok_json()["readings_missing"], 0);
+    assert_eq!(site.run(test_restore).await.ok_json()["readings_missing"], 0);
     assert_eq!(site.metric("restore_test_failed").await, 0.0);
     assert!(site.metric("restore_test_timestamp_seconds").await > 1e9);
 
@@ -345,7 +346,7 @@ async fn damaged_store_fails_test_restore_and_is_repaired_by_next_backup() {
 #[ignore = "slow: backup"]
 async fn a_damaged_page_neither_prunes_the_good_backup_nor_blocks_a_restore() {
     let mut site = Site::start(1).await;
-    let good = site.back_up().await.ok_json();
+    let good_backup = site.back_up().await.ok_json();
     site.announce(1).await;
     site.cluster.node(1).stop().await;
     site.run("cluster backup --data-dir $DATA --to $WORK/full")
@@ -360,6 +361,7 @@ async fn a_damaged_page_neither_prunes_the_good_backup_nor_blocks_a_restore() {
         content.chunks_mut(4096).nth(page).unwrap().fill(0);
         std::fs::write(file, content).unwrap();
     }
+    // Pruning always retains the newest 12 backups, so make more than that.
     for _ in 0..13 {
         let backup = site.back_up().await;
         assert_eq!(
@@ -369,17 +371,17 @@ async fn a_damaged_page_neither_prunes_the_good_backup_nor_blocks_a_restore() {
         );
     }
     let restored = site.assert_restores_completely("$STORE").await;
-    assert!(restored["log_size"].as_u64() > good["log_size"].as_u64());
+    assert!(restored["log_size"].as_u64() > good_backup["log_size"].as_u64());
     assert!(
         restored["personal_data_sources"]
             .to_string()
-            .contains(good["id"].as_str().unwrap())
+            .contains(good_backup["id"].as_str().unwrap())
     );
 
     std::fs::remove_dir_all(site.store_objects_dir().join("personal")).unwrap();
     for from in [
         "$WORK/full",
-        &format!("$STORE --backup {}", good["id"].as_str().unwrap()),
+        &format!("$STORE --backup {}", good_backup["id"].as_str().unwrap()),
     ] {
         assert_eq!(
             site.run(&format!("cluster check-backup --from {from}")).await.code,
@@ -435,7 +437,7 @@ async fn pruning_removes_erased_data_but_keeps_all_access_logs() {
 #[ignore = "slow: backup"]
 async fn backups_from_two_nodes_in_one_store_are_all_restorable() {
     let site = Site::start(2).await;
-    let second = format!(
+    let back_up_node_2 = format!(
         "cluster backup --data-dir {} --to $STORE",
         site.cluster.nodes[&2].data_dir().display()
     );
@@ -443,7 +445,7 @@ async fn backups_from_two_nodes_in_one_store_are_all_restorable() {
         site.run(&format!("inspection note MSKU1234565 round-{round}"))
             .await
             .ok_json();
-        let result: [CommandOutput; 2] = tokio::join!(site.back_up(), site.run(&second)).into();
+        let result: [CommandOutput; 2] = tokio::join!(site.back_up(), site.run(&back_up_node_2)).into();
         assert_eq!(
             result.map(|result| result.ok_json()["lost_objects"].take()),
             [json!([]), json!([])]
@@ -456,11 +458,11 @@ async fn backups_from_two_nodes_in_one_store_are_all_restorable() {
     Fault::FlipBit.inject(&files_under(&site.store_objects_dir().join("looks/2"))[0]);
     site.restore("$STORE").await;
     assert_eq!(site.restored_access_log(), access_log(1..4));
-    let test = "cluster test-restore --data-dir $DATA --from $STORE";
-    assert_eq!(site.run(test).await.code, Some(12));
+    let test_restore = "cluster test-restore --data-dir $DATA --from $STORE";
+    assert_eq!(site.run(test_restore).await.code, Some(12));
     site.back_up().await.ok_json();
-    site.run(test).await.ok_json();
-    site.run(&format!("{second} --keep-days 0")).await.ok_json();
+    site.run(test_restore).await.ok_json();
+    site.run(&format!("{back_up_node_2} --keep-days 0")).await.ok_json();
 
     let listed = site.run("cluster list-backups --from $STORE").await.ok_json()["backups"].take();
     assert_eq!(listed.as_array().unwrap().len(), 12);
@@ -490,15 +492,15 @@ async fn store_from_an_older_release_works_before_and_after_the_upgrade() {
             serde_json::from_slice::<Value>(&output.stdout).unwrap()
         };
         site.announce(3).await;
-        let full = run_old("cluster backup --data-dir $DATA --to $WORK/full").await;
-        let mut created = Vec::new();
+        let directory_backup = run_old("cluster backup --data-dir $DATA --to $WORK/full").await;
+        let mut store_backups = Vec::new();
         // 0.2.0 writes only directories.
         if version != "0.2.0" {
-            created.push(run_old("cluster backup --data-dir $DATA --to $STORE").await);
-            created.push(site.back_up().await.ok_json());
+            store_backups.push(run_old("cluster backup --data-dir $DATA --to $STORE").await);
+            store_backups.push(site.back_up().await.ok_json());
             assert_eq!(
                 run_old("cluster check-backup --from $STORE").await["log_root"],
-                created[1]["log_root"]
+                store_backups[1]["log_root"]
             );
         }
 
@@ -511,18 +513,18 @@ async fn store_from_an_older_release_works_before_and_after_the_upgrade() {
             (finished.code == Some(0)).then_some(()).ok_or(finished.stderr)
         })
         .await;
-        created.push(site.back_up().await.ok_json());
+        store_backups.push(site.back_up().await.ok_json());
         assert!(site.store_objects_dir().join("state/1").is_dir());
-        for created in created {
+        for backup in store_backups {
             let restored = site
-                .restore(&format!("$STORE --backup {}", created["id"].as_str().unwrap()))
+                .restore(&format!("$STORE --backup {}", backup["id"].as_str().unwrap()))
                 .await;
-            assert_eq!(restored["log_root"], created["log_root"]);
+            assert_eq!(restored["log_root"], backup["log_root"]);
             assert_eq!(
                 json!([restored["personal_records_missing"], restored["damage"]]),
                 json!([0, []])
             );
         }
-        assert_eq!(site.restore("$WORK/full").await["log_root"], full["log_root"]);
+        assert_eq!(site.restore("$WORK/full").await["log_root"], directory_backup["log_root"]);
     }
 }

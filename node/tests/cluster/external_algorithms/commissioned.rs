@@ -1,5 +1,5 @@
-//! End-to-end test over TLS: commissions a neural network from a directory of scans, scores gateway scans with it, and
-//! exports an analyst's marks as training data.
+//! End-to-end test over TLS. Runs `commission` to calibrate a policy for a neural network from a directory of scans.
+//! Then scores newly submitted scans with the network, and exports the regions that an analyst marked as training data.
 
 use std::fs;
 
@@ -18,9 +18,10 @@ async fn run_as(port: &TestSeaport, user: &str, line: &str) -> Value {
     port.run_as(user, &Vec::from_iter(line.split(' '))).await.ok_json()
 }
 
-/// Labels the first three scans as suspicious, unreadable and a find. Returns the numbers of the other containers.
-fn write_labels(site: &str) -> Vec<String> {
-    let files = fs::read_dir(site).unwrap().map(|entry| entry.unwrap().file_name());
+/// Labels the first scan as suspicious, the second as unreadable, the third as containing narcotics, and the rest as
+/// clear. Returns the container numbers of the clear scans.
+fn write_labels(samples_dir: &str) -> Vec<String> {
+    let files = fs::read_dir(samples_dir).unwrap().map(|entry| entry.unwrap().file_name());
     let mut numbers = Vec::from_iter(files.filter_map(|file| Some(file.to_str()?.strip_suffix(".jpg")?.to_owned())));
     numbers.sort();
     let classes = ["suspicious,150 90 190 120", "unreadable,", "narcotics,150 90 190 120"];
@@ -30,19 +31,19 @@ fn write_labels(site: &str) -> Vec<String> {
         .zip(classes)
         .map(|(number, class)| format!("{number}.jpg,image,{class}\n"));
     fs::write(
-        format!("{site}/labels.csv"),
+        format!("{samples_dir}/labels.csv"),
         format!("file,kind,class,marks\n{}", String::from_iter(rows)),
     )
     .unwrap();
     numbers.split_off(3)
 }
 
-async fn commission(port: &TestSeaport, site: &str, server: &ModelServer) -> Value {
+async fn commission(port: &TestSeaport, samples_dir: &str, server: &ModelServer) -> Value {
     let base = fs::read_to_string(docs_path("../cluster-config/policies/x-ray-only.toml")).unwrap();
     let [file, to, authorities] = ["base.toml", "result", "authorities.pem"].map(|name| port.path(name));
     fs::write(&file, base.replace("second_read = 5.0", "second_read = 0.0")).unwrap();
     let line = format!(
-        "commission --quick --from {site} --to {to} --base {file} --algorithm cargo:1 --model-server {} \
+        "commission --quick --from {samples_dir} --to {to} --base {file} --algorithm cargo:1 --model-server {} \
          --model-server-ca {authorities}",
         server.url
     );
@@ -52,16 +53,16 @@ async fn commission(port: &TestSeaport, site: &str, server: &ModelServer) -> Val
 }
 
 /// Announces and scans a container, and gives the analyst's verdict. Returns its case.
-async fn scan_and_review(port: &TestSeaport, site: &str, number: &str, verdict: &str) -> Value {
+async fn scan_and_review(port: &TestSeaport, samples_dir: &str, number: &str, verdict: &str) -> Value {
     run_as(
         port,
         "system-tos-1",
-        &format!("announce --declaration {site}/{number}.xml --terminal T1"),
+        &format!("announce --declaration {samples_dir}/{number}.xml --terminal T1"),
     )
     .await;
     let scan = port.path(&format!("{number}/{number}.jpg"));
     fs::create_dir(port.path(number)).unwrap();
-    fs::write(&scan, fs::read(format!("{site}/{number}.jpg")).unwrap()).unwrap();
+    fs::write(&scan, fs::read(format!("{samples_dir}/{number}.jpg")).unwrap()).unwrap();
     run_as(port, "system-north", &format!("scanner submit {scan} --scanner north")).await;
     let review = eventually("the image is allocated", async || {
         let work = run_as(port, BEN, "images next").await;
@@ -88,9 +89,9 @@ async fn commissioned_model_scores_scans_and_verdicts_are_exported_as_labels() {
     let Some(server) = ModelServer::start(dir.path(), &["--cert", &certificate, "--key", &certificate]).await else {
         return;
     };
-    let site = sample_site(dir.path()).await;
-    let numbers = write_labels(&site);
-    let report = commission(&port, &site, &server).await;
+    let samples_dir = sample_site(dir.path()).await;
+    let numbers = write_labels(&samples_dir);
+    let report = commission(&port, &samples_dir, &server).await;
     for (field, count) in [
         ("/hold_rate/of", 21),
         ("/data/finds", 1),
@@ -102,8 +103,8 @@ async fn commissioned_model_scores_scans_and_verdicts_are_exported_as_labels() {
         assert_eq!(report.pointer(field), Some(&json!(count)), "{field} of {report}");
     }
     assert_eq!(report["real_finds"].as_array().unwrap().len(), 1);
-    let highest = report["algorithm"]["calibration"].as_array().unwrap().last().unwrap();
-    assert!(highest[1].as_f64() > Some(3.0), "{report}");
+    let last_calibration_point = report["algorithm"]["calibration"].as_array().unwrap().last().unwrap();
+    assert!(last_calibration_point[1].as_f64() > Some(3.0), "{report}");
 
     port.extra_config = format!(
         "[[model_servers]]\nurl = {:?}\nauthorities = {:?}\n",
@@ -132,18 +133,18 @@ async fn commissioned_model_scores_scans_and_verdicts_are_exported_as_labels() {
     run_as(&port, ANA, "scanner add north --terminal T1").await;
     run_as(&port, BEN, "images start").await;
 
-    // The policy holds two of the compliant containers.
+    // The calibrated policy holds two of the compliant containers as false positives, so scan three to get a release.
     let mut stages = Vec::new();
     for number in &numbers[..3] {
-        let mut case = scan_and_review(&port, &site, number, "clear").await;
+        let mut case = scan_and_review(&port, &samples_dir, number, "clear").await;
         assert!(case.to_string().contains("ALGORITHM_SCORED"), "{case}");
         stages.push(case["stage"].take());
     }
     assert!(stages.contains(&json!("released")), "{stages:?}");
-    scan_and_review(&port, &site, &numbers[3], "suspicious --mark 0,0,50,50").await;
-    scan_and_review(&port, &site, &numbers[4], "unreadable").await;
+    scan_and_review(&port, &samples_dir, &numbers[3], "suspicious --mark 0,0,50,50").await;
+    scan_and_review(&port, &samples_dir, &numbers[4], "unreadable").await;
     server.signal(Signal::KILL);
-    let unscored = scan_and_review(&port, &site, &numbers[5], "clear").await;
+    let unscored = scan_and_review(&port, &samples_dir, &numbers[5], "clear").await;
     assert!(
         unscored["stage"] != "released" && unscored.to_string().contains("ALGORITHM_FAILED"),
         "{unscored}"
@@ -157,7 +158,7 @@ async fn commissioned_model_scores_scans_and_verdicts_are_exported_as_labels() {
         labels,
         json!(["honest", null, "suspicious", "honest", "honest", "honest"])
     );
-    let image = format!("{site}/{}.jpg", numbers[3]);
+    let image = format!("{samples_dir}/{}.jpg", numbers[3]);
     let scan = portcullis_learning::scan_file::Scan::read(&fs::read(image).unwrap()).unwrap();
     assert_eq!(
         scans[2]["marks"],

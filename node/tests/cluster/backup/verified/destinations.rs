@@ -20,6 +20,7 @@ async fn wait_for_alarm(site: &Site, name: &str, active: bool) {
     eventually(name, async || {
         let listed = site.run("alarm ls").await.json();
         let mut alarms = listed["alarms"].as_array().into_iter().flatten();
+        // `returned_at_ms` is set once the alarm's cause has cleared.
         let is_active = alarms.any(|alarm| alarm["name"] == name && alarm["returned_at_ms"].is_null());
         (is_active == active).then_some(()).ok_or(listed.to_string())
     })
@@ -66,11 +67,12 @@ async fn a_protected_bucket_keeps_taking_backups_and_reports_a_blocked_erasure()
     site.run(&format!("privacy erase {PERSON_NAME} --force --reason request"))
         .await
         .ok_json();
-    for count in 2..=13 {
-        site.write_access_log(1, 1..4 + count);
+    // The newest 12 backups are always retained. Only the 13th tries to prune the first, which has the erased name.
+    for backup_count in 2..=13 {
+        site.write_access_log(1, 1..4 + backup_count);
         let report = run(backup).await;
         assert!(report["pruned"] == 0 && report["delete_error"].is_string(), "{report}");
-        assert_eq!(report["erasure_blocked"], count == 13, "{report}");
+        assert_eq!(report["erasure_blocked"], backup_count == 13, "{report}");
     }
     wait_for_alarm(&site, ERASURE_BLOCKED_ALARM, true).await;
     let id = first["id"].as_str().unwrap();
@@ -124,7 +126,7 @@ async fn a_hung_mount_fails_the_backup_with_an_alarm() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
 async fn the_packaged_units_raise_the_alarm_and_back_up_the_readings_of_one_machine() {
-    let setting = |unit: &str, prefix: &str| {
+    let unit_setting = |unit: &str, prefix: &str| {
         let units = Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy/systemd");
         let text = std::fs::read_to_string(units.join(unit)).unwrap();
         text.lines()
@@ -133,7 +135,7 @@ async fn the_packaged_units_raise_the_alarm_and_back_up_the_readings_of_one_mach
             .replace("$$", "$")
     };
     let site = Site::start(1).await;
-    let on_failure = setting(&setting("portcullis-backup.service", "OnFailure="), "ExecStart=");
+    let on_failure = unit_setting(&unit_setting("portcullis-backup.service", "OnFailure="), "ExecStart=");
     let status = Command::new("sh")
         .args(["-c", &on_failure])
         .env("DATA_DIR", site.data_dir())
@@ -142,7 +144,7 @@ async fn the_packaged_units_raise_the_alarm_and_back_up_the_readings_of_one_mach
     assert!(status.unwrap().success());
     wait_for_alarm(&site, BACKUP_FAILED_ALARM, true).await;
 
-    let options = setting("portcullis-backup.service", "Environment=BACKUP_OPTIONS=");
+    let options = unit_setting("portcullis-backup.service", "Environment=BACKUP_OPTIONS=");
     let backup = site
         .run(&format!("cluster backup --data-dir $DATA --to $STORE {options}"))
         .await;
@@ -154,8 +156,8 @@ async fn the_packaged_units_raise_the_alarm_and_back_up_the_readings_of_one_mach
 #[ignore = "slow: backup"]
 async fn an_empty_mount_point_fails_the_backup_with_an_alarm_until_it_is_marked_as_new() {
     let site = Site::start(1).await;
-    let packaged = "cluster backup --data-dir $DATA --to $STORE --without-replicated-readings";
-    assert_eq!(site.run(packaged).await.ok_json()["with_readings"], true);
+    let systemd_backup_command = "cluster backup --data-dir $DATA --to $STORE --without-replicated-readings";
+    assert_eq!(site.run(systemd_backup_command).await.ok_json()["with_readings"], true);
     std::fs::remove_dir_all(site.store_objects_dir()).unwrap();
     let refused = site.back_up().await;
     assert!(
