@@ -500,7 +500,9 @@ fn scans_and_documents_give_the_same_controls_in_every_order(version: Version) {
         let mut results = std::collections::BTreeMap::new();
         for order in permutations(5) {
             let mut port = port(version, selective.then(|| SelectionPolicy::with_budget(0)));
-            rule.inspect(|channel| drop(port.add_rule("", *channel)));
+            if let Some(channel) = rule {
+                port.add_rule("BR", channel).unwrap();
+            }
             for &step in &order {
                 match step {
                     0 | 1 => scan(&mut port, step as u8, CONTAINER, weights[step]),
