@@ -326,7 +326,9 @@ impl FusionActor {
         {
             return;
         }
-        if self.tracked_passes.len() >= TRACKED_PASSES_MAX && !self.tracked_passes.contains_key(&interim_result.inspection) {
+        if self.tracked_passes.len() >= TRACKED_PASSES_MAX
+            && !self.tracked_passes.contains_key(&interim_result.inspection)
+        {
             // An untracked pass runs to its end, which only costs time.
             return;
         }
@@ -339,10 +341,15 @@ impl FusionActor {
             checked_through: SampleNo(0),
             stop_sent: false,
         };
-        let tracked = self.tracked_passes.entry(interim_result.inspection).or_insert_with(new_pass);
+        let tracked = self
+            .tracked_passes
+            .entry(interim_result.inspection)
+            .or_insert_with(new_pass);
         if (interim_result.pass, interim_result.lane_epoch) > (tracked.pass, tracked.lane_epoch) {
             *tracked = new_pass();
-        } else if (interim_result.pass, interim_result.lane_epoch) < (tracked.pass, tracked.lane_epoch) || tracked.stop_sent {
+        } else if (interim_result.pass, interim_result.lane_epoch) < (tracked.pass, tracked.lane_epoch)
+            || tracked.stop_sent
+        {
             return;
         }
         tracked.merge_interim_result(&interim_result);
@@ -445,7 +452,8 @@ impl TrackedPass {
             .min();
         let scanning = |sensor: &SensorProgress| !sensor.ended && sensor.evidence.modality.needs_full_pass();
         let whole_length_scanned = !self.sensors.values().any(scanning);
-        slowest_running_sample.filter(|complete_through| all_reported && whole_length_scanned && *complete_through > SampleNo(0))
+        slowest_running_sample
+            .filter(|complete_through| all_reported && whole_length_scanned && *complete_through > SampleNo(0))
     }
 
     /// Drops the steps before the last checked one, which can no longer affect the stopping rule.

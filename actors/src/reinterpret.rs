@@ -71,7 +71,8 @@ impl Reinterpreter {
                 .iter()
                 .filter(|evidence| evidence.readings == sensor.readings);
             algorithm.input == sensor.modality
-                && !from_same_readings.any(|evidence| evidence.modality == algorithm.kind && self.policy.accepts_evidence(evidence))
+                && !from_same_readings
+                    .any(|evidence| evidence.modality == algorithm.kind && self.policy.accepts_evidence(evidence))
         })
     }
 
@@ -228,7 +229,9 @@ fn copy_provenance(evidence: &mut Evidence, recorded: &Evidence) {
     let is_missing_reading =
         |item: &SampleFinding| matches!(item.finding.code, FindingCode::ReadingGap | FindingCode::ReadingRefused);
     if delivery_findings.iter().any(is_missing_reading)
-        && recorded.final_step().is_some_and(|step| step.ability > DetectionCapability::Clear)
+        && recorded
+            .final_step()
+            .is_some_and(|step| step.ability > DetectionCapability::Clear)
     {
         for step in &mut evidence.steps {
             step.ability = step.ability.max(DetectionCapability::Degraded);

@@ -212,7 +212,9 @@ impl SensorSession {
     pub(crate) fn latest_result(&self) -> (DetectionCapability, Weights) {
         self.trajectory
             .latest()
-            .map_or((DetectionCapability::Shielded, Weights::ZERO), |step| (step.ability, step.weights))
+            .map_or((DetectionCapability::Shielded, Weights::ZERO), |step| {
+                (step.ability, step.weights)
+            })
     }
 
     /// Adds a finding that applies from the current sample on.
@@ -270,7 +272,8 @@ impl SensorSession {
         let is_algorithm_input = !self.algorithms.is_empty() && Input::accepts_reading(content);
         // Only an external algorithm can interpret the opaque readings of a custom sensor. Add a placeholder step,
         // which records whether the readings were degraded, until the algorithm's evidence replaces it.
-        let is_first_opaque = is_algorithm_input && self.modality.custom_name().is_some() && self.trajectory.latest().is_none();
+        let is_first_opaque =
+            is_algorithm_input && self.modality.custom_name().is_some() && self.trajectory.latest().is_none();
         let interpretation = interpretation.or(is_first_opaque.then_some(Interpretation {
             weights: Weights::ZERO,
             ability: DetectionCapability::Clear,

@@ -216,7 +216,8 @@ pub fn newest_file(dir: &Path) -> io::Result<PathBuf> {
             latest = latest.max(Some((fs::metadata(&file)?.modified()?, file)));
         }
     }
-    latest.map(|(_, file)| file)
+    latest
+        .map(|(_, file)| file)
         .ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no file in {}", dir.display())))
 }
 

@@ -99,9 +99,11 @@ pub fn load_lanes(file: &Path) -> Result<Vec<LaneSpec>, ConfigError> {
     // Complete the configuration with placeholder settings for a node that joins a cluster. Such a node does not know
     // its peers yet, so validation accepts any node id in a lane and leaves that check to the cluster.
     let placeholder_overrides = ["node.data_dir=\"/\"", "cluster.join=[\"127.0.0.1:1\"]"].map(str::to_owned);
-    Ok(LoadedConfig::from_layers(file_layer, std::iter::empty(), &placeholder_overrides)?
-        .config
-        .lanes)
+    Ok(
+        LoadedConfig::from_layers(file_layer, std::iter::empty(), &placeholder_overrides)?
+            .config
+            .lanes,
+    )
 }
 
 impl NodeConfig {

@@ -345,7 +345,11 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
             })
             .collect(),
         manifest_models: manifest_models.collect::<Result<_, _>>()?,
-        watch: file.watch.as_ref().map(|baseline| baseline.read(&sensor_kinds)).transpose()?,
+        watch: file
+            .watch
+            .as_ref()
+            .map(|baseline| baseline.read(&sensor_kinds))
+            .transpose()?,
         two_officers: file
             .two_officers
             .iter()

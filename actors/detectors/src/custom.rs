@@ -104,7 +104,10 @@ mod tests {
         assert_eq!(push(Some(900), DetectionCapability::Clear), DetectionCapability::Clear);
         // `Shielded` marks an inconclusive reading, here a sensor fault.
         assert_eq!(push(None, DetectionCapability::Shielded), DetectionCapability::Shielded);
-        assert_eq!(push(Some(-5), DetectionCapability::Clear), DetectionCapability::Shielded);
+        assert_eq!(
+            push(Some(-5), DetectionCapability::Clear),
+            DetectionCapability::Shielded
+        );
         assert_eq!(interpreter.score(), Some(Score(900)));
     }
 }

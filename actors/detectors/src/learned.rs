@@ -48,7 +48,11 @@ impl LearnedModel {
             Self::Image(model) if model.has_post_v0_3_parts() => return Version::V4,
             Self::Image(model) => model.has_training_ranges(),
         };
-        if describes_training_data { Version::V3 } else { Version::V1 }
+        if describes_training_data {
+            Version::V3
+        } else {
+            Version::V1
+        }
     }
 
     /// Serialises the model.

@@ -1,7 +1,9 @@
 //! Records how a detector's evidence develops while a container passes it. Each change in the interpretation becomes a
 //! step, and the findings of all samples are collected.
 
-use portcullis_domain::evidence::{DetectionCapability, EVIDENCE_FINDINGS_MAX, STEPS_MAX, SampleFinding, Step, Weights};
+use portcullis_domain::evidence::{
+    DetectionCapability, EVIDENCE_FINDINGS_MAX, STEPS_MAX, SampleFinding, Step, Weights,
+};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::SampleNo;
 

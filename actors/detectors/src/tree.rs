@@ -50,7 +50,9 @@ impl Tree {
             let Some(split) = node.split else { break };
             let feature = usize::from(split.feature);
             let goes_left = values.get(feature).is_some_and(|value| *value <= split.threshold);
-            let next = self.nodes.get(usize::from(if goes_left { split.left } else { split.right }));
+            let next = self
+                .nodes
+                .get(usize::from(if goes_left { split.left } else { split.right }));
             if let (Some(next), Some(contribution)) = (next, contributions.get_mut(feature)) {
                 *contribution += next.value - value;
                 value = next.value;

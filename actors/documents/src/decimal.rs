@@ -155,8 +155,16 @@ mod tests {
             ("12.500", "12.500", "12500"),
         ] {
             assert_eq!(normalize_decimal(text, None), Err(DecimalError::Ambiguous), "{text}");
-            assert_eq!(normalize_decimal(text, Some(Point)).as_deref(), Ok(with_decimal_point), "{text}");
-            assert_eq!(normalize_decimal(text, Some(Comma)).as_deref(), Ok(with_decimal_comma), "{text}");
+            assert_eq!(
+                normalize_decimal(text, Some(Point)).as_deref(),
+                Ok(with_decimal_point),
+                "{text}"
+            );
+            assert_eq!(
+                normalize_decimal(text, Some(Comma)).as_deref(),
+                Ok(with_decimal_comma),
+                "{text}"
+            );
             assert_eq!(infer_mark(text), None, "{text}");
         }
         assert_eq!((infer_mark("6,5"), infer_mark("6.5")), (Some(Comma), Some(Point)));

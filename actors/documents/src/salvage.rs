@@ -111,8 +111,9 @@ fn number_at(text: &[u8], start: usize) -> Option<EquipmentId> {
     let id = EquipmentId::new(std::str::from_utf8(&number).ok()?).ok()?;
     // ISO 6346 allows only U, J or Z as the fourth letter. `findings` is empty only if the check digit is correct.
     let has_category_letter = b"UJZ".contains(&number[3]);
-    ((is_well_delimited && has_category_letter) || ((is_well_delimited || has_category_letter) && id.findings().is_empty()))
-        .then_some(id)
+    ((is_well_delimited && has_category_letter)
+        || ((is_well_delimited || has_category_letter) && id.findings().is_empty()))
+    .then_some(id)
 }
 
 #[cfg(test)]

@@ -36,7 +36,9 @@ fn time_entries(open_inspections: u64, commands_per_entry: u64, rounds: u64, hol
     let mut elapsed = Duration::ZERO;
     for round in 0..rounds {
         let first_container = open_inspections + round * commands_per_entry;
-        let entry: Vec<Command> = (first_container..first_container + commands_per_entry).map(announce_command).collect();
+        let entry: Vec<Command> = (first_container..first_container + commands_per_entry)
+            .map(announce_command)
+            .collect();
         let view = hold_view.then(|| ledger.clone());
         let started = Instant::now();
         apply_entry(&mut ledger, entry);

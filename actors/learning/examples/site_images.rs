@@ -108,7 +108,10 @@ fn main() -> Result<(), BoxError> {
     }
     if let Some(folder) = folder {
         let header = "file,kind,class,size_type,column_um,row_um,row_first,row_end\n";
-        std::fs::write(folder.join("labels.csv"), format!("{header}{}", results.labels_csv_rows))?;
+        std::fs::write(
+            folder.join("labels.csv"),
+            format!("{header}{}", results.labels_csv_rows),
+        )?;
     }
     results.print();
     Ok(())
@@ -167,7 +170,11 @@ impl Results {
         }
         std::fs::create_dir_all(folder)?;
         std::fs::write(folder.join(format!("{name}.pgm")), bytes)?;
-        let (size, top, bottom) = (&manifest.size_type, top_left.1.min(top_right.1), bottom_right.1.max(bottom_left.1));
+        let (size, top, bottom) = (
+            &manifest.size_type,
+            top_left.1.min(top_right.1),
+            bottom_right.1.max(bottom_left.1),
+        );
         let (column_um, row_um) = (first.column_um, first.row_um);
         Ok(writeln!(
             self.labels_csv_rows,

@@ -81,7 +81,10 @@ pub enum ImagesError {
 /// Fails if there are too few images or the resulting model is invalid.
 pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result<ImageModel, ImagesError> {
     let full_depth_images = images.iter().filter(|image| !image.side.is_8_bit_export());
-    let images: &[Image] = &full_depth_images.enumerate().map(with_fields_missing).collect::<Vec<_>>();
+    let images: &[Image] = &full_depth_images
+        .enumerate()
+        .map(with_fields_missing)
+        .collect::<Vec<_>>();
     let mut method_weights: BTreeMap<ConcealmentKind, f64> = BTreeMap::new();
     for (image, method) in images.iter().filter_map(|image| Some((image, image.hiding?))) {
         *method_weights.entry(method).or_default() += image.weight;

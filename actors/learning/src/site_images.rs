@@ -109,7 +109,11 @@ pub(crate) fn train_blended(
     let rows = mining::select_rows(examples, seed)?;
     let steps = folds as u64 + 2;
     progress(1, steps);
-    let site_weight = if general.is_some() { 1.0 - GENERAL_BLEND_WEIGHT } else { 1.0 };
+    let site_weight = if general.is_some() {
+        1.0 - GENERAL_BLEND_WEIGHT
+    } else {
+        1.0
+    };
     let general = general
         .map(|general| scaled(general, GENERAL_BLEND_WEIGHT))
         .unwrap_or_default();

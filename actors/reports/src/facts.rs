@@ -259,7 +259,11 @@ impl Facts {
             .fold(examined_at, Ord::max);
         match self.stage {
             Stage::UnderReview | Stage::Held => crate::period::MAX_TIMESTAMP,
-            _ => self.timeline.changed_at.max(self.timeline.ready_at).max(last_read_or_examined_at),
+            _ => self
+                .timeline
+                .changed_at
+                .max(self.timeline.ready_at)
+                .max(last_read_or_examined_at),
         }
     }
 
@@ -410,7 +414,10 @@ fn recommended_tier(case: &Inspection) -> Option<Tier> {
     let needs_review = needs_review || related.is_some_and(|find| find.reviewed.is_none());
     let needs_review = needs_review || case.image_reviews.iter().any(|review| review.is_adverse());
     let suspected = Some(case.suspicion()).filter(|tier| *tier > Tier::Release && !case.has_only_clean_uploads_open());
-    let recommended = tier.max(suspected).max(required).max(needs_review.then_some(Tier::Review));
+    let recommended = tier
+        .max(suspected)
+        .max(required)
+        .max(needs_review.then_some(Tier::Review));
     recommended.filter(|_| case.targeting.examinations.is_empty())
 }
 

@@ -89,7 +89,8 @@ pub fn progress(source: &dyn Source, now: Timestamp) -> Result<Progress, Error> 
             .iter()
             .any(|(modality, _)| *modality == Modality::Radiography);
         progress.decided += u64::from(!facts.rulings.is_empty());
-        progress.compliant_scans += u64::from(has_image && may_count_as_compliant(facts.stage) && facts.had_threat() != Some(true));
+        progress.compliant_scans +=
+            u64::from(has_image && may_count_as_compliant(facts.stage) && facts.had_threat() != Some(true));
     })?;
     source.events(period.until, &mut |_, leaf| match &leaf.event {
         Event::LaneModeSet {

@@ -191,8 +191,8 @@ pub fn mean_cell(count: u64, sum: f64, sum_of_squares: f64, unit: Unit) -> Cell 
     measure_if_enough(count, MIN_OBSERVATIONS, || {
         let n = count as f64;
         let mean = sum / n;
-        let half_width =
-            student_upper_quantile(n - 1.0, TAIL_PROBABILITY) * sqrt((sum_of_squares / n - mean * mean).max(0.0) / (n - 1.0));
+        let half_width = student_upper_quantile(n - 1.0, TAIL_PROBABILITY)
+            * sqrt((sum_of_squares / n - mean * mean).max(0.0) / (n - 1.0));
         Measure {
             interval: Some(((mean - half_width).max(0.0), mean + half_width)),
             total: Some(count),

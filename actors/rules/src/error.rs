@@ -37,7 +37,10 @@ impl CompileError {
         let line = source.lines().nth(self.line.saturating_sub(1)).unwrap_or_default();
         let chars_before_error = self.column.saturating_sub(1);
         let indent = chars_before_error.min(CONTEXT_CHARS);
-        let shown = line.chars().skip(chars_before_error - indent).take(indent + CONTEXT_CHARS);
+        let shown = line
+            .chars()
+            .skip(chars_before_error - indent)
+            .take(indent + CONTEXT_CHARS);
         let shown: String = shown.map(|c| if c.is_control() { ' ' } else { c }).collect();
         format!("{shown}\n{}^", " ".repeat(indent))
     }

@@ -47,7 +47,8 @@ fn perceptual(scan: &Scan) -> Option<Fingerprint> {
     let (mut bits, mut nonzero_coefficients) = ([0_u8; 64], 0);
     for bit in 0..ROWS * COLUMNS / 4 {
         let (row, column) = (bit / (COLUMNS / 2) * 2, bit % (COLUMNS / 2) * 2);
-        let coefficient = (cell_mean(row, column) - cell_mean(row + 1, column)) - (cell_mean(row, column + 1) - cell_mean(row + 1, column + 1));
+        let coefficient = (cell_mean(row, column) - cell_mean(row + 1, column))
+            - (cell_mean(row, column + 1) - cell_mean(row + 1, column + 1));
         bits[bit / 8] |= u8::from(coefficient > 0.0 || (coefficient == 0.0 && column >= COLUMNS / 2)) << (bit % 8);
         nonzero_coefficients += u32::from(coefficient != 0.0);
     }

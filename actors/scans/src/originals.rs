@@ -183,7 +183,9 @@ impl Originals {
                 .as_ref()
                 .map_or_else(|| error.to_string(), Defect::to_string)
         };
-        let pitch = scan.usable_pitch(&self.geometry(""), &outlines).map_err(describe_error)?;
+        let pitch = scan
+            .usable_pitch(&self.geometry(""), &outlines)
+            .map_err(describe_error)?;
         Ok(Image {
             files: vec![position],
             low_energy_defect: low.as_ref().and_then(|low| low.defect.clone()),
@@ -331,7 +333,10 @@ impl Originals {
             containers: 2,
             ..*subject
         };
-        let measured = self.device_files.iter().filter_map(|file| file.measure(&shared_subject));
+        let measured = self
+            .device_files
+            .iter()
+            .filter_map(|file| file.measure(&shared_subject));
         let combined_result = measured
             .filter(|result| result.evidence.modality == Modality::Weighbridge)
             .max_by_key(|result| shared_subject.severity(&result.evidence))?;
@@ -471,7 +476,10 @@ impl ScanSubject<'_> {
         let capability_and_weight = evidence
             .final_step()
             .map(|step| (step.ability, step.weights.0.into_iter().max()));
-        (FusionRule::AllEvidence.judge(&without_requirements, &case).tier, capability_and_weight)
+        (
+            FusionRule::AllEvidence.judge(&without_requirements, &case).tier,
+            capability_and_weight,
+        )
     }
 }
 

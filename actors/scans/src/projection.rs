@@ -96,7 +96,8 @@ impl<'a> Canvas<'a> {
         let pitch = (f64::from(first.column_um) / 1e6, f64::from(first.row_um) / 1e6);
         let boxes: Vec<Bounds> = match interpreter.outline(manifest) {
             Some(outline) => {
-                let inscribed_bounds = |[a, b, c, d]: &[(u32, u32); 4]| [a.0.max(d.0), a.1.max(b.1), b.0.min(c.0), c.1.min(d.1)];
+                let inscribed_bounds =
+                    |[a, b, c, d]: &[(u32, u32); 4]| [a.0.max(d.0), a.1.max(b.1), b.0.min(c.0), c.1.min(d.1)];
                 outline.boxes.iter().map(inscribed_bounds).collect()
             }
             None => {
@@ -110,7 +111,9 @@ impl<'a> Canvas<'a> {
             let [left, top, right, bottom] = bounds.map(f64::from);
             [left + margin_x, top + margin_y, right - margin_x, bottom - margin_y]
         });
-        let regions: Vec<[f64; 4]> = regions.filter(|region| region[0] < region[2] && region[1] < region[3]).collect();
+        let regions: Vec<[f64; 4]> = regions
+            .filter(|region| region[0] < region[2] && region[1] < region[3])
+            .collect();
         (!regions.is_empty()).then(|| Self {
             strips,
             pitch,
@@ -204,8 +207,8 @@ impl<'a> Canvas<'a> {
                 }
                 let mut apparent_mass = None;
                 for (energy, noise_model) in strip.energies.iter_mut().zip(&self.noise_models) {
-                    let coefficient =
-                        MASS_ATTENUATION_AT_6_MV * libm::pow(f64::from(energy.endpoint_kev) / 6_000.0, ATTENUATION_ENERGY_EXPONENT);
+                    let coefficient = MASS_ATTENUATION_AT_6_MV
+                        * libm::pow(f64::from(energy.endpoint_kev) / 6_000.0, ATTENUATION_ENERGY_EXPONENT);
                     let (dark, _) = reference_levels(energy, row as usize);
                     let pixel = &mut energy.pixels[((column - first) * height + row) as usize];
                     let before = *pixel;
@@ -215,7 +218,10 @@ impl<'a> Canvas<'a> {
                 covered_pixels.push(((column, row), areal_mass as f32, apparent_mass.unwrap_or(0.0) as f32));
             }
         }
-        let thickest = covered_pixels.iter().map(|(_, areal_mass, _)| *areal_mass).fold(0.0, f32::max);
+        let thickest = covered_pixels
+            .iter()
+            .map(|(_, areal_mass, _)| *areal_mass)
+            .fold(0.0, f32::max);
         covered_pixels.retain(|(_, areal_mass, _)| *areal_mass >= OBJECT_MASK_THRESHOLD * thickest);
         let pixel_bounds = covered_pixels
             .iter()

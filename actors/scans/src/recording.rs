@@ -102,7 +102,10 @@ impl Recording {
                 .map(|detector| detector.name.clone())
                 .collect()
         };
-        let (pass_names, background_names) = (gamma_detector_names(&self.samples), gamma_detector_names(std::slice::from_ref(&background.sample)));
+        let (pass_names, background_names) = (
+            gamma_detector_names(&self.samples),
+            gamma_detector_names(std::slice::from_ref(&background.sample)),
+        );
         if pass_names.len() != background_names.len() && pass_names.is_disjoint(&background_names) {
             return Err(RecordingError::OtherInstrument {
                 pass: pass_names.len(),
@@ -139,7 +142,9 @@ impl Background {
         let (document, record) = parse_document(bytes)?;
         let marked_as_background = sum_samples(samples_of(&record, SampleClass::Background));
         let fallback = || sum_samples(samples(&record, |class| class != SampleClass::Calibration));
-        let sample = marked_as_background.or_else(fallback).ok_or(RecordingError::NoBackground)?;
+        let sample = marked_as_background
+            .or_else(fallback)
+            .ok_or(RecordingError::NoBackground)?;
         Ok(Self { document, sample })
     }
 }

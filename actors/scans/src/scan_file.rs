@@ -308,7 +308,11 @@ impl Scan {
     ) -> Result<Vec<ImageStrip>, ScanError> {
         self.check_size()?;
         let low_energy = low_energy.filter(|_| self.pixels.len() <= DUAL_ENERGY_PIXELS_MAX);
-        self.split_into_strips(geometry, pitch.map_or_else(|| self.pitch(geometry, outlines), Ok)?, low_energy)
+        self.split_into_strips(
+            geometry,
+            pitch.map_or_else(|| self.pitch(geometry, outlines), Ok)?,
+            low_energy,
+        )
     }
 
     /// Returns the pixel size that [`Self::strips`] would use, or the error that it would return.
@@ -392,7 +396,8 @@ impl Scan {
         let analysed = self.analysed_columns(column_um);
         let length = analysed.len() as u32;
         let columns_per_strip = length.div_ceil(TARGET_STRIP_COUNT).max(32);
-        let columns_per_strip = columns_per_strip.min(STRIP_SAMPLES_MAX as u32 / self.height / (1 + u32::from(low_energy.is_some())));
+        let columns_per_strip =
+            columns_per_strip.min(STRIP_SAMPLES_MAX as u32 / self.height / (1 + u32::from(low_energy.is_some())));
         let strip = |first_column: u32| {
             let width = columns_per_strip.min(length - first_column);
             let energy = |(scan, endpoint_kev): (&Self, u32)| EnergyImage {
@@ -408,7 +413,11 @@ impl Scan {
                 column_um,
                 row_um,
                 container_rows,
-                energies: low_energy.into_iter().chain([(self, endpoint_kev)]).map(energy).collect(),
+                energies: low_energy
+                    .into_iter()
+                    .chain([(self, endpoint_kev)])
+                    .map(energy)
+                    .collect(),
             }
         };
         Ok((0..length).step_by(columns_per_strip as usize).map(strip).collect())

@@ -118,7 +118,11 @@ fn find_record(files: &[(&str, &[u8])], kinds: &mut [FileKind], time_zone: &str)
     }
 }
 
-fn choose_numbers(record: &Record, entered_text: &str, file_name_numbers: Option<Vec<String>>) -> Result<Vec<String>, String> {
+fn choose_numbers(
+    record: &Record,
+    entered_text: &str,
+    file_name_numbers: Option<Vec<String>>,
+) -> Result<Vec<String>, String> {
     let (entered, recorded) = (
         container_numbers_in(entered_text),
         container_numbers_in(&record.containers.join(",")),

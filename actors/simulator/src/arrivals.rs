@@ -126,7 +126,11 @@ impl ArrivalTimes {
                 self.last_arrival_ms += exponential_sample() * HOUR_MS as f64 / f64::from(per_hour);
             }
             Arrivals::Weekly { per_week, slot_booking } => {
-                let week = if slot_booking { &PROFILE_WITH_BOOKING } else { &PROFILE_WITHOUT_BOOKING };
+                let week = if slot_booking {
+                    &PROFILE_WITH_BOOKING
+                } else {
+                    &PROFILE_WITHOUT_BOOKING
+                };
                 let total: u32 = week.iter().flatten().map(|share| u32::from(*share)).sum();
                 let mut remaining = exponential_sample();
                 // The rate changes every hour, so integrate it hour by hour until it reaches the exponential sample.
@@ -206,7 +210,11 @@ mod tests {
             let from = (day * 24 + hour) * HOUR_MS;
             times.iter().filter(|at| (from..from + HOUR_MS).contains(*at)).count()
         };
-        assert!((180..290).contains(&arrivals_in_hour(0, 12)), "{}", arrivals_in_hour(0, 12));
+        assert!(
+            (180..290).contains(&arrivals_in_hour(0, 12)),
+            "{}",
+            arrivals_in_hour(0, 12)
+        );
         assert!(arrivals_in_hour(0, 3) < 30);
         assert_eq!((0..24).map(|hour| arrivals_in_hour(3, hour)).sum::<usize>(), 0);
     }

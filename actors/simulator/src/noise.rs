@@ -174,8 +174,9 @@ mod tests {
     fn stream_is_determined_by_seed_and_label() {
         let id = EquipmentId::new("CBHU6192031").unwrap();
         let first_two_draws = |rng: &mut SeededRng| (rng.bits(), rng.bits());
-        let reading =
-            |seed, modality, sample| first_two_draws(&mut SeededRng::for_reading(seed, &id, modality, SampleNo(sample)));
+        let reading = |seed, modality, sample| {
+            first_two_draws(&mut SeededRng::for_reading(seed, &id, modality, SampleNo(sample)))
+        };
         let baseline = reading(1, Modality::Radiation, 1);
         assert_eq!(baseline, reading(1, Modality::Radiation, 1));
         assert_ne!(baseline, reading(2, Modality::Radiation, 1));

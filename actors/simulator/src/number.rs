@@ -113,7 +113,10 @@ fn checksum_remainder(first_ten: &str) -> u32 {
         '0'..='9' => u32::from(c) - u32::from('0'),
         letter => {
             let value_before_skips = u32::from(letter) - u32::from('A') + 10;
-            value_before_skips + u32::from(value_before_skips > 10) + u32::from(value_before_skips > 20) + u32::from(value_before_skips > 30)
+            value_before_skips
+                + u32::from(value_before_skips > 10)
+                + u32::from(value_before_skips > 20)
+                + u32::from(value_before_skips > 30)
         }
     };
     first_ten

@@ -69,7 +69,9 @@ impl PortOptions {
         let concealment_probability = f64::from(threat_rate_permille(&self.threat_permille, family, origin)) / 1_000.0;
         match family {
             // A swapped container counts as undeclared goods too.
-            ThreatFamily::Undeclared => 1.0 - (1.0 - concealment_probability) * (1.0 - f64::from(self.swapped_permille) / 1_000.0),
+            ThreatFamily::Undeclared => {
+                1.0 - (1.0 - concealment_probability) * (1.0 - f64::from(self.swapped_permille) / 1_000.0)
+            }
             _ => concealment_probability,
         }
     }

@@ -196,11 +196,7 @@ impl LaneActor {
             }
             Stage::Announced => {
                 let scoring_timeout_ms = self.context.config.standing_ms;
-                if self.has_timed_out(
-                    arrival.arrived_at,
-                    arrival.arrived_instant,
-                    scoring_timeout_ms,
-                ) {
+                if self.has_timed_out(arrival.arrived_at, arrival.arrived_instant, scoring_timeout_ms) {
                     let detail = format!(
                         "the manifest of {} was not scored in time; report the arrival again",
                         case.equipment
@@ -244,7 +240,8 @@ impl LaneActor {
             arrival.arrived_instant,
             self.context.config.sensors_ms,
         );
-        (!attached_sensors.is_empty() && (all_attached || wait_expired) && self.has_quorum()).then_some(attached_sensors)
+        (!attached_sensors.is_empty() && (all_attached || wait_expired) && self.has_quorum())
+            .then_some(attached_sensors)
     }
 
     fn request_pass_start(&mut self, lane: &Lane, inspection: InspectionNo) {

@@ -86,7 +86,9 @@ impl LaneActor {
         // A container that has come back for a repeat pass gets its order after that pass.
         let is_idle = self.pass.is_none() && self.arrival.is_none();
         let is_due = |order: &&BarrierOrder| {
-            !order.sent || (order.frozen && !ledger.is_frozen()) || (is_idle && clearance_change > order.sent_clearance_change)
+            !order.sent
+                || (order.frozen && !ledger.is_frozen())
+                || (is_idle && clearance_change > order.sent_clearance_change)
         };
         let Some(order) = self.barrier_order.as_ref().filter(is_due) else {
             return;

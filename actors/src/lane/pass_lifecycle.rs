@@ -76,8 +76,8 @@ impl LaneActor {
             if let Some(last_recorded) = ledger.device_mark(&id) {
                 pre_pass.discard_through(last_recorded);
             }
-            let mut session =
-                SensorSession::new(id.clone(), boot, modality, evidence_count, pre_pass).with_image_scoring(image_scoring);
+            let mut session = SensorSession::new(id.clone(), boot, modality, evidence_count, pre_pass)
+                .with_image_scoring(image_scoring);
             if let Some(policy) = policy {
                 session = session.with_algorithms_of(policy);
             }

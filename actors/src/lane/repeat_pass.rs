@@ -45,7 +45,10 @@ impl LaneActor {
             // Pass numbers below `FIRST_SCAN_PASS` are regular passes.
             None => last_evidence.pass < FIRST_SCAN_PASS && repeat_passes(case).next().is_none(),
         };
-        let pass_evidence = case.evidence.iter().filter(|recorded| recorded.pass == last_evidence.pass);
+        let pass_evidence = case
+            .evidence
+            .iter()
+            .filter(|recorded| recorded.pass == last_evidence.pass);
         order_still_applies
             && pass_evidence
                 .filter_map(|recorded| recorded.evidence.readings.as_ref())
@@ -55,7 +58,9 @@ impl LaneActor {
                         .devices
                         .get(&range.device)
                         .is_some_and(|device| device.boot != range.boot);
-                    !restarted && last_recorded_reading.is_none_or(|last| (last.boot, last.sequence) <= (range.boot, range.last))
+                    !restarted
+                        && last_recorded_reading
+                            .is_none_or(|last| (last.boot, last.sequence) <= (range.boot, range.last))
                 })
     }
 

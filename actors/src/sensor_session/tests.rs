@@ -133,7 +133,10 @@ fn sample_gap_degrades_later_results() {
     }
     session.end(declared);
     let evidence = session.evidence().unwrap();
-    assert_eq!(evidence.step_at(SampleNo(8)).unwrap().ability, DetectionCapability::Degraded);
+    assert_eq!(
+        evidence.step_at(SampleNo(8)).unwrap().ability,
+        DetectionCapability::Degraded
+    );
     assert!(
         evidence
             .findings
@@ -252,11 +255,21 @@ fn image_is_evidence_from_its_first_strip_but_inconclusive_until_the_pass_ends()
     let whole = evidence_from_strips(7);
     whole.check().unwrap();
     assert_eq!(whole.interpreter, radiography::VERSION);
-    assert_eq!(whole.final_step().unwrap().ability, DetectionCapability::Clear, "{whole:?}");
+    assert_eq!(
+        whole.final_step().unwrap().ability,
+        DetectionCapability::Clear,
+        "{whole:?}"
+    );
     assert_eq!(whole.steps[0].sample, SampleNo(3));
     assert!(whole.final_step().unwrap().weights.for_family(ThreatFamily::Narcotics) < 0);
-    assert_eq!(evidence_from_strips(5).final_step().unwrap().ability, DetectionCapability::Degraded);
-    assert_eq!(evidence_from_strips(2).final_step().unwrap().ability, DetectionCapability::Shielded);
+    assert_eq!(
+        evidence_from_strips(5).final_step().unwrap().ability,
+        DetectionCapability::Degraded
+    );
+    assert_eq!(
+        evidence_from_strips(2).final_step().unwrap().ability,
+        DetectionCapability::Shielded
+    );
 }
 
 #[test]

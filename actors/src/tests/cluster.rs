@@ -469,7 +469,8 @@ async fn decisions(inject_faults: bool) -> Vec<String> {
             cluster.count_events(|event| matches!(event, Event::Placed { aborted, .. } if !aborted.is_empty()));
         assert!(aborted_passes > 0, "no pass was disturbed");
     }
-    inspections.iter()
+    inspections
+        .iter()
         .map(|inspection_no| {
             let case = cluster.case(*inspection_no);
             let verdict = &case.conclusion.as_ref().unwrap().verdict;

@@ -42,7 +42,11 @@ pub fn consistency_ranges(old_size: u64, new_size: u64) -> Vec<Range<u64>> {
     while tree.end != old_size {
         let split = split_point(&tree);
         let (left, right) = (tree.start..split, split..tree.end);
-        let (child, sibling) = if old_size <= split { (left, right) } else { (right, left) };
+        let (child, sibling) = if old_size <= split {
+            (left, right)
+        } else {
+            (right, left)
+        };
         ranges.push(sibling);
         tree = child;
     }

@@ -373,20 +373,22 @@ impl fmt::Display for Shrinkage {
 pub fn suspicious_shrinkage(old: &[Watchlist], new: &[Watchlist]) -> Option<Shrinkage> {
     let shared_formats = new.iter().map(|list| list.format);
     let shared_formats = shared_formats.filter(|format| old.iter().any(|list| list.format == *format));
-    std::iter::once(None).chain(shared_formats.map(Some)).find_map(|format| {
-        let compare = |what, count: fn(&Watchlist) -> usize| {
-            let [old, new] = [old, new].map(|lists| {
-                let lists = lists
-                    .iter()
-                    .filter(|list| format.is_none_or(|format| list.format == format));
-                lists.map(count).sum()
-            });
-            Shrinkage::between(what, old, new)
-        };
-        compare("entries", |list| list.entries.len())
-            .or_else(|| compare("names", Watchlist::name_count))
-            .or_else(|| compare("identifiers", Watchlist::identifier_count))
-    })
+    std::iter::once(None)
+        .chain(shared_formats.map(Some))
+        .find_map(|format| {
+            let compare = |what, count: fn(&Watchlist) -> usize| {
+                let [old, new] = [old, new].map(|lists| {
+                    let lists = lists
+                        .iter()
+                        .filter(|list| format.is_none_or(|format| list.format == format));
+                    lists.map(count).sum()
+                });
+                Shrinkage::between(what, old, new)
+            };
+            compare("entries", |list| list.entries.len())
+                .or_else(|| compare("names", Watchlist::name_count))
+                .or_else(|| compare("identifiers", Watchlist::identifier_count))
+        })
 }
 
 // Former names, kept for compatibility with earlier releases.

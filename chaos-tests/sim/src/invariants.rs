@@ -232,7 +232,9 @@ impl InvariantChecker {
         let lost_data = |id: &u64| world.slots.get(id).is_some_and(|slot| slot.data_lost);
         let lacks_committed_entry = |id: &&u64| {
             let status = statuses.get(id).filter(|_| !lost_data(id));
-            status.is_some_and(|status| status.last_index < most_advanced.committed && status.snapshot < most_advanced.committed)
+            status.is_some_and(|status| {
+                status.last_index < most_advanced.committed && status.snapshot < most_advanced.committed
+            })
         };
         let lacking: Vec<&u64> = voters.iter().filter(lacks_committed_entry).collect();
         if !voters.is_empty() && lacking.len() * 2 >= voters.len() && most_advanced.committed.is_some() {

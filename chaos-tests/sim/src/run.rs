@@ -325,7 +325,10 @@ impl Run {
                 && operation.request.context().is_some()
                 && matches!(operation.told, CallOutcome::Applied(_))
         });
-        let served = applied_writes.filter_map(|operation| operation.returned).map(|at| at.at).min();
+        let served = applied_writes
+            .filter_map(|operation| operation.returned)
+            .map(|at| at.at)
+            .min();
         let sample_count = self.invariants.sample_count();
         let observations = std::mem::take(&mut self.invariants).into_observations();
         // List these violations first, because they explain why the run was aborted.

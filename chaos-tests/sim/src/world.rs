@@ -408,8 +408,8 @@ impl World {
         let mut serving = serving.filter_map(|slot| slot.machine.consensus());
         serving.all(|consensus| {
             let (replicas, replication) = (consensus.reading_replicas(), consensus.reading_replication_status());
-            let caught_up =
-                replication.checked + MAX_REPLICA_SCAN_LAG_ENTRIES >= consensus.with_ledger(|ledger| ledger.log().size());
+            let caught_up = replication.checked + MAX_REPLICA_SCAN_LAG_ENTRIES
+                >= consensus.with_ledger(|ledger| ledger.log().size());
             let lost_data = |node: &NodeId| self.slots.get(&node.0).is_none_or(|slot| slot.data_lost);
             // `keepers` lists the nodes that store readings, according to this status.
             caught_up && replication.missing == 0 && replication.keepers == replicas && !replicas.iter().any(lost_data)

@@ -186,7 +186,10 @@ impl LogReplay {
             expected_alarms.extend(replayed.ledger.replay(leaf.clone()));
             replayed.roots.push(replayed.ledger.log().root());
             for inspection_no in affected {
-                let final_stage = stages_without_departure.get(&inspection_no).copied().unwrap_or("departed");
+                let final_stage = stages_without_departure
+                    .get(&inspection_no)
+                    .copied()
+                    .unwrap_or("departed");
                 let open = replayed.ledger.inspection(inspection_no);
                 let stage = open.map_or(final_stage, |case| case.stage.as_str());
                 replayed.stages.insert((inspection_no.0, number), stage);

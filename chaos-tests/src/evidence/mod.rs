@@ -153,8 +153,7 @@ impl Evidence {
     pub fn record_load_metrics(&mut self, max_devices: u64, max_actors: u64) {
         for operation in &self.history.operations {
             let outcome = &operation.told;
-            let (Request::GetNodeStatus(_), CallOutcome::Applied(bytes)) = (&*operation.request, outcome)
-            else {
+            let (Request::GetNodeStatus(_), CallOutcome::Applied(bytes)) = (&*operation.request, outcome) else {
                 continue;
             };
             let status = pb::GetNodeStatusResponse::decode(&**bytes).unwrap_or_default();

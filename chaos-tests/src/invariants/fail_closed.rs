@@ -211,7 +211,9 @@ fn unmet_requirements(
         Requirement {
             modality,
             scope: Scope::Every,
-            degraded_is_enough: policy_requirements.next().is_none_or(|required| required.degraded_is_enough),
+            degraded_is_enough: policy_requirements
+                .next()
+                .is_none_or(|required| required.degraded_is_enough),
             otherwise: Tier::Review,
         }
     });

@@ -101,10 +101,9 @@ pub(super) fn check(log: &DecodedLog, replayed: &LogReplay) -> Violations {
             continue;
         };
         let drifting_charts = &conclusion.adrift;
-        let recomputed =
-            conclusion
-                .case
-                .compute_verdict(conclusion.rule, policy, evidence, leaf.at, drifting_charts);
+        let recomputed = conclusion
+            .case
+            .compute_verdict(conclusion.rule, policy, evidence, leaf.at, drifting_charts);
         if to_bytes(&recomputed) != to_bytes(verdict) {
             violations.add(format!(
                 "entry {entry} records {} for {inspection} with {:?}; deriving it again gives {} with {:?}",

@@ -223,7 +223,9 @@ fn changes(
                 .get(&inspection_no)
                 .filter(|container| last_visits.get(*container) == Some(&inspection_no));
             let container = container.cloned().map(Subject::Container);
-            let subjects = [Some(Subject::Inspection(inspection_no.0)), container].into_iter().flatten();
+            let subjects = [Some(Subject::Inspection(inspection_no.0)), container]
+                .into_iter()
+                .flatten();
             subjects.map(|subject| (subject, leaf.number.0))
         });
         let activates_policy = matches!(

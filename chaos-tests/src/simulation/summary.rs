@@ -176,7 +176,11 @@ impl Summary {
             0.0
         };
         self.three_node_speeds.sort_unstable_by(f64::total_cmp);
-        let decile = |tenths: usize| self.three_node_speeds.get(self.three_node_speeds.len() * tenths / 10).copied();
+        let decile = |tenths: usize| {
+            self.three_node_speeds
+                .get(self.three_node_speeds.len() * tenths / 10)
+                .copied()
+        };
         self.speed_of_three = [5, 1, 9].map(|tenths| decile(tenths).unwrap_or(0.0));
     }
 

@@ -37,7 +37,10 @@ async fn acknowledged_writes_survive_twenty_kills_under_load() {
     assert_eq!(report.cycles, 20);
     assert!(report.victims > 20, "some cycles should kill several nodes: {report:?}");
     // Guard against a vacuous pass.
-    assert!(report.applied > first_report.applied && report.applied > 200, "{report:?}");
+    assert!(
+        report.applied > first_report.applied && report.applied > 200,
+        "{report:?}"
+    );
     assert!(report.readings > 20, "lanes should keep scanning: {report:?}");
     eprintln!("{report:?}");
 }

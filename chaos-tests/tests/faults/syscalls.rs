@@ -84,7 +84,9 @@ async fn single_node_responds_after_fsync_and_batches_syncs() {
     let pid = node.pid().unwrap();
 
     let trace_path = dir.path().join("one-by-one");
-    let tracer = Tracer::attach(pid, &trace_path, &["-e", WRITE_SYSCALL_FILTER]).await.unwrap();
+    let tracer = Tracer::attach(pid, &trace_path, &["-e", WRITE_SYSCALL_FILTER])
+        .await
+        .unwrap();
     let mut responses = Vec::new();
     for serial in 0..20 {
         responses.push((serial, write_ok(&cluster, 1, serial).await));
@@ -96,7 +98,9 @@ async fn single_node_responds_after_fsync_and_batches_syncs() {
     assert_synced_before_response(&calls, &data, node.address, &responses);
 
     let trace_path = dir.path().join("at-once");
-    let tracer = Tracer::attach(pid, &trace_path, &["-e", WRITE_SYSCALL_FILTER]).await.unwrap();
+    let tracer = Tracer::attach(pid, &trace_path, &["-e", WRITE_SYSCALL_FILTER])
+        .await
+        .unwrap();
     let mut responses = Vec::new();
     for round in 1..=4 {
         let serials = round * 1000..round * 1000 + CLIENTS;

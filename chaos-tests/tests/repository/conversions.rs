@@ -108,7 +108,9 @@ fn conversions(source: &str) -> Vec<String> {
         let awaits = signature.ends_with('{') && join_until(rest, |line| line == closing_brace_line).contains(".await");
         let full_signature = format!("{impl_header} {signature}");
         let has_conversion_name = matches!(name.split('_').next(), Some("encode" | "decode"));
-        if has_conversion_name || (!awaits && mentions(&full_signature, &protobuf) && mentions(&full_signature, &domain)) {
+        if has_conversion_name
+            || (!awaits && mentions(&full_signature, &protobuf) && mentions(&full_signature, &domain))
+        {
             found.push(name.to_owned());
         }
     }

@@ -110,7 +110,10 @@ fn imports(sources: &[(String, String)]) -> Imports {
         let group = group_of(file).unwrap();
         let imported = imports.entry(group.clone()).or_default();
         for name in names_at_root(file, tokens) {
-            if let Some(Some(other)) = group_by_root_name.get(&Some(name)).filter(|other| **other != Some(group.clone())) {
+            if let Some(Some(other)) = group_by_root_name
+                .get(&Some(name))
+                .filter(|other| **other != Some(group.clone()))
+            {
                 imported.entry(other.clone()).or_insert_with(|| (*file).clone());
             }
         }

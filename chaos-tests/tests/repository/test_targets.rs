@@ -47,7 +47,12 @@ fn binary_sources(main: PathBuf, package_sources: &[PathBuf]) -> Vec<PathBuf> {
         .map(|name| main.with_file_name(name))
         .collect();
     let is_module = |file: &&PathBuf| modules.iter().any(|module| file.with_extension("").starts_with(module));
-    package_sources.iter().filter(is_module).cloned().chain([main]).collect()
+    package_sources
+        .iter()
+        .filter(is_module)
+        .cloned()
+        .chain([main])
+        .collect()
 }
 
 #[test]

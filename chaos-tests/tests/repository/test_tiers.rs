@@ -84,8 +84,12 @@ fn suites_are_short_and_list_existing_paths_and_tests() {
     for listed in strings(&tiers["default"]["tests"]) {
         let (file, name) = listed.split_once("::").unwrap_or((listed, ""));
         let source = std::fs::read_to_string(root().join(file)).unwrap_or_default();
-        let matches_and_is_enabled = |(test, ignore): &(&str, Option<&str>)| ignore.is_none() && (name.is_empty() || name == *test);
-        assert!(tests(&source).iter().any(matches_and_is_enabled), "the default tier has no test {listed}");
+        let matches_and_is_enabled =
+            |(test, ignore): &(&str, Option<&str>)| ignore.is_none() && (name.is_empty() || name == *test);
+        assert!(
+            tests(&source).iter().any(matches_and_is_enabled),
+            "the default tier has no test {listed}"
+        );
     }
 }
 

@@ -122,8 +122,7 @@ fn replay_entries(
                 "the announcement of {inspection_no} is missing before it"
             )));
         }
-        let rederive =
-            |replay: &mut CaseReplay, verified_leaf| replay.verify_and_apply(EntryNo(entry), verified_leaf);
+        let rederive = |replay: &mut CaseReplay, verified_leaf| replay.verify_and_apply(EntryNo(entry), verified_leaf);
         checker
             .check_entry(
                 (entry, is_case_entry),

@@ -131,7 +131,10 @@ impl Tally {
             }
             Event::SecondLookGranted { .. } => self.rescans += 1,
             Event::Adjudicated { .. } => self.rulings += 1,
-            Event::Ruled { first: first_officer_ruling, .. } => {
+            Event::Ruled {
+                first: first_officer_ruling,
+                ..
+            } => {
                 self.rulings += 1;
                 self.four_eyes += u64::from(first_officer_ruling.is_some());
             }

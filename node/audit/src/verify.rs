@@ -64,7 +64,10 @@ fn run_checks(
                     .to_owned()
                     .into());
             }
-            let sizes = saved_checkpoints.iter().map(|old| old.size).filter(|size| *size <= entries);
+            let sizes = saved_checkpoints
+                .iter()
+                .map(|old| old.size)
+                .filter(|size| *size <= entries);
             let roots = period::compute_roots(pack, entries, &sizes.chain([entries]).collect::<Vec<_>>())?;
             let computed = Checkpoint {
                 size: entries,

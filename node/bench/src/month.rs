@@ -269,7 +269,13 @@ fn check_growth(days: &[DailyUsage], keep_days: u32) -> Vec<String> {
     let grown = metrics.into_iter().filter_map(|(name, metric)| {
         let peak = |days: &[DailyUsage]| days.iter().map(metric).max().unwrap_or(0);
         let (middle_peak, last_peak) = (peak(middle_third), peak(last_third));
-        let text = || format!("{name}: at most {} MB, then {} MB", megabytes(middle_peak), megabytes(last_peak));
+        let text = || {
+            format!(
+                "{name}: at most {} MB, then {} MB",
+                megabytes(middle_peak),
+                megabytes(last_peak)
+            )
+        };
         (last_peak as f64 > middle_peak as f64 * MAX_GROWTH_RATIO).then(text)
     });
     grown.collect()

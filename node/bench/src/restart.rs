@@ -57,8 +57,16 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
     // network.
     let (empty_node, seeded_nodes) = data_dirs.split_last().context("the cluster has no nodes")?;
     let (closed_inspections, seeded_nodes) = (args.closed, seeded_nodes.to_vec());
-    let written =
-        harness.run_blocking(move |interrupt| write_history(cluster, &seeded_nodes, &members, closed_inspections, |_| None, interrupt));
+    let written = harness.run_blocking(move |interrupt| {
+        write_history(
+            cluster,
+            &seeded_nodes,
+            &members,
+            closed_inspections,
+            |_| None,
+            interrupt,
+        )
+    });
     let entries = written.await.context("writing the history")?;
     let history_bytes = dir_size(&harness.dir().join("node-1/data"))?;
     harness.advance_progress();

@@ -205,7 +205,9 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
             .first()
             .and_then(|part| part.equipment_id.strip_prefix(OWNER_CODE));
         if let Some(scan_index) = number.and_then(|digits| digits.parse::<usize>().ok()) {
-            container_counts_by_scan.borrow_mut().insert(scan_index, response.parts.len() as u64);
+            container_counts_by_scan
+                .borrow_mut()
+                .insert(scan_index, response.parts.len() as u64);
         }
     };
     // Waits for `count` recorded scans, and returns the highest node memory use seen while waiting.
@@ -235,7 +237,8 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
             single_latencies_s.push(started.elapsed().as_secs_f64());
         }
         single_latencies_s.sort_by(f64::total_cmp);
-        (SINGLE_RECORDS..SINGLE_RECORDS + args.scans).try_for_each(|scan_index| write_scan_files(&folder, images, scan_index))?;
+        (SINGLE_RECORDS..SINGLE_RECORDS + args.scans)
+            .try_for_each(|scan_index| write_scan_files(&folder, images, scan_index))?;
         let system = &harness.systems[0];
         let (started, cpu_before) = (Instant::now(), system.cpu_time());
         let node_memory_bytes = [

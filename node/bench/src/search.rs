@@ -125,8 +125,9 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
     let node = SingleNode::configure(harness, Vec::new())?;
     let (cluster, data_dirs, members) = (node.cluster, [(1, node.data_dir.clone())], node.members());
     let cargo = move |number| Some(generate_cargo(&catalogue, number));
-    let written =
-        harness.run_blocking(move |interrupt| write_history(cluster, &data_dirs, &members, closed_inspections, cargo, interrupt));
+    let written = harness.run_blocking(move |interrupt| {
+        write_history(cluster, &data_dirs, &members, closed_inspections, cargo, interrupt)
+    });
     let entries = written.await?;
     harness.advance_progress();
 

@@ -135,11 +135,17 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &St
     let etcd_result = rounds
         .get(1)
         .map(|rounds| LoadResult::from_rounds("etcd", "commit", ETCD_CLIENTS, 1, rounds));
+    report.ratios.extend(
+        etcd_result
+            .iter()
+            .map(|etcd_result| Ratio::between(&portcullis_result, etcd_result)),
+    );
     report
-        .ratios
-        .extend(etcd_result.iter().map(|etcd_result| Ratio::between(&portcullis_result, etcd_result)));
-    report.rows.extend_load_rows([portcullis_result].into_iter().chain(etcd_result));
-    if let (Some(counters_before), Some(counters_after)) = (counters_before, stages::read_counters(&mut harness.systems[0]).await?) {
+        .rows
+        .extend_load_rows([portcullis_result].into_iter().chain(etcd_result));
+    if let (Some(counters_before), Some(counters_after)) =
+        (counters_before, stages::read_counters(&mut harness.systems[0]).await?)
+    {
         report
             .stages
             .extend(stages::means_between(args.window, &counters_before, &counters_after));

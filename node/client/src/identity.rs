@@ -209,7 +209,11 @@ mod tests {
         let authority = Authority::init(&dir.path().join("pki"), "north").unwrap();
         let path = dir.path().join("session");
         write_secret(&path, &format_session_file("c2VjcmV0", authority.certificate())).unwrap();
-        let Credentials::Person { visitor: tls_client, session } = Credentials::read(&path).unwrap() else {
+        let Credentials::Person {
+            visitor: tls_client,
+            session,
+        } = Credentials::read(&path).unwrap()
+        else {
             panic!("expected a session")
         };
         assert!(tls_client.is_some() && session.unwrap().0 == "Bearer c2VjcmV0");

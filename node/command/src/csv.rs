@@ -49,8 +49,9 @@ pub(crate) fn collect(escape: Escape, print: impl FnOnce() -> String) -> (String
         }
         Some(text) => escape(text),
     };
-    let format_line =
-        |row: &Vec<String>| Vec::from_iter((0..titles.len()).map(|index| format_field(row.get(index)))).join(",") + "\r\n";
+    let format_line = |row: &Vec<String>| {
+        Vec::from_iter((0..titles.len()).map(|index| format_field(row.get(index)))).join(",") + "\r\n"
+    };
     let csv = String::from_iter([&titles].into_iter().chain(&rows).map(format_line));
     // Excel needs a byte order mark to detect UTF-8.
     let bom = if csv.is_ascii() { "" } else { "\u{feff}" };

@@ -235,7 +235,9 @@ impl Layout {
         by_extra_wanted.sort_by_key(|index| sizes[visible[*index]].max_width - sizes[visible[*index]].min_width);
         for (columns_done, index) in by_extra_wanted.iter().enumerate() {
             let extra_wanted = sizes[visible[*index]].max_width - sizes[visible[*index]].min_width;
-            let granted = spare_width.map_or(extra_wanted, |spare_width| extra_wanted.min(spare_width / (by_extra_wanted.len() - columns_done)));
+            let granted = spare_width.map_or(extra_wanted, |spare_width| {
+                extra_wanted.min(spare_width / (by_extra_wanted.len() - columns_done))
+            });
             widths[*index] += granted;
             spare_width = spare_width.map(|spare_width| spare_width - granted);
         }
@@ -274,7 +276,9 @@ impl Layout {
             return text.to_owned();
         };
         let prefixes = text.match_indices(' ').map(|(index, _)| text[..index].trim_end());
-        let longest_prefix = prefixes.take_while(|part| part.width() + ELLIPSIS.len() <= width).last();
+        let longest_prefix = prefixes
+            .take_while(|part| part.width() + ELLIPSIS.len() <= width)
+            .last();
         longest_prefix.unwrap_or_default().to_owned() + ELLIPSIS
     }
 

@@ -48,7 +48,9 @@ pub struct Log {
 
 impl std::fmt::Debug for Log {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Log").field("next", &self.next_index).finish_non_exhaustive()
+        f.debug_struct("Log")
+            .field("next", &self.next_index)
+            .finish_non_exhaustive()
     }
 }
 

@@ -187,7 +187,10 @@ pub(crate) fn trace(contents: &[Content]) -> Option<Markup> {
     let end_time_ns = |spectrum: &pb::DriftSpectrum| {
         spectrum.start_ns as f64 + spectrum.intensities.len() as f64 * f64::from(spectrum.step_ns)
     };
-    let max_time_ns = spectra.iter().map(|(_, spectrum)| end_time_ns(spectrum)).fold(0.0, f64::max);
+    let max_time_ns = spectra
+        .iter()
+        .map(|(_, spectrum)| end_time_ns(spectrum))
+        .fold(0.0, f64::max);
     let max_intensity = spectra
         .iter()
         .flat_map(|(_, spectrum)| &spectrum.intensities)

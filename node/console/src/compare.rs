@@ -197,7 +197,10 @@ pub(crate) async fn page(api: ApiClient, frame: Frame, Path(inspection): Path<u6
     };
     let mut scans = viewer::displayed_scans(&case);
     scans.sort_by_key(|scan| scan.evidence.modality() != pb::Modality::Radiography);
-    let thumbnails_url = url_with_query(&format!("{case_url}/comparable"), &[("with", frame.query_param("with"))]);
+    let thumbnails_url = url_with_query(
+        &format!("{case_url}/comparable"),
+        &[("with", frame.query_param("with"))],
+    );
     let fallback = html! { noscript { a href=(thumbnails_url) { (say!("compare-choose")) } } };
     let viewer = Viewer {
         draft_key: format!("comparison {inspection} {}", case.equipment_id),

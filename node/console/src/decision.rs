@@ -82,7 +82,9 @@ pub(crate) async fn panel(
             falls_under_tier(case, candidate.concluded()) && action.ruling() == Some(candidate.ruling())
         });
         let by_release_condition = *action == Action::Release && gate::needs_two_officers(case);
-        (pending_ruling.is_none() || user_has_ruled) && *action != Action::EmergencyRelease && (by_policy || by_release_condition)
+        (pending_ruling.is_none() || user_has_ruled)
+            && *action != Action::EmergencyRelease
+            && (by_policy || by_release_condition)
     };
     let four_eyes: Vec<_> = actions.iter().copied().filter(needs_second_officer).collect();
     let other_ruling = pending_ruling.and_then(|pending_ruling| {
@@ -272,7 +274,10 @@ fn form(
     let override_summary = gate::emergency_override_summary(case);
     let is_second_officer = pending_four_eyes(case, frame.now()).is_some_and(|item| item.adjudications.is_empty())
         && !has_ruled(frame, case);
-    let as_second_officer = actions.iter().copied().filter(|item| is_second_officer && item.ruling().is_some());
+    let as_second_officer = actions
+        .iter()
+        .copied()
+        .filter(|item| is_second_officer && item.ruling().is_some());
     let as_second_officer: Vec<_> = as_second_officer.collect();
     let releases = join_form_values(&[Action::Release, Action::EmergencyRelease]);
     html! {

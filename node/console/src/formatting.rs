@@ -154,7 +154,10 @@ pub(crate) fn format_decibans(milli_decibans: i32, show_plus_sign: bool) -> Stri
         _ if show_plus_sign => "+",
         _ => "",
     };
-    format!("{sign}{}", format_one_decimal((f64::from(milli_decibans) / 1000.0).abs()))
+    format!(
+        "{sign}{}",
+        format_one_decimal((f64::from(milli_decibans) / 1000.0).abs())
+    )
 }
 
 /// Returns the display name of an evidence source.

@@ -143,8 +143,8 @@ fn next_step_text(case: &pb::Inspection, entry: &pb::GateEntry) -> String {
 pub fn resolvable_by<'a>(case: &pb::Inspection, policy: &pb::Policy, entry: &'a pb::GateEntry) -> &'a str {
     // Each rule requires two officers for one ruling on cases with a given recommendation (`concluded`).
     let mut rules = policy.two_officers.iter();
-    let policy_requires_two = rules.any(|rule| rule.ruling() == pb::Ruling::Release &&
-        falls_under_tier(case, rule.concluded()));
+    let policy_requires_two =
+        rules.any(|rule| rule.ruling() == pb::Ruling::Release && falls_under_tier(case, rule.concluded()));
     match entry.closed_by.as_str() {
         "officer"
             if !["examination", "nqr_check"].contains(&entry.kind.as_str())

@@ -179,7 +179,8 @@ pub(crate) async fn reserve(
 /// Returns the cases that the user can decide now, in queue order.
 fn candidates<'a>(frame: &Frame, cases: &'a [pb::WaitingCase], previous_case: u64) -> Vec<&'a pb::Inspection> {
     let awaiting_ruling = cases.iter().filter(|waiting| !awaits_examination(waiting));
-    awaiting_ruling.filter_map(|waiting| waiting.inspection.as_ref())
+    awaiting_ruling
+        .filter_map(|waiting| waiting.inspection.as_ref())
         .filter(|case| case.number != previous_case && !has_ruled(frame, case))
         .filter(|case| active_reservation(case, frame.now()).is_none_or(|reserved| frame.is_current_user(&reserved.by)))
         .collect()
@@ -236,8 +237,9 @@ pub(crate) async fn reassign(
     let fields = Fields(fields);
     let assignee = match fields.get("to") {
         // Pages show names without the `person/` prefix.
-        assignee if !assignee.is_empty() && !assignee.contains('/') && !frame.authenticated_name.is_empty() =>
-            format!("person/{assignee}"),
+        assignee if !assignee.is_empty() && !assignee.contains('/') && !frame.authenticated_name.is_empty() => {
+            format!("person/{assignee}")
+        }
         assignee => assignee.to_owned(),
     };
     let request = pb::ReassignInspectionRequest {

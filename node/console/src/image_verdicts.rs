@@ -12,8 +12,8 @@ use crate::language::say;
 /// Returns whether any review is disputed, or found the image suspicious or unreadable and was not overruled. The case
 /// page shows such verdicts near the top, where they are visible without scrolling.
 pub(crate) fn is_adverse(case: &pb::Inspection) -> bool {
-    let has_adverse_outcome = |review: &pb::ImageReview| review.outcome() > pb::ImageVerdict::Clear &&
-        !review.overruled;
+    let has_adverse_outcome =
+        |review: &pb::ImageReview| review.outcome() > pb::ImageVerdict::Clear && !review.overruled;
     case.image_reviews
         .iter()
         .any(|review| has_adverse_outcome(review) || review.state() == State::Disputed)

@@ -88,8 +88,7 @@ pub(crate) fn reason(case: &pb::Inspection) -> String {
     };
     let decisive = headline.decisive.as_ref();
     let radiation_is_decisive = decisive.is_some_and(|item| item.modality() == pb::Modality::Radiation);
-    let is_confirmed_by_find =
-        matches!(&cause.reason, Some(Reason::ScoreReached(score))
+    let is_confirmed_by_find = matches!(&cause.reason, Some(Reason::ScoreReached(score))
             if was_found_in_examination(score.family, &cause.custom_family));
     let is_evidence_superseded = finds.is_some() && !radiation_is_decisive && (!flagged || is_confirmed_by_find);
     let evidence_first = flagged && finds.is_none() && headline.control() != Control::LeftUnreleased;

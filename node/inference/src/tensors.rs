@@ -192,7 +192,10 @@ fn output_values(response: &ModelInferResponse, name: &str) -> Result<Option<Vec
         }
         ("FP64", Some(raw), _) => {
             let (values, trailing_bytes) = raw.as_chunks();
-            (values.iter().map(|item| f64::from_le_bytes(*item)).collect(), trailing_bytes)
+            (
+                values.iter().map(|item| f64::from_le_bytes(*item)).collect(),
+                trailing_bytes,
+            )
         }
         ("FP32", None, Some(typed)) => (typed.fp32_contents.iter().map(|item| f64::from(*item)).collect(), &[]),
         ("FP64", None, Some(typed)) => (typed.fp64_contents.clone(), &[]),

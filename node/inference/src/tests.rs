@@ -179,7 +179,10 @@ fn declared_inputs_are_sent_row_major_and_little_endian() {
             "but it is FP32 [1, 1, 2, 3]",
         ),
         (vec![declared("image", "UINT8", &[-1; 4])], "as UINT8"),
-        (vec![any_size_image, declared("mask", "FP32", &[1])], "declares input `mask`"),
+        (
+            vec![any_size_image, declared("mask", "FP32", &[1])],
+            "declares input `mask`",
+        ),
     ] {
         let failure = request(&inputs).unwrap_err();
         assert!(

@@ -312,7 +312,11 @@ async fn incremental_and_interrupted_exports_produce_identical_files() {
             }
         }
         lake.run_export(&log, false).await.unwrap();
-        assert_eq!(lake.files().await, expected, "{entries} entries, {tables_written} tables");
+        assert_eq!(
+            lake.files().await,
+            expected,
+            "{entries} entries, {tables_written} tables"
+        );
     }
 }
 
@@ -325,7 +329,10 @@ async fn restored_cluster_supersedes_only_its_own_ports_files() {
     lake.run_export(&south, false).await.unwrap();
     let summary = lake.run_export(&restored, false).await.unwrap();
     let original_cluster = north.cluster.to_string();
-    assert_eq!((&summary.port, summary.superseded.as_ref()), (&original_cluster, Some(&original_cluster)));
+    assert_eq!(
+        (&summary.port, summary.superseded.as_ref()),
+        (&original_cluster, Some(&original_cluster))
+    );
 
     let expected = MemoryLake::from_log(&south).await;
     expected.run_export(&restored, false).await.unwrap();

@@ -183,7 +183,12 @@ async fn forward(
         loop {
             let count = from.read(&mut buffer).await?;
             let finishes_at = direction.transmit(count as u64, link.bits_per_second.load(Ordering::Relaxed));
-            if count == 0 || queue.send((finishes_at + link.delay, buffer[..count].to_vec())).await.is_err() {
+            if count == 0
+                || queue
+                    .send((finishes_at + link.delay, buffer[..count].to_vec()))
+                    .await
+                    .is_err()
+            {
                 return io::Result::Ok(());
             }
             if finishes_at > Instant::now() + READ_AHEAD {

@@ -43,7 +43,10 @@ pub(crate) fn add_checksum(sql: &mut Statements<'_>) -> Result<(), Error> {
         [],
         |row| row.try_into(),
     )?;
-    if oldest_traders.iter().all(|(stored, name)| *stored == pseudonym(&key, name)) {
+    if oldest_traders
+        .iter()
+        .all(|(stored, name)| *stored == pseudonym(&key, name))
+    {
         sql.run("INSERT INTO key_checksum VALUES (?)", [&Digest::of(&key).0[..]])?;
     }
     Ok(())

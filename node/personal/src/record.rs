@@ -88,7 +88,10 @@ impl Kind {
 
     /// Returns the kind with the given numeric code.
     pub fn from_code(code: u8) -> Option<Self> {
-        KIND_CODES.iter().find(|(known, _)| *known == code).map(|(_, kind)| *kind)
+        KIND_CODES
+            .iter()
+            .find(|(known, _)| *known == code)
+            .map(|(_, kind)| *kind)
     }
 }
 

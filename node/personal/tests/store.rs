@@ -109,7 +109,9 @@ fn erase_in_rounds(upgrade_in_round: Option<u64>) {
                 ),
             }
         };
-        let numbered: Vec<(u64, Record)> = (round * 500..(round + 1) * 500).map(|no| (no, make_record(no))).collect();
+        let numbered: Vec<(u64, Record)> = (round * 500..(round + 1) * 500)
+            .map(|no| (no, make_record(no)))
+            .collect();
         store.put(numbered.iter().map(|(_, record)| record)).unwrap();
         let (to_keep, to_remove): (Vec<_>, Vec<_>) = numbered.into_iter().partition(|(no, _)| no.is_multiple_of(3));
         let (orphans, erased) = to_remove.split_at(50);
@@ -250,7 +252,10 @@ fn lookup_by_name_excludes_other_parties_and_watch_lists() {
             .into_iter()
             .chain([Change::Paired(identification_number.id(), expected[0])]),
     );
-    expected.extend([identification_number.id(), add(&mut store, 5, Kind::Note, "see de 4711")]);
+    expected.extend([
+        identification_number.id(),
+        add(&mut store, 5, Kind::Note, "see de 4711"),
+    ]);
     assert_eq!(
         store.records_about("DE4711").unwrap(),
         store.records_about("Ana Roe").unwrap()
@@ -305,7 +310,10 @@ fn records_expire_with_their_inspection_or_owner() {
     };
     assert_eq!(expired(&store, 50, 0, 50), [ordinary]);
     apply(&mut store, 60, [Change::Erased(ordinary)]);
-    assert_eq!(expired(&store, 51, 51, 51), [with_find, seized, departed_late, lists[0].id()]);
+    assert_eq!(
+        expired(&store, 51, 51, 51),
+        [with_find, seized, departed_late, lists[0].id()]
+    );
 }
 
 #[test]
@@ -398,7 +406,10 @@ fn scanned_plate_is_found_by_trader_by_plate_number_and_by_expiry() {
     apply(&mut store, 50, [Change::Departed(InspectionNo(1))]);
     let (ordinary, found, lists) = (Timestamp(10), Timestamp(10), Timestamp(10));
     for (records, expected) in [
-        (store.records_about("Nordlicht"), vec![trader, scan_with_trader[0], scan_with_trader[1]]),
+        (
+            store.records_about("Nordlicht"),
+            vec![trader, scan_with_trader[0], scan_with_trader[1]],
+        ),
         (store.records_about("HH-B 2"), scan_without_trader.to_vec()),
         (
             store.expired(Cutoffs { ordinary, found, lists }, 100, |_| true),

@@ -466,7 +466,9 @@ fn examined_inspections_are_listed_with_all_their_records() {
             listed.push(case);
             false
         };
-        query.before = index.read(|reader| reader.search_examined(&query, take_one_per_page)).unwrap();
+        query.before = index
+            .read(|reader| reader.search_examined(&query, take_one_per_page))
+            .unwrap();
         assert_eq!(query.before, next_cursor);
     }
     let mut expected = log.inspections();

@@ -235,8 +235,9 @@ fn cloud_options(
     environment: impl Iterator<Item = (String, String)>,
 ) -> Result<BTreeMap<String, String>, String> {
     let vendor_vars = environment.filter(|(name, _)| ENV_PREFIXES.iter().any(|prefix| name.starts_with(prefix)));
-    let mut options: BTreeMap<String, String> =
-        vendor_vars.map(|(name, value)| (name.to_ascii_lowercase(), value)).collect();
+    let mut options: BTreeMap<String, String> = vendor_vars
+        .map(|(name, value)| (name.to_ascii_lowercase(), value))
+        .collect();
     if section.url.starts_with("s3")
         && options.contains_key("aws_profile")
         && !options.contains_key("aws_access_key_id")

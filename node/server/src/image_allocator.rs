@@ -27,7 +27,10 @@ pub(crate) async fn watch(consensus: Consensus, port_time: PortTime, stop: Cance
         consensus.leadership(),
         &stop,
         |term_ended| async move {
-            while tokio::time::timeout(POLL_INTERVAL, term_ended.cancelled()).await.is_err() {
+            while tokio::time::timeout(POLL_INTERVAL, term_ended.cancelled())
+                .await
+                .is_err()
+            {
                 allocate(consensus, port_time).await;
             }
         },

@@ -200,8 +200,12 @@ mod tests {
             })
         };
         supervise!(tasks, "counts", stop, [sender, read_batch], async move {
-            stop.run_until_cancelled(feed(ProjectionConsumer::new(sender, LeafCache::default(), 2), read_batch, 2))
-                .await;
+            stop.run_until_cancelled(feed(
+                ProjectionConsumer::new(sender, LeafCache::default(), 2),
+                read_batch,
+                2,
+            ))
+            .await;
         });
         drop(sender);
         let mut entries = Vec::new();

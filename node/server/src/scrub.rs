@@ -88,7 +88,8 @@ impl Scrubber {
                 .consensus
                 .readings_await_repair()
                 .then_some("readings fail their checksum or are gone");
-            self.health.set(StoreKind::Readings, StoreCondition::Damaged, readings_damage);
+            self.health
+                .set(StoreKind::Readings, StoreCondition::Damaged, readings_damage);
             let log_damage = self.consensus.log_damage().await;
             self.health
                 .set(StoreKind::DecisionLog, StoreCondition::Damaged, log_damage.as_deref());

@@ -177,7 +177,10 @@ pub(crate) async fn while_leader<F: Future<Output = ()>>(
             term_ended.cancel();
             channel_closed.unwrap_or(true)
         };
-        if futures::future::join(wait_for_term_end, work(term_ended.clone())).await.0 {
+        if futures::future::join(wait_for_term_end, work(term_ended.clone()))
+            .await
+            .0
+        {
             return;
         }
     }

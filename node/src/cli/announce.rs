@@ -366,7 +366,10 @@ impl AnnounceResult {
         let already_open_suffix = if self.response.known { ", already open" } else { "" };
         let summary = layout.key_values(&[
             ("container", self.announcement.equipment.to_string()),
-            ("inspection", format!("insp-{}{already_open_suffix}", self.response.inspection)),
+            (
+                "inspection",
+                format!("insp-{}{already_open_suffix}", self.response.inspection),
+            ),
             (
                 "document",
                 document

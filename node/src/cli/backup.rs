@@ -497,10 +497,9 @@ async fn back_up_to_directory(
     let exit = report_gaps_and_damage(created.personal, &created.damage);
     if with_readings && !readings.missing.is_empty() {
         let fetch_error = created.unasked.as_ref();
-        let reason = fetch_error
-            .map_or("none of the queried nodes has them".to_owned(), |reason| {
-                format!("they could not be fetched: {reason}")
-            });
+        let reason = fetch_error.map_or("none of the queried nodes has them".to_owned(), |reason| {
+            format!("they could not be fetched: {reason}")
+        });
         print_stderr(format!(
             "The backup lacks {} of {} raw readings; {reason}. To include them, repeat the backup while the other nodes are running, with --config, or with --endpoint and a node's or an auditor's --identity.",
             readings.missing.len(),

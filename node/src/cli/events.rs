@@ -339,7 +339,10 @@ mod tests {
             (None, Some(1_772_366_400_000))
         );
         assert_eq!(delivered_entries(&mut time_cursor, [event(7, "a")]), [7]);
-        assert_eq!((time_cursor.request.from_time_ms, &time_cursor.request.resume_token[..]), (None, "a"));
+        assert_eq!(
+            (time_cursor.request.from_time_ms, &time_cursor.request.resume_token[..]),
+            (None, "a")
+        );
         let token = cursor(Some("AQEx"));
         assert_eq!(
             (token.request.from_entry, token.request.resume_token.as_str()),
@@ -350,7 +353,10 @@ mod tests {
     #[test]
     fn cursor_skips_duplicates_and_keeps_latest_token() {
         let mut cursor = Cursor::new(None, 10, v1::WatchRequest::default());
-        assert_eq!(delivered_entries(&mut cursor, [event(10, "a"), event(12, "b")]), [10, 12]);
+        assert_eq!(
+            delivered_entries(&mut cursor, [event(10, "a"), event(12, "b")]),
+            [10, 12]
+        );
         assert_eq!(
             (cursor.request.from_entry, cursor.request.resume_token.as_str()),
             (None, "b")

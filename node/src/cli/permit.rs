@@ -74,7 +74,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: PermitC
         } => {
             let (context, transit_time) = (build_context(&options, None)?, format_duration(within));
             let extra_fields = json!({ "origin": from, "destination": to, "within_ms": within });
-            let message = format!("Routine transhipments and exports may move from {from} to {to} within {transit_time}");
+            let message =
+                format!("Routine transhipments and exports may move from {from} to {to} within {transit_time}");
             let request = v1::AddStandingPermitRequest {
                 context: to_proto_context(&context),
                 origin: from,

@@ -329,7 +329,9 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
                 || json!({ "name": name.to_string(), "certificates": count, "list": revocation_list }),
                 |_| {
                     let revocation_list = revocation_list.display();
-                    format!("Revoked {count} certificates of {name}. Copy {revocation_list} to every node (tls.revoked).")
+                    format!(
+                        "Revoked {count} certificates of {name}. Copy {revocation_list} to every node (tls.revoked)."
+                    )
                 },
             )?;
         }

@@ -83,14 +83,15 @@ pub(super) async fn save(cluster: &Cluster, output: &mut Output, target: Target,
         // inspection. If a device has several evidence entries in one pass, the source identifies only the last entry,
         // so earlier entries are requested by digest.
         let mut later_evidence = evidence_with_readings[index + 1..].iter();
-        let target = match later_evidence.any(|(entry, other)| entry.pass == evidence.pass && other.device == range.device) {
-            true => by_digest(digest),
-            false => ReadingTarget::Source(v1::ReadingSource {
-                inspection: inspection.number,
-                device: range.device.clone(),
-                pass: evidence.pass,
-            }),
-        };
+        let target =
+            match later_evidence.any(|(entry, other)| entry.pass == evidence.pass && other.device == range.device) {
+                true => by_digest(digest),
+                false => ReadingTarget::Source(v1::ReadingSource {
+                    inspection: inspection.number,
+                    device: range.device.clone(),
+                    pass: evidence.pass,
+                }),
+            };
         let readings = match fetch(cluster, &target).await {
             Ok(readings) => readings,
             Err(status) if status.code() == Code::NotFound => {

@@ -231,7 +231,10 @@ fn render_state(state: &v1::GetRecoveryResponse, layout: Layout) -> String {
         ("releases", releases.to_owned()),
         (
             "restored",
-            format!("{} from cluster {former_cluster}", format_date_time(state.restored_at_ms)),
+            format!(
+                "{} from cluster {former_cluster}",
+                format_date_time(state.restored_at_ms)
+            ),
         ),
     ];
     facts.extend((state.restored_until_ms > 0).then(|| {

@@ -69,12 +69,16 @@ fn is_independent(matches: &ArgMatches) -> bool {
     let Some((command, mut innermost_matches)) = matches.subcommand() else {
         return true;
     };
-    let command = innermost_matches.subcommand_name().filter(|_| command == "drill").unwrap_or(command);
+    let command = innermost_matches
+        .subcommand_name()
+        .filter(|_| command == "drill")
+        .unwrap_or(command);
     while let Some((_, child)) = innermost_matches.subcommand() {
         innermost_matches = child;
     }
     // A node's `--config` supplies both the endpoint and the identity; a gateway's does not.
-    let has_node_config = innermost_matches.try_contains_id("config").unwrap_or(false) && !matches!(command, "scanner" | "edi");
+    let has_node_config =
+        innermost_matches.try_contains_id("config").unwrap_or(false) && !matches!(command, "scanner" | "edi");
     has_node_config || INDEPENDENT_COMMANDS.contains(&command)
 }
 

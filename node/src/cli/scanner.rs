@@ -298,8 +298,9 @@ async fn check_cluster_has_scanner_lanes(cluster: &Cluster) -> Result<(), Failur
     match cluster.status().await?.cluster_version {
         active if active >= min_version => Ok(()),
         active => {
-            let message =
-                format!("--lane, --kind, --offset and --window need cluster version {min_version}, and {active} is active.");
+            let message = format!(
+                "--lane, --kind, --offset and --window need cluster version {min_version}, and {active} is active."
+            );
             Err(Failure::new(Exit::Precondition, message).with_hint("portcullis cluster upgrade status"))
         }
     }

@@ -179,7 +179,9 @@ impl Inputs {
             } else {
                 String::new()
             };
-            inputs.summary_rows.push(("size and type", format!("{code}{override_note}")));
+            inputs
+                .summary_rows
+                .push(("size and type", format!("{code}{override_note}")));
         }
         if let Some(file) = &args.image {
             let image = recordings::read_image(file, &inputs.container.manifest.size_type, args.pixel_size)?;

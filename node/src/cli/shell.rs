@@ -83,7 +83,9 @@ fn with_completion_values(command: clap::Command) -> clap::Command {
                 .map(|stage| &*words::stage(stage).leak())
                 .collect(),
             Some("kind") if is_set_device => DeviceKind::KEYWORDS.to_vec(),
-            Some("kind") if arg.get_possible_values().is_empty() => EVENT_KINDS.iter().copied().chain([CLEARANCE_CHANGED]).collect(),
+            Some("kind") if arg.get_possible_values().is_empty() => {
+                EVENT_KINDS.iter().copied().chain([CLEARANCE_CHANGED]).collect()
+            }
             _ => return arg,
         };
         arg.value_parser(PossibleValuesParser::new(values))

@@ -155,7 +155,10 @@ pub(super) fn add(root: clap::Command) -> clap::Command {
                     "release",
                     "Release a container; short for `adjudicate ID release`",
                 ))
-                .subcommand(decision_command("seize", "Seize a container; short for `adjudicate ID seize`"))
+                .subcommand(decision_command(
+                    "seize",
+                    "Seize a container; short for `adjudicate ID seize`",
+                ))
         });
     with_aliases(root)
 }

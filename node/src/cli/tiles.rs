@@ -101,7 +101,8 @@ fn resume(directory: &Path, previous_checkpoint: &Checkpoint) -> Result<Tiler, F
         partial.map(|tile| files::read(&directory.join(tile.path())).map_err(|failure| failure.with_hint(hint)));
     let contents: Vec<_> = contents.collect::<Result<_, _>>()?;
     let damaged = |message: String| files::failure(directory, message).with_hint(hint);
-    let tiler = Tiler::resume(previous_checkpoint.size, &contents).map_err(|error: Error| damaged(error.to_string()))?;
+    let tiler =
+        Tiler::resume(previous_checkpoint.size, &contents).map_err(|error: Error| damaged(error.to_string()))?;
     match tiler.root() == previous_checkpoint.root {
         true => Ok(tiler),
         false => Err(damaged("its tiles do not match the root of its checkpoint".to_owned())),

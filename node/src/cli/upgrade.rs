@@ -136,7 +136,9 @@ fn render_status(status: &v1::GetStatusResponse, upgrade: &v1::UpgradeStatus, la
         Progress::Waiting => {
             let outdated_members: Vec<_> = upgrade.behind.iter().map(|member| member.detail.as_str()).collect();
             layout.section("The upgrade cannot be finished yet", |layout| {
-                let lines = outdated_members.iter().map(|detail| layout.paragraph(&sanitize_text(detail)));
+                let lines = outdated_members
+                    .iter()
+                    .map(|detail| layout.paragraph(&sanitize_text(detail)));
                 lines.collect::<Vec<_>>().join("\n")
             })
         }

@@ -341,7 +341,9 @@ fn render_webhooks(webhooks: &[v1::Webhook], layout: Layout) -> String {
     for webhook in webhooks {
         let describe_overlap = |until| format!("the previous secret also signs until {}", layout.format_time(until));
         let problem = Some(webhook.problem.clone()).filter(|problem| !problem.is_empty());
-        let notes = problem.into_iter().chain(webhook.previous_secret_until_ms.map(describe_overlap));
+        let notes = problem
+            .into_iter()
+            .chain(webhook.previous_secret_until_ms.map(describe_overlap));
         lines.extend(notes.map(|note| layout.paragraph(&format!("{}: {note}", webhook.name))));
     }
     lines.join("\n")

@@ -57,7 +57,12 @@ impl EventTracker {
             ("assigned", Some(inspection), Some(lane)) => {
                 // A container may arrive at a different lane than the scheduler assigned. That lane then claims it,
                 // which replaces the earlier assignment, unless the container is already being scanned.
-                if event.claimed && !self.scanning_inspection_by_lane.values().any(|scanned| *scanned == inspection) {
+                if event.claimed
+                    && !self
+                        .scanning_inspection_by_lane
+                        .values()
+                        .any(|scanned| *scanned == inspection)
+                {
                     self.assigned_lanes.remove(&inspection);
                 }
                 self.double_assigned += u64::from(self.assigned_lanes.insert(inspection, lane).is_some());

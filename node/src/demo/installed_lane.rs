@@ -129,7 +129,8 @@ impl InstalledLane {
                     let (folder, visit, seed) = (self.folder.clone(), visit.clone(), event.entry);
                     tokio::task::spawn_blocking(move || write_records(&folder, &visit, seed)).await??;
                 }
-                let is_done = event.equipment == next.equipment.as_str() && (is_directed_here || event.decided.is_some());
+                let is_done =
+                    event.equipment == next.equipment.as_str() && (is_directed_here || event.decided.is_some());
                 if is_directed_here || is_done {
                     tokio::time::sleep(interval).await;
                 }

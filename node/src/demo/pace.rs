@@ -31,7 +31,9 @@ pub(super) fn choose_speed(args: &DemoArgs) -> f64 {
         Sensors::All => f64::from(containers) * seconds_per_container(args),
         Sensors::Basic => 0.0,
     };
-    (simulated_duration_s / TARGET_DURATION_S.max(processing_time_s)).clamp(1.0, 600.0).round()
+    (simulated_duration_s / TARGET_DURATION_S.max(processing_time_s))
+        .clamp(1.0, 600.0)
+        .round()
 }
 
 /// Estimates the real time in seconds that this machine needs to process one container.

@@ -43,7 +43,8 @@ impl Progress {
         let since_sample = elapsed.saturating_sub(self.last_sample.1);
         if since_sample >= Duration::from_secs(2) {
             // The count can decrease: a released container becomes undecided again if it is referred for a scan.
-            self.decisions_per_minute = decided.saturating_sub(self.last_sample.0) as f64 * 60.0 / since_sample.as_secs_f64();
+            self.decisions_per_minute =
+                decided.saturating_sub(self.last_sample.0) as f64 * 60.0 / since_sample.as_secs_f64();
             self.last_sample = (decided, elapsed);
         }
         let Some(bar) = &self.bar else { return };

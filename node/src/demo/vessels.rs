@@ -96,7 +96,8 @@ pub(super) fn with_vessel_call(mut visit: Visit, start: Timestamp) -> Visit {
 pub(super) fn documents_at_sea(visits: &[Visit], start: Timestamp) -> Vec<String> {
     let mut documents = Vec::new();
     for ((call, declared), visits) in AT_SEA.into_iter().zip(visits.chunks(CONTAINERS_PER_VESSEL)) {
-        let stowage_segments = |(slot, visit)| format!("LOC+147+001{slot:02}82'LOC+11+{PORT}'{}", equipment_segment(visit));
+        let stowage_segments =
+            |(slot, visit)| format!("LOC+147+001{slot:02}82'LOC+11+{PORT}'{}", equipment_segment(visit));
         let plan = String::from_iter((1..).zip(visits).map(stowage_segments));
         documents.push(call.message(start, ("BAPLIE", &format!("+PLAN{}", call.0), 61), &plan));
         let declared = &visits[..declared.min(visits.len())];
@@ -113,7 +114,10 @@ pub(super) fn documents_at_sea(visits: &[Visit], start: Timestamp) -> Vec<String
 fn equipment_segment(visit: &Visit) -> String {
     let manifest = &visit.announcement.manifest;
     let full_or_empty_code = if manifest.empty { 4 } else { 5 };
-    format!("EQD+CN+{}+{}++3+{full_or_empty_code}'", visit.equipment, manifest.size_type)
+    format!(
+        "EQD+CN+{}+{}++3+{full_or_empty_code}'",
+        visit.equipment, manifest.size_type
+    )
 }
 
 /// Builds the segments of one bill of lading, using the parties of its first container.

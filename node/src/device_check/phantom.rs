@@ -303,7 +303,13 @@ fn check_extent(field: &str, pixels: u32, pixel_um: u32, expected: usize) -> Che
     let wrong_units = [(1e-3, "millimetres"), (1e-4, "centimetres"), (1e3, "nanometres")];
     let expected = expected as f64 * f64::from(picture::PIXEL_UM);
     let unit = "micrometres at the middle of the container";
-    let check = check_value(field, f64::from(pixels) * f64::from(pixel_um), expected, unit, &wrong_units);
+    let check = check_value(
+        field,
+        f64::from(pixels) * f64::from(pixel_um),
+        expected,
+        unit,
+        &wrong_units,
+    );
     let found = match check.grade {
         Grade::Passed => format!("{pixels} pixels of {pixel_um}"),
         _ => format!("{pixels} pixels of {pixel_um} make {}", check.found),

@@ -92,7 +92,11 @@ impl LaneStallMonitor {
                 ),
             ),
         };
-        Some(Check::new("The port's lanes had a node and their devices", passed, found))
+        Some(Check::new(
+            "The port's lanes had a node and their devices",
+            passed,
+            found,
+        ))
     }
 }
 

@@ -139,8 +139,10 @@ impl LogReader {
         if is_observe_only_result {
             self.conclusions += 1;
         }
-        if let (Some(may_leave), [inspection]) = (event.may_leave.or(is_observe_only_result.then_some(false)), &event.inspections[..])
-        {
+        if let (Some(may_leave), [inspection]) = (
+            event.may_leave.or(is_observe_only_result.then_some(false)),
+            &event.inspections[..],
+        ) {
             let inspection = InspectionNo(*inspection);
             let equipment = event.equipment_id.parse().map_err(|_| invalid("container"))?;
             let leaf = Leaf {

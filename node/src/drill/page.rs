@@ -64,7 +64,11 @@ impl Report {
     /// Draws a bar chart of acknowledged writes per second, with the fault periods shaded in the background.
     fn chart(&self) -> Markup {
         // Drop the last second, which is incomplete.
-        let counts = self.writes.each_second.split_last().map_or(&[][..], |(_, complete_seconds)| complete_seconds);
+        let counts = self
+            .writes
+            .each_second
+            .split_last()
+            .map_or(&[][..], |(_, complete_seconds)| complete_seconds);
         let max_count = counts.iter().copied().fold(1, u32::max);
         let bar_spacing = WIDTH / counts.len().max(1) as f64;
         let x = |ms: u64| ms as f64 / 1000.0 * bar_spacing;

@@ -97,7 +97,14 @@ impl DrillRun {
             }
             let faults_ended_at = injector.inject_all(drill, self.screening_timeout()).await;
             let newest = writers.results().newest_entry();
-            let recovery = wait_for_recovery(members, newest, &alarms_before, faults_ended_at, self.recovery_timeout()).await;
+            let recovery = wait_for_recovery(
+                members,
+                newest,
+                &alarms_before,
+                faults_ended_at,
+                self.recovery_timeout(),
+            )
+            .await;
             observations
                 .expectations
                 .push(evaluate::check_recovery(drill, &recovery));
@@ -125,7 +132,8 @@ impl DrillRun {
         members.end_faults(Some(entry)).await;
         if let Some(cause) = &observations.abort_reason {
             print_stderr(format!("Reverting all faults: {cause}. Ctrl-C exits without a report."));
-            let recovery = wait_for_recovery(members, entry, &alarms_before, Instant::now(), self.recovery_timeout()).await;
+            let recovery =
+                wait_for_recovery(members, entry, &alarms_before, Instant::now(), self.recovery_timeout()).await;
             observations
                 .expectations
                 .push(evaluate::check_recovery(drill, &recovery));

@@ -107,6 +107,9 @@ mod tests {
     fn only_host_routes_count_as_own_addresses() {
         let routes =
             " |-- 10.0.0.0\n /24 link UNICAST\n |-- 10.0.0.5\n /32 host LOCAL\n |-- 127.0.0.1\n /32 host LOCAL\n";
-        assert_eq!(parse_local_addresses(&routes.repeat(2)), [IpAddr::from([10_u8, 0, 0, 5])]);
+        assert_eq!(
+            parse_local_addresses(&routes.repeat(2)),
+            [IpAddr::from([10_u8, 0, 0, 5])]
+        );
     }
 }

@@ -551,7 +551,12 @@ async fn four_eyes_approval_and_secrecy_survive_failover_and_restore() {
     assert_no_secrets(office);
 
     Box::pin(restore_and_confirm_with_two_officers(office, &eva, &invitation)).await;
-    Box::pin(assert_takeovers_fail_after_restore(office, &eva, &admin_controlled_accounts)).await;
+    Box::pin(assert_takeovers_fail_after_restore(
+        office,
+        &eva,
+        &admin_controlled_accounts,
+    ))
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

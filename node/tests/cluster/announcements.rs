@@ -217,5 +217,8 @@ async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() 
 
     let events = cluster.events(1, 0, cluster.converged_log_head().await.size).await;
     let may_leave_history: Vec<bool> = events.iter().filter_map(|event| event.may_leave).collect();
-    assert!(may_leave_history.ends_with(&[true, false, true, false]), "{may_leave_history:?}");
+    assert!(
+        may_leave_history.ends_with(&[true, false, true, false]),
+        "{may_leave_history:?}"
+    );
 }

@@ -61,9 +61,13 @@ async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
     run_as(&port, ana, &format!("policy activate {file}")).await.ok_json();
     let rows = format!("container,goods,consignee\n{CONTAINER},flour,Okonkwo\n{OTHER_CONTAINER},tyres,Lindqvist\n");
     std::fs::write(&list, rows).unwrap();
-    run_as(&port, terminal_system, &format!("announce --declaration {list} --terminal T1"))
-        .await
-        .ok_json();
+    run_as(
+        &port,
+        terminal_system,
+        &format!("announce --declaration {list} --terminal T1"),
+    )
+    .await
+    .ok_json();
     std::fs::write(&key, run_as(&port, ana, "log key").await.stdout).unwrap();
     std::fs::write(&checkpoint, run_as(&port, ana, "log checkpoint").await.stdout).unwrap();
     eventually("the container is selected and can be referred", async || {
@@ -196,7 +200,9 @@ async fn demo_log_verifies_and_a_tampered_reading_fails_at_its_entry() {
     let first: Value = serde_json::from_str(concluded.stdout.lines().next().unwrap()).unwrap();
     let (key, period_pack, case) = (path("key"), path("period"), path("case"));
     std::fs::write(&key, run(&format!("log key {connection}")).await.stdout).unwrap();
-    run(&format!("audit export --to {period_pack} {connection}")).await.ok_json();
+    run(&format!("audit export --to {period_pack} {connection}"))
+        .await
+        .ok_json();
     let number = &first["inspections"][0];
     run(&format!("audit export --case {number} --to {case} {connection}"))
         .await

@@ -174,8 +174,8 @@ async fn backup_under_load_restores_with_the_same_node_id() {
     let announce_forever = async {
         let mut number = 0;
         loop {
-            let requests =
-                (number..number + 50).map(|serial| announce_request(&format!("load-{serial}"), &format!("LOAD{serial}"), "T9"));
+            let requests = (number..number + 50)
+                .map(|serial| announce_request(&format!("load-{serial}"), &format!("LOAD{serial}"), "T9"));
             let requests: Vec<_> = requests.collect();
             let responses = requests.iter().map(|request| cluster.announce(request));
             futures::future::join_all(responses).await;

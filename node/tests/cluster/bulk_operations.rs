@@ -24,7 +24,8 @@ const SECOND_VESSEL: Vessel = Vessel::new("STORM PETREL", "ZZB202", "555W");
 async fn bulk_operations_each_take_one_command() {
     let fixture = Box::pin(WeekFixture::start()).await;
     for (name, role) in [("cora", "officer"), ("otto", "operator")] {
-        fixture.port
+        fixture
+            .port
             .issue_certificate(&fixture.port.path("pki"), "person", name)
             .await;
         fixture.port.grant(&format!("person/{name}"), role, &[]).await;
@@ -46,19 +47,23 @@ async fn assert_denied(fixture: &WeekFixture, user: &str, command: &str) {
 
 async fn vessel_calls_are_moved_and_cancelled(fixture: &WeekFixture) {
     let all = [EXAMINED, SIBLING, MISSING];
-    fixture.send(
-        &T1,
-        &FIRST_VESSEL.manifest("M1", 9, &[Cargo::new("EXL100", &all, "COFFEE").shipped_by(SHIPPER)]),
-    )
-    .await;
-    fixture.send(
-        &T1,
-        &SECOND_VESSEL.manifest("M2", 9, &[Cargo::new("EXL200", &[ON_CANCELLED_CALL], "TEA")]),
-    )
-    .await;
-    fixture.wait_for_status(&T1, &[EXAMINED, SIBLING, MISSING, ON_CANCELLED_CALL], RELEASED)
+    fixture
+        .send(
+            &T1,
+            &FIRST_VESSEL.manifest("M1", 9, &[Cargo::new("EXL100", &all, "COFFEE").shipped_by(SHIPPER)]),
+        )
         .await;
-    fixture.assert_fails(OPERATOR, "vessel cancel PETREL --reason storm", "2 calls match")
+    fixture
+        .send(
+            &T1,
+            &SECOND_VESSEL.manifest("M2", 9, &[Cargo::new("EXL200", &[ON_CANCELLED_CALL], "TEA")]),
+        )
+        .await;
+    fixture
+        .wait_for_status(&T1, &[EXAMINED, SIBLING, MISSING, ON_CANCELLED_CALL], RELEASED)
+        .await;
+    fixture
+        .assert_fails(OPERATOR, "vessel cancel PETREL --reason storm", "2 calls match")
         .await;
     let command = "vessel move 101W --to T2 --reason berth";
     assert_denied(fixture, T1.identity, command).await;
@@ -67,11 +72,14 @@ async fn vessel_calls_are_moved_and_cancelled(fixture: &WeekFixture) {
     let cancelled = fixture.run_ok(T1.identity, "vessel cancel 555W --reason storm").await;
     assert_eq!(cancelled["changed"], 1, "{cancelled}");
     fixture.wait_for_status(&T2, &all, RELEASED).await;
-    fixture.wait_for_status(&T1, &[EXAMINED, ON_CANCELLED_CALL], WAITING).await;
+    fixture
+        .wait_for_status(&T1, &[EXAMINED, ON_CANCELLED_CALL], WAITING)
+        .await;
 }
 
 async fn discharge_flags_shortlanded_and_overlanded_containers(fixture: &WeekFixture) {
-    fixture.send(&T2, &FIRST_VESSEL.discharge_report("D1", &[EXAMINED, SIBLING, SURPLUS]))
+    fixture
+        .send(&T2, &FIRST_VESSEL.discharge_report("D1", &[EXAMINED, SIBLING, SURPLUS]))
         .await;
     let shown = fixture.run_ok(OFFICER, "vessel show 101W").await;
     for (flag, container) in [("shortlanded", MISSING), ("overlanded", SURPLUS)] {
@@ -115,7 +123,8 @@ async fn withdraw(fixture: &WeekFixture, cause: &str, containers: u32) {
 async fn a_wrong_list_is_withdrawn(fixture: &WeekFixture) {
     let list = fixture.port.path("wrong.csv");
     std::fs::write(&list, format!("Name\n{SHIPPER}\n")).unwrap();
-    fixture.port
+    fixture
+        .port
         .run_as(OFFICER, &["watchlist", "import", "wrong-list", &list])
         .await
         .ok_json();
@@ -128,26 +137,29 @@ async fn a_wrong_list_is_withdrawn(fixture: &WeekFixture) {
 
 async fn a_wrong_find_is_withdrawn(fixture: &WeekFixture) {
     for ruling in ["hold", "seize"] {
-        fixture.run_ok(
-            OFFICER,
-            &format!("inspection adjudicate {EXAMINED} {ruling} --reason powder"),
-        )
-        .await;
+        fixture
+            .run_ok(
+                OFFICER,
+                &format!("inspection adjudicate {EXAMINED} {ruling} --reason powder"),
+            )
+            .await;
     }
     fixture.wait_until_blocked(SIBLING, "related_find").await;
     let cause = format!("--find {EXAMINED}");
-    fixture.assert_fails(
-        OFFICER,
-        &format!("selection withdraw {cause} --reason early"),
-        "WRONG_STAGE",
-    )
-    .await;
-    for officer in [OFFICER, SECOND_OFFICER] {
-        fixture.run_ok(
-            officer,
-            &format!("inspection reverse-seizure {EXAMINED} --reason flour"),
+    fixture
+        .assert_fails(
+            OFFICER,
+            &format!("selection withdraw {cause} --reason early"),
+            "WRONG_STAGE",
         )
         .await;
+    for officer in [OFFICER, SECOND_OFFICER] {
+        fixture
+            .run_ok(
+                officer,
+                &format!("inspection reverse-seizure {EXAMINED} --reason flour"),
+            )
+            .await;
     }
     withdraw(fixture, &cause, 2).await;
 }

@@ -368,7 +368,8 @@ async fn external_witness_cosigns_and_its_failures_raise_an_alarm() {
         eventually("the alarm reflects the state of the witness", async || {
             let alarms = run_as_auditor(&["alarm", "ls"]).await.json();
             let mut all = alarms["alarms"].as_array().unwrap().iter();
-            let active_alarm = all.find(|item| item["name"] == "witness:audit.example/w" && item["returned_at_ms"].is_null());
+            let active_alarm =
+                all.find(|item| item["name"] == "witness:audit.example/w" && item["returned_at_ms"].is_null());
             match (active_alarm.and_then(|item| item["detail"].as_str()), expected) {
                 (None, None) => Ok(()),
                 (Some(detail), Some(expected)) if detail.contains(expected) => Ok(()),

@@ -111,7 +111,10 @@ async fn command_aliases_and_csv_output_work() {
     assert!(csv("search coffee").await.is_empty());
     assert_eq!(run("search bananas --origin Ecuador").await.code, Some(1));
     let summary = run("case BOX -o table").await.stdout;
-    assert!(summary.contains("bananas") && !summary.contains("Timeline"), "{summary}");
+    assert!(
+        summary.contains("bananas") && !summary.contains("Timeline"),
+        "{summary}"
+    );
     assert!(run("show BOX --full -o table").await.stdout.contains("Timeline"));
 
     assert_eq!(run("hold add BOX --reason tip -o csv").await.code, Some(2));

@@ -59,7 +59,12 @@ impl BrowserTools {
         let tip_off_line = demo.wait_for_line("tip-off ").await;
         let script = format!("{}/tests/support/{script}", env!("CARGO_MANIFEST_DIR"));
         let mut script = Command::new(self.python)
-            .args(["-B", &script, &self.browser, tip_off_line.split_whitespace().nth(1).unwrap()])
+            .args([
+                "-B",
+                &script,
+                &self.browser,
+                tip_off_line.split_whitespace().nth(1).unwrap(),
+            ])
             .args(addresses)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -125,7 +130,13 @@ async fn shift_workflow_with_tls_and_four_eyes_release_during_failover() {
     };
     let (officer_link, senior_officer_link) = (link("officer").await, link("senior-officer").await);
     let analyst_link = link("analyst").await;
-    let mut shift_script = tools.start("console.py", &demo, &[&officer_link, &senior_officer_link, &analyst_link]).await;
+    let mut shift_script = tools
+        .start(
+            "console.py",
+            &demo,
+            &[&officer_link, &senior_officer_link, &analyst_link],
+        )
+        .await;
     shift_script.wait_for_step("first").await;
     assert_downloads_are_logged(&demo).await;
     let (leader, term) = eventually("all nodes are healthy", async || {
@@ -258,7 +269,10 @@ async fn assert_downloads_are_logged(demo: &Demo) {
         portcullis(&[arguments, &connection].concat(), DEADLINE).await.ok_json()
     };
     let tip_off_line = demo.wait_for_line("tip-off ").await;
-    let (container, to) = (tip_off_line.split_whitespace().nth(1).unwrap(), demo.dir.join("download"));
+    let (container, to) = (
+        tip_off_line.split_whitespace().nth(1).unwrap(),
+        demo.dir.join("download"),
+    );
     let saved = run_as(
         "person-officer-3",
         &["inspection", "readings", container, "--to", to.to_str().unwrap()],

@@ -103,7 +103,11 @@ async fn correct_driver_passes_and_wrong_unit_is_reported() {
         assert_eq!(code, Some(if should_pass { 0 } else { 12 }));
         let failures = checks_with_result(&output, "wrong");
         let mentions_unit = failures.iter().any(|failure| failure.contains("per cent"));
-        assert_eq!((failures.is_empty(), mentions_unit), (should_pass, !should_pass), "{failures:?}");
+        assert_eq!(
+            (failures.is_empty(), mentions_unit),
+            (should_pass, !should_pass),
+            "{failures:?}"
+        );
     }
 }
 

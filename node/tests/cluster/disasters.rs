@@ -96,7 +96,10 @@ async fn removing_last_replicas_needs_force_and_readings_can_be_reimported() {
         std::fs::remove_dir_all(cluster.nodes[extra].data_dir().join("blobs")).unwrap();
         cluster.node(*extra).start();
     }
-    let (live_node, dead_nodes) = (nodes_without_replica[0], [replica_nodes[0].to_string(), replica_nodes[1].to_string()]);
+    let (live_node, dead_nodes) = (
+        nodes_without_replica[0],
+        [replica_nodes[0].to_string(), replica_nodes[1].to_string()],
+    );
     wait_for_status(&cluster, live_node, "both are down", |status| {
         status["troubles"].as_array().unwrap().len() == 2 && status["health"] == "degraded"
     })
@@ -124,7 +127,10 @@ async fn removing_last_replicas_needs_force_and_readings_can_be_reimported() {
     assert_eq!(status["health"], "degraded");
     eventually("an alarm reports the lost readings", async || {
         let alarms = run_on(&cluster, live_node, &["alarm", "ls"]).await.stdout;
-        alarms.contains(&format!("lost:{reading_count}")).then_some(()).ok_or(alarms)
+        alarms
+            .contains(&format!("lost:{reading_count}"))
+            .then_some(())
+            .ok_or(alarms)
     })
     .await;
 

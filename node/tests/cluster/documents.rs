@@ -170,7 +170,12 @@ async fn assert_vessel_reports_end_and_start_visits(port: &TestSeaport) {
     // equipment status. Statuses 5 and 14 mean that the container was only restowed.
     let report = |name: &str, function, moves: &[(&str, u8)]| {
         let equipment_segment = |(id, status): &(&str, u8)| format!("EQD+CN+{id}+45G1++{status}+5'");
-        interchange("COARRI", name, function, &moves.iter().map(equipment_segment).collect::<String>())
+        interchange(
+            "COARRI",
+            name,
+            function,
+            &moves.iter().map(equipment_segment).collect::<String>(),
+        )
     };
     let (waiting, released, unknown) = ("VSLU000001", "VSLU000002", "VSLU000003");
     let stowed = stowage_plan(9, &[(waiting, "NLRTM"), (released, "NLRTM")]).replace("+P1+", "+P2+");
@@ -214,7 +219,13 @@ async fn assert_vessel_reports_end_and_start_visits(port: &TestSeaport) {
     );
     let next_voyage = |document: String| document.replace("+V12+", "+V13+");
     assert_eq!(
-        apply(&next_voyage(minimal_manifest("M2", &arrival_segments(eta), released, "NLRTM"))).await,
+        apply(&next_voyage(minimal_manifest(
+            "M2",
+            &arrival_segments(eta),
+            released,
+            "NLRTM"
+        )))
+        .await,
         json!({ "announced": 1 })
     );
     assert_ne!(get_inspection(port, released).await["number"], first_visit);
@@ -350,7 +361,9 @@ async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
     assert_eq!(apply(&gate_out).await, json!({ "left_unreleased": 1 }));
 
     assert_denied(
-        &port.run_as(TERMINAL_SYSTEM, &["privacy", "documents", CONTAINERS[0]]).await,
+        &port
+            .run_as(TERMINAL_SYSTEM, &["privacy", "documents", CONTAINERS[0]])
+            .await,
         "NOT_PERMITTED",
     );
     let originals = async || {

@@ -312,7 +312,10 @@ async fn faults_are_cleared_when_the_drill_process_dies_or_the_quorum_margin_is_
 
     let overlapping_drill = run(&["drill", "run", "slow-disks"]).await;
     assert_eq!(overlapping_drill.code, Some(16), "{overlapping_drill:?}");
-    assert!(overlapping_drill.stderr.contains("is under way"), "{overlapping_drill:?}");
+    assert!(
+        overlapping_drill.stderr.contains("is under way"),
+        "{overlapping_drill:?}"
+    );
     let mut client = DrillServiceClient::new(cluster.nodes[&1].channel.clone());
     let state = client
         .get_drill(deadline(pb::GetDrillRequest::default(), RPC_TIMEOUT))

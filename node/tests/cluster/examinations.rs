@@ -217,7 +217,9 @@ async fn nqr_alarm_is_recorded_and_requires_a_new_examination_and_two_officers()
     // lines.
     let samples = port.path("samples");
     let write_samples = ["evaluate", "nqr", "--samples-to", &samples];
-    portcullis(&write_samples, crate::tls_cluster::COMMAND_TIMEOUT).await.ok_json();
+    portcullis(&write_samples, crate::tls_cluster::COMMAND_TIMEOUT)
+        .await
+        .ok_json();
     let record = |name: &str| format!("inspection record-nqr {CONTAINER} {samples}/{name}.jsonl --package {name}");
     let spectral_lines_file = port.path("lines.csv");
     let rows = "substance,family,khz,khz_tolerance,hz_per_k,hz_per_k_tolerance,width_hz,decay_ms,moles_per_kg,source
@@ -241,7 +243,10 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
     };
     assert_eq!(release_conditions().await, "nqr_check examination");
     std::fs::write(&spectral_lines_file, rows).unwrap();
-    assert_eq!(run_as(&port, ben, &record_with_spectral_lines).await.ok_json()["result"], "no_alarm");
+    assert_eq!(
+        run_as(&port, ben, &record_with_spectral_lines).await.ok_json()["result"],
+        "no_alarm"
+    );
     assert_eq!(release_conditions().await, "examination");
     let in_tin = run_as(&port, ben, &record("cocaine-in-tin")).await.ok_json();
     assert_eq!(in_tin["result"], "inconclusive");
@@ -252,7 +257,10 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
         .await
         .ok_json();
 
-    assert_fails_with(&run_as(&port, terminal_system, &record("cocaine")).await, "NOT_PERMITTED");
+    assert_fails_with(
+        &run_as(&port, terminal_system, &record("cocaine")).await,
+        "NOT_PERMITTED",
+    );
     // The second request retries the first. The third is a separate alarm, which arrives while the examination ordered
     // by the first is still pending.
     for id in ["nqr-1", "nqr-1", "nqr-2"] {

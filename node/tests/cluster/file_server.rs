@@ -72,7 +72,9 @@ async fn start_samba(dir: &Path, port: u16) -> ProcessGroup {
     let text = format!(
         "[global]\ninterfaces = 127.0.0.1\nbind interfaces only = yes\nsmb ports = {port}\nmap to guest = bad user\n\
          guest account = root\nload printers = no\n{}[scans]\npath = {}/export\nguest ok = yes\n",
-        directory_settings.map(|key| format!("{key} = {}\n", runtime_dir.display())).concat(),
+        directory_settings
+            .map(|key| format!("{key} = {}\n", runtime_dir.display()))
+            .concat(),
         dir.display()
     );
     fs::write(&config, text).unwrap();

@@ -233,9 +233,17 @@ async fn a_barrier_stays_closed_for_a_clean_scan_and_opens_with_the_confirmation
         ToDevice::Barrier { open, .. } => Some(open),
         _ => None,
     };
-    assert!(!controller.expect_message("the order during the freeze", barrier_open_flag).await);
+    assert!(
+        !controller
+            .expect_message("the order during the freeze", barrier_open_flag)
+            .await
+    );
     for officer in ["ana", "ben"] {
         confirm(&cluster, officer).await.ok_json();
     }
-    assert!(controller.expect_message("the order after the freeze", barrier_open_flag).await);
+    assert!(
+        controller
+            .expect_message("the order after the freeze", barrier_open_flag)
+            .await
+    );
 }

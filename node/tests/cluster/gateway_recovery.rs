@@ -357,7 +357,12 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
             .to_string()
             .contains(new_container)
     );
-    let call = ["--json", "{}", "--header", &format!("portcullis-cluster: {former_cluster_id}")];
+    let call = [
+        "--json",
+        "{}",
+        "--header",
+        &format!("portcullis-cluster: {former_cluster_id}"),
+    ];
     for (node, expected) in [(MAIN, "clusterId"), (RECOVERY, "OTHER_CLUSTER")] {
         assert_contains_all(
             &sites

@@ -176,12 +176,23 @@ async fn assert_log_is_isolated(port: &TestSeaport) {
     for (events, hidden_container, may_leave_after_move) in [(&t1_events, FOREIGN, false), (&t2_events, HELD, true)] {
         assert!((0..).zip(events).all(|(entry, event)| event["entry"] == entry));
         let text = json!(events).to_string();
-        assert!(!text.contains(hidden_container) && !leaks_officer_details(&text), "{text}");
+        assert!(
+            !text.contains(hidden_container) && !leaks_officer_details(&text),
+            "{text}"
+        );
         let moved = events.iter().find(|event| event["kind"] == "amended").unwrap();
         assert_eq!(moved["may_leave"], may_leave_after_move);
     }
-    let event_for = |container: &str| officer_events.iter().find(|event| event["equipment_id"] == container).unwrap();
-    let ruling = officer_events.iter().find(|event| event.to_string().contains(REASON)).unwrap();
+    let event_for = |container: &str| {
+        officer_events
+            .iter()
+            .find(|event| event["equipment_id"] == container)
+            .unwrap()
+    };
+    let ruling = officer_events
+        .iter()
+        .find(|event| event.to_string().contains(REASON))
+        .unwrap();
     for command in ["log entry", "log proof"] {
         let read = async |event: &Value| run_as(port, T1, &format!("{command} {}", event["entry"])).await;
         let own = read(event_for(HELD)).await;

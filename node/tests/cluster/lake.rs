@@ -36,7 +36,10 @@ fn section_rows<'a>(report: &'a Value, id: &str) -> &'a [Value] {
 }
 
 fn count(report: &Value, id: &str) -> u64 {
-    let row = section_rows(report, "counts").iter().find(|row| row["id"] == id).unwrap();
+    let row = section_rows(report, "counts")
+        .iter()
+        .find(|row| row["id"] == id)
+        .unwrap();
     row["cells"]["value"]["value"].as_f64().unwrap() as u64
 }
 

@@ -115,7 +115,9 @@ async fn trained_model_scores_manifests_on_every_node_and_survives_a_crash() {
     let findings: Vec<_> = findings
         .filter(|finding| finding.code == "DECLARATION_WEIGHED")
         .collect();
-    let [finding] = &findings[..] else { panic!("{findings:?}") };
+    let [finding] = &findings[..] else {
+        panic!("{findings:?}")
+    };
     assert_eq!(finding.field, "narcotics");
     // The weight of evidence for narcotics, in milli-decibans.
     let weight = model_evidence.total.unwrap().weights.unwrap().narcotics;

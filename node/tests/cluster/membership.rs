@@ -202,7 +202,10 @@ async fn replaced_node_leaves_once_its_replacement_is_a_voter(cluster: &mut Clus
     assert!(!old_node.wait_for_exit().await);
     let drain_removed_node = cluster_command(cluster, 5, &["drain", &old_id.to_string()]).await;
     assert_eq!(drain_removed_node.code, Some(6), "{drain_removed_node:?}");
-    assert!(drain_removed_node.stderr.contains("NODE_REMOVED"), "{drain_removed_node:?}");
+    assert!(
+        drain_removed_node.stderr.contains("NODE_REMOVED"),
+        "{drain_removed_node:?}"
+    );
     cluster.wait_until_ready().await;
 }
 

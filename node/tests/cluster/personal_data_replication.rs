@@ -127,7 +127,10 @@ async fn losing_the_only_replica_blocks_removal_and_is_reported_and_recoverable(
 
     let incomplete_backup = back_up(&cluster, node).await;
     assert_eq!(
-        (incomplete_backup.code, &incomplete_backup.json()["personal_records_missing"]),
+        (
+            incomplete_backup.code,
+            &incomplete_backup.json()["personal_records_missing"]
+        ),
         (Some(1), &missing)
     );
     let checked = run(&format!("cluster check-backup --from {url}")).await;
@@ -162,7 +165,12 @@ async fn losing_the_only_replica_blocks_removal_and_is_reported_and_recoverable(
     run_at(&cluster, node, "cluster wait").await.ok_json();
 
     let removed_node_dir = cluster.nodes[&1].data_dir();
-    let imported = run_at(&cluster, node, &format!("cluster import --from {}", removed_node_dir.display())).await;
+    let imported = run_at(
+        &cluster,
+        node,
+        &format!("cluster import --from {}", removed_node_dir.display()),
+    )
+    .await;
     assert_eq!(imported.ok_json()["personal_data"]["imported"], missing);
     wait_for_status(&cluster, node, "nothing is lost", |status| {
         status["health"] == "healthy" && status["personal_data"]["lost"] == 0

@@ -90,7 +90,10 @@ async fn activated_policy_applies_to_later_conclusions_and_survives_a_crash() {
         panic!("{initial_records:?}")
     };
     assert_eq!(only_policy.sha256.as_ref(), initial_policy.digest().0);
-    assert_eq!((only_policy.name.as_str(), only_policy.algorithm, only_policy.active), ("first", 1, true));
+    assert_eq!(
+        (only_policy.name.as_str(), only_policy.algorithm, only_policy.active),
+        ("first", 1, true)
+    );
     let activation = only_policy.activation.as_ref().unwrap();
     assert_eq!((activation.entry, activation.principal.as_str()), (0, ""));
     let earlier_case = announce_and_scan(&cluster, &plan.visits()[0], 1).await;
@@ -114,7 +117,11 @@ async fn activated_policy_applies_to_later_conclusions_and_survives_a_crash() {
     let redundant_activation = activate(&cluster, &activation_request("strict-2", &strict))
         .await
         .unwrap();
-    assert_eq!(redundant_activation.applied.unwrap().entry, None, "the policy is already active");
+    assert_eq!(
+        redundant_activation.applied.unwrap().entry,
+        None,
+        "the policy is already active"
+    );
     let event = cluster.events(follower, entry, entry + 1).await.remove(0);
     assert_eq!(event.kind, "policy_adopted");
     assert_eq!(event.actor.unwrap().text, "gate-clerk via tos-1");
@@ -172,7 +179,10 @@ async fn activated_policy_applies_to_later_conclusions_and_survives_a_crash() {
     let dry_run = cluster.call_with_retry("the dry run completes", rpc).await.unwrap();
     assert_eq!(dry_run.containers, 2);
     assert!(dry_run.counts.iter().all(|item| item.active() != pb::Tier::Release));
-    let difference = dry_run.differences.iter().find(|item| item.inspection == earlier_case.number);
+    let difference = dry_run
+        .differences
+        .iter()
+        .find(|item| item.inspection == earlier_case.number);
     // `tried` is the tier that the policy under test recommends, and `because` is its reason.
     assert_eq!(difference.unwrap().tried(), policy_and_tier(&earlier_case).1);
     assert!(!difference.unwrap().because.is_empty());

@@ -248,7 +248,10 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
     let final_erasure = force_erase(&port).await;
     assert_eq!(final_erasure["erased"], counts(2, 0), "{final_erasure}");
     assert!(
-        final_erasure["unconfirmed_nodes"].as_array().unwrap().contains(&json!(3)),
+        final_erasure["unconfirmed_nodes"]
+            .as_array()
+            .unwrap()
+            .contains(&json!(3)),
         "{final_erasure}"
     );
     // Node 3 is down, so it must fetch this record after it restarts.

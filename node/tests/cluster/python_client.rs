@@ -101,7 +101,11 @@ async fn python_device_completes_a_pass_across_a_lane_failover() {
 
     let output = device.finish().await;
     let attached: Vec<&str> = output.iter().filter_map(|line| line["attached"].as_str()).collect();
-    assert_eq!(attached, [&first_address, &failover_address], "the device follows its lane");
+    assert_eq!(
+        attached,
+        [&first_address, &failover_address],
+        "the device follows its lane"
+    );
     let barrier_order = output.last().unwrap();
     assert_eq!(
         (&barrier_order["inspection"], &barrier_order["samples"]),

@@ -296,7 +296,11 @@ async fn backup_fetches_readings_from_peers_or_reports_them_missing() {
     // The backup is self-contained.
     let target = data.with_extension("restored");
     let args = ["cluster", "restore", "--node-id", "9", "--address", "127.0.0.1:7401"];
-    let args = [&args[..], &["--from", path_str(&backup_dir), "--data-dir", path_str(&target)]].concat();
+    let args = [
+        &args[..],
+        &["--from", path_str(&backup_dir), "--data-dir", path_str(&target)],
+    ]
+    .concat();
     let restored = run(&cluster, 1, &args).await.ok_json();
     assert_eq!(restored["readings_missing"], 0, "{restored}");
 

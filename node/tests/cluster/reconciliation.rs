@@ -77,7 +77,8 @@ async fn holds_and_watch_lists_match_any_cell_before_or_after_announcement() {
     import_watchlist(&week, "after", &format!("Identifier\n{}\n", flagged_values[3])).await;
     for (value_index, condition) in ["agency_hold", "watchlist_hit"].repeat(2).into_iter().enumerate() {
         for column in 0..cells.len() {
-            week.wait_until_blocked(&container(value_index, column), condition).await;
+            week.wait_until_blocked(&container(value_index, column), condition)
+                .await;
         }
         assert_eq!(week.case(&container(value_index, cells.len())).await["may_leave"], true);
     }

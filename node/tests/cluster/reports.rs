@@ -81,8 +81,11 @@ async fn each_role_reads_its_reports_and_a_lasting_disparity_raises_the_alarm() 
         12.0 * truth.scanned.events as f64
     );
     let comparison = report(&port, ben, "kpi --compare-sensors quantum").await;
-    let scanned =
-        ["value", "compared"].map(|column| cells(&comparison, "counts", "scanned")[column]["value"].as_u64().unwrap());
+    let scanned = ["value", "compared"].map(|column| {
+        cells(&comparison, "counts", "scanned")[column]["value"]
+            .as_u64()
+            .unwrap()
+    });
     assert_eq!(scanned[0] + scanned[1], truth.scanned.events);
     let unknown = port.run_as(ben, &["report", "kpi", "--lanes", "9"]).await;
     assert!(unknown.stderr.contains("lane-9 did not exist"), "{unknown:?}");
@@ -122,7 +125,10 @@ async fn each_role_reads_its_reports_and_a_lasting_disparity_raises_the_alarm() 
         "{transparency}"
     );
 
-    assert_denied(&port.run_as(terminal_system, &["report", "transparency"]).await, "NOT_PERMITTED");
+    assert_denied(
+        &port.run_as(terminal_system, &["report", "transparency"]).await,
+        "NOT_PERMITTED",
+    );
     for name in ["kpi", "fairness", "compliance", "forecast"] {
         assert_denied(&port.run_as(ana, &["report", name]).await, "NOT_PERMITTED");
     }

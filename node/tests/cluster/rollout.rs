@@ -199,7 +199,10 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
         premature_canary.stderr.contains("CHECKPOINT_UNMET"),
         "{premature_canary:?}"
     );
-    assert_eq!(tier_and_policy(&fixture.scan_and_depart().await), released_by_initial_policy);
+    assert_eq!(
+        tier_and_policy(&fixture.scan_and_depart().await),
+        released_by_initial_policy
+    );
     fixture.fail_over().await;
     let shadow_case = fixture.scan_and_depart().await;
     assert_eq!(

@@ -430,8 +430,9 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
     .await
     .ok_json();
     assert_eq!(shown["records"][0]["plates"], json!(["ZZZ0Z06"]));
-    assert!(fs::read(format!("{originals}/1-1-{}", two_container_scan.image_name)).unwrap()
-        == two_container_scan.image);
+    assert!(
+        fs::read(format!("{originals}/1-1-{}", two_container_scan.image_name)).unwrap() == two_container_scan.image
+    );
 
     let [key, log, case] = ["key", "log-pack", "case-pack"].map(|name| port.path(name));
     fs::write(&key, run_as(&port, ANA, "log key").await.stdout).unwrap();
@@ -453,7 +454,13 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
     };
     // `record_received` is logged for each of the 18 containers, the rewritten record and the second scan. Only the
     // officer's correction of the misread number bypasses the lane, and is logged directly as `scan_recorded`.
-    assert_eq!((count_external_events("record_received"), count_external_events("scan_recorded")), (18 + 2, 1));
+    assert_eq!(
+        (
+            count_external_events("record_received"),
+            count_external_events("scan_recorded")
+        ),
+        (18 + 2, 1)
+    );
     assert!(
         !events.contains("ZZZ0Z06") && !events.contains("OP.10"),
         "plates and logins are not in the log"

@@ -153,7 +153,10 @@ async fn a_rule_is_back_tested_and_a_missing_field_is_neither_a_match_nor_a_miss
         tested["unknown_reason"].as_str().unwrap().contains("origin"),
         "{tested}"
     );
-    assert_eq!(test_rule(&[rule, "--until", "2020-01-01"]).await.ok_json()["inspections"], 0);
+    assert_eq!(
+        test_rule(&[rule, "--until", "2020-01-01"]).await.ok_json()["inspections"],
+        0
+    );
     let misspelt = test_rule(&["container.gros_kg > 1"]).await;
     assert!(
         misspelt.code == Some(1) && misspelt.stderr.contains("container.gross_kg"),

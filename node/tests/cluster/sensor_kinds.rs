@@ -59,7 +59,10 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
         let barrier_orders = join_all(drivers.iter().map(|driver| run_driver(container, driver))).await;
         let case = cluster.inspection(1, number).await.inspection.unwrap();
         let conclusion = case.conclusion.as_ref().unwrap();
-        assert_eq!(barrier_orders[0]["barrier"] == "open", conclusion.tier() == pb::Tier::Release);
+        assert_eq!(
+            barrier_orders[0]["barrier"] == "open",
+            conclusion.tier() == pb::Tier::Release
+        );
         (conclusion.reasons[0].clone(), case)
     };
     let bio_driver = |lines| [("score_device.py", 20, "bio-20", lines)];
@@ -74,7 +77,10 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
     let explanation = held.explanation.as_ref().unwrap();
     let top_threat_family = &explanation.families[0];
     assert_eq!(
-        (top_threat_family.custom_family.as_str(), top_threat_family.score_milli_decibans),
+        (
+            top_threat_family.custom_family.as_str(),
+            top_threat_family.score_milli_decibans
+        ),
         ("biological", -5_000)
     );
     assert!(explanation.sentence.contains("biological"), "{}", explanation.sentence);

@@ -99,12 +99,17 @@ async fn voters(cluster: &Cluster, node: u64) -> Vec<u64> {
                 .map(|actor| actor.node),
         );
         assert!(
-            status.nodes.iter().all(|node| node.voter || !actor_hosts.contains(&node.id)),
+            status
+                .nodes
+                .iter()
+                .all(|node| node.voter || !actor_hosts.contains(&node.id)),
             "{status:?}"
         );
         let voters = Vec::from_iter(status.nodes.iter().filter(|node| node.voter).map(|node| node.id));
         let settled = actor_hosts.iter().all(|host| voters.contains(host));
-        settled.then_some(voters).ok_or(format!("actors are on {actor_hosts:?}"))
+        settled
+            .then_some(voters)
+            .ok_or(format!("actors are on {actor_hosts:?}"))
     })
     .await
 }

@@ -49,7 +49,10 @@ async fn selection_takes_two_officers_to_undo_and_its_reasons_are_hidden_from_te
         (&second_selection["draw"], &second_selection["grounds"][0]["kind"]),
         (&first_selection["draw"], &json!("carried"))
     );
-    let closed = port.run_as(BEN, &["selection", "show", &first_inspection]).await.ok_json();
+    let closed = port
+        .run_as(BEN, &["selection", "show", &first_inspection])
+        .await
+        .ok_json();
     assert_eq!(closed["selection"]["grounds"][0]["rule"]["definition"]["name"], RULE);
 
     let waive = ["selection", "waive", RULE_TARGET, "--reason", "diplomatic consignment"];

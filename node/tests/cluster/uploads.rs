@@ -132,13 +132,27 @@ async fn a_clerk_uploads_a_list_a_scan_and_gate_outs_and_cannot_release_the_scan
     let preview = send(&port, "kim", "/gate-outs", &[&container_numbers_arg], 200).await;
     assert!(preview.contains(" checked>"), "{preview}");
     let gate_out_field = form_field(&preview, "exit");
-    let result = send(&port, "kim", "/gate-outs/confirm", &["-d", &gate_out_field, "-drequest=e1"], 200).await;
+    let result = send(
+        &port,
+        "kim",
+        "/gate-outs/confirm",
+        &["-d", &gate_out_field, "-drequest=e1"],
+        200,
+    )
+    .await;
     assert!(result.contains("Gate-out recorded"), "{result}");
 
     // The container returns. Its new visit must stay open if the clerk resubmits the old gate-out confirmation, or
     // pastes the old list of gate-outs again.
     send_list(&port, "Ceramic tiles", "102N").await;
-    let result = send(&port, "kim", "/gate-outs/confirm", &["-d", &gate_out_field, "-drequest=e2"], 200).await;
+    let result = send(
+        &port,
+        "kim",
+        "/gate-outs/confirm",
+        &["-d", &gate_out_field, "-drequest=e2"],
+        200,
+    )
+    .await;
     assert!(result.contains("Skipped"), "{result}");
     let preview = send(&port, "kim", "/gate-outs", &[&container_numbers_arg], 200).await;
     assert!(

@@ -326,7 +326,11 @@ async fn old_secret_is_valid_only_during_the_overlap(port: &TestSeaport) {
         rotated.ok_json()["secret"].as_str().unwrap().to_owned()
     };
     let second_secret = rotate("1").await;
-    assert_eq!(send_test_event().await.ok_json()["http_status"], 204, "under the old secret");
+    assert_eq!(
+        send_test_event().await.ok_json()["http_status"],
+        204,
+        "under the old secret"
+    );
     std::fs::write(port.path("secret"), second_secret).unwrap();
     send_test_event().await.ok_json();
     let third_secret = rotate("0").await;

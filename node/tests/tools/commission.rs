@@ -49,7 +49,7 @@ async fn documented_procedure_activates_a_policy_with_the_reported_hold_rate() {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let [report, second_report, rollout, search] =
         ["result/report", "second/report", "policy-rollout", "inspection-search"]
-        .map(|name| read_json(&folder.path().join(format!("{name}.json"))));
+            .map(|name| read_json(&folder.path().join(format!("{name}.json"))));
 
     let reported_rate = &report["hold_rate"];
     assert_eq!(
@@ -80,7 +80,10 @@ async fn documented_procedure_activates_a_policy_with_the_reported_hold_rate() {
     }
     assert_eq!(second_report["baseline"]["policy_digest"], report["policy_digest"]);
     let projected_threat_count = |rates: &Value| rates["by_load"][0]["threats"]["found"]["of"].as_u64().unwrap();
-    assert_eq!(projected_threat_count(&second_report["baseline"]), projected_threat_count(&second_report));
+    assert_eq!(
+        projected_threat_count(&second_report["baseline"]),
+        projected_threat_count(&second_report)
+    );
     let page = std::fs::read_to_string(folder.path().join("second/report.html")).unwrap();
     assert!(page.contains("of projected threats found in laden containers") && page.contains("Before: commissioned"));
     assert_eq!(rollout["rollout"]["state"], "running", "{rollout}");
@@ -95,7 +98,10 @@ async fn documented_procedure_activates_a_policy_with_the_reported_hold_rate() {
 
     let policies = run(&["policy", "ls", "--endpoint", &demo.endpoints[0]]).await.ok_json();
     assert_eq!(policies["policies"][0]["name"], "commissioned", "{policies}");
-    assert!(second_report["image_model"]["scans"].as_u64() >= Some(30), "{second_report}");
+    assert!(
+        second_report["image_model"]["scans"].as_u64() >= Some(30),
+        "{second_report}"
+    );
     for report in [report, second_report] {
         let families = report["thresholds"].as_array().unwrap();
         let nuclear = families.iter().find(|item| item["family"] == "nuclear").unwrap();

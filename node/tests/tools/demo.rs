@@ -25,7 +25,11 @@ async fn leader_crash_and_paused_lane_host_do_not_change_conclusions() {
         report["fenced_commands"].as_u64() > Some(0)
     })
     .await;
-    for report in [&baseline].into_iter().chain(&leader_crash_reports).chain(&paused_host_reports) {
+    for report in [&baseline]
+        .into_iter()
+        .chain(&leader_crash_reports)
+        .chain(&paused_host_reports)
+    {
         let containers = &report["containers"];
         assert_eq!(
             (&containers["announced"], &containers["concluded"]),

@@ -218,7 +218,10 @@ fn check_headlines(seed: u64, cases: u32) -> Tally {
             continue;
         };
         let family_scores = encoded_case.explanation.unwrap().families;
-        let family_score = family_scores.iter().find(|family_score| family_score.family == score.family).unwrap();
+        let family_score = family_scores
+            .iter()
+            .find(|family_score| family_score.family == score.family)
+            .unwrap();
         let largest = family_score
             .contributions
             .iter()
@@ -229,7 +232,10 @@ fn check_headlines(seed: u64, cases: u32) -> Tally {
         // The headline normally cites the largest contribution. If that contribution has no finding, the headline may
         // instead cite a finding that adds at least 3 decibans.
         let cites_finding = headline.decisive.as_ref().is_some_and(|cited| {
-            let mut matching = family_score.contributions.iter().filter(|item| item.modality == cited.modality);
+            let mut matching = family_score
+                .contributions
+                .iter()
+                .filter(|item| item.modality == cited.modality);
             cited.finding.is_some() && matching.any(|item| item.adds_milli_decibans >= 3_000)
         });
         let cited = headline.decisive.as_ref().map(|item| item.modality);

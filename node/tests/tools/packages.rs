@@ -105,7 +105,10 @@ impl Drop for CleanupGuard {
             let _ = self.cluster.command("logs --tail 20").status();
         }
         let _ = self.cluster.command("down --volumes --timeout 5").output();
-        let _ = std::process::Command::new("docker").arg("rmi").args(&self.images).output();
+        let _ = std::process::Command::new("docker")
+            .arg("rmi")
+            .args(&self.images)
+            .output();
     }
 }
 

@@ -39,7 +39,15 @@ fn explanation_sentence(case: &Value) -> &str {
 #[tokio::test]
 async fn table_output_fits_one_screen_and_omits_zero_contributions() {
     let (declaration, n42_file) = (sample("declaration.xml"), sample("caesium.n42"));
-    let line = ["screen", "--declaration", &declaration, "--n42", &n42_file, "-o", "table"];
+    let line = [
+        "screen",
+        "--declaration",
+        &declaration,
+        "--n42",
+        &n42_file,
+        "-o",
+        "table",
+    ];
     let short = run(&line).await.stdout;
     assert!(short.lines().count() <= 24 && short.contains("Cs-137"), "{short}");
     assert!(

@@ -98,9 +98,8 @@ impl CallPage {
                     encode_progress(container.progress),
                 )
             }),
-            "container" => {
-                matching.sort_by(|(_, container), (_, other)| container.equipment.as_str().cmp(other.equipment.as_str()))
-            }
+            "container" => matching
+                .sort_by(|(_, container), (_, other)| container.equipment.as_str().cmp(other.equipment.as_str())),
             "goods" => matching.sort_by_cached_key(|(_, case)| goods_summary(case).to_lowercase()),
             _ => {}
         }

@@ -164,7 +164,12 @@ fn decode_comparison(
             from: Timestamp(until.0.saturating_sub(main.millis())),
             until,
         };
-        let period = decode_period(fields, since.plus_millis(main.millis()).min(limit), latest_end, &same_length)?;
+        let period = decode_period(
+            fields,
+            since.plus_millis(main.millis()).min(limit),
+            latest_end,
+            &same_length,
+        )?;
         comparisons.push(("compare_since_ms", Comparison::Period(period)));
     }
     if !request.compare_lanes.is_empty() {

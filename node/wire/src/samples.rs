@@ -701,13 +701,21 @@ pub(crate) fn reasons() -> Vec<Reason> {
 pub(crate) fn concluded_inspection(policy: &Policy) -> Inspection {
     let manifest = announcement().manifest.sealed();
     let evidence: Vec<Evidence> = vec![
-        evidence(Modality::Manifest, Weights([1_234, 0, 0, 7, 0, 999]), DetectionCapability::Clear),
+        evidence(
+            Modality::Manifest,
+            Weights([1_234, 0, 0, 7, 0, 999]),
+            DetectionCapability::Clear,
+        ),
         evidence(
             Modality::Radiation,
             Weights([0, 0, 33_333, 0, 0, -5]),
             DetectionCapability::Degraded,
         ),
-        evidence(Modality::Weighbridge, Weights([11, 12, 13, 14, 15, 16]), DetectionCapability::Clear),
+        evidence(
+            Modality::Weighbridge,
+            Weights([11, 12, 13, 14, 15, 16]),
+            DetectionCapability::Clear,
+        ),
     ];
     let all: Vec<&Evidence> = evidence.iter().collect();
     let now = Timestamp(6_000);
@@ -813,7 +821,13 @@ fn with_golden_events(mut events: Vec<Event>, filter: impl Fn(&Event) -> bool) -
 fn events_with_json_form() -> Vec<Event> {
     let policy = Policy::initial();
     let (inspection, lane, node, boot) = (InspectionNo(9), LaneId(3), NodeId(2), BootId(77));
-    let radiation_evidence = || evidence(Modality::Radiation, Weights([1, 2, 3, 4, 5, 6]), DetectionCapability::Clear);
+    let radiation_evidence = || {
+        evidence(
+            Modality::Radiation,
+            Weights([1, 2, 3, 4, 5, 6]),
+            DetectionCapability::Clear,
+        )
+    };
     let verdict = Verdict {
         tier: Tier::Review,
         scores: Weights([1, 2, 3, 4, 5, 6]),

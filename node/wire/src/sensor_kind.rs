@@ -117,7 +117,10 @@ mod tests {
             decode_score(pb::ScoreReading { score, ability }).map_err(|invalid| invalid.field)
         };
         let clear = decode(Some(0.25), pb::Ability::Unspecified).unwrap();
-        assert_eq!((clear.score, clear.ability), (Some(Score(250_000)), DetectionCapability::Clear));
+        assert_eq!(
+            (clear.score, clear.ability),
+            (Some(Score(250_000)), DetectionCapability::Clear)
+        );
         assert_eq!(decode_score(encode_score(&clear)), Ok(clear));
         assert_eq!(decode(None, pb::Ability::Shielded).unwrap().score, None);
         for score in [None, Some(f64::NAN), Some(f64::NEG_INFINITY), Some(2e9)] {

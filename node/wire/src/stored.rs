@@ -17,7 +17,10 @@ use crate::vocabulary::{decode_ability, decode_any_modality, decode_finding, dec
 pub fn decode_stored_manifest(mut manifest: pb::Manifest) -> Result<Manifest, InvalidField> {
     manifest.parties.clear();
     // `decode_manifest` is meant for requests, and rejects this output-only field.
-    let arrived = manifest.routing.as_mut().map(|routing| std::mem::take(&mut routing.arrived));
+    let arrived = manifest
+        .routing
+        .as_mut()
+        .map(|routing| std::mem::take(&mut routing.arrived));
     let mut decoded = decode_manifest(manifest, &[0; 16])?;
     decoded.routing.arrived = match arrived.map(pb::ArrivalMode::try_from) {
         Some(Ok(pb::ArrivalMode::Discharge)) => Some(ArrivalMode::Discharge),
@@ -60,7 +63,11 @@ pub fn decode_stored_evidence(evidence: pb::Evidence) -> Result<Evidence, Invali
             crate::air::decode_gases(evidence.gases.clone())?
         },
         captured_at: Timestamp(evidence.captured_at_ms),
-        findings: evidence.findings.into_iter().filter_map(decode_sample_finding).collect(),
+        findings: evidence
+            .findings
+            .into_iter()
+            .filter_map(decode_sample_finding)
+            .collect(),
         steps: vec![Step {
             sample: SampleNo(total.sample),
             // How well the sensor could inspect the container.
@@ -80,7 +87,10 @@ mod tests {
         for arrived in [None, Some(ArrivalMode::Discharge), Some(ArrivalMode::GateIn)] {
             let mut manifest = Manifest::default();
             manifest.routing.arrived = arrived;
-            assert_eq!(decode_stored_manifest(encode_manifest(&manifest, false)).unwrap(), manifest);
+            assert_eq!(
+                decode_stored_manifest(encode_manifest(&manifest, false)).unwrap(),
+                manifest
+            );
         }
     }
 }

@@ -160,7 +160,9 @@ mod tests {
                 left_before,
             };
             assert_eq!(
-                decode_gate_out(&context, &previewed, |_| returned_container).unwrap().is_some(),
+                decode_gate_out(&context, &previewed, |_| returned_container)
+                    .unwrap()
+                    .is_some(),
                 is_sent,
                 "{previewed:?}"
             );

@@ -288,7 +288,11 @@ mod tests {
                 "the protobuf value is missing or has a different number"
             );
         }
-        for ability in [DetectionCapability::Clear, DetectionCapability::Degraded, DetectionCapability::Shielded] {
+        for ability in [
+            DetectionCapability::Clear,
+            DetectionCapability::Degraded,
+            DetectionCapability::Shielded,
+        ] {
             assert_eq!(decode_ability("a", encode_ability(ability) as i32), Ok(ability));
         }
         for tier in [Tier::Release, Tier::Review, Tier::Exam] {

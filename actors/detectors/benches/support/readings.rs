@@ -93,9 +93,13 @@ pub fn magnetic_profile(rng: &mut TestRng, samples: usize) -> MagneticProfile {
                     let r = [-(front - source[0]), y - source[1], z - source[2]];
                     let distance_squared: f64 = r.iter().map(|part| part * part).sum();
                     let r_dot_moment: f64 = r.iter().zip(moment).map(|(r, m)| r * m).sum();
-                    let axis =
-                        |axis: usize| 1e5 * (3.0 * r[axis] * r_dot_moment / distance_squared - moment[axis]) / (distance_squared * distance_squared.sqrt());
-                    (0..3).map(|index| axis(index) * EARTH[index] / earth_field_pt).sum::<f64>()
+                    let axis = |axis: usize| {
+                        1e5 * (3.0 * r[axis] * r_dot_moment / distance_squared - moment[axis])
+                            / (distance_squared * distance_squared.sqrt())
+                    };
+                    (0..3)
+                        .map(|index| axis(index) * EARTH[index] / earth_field_pt)
+                        .sum::<f64>()
                 };
                 earth_field_pt + dipoles.iter().map(dipole_field).sum::<f64>()
             };
@@ -178,7 +182,10 @@ pub fn image(pitch_um: u32) -> Vec<ImageStrip> {
                 height: rows,
                 column_um: pitch_um,
                 row_um: pitch_um,
-                container_rows: Some(RowRange { first: air_rows, end: rows }),
+                container_rows: Some(RowRange {
+                    first: air_rows,
+                    end: rows,
+                }),
                 energies: vec![EnergyImage {
                     endpoint_kev: 6_000,
                     references: None,

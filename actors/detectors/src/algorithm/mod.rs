@@ -152,7 +152,9 @@ impl Algorithm {
     pub fn evidence(&self, sensor: &Evidence, result: Result<(&Input, Output), Failure>) -> Evidence {
         let (sample, sensor_ability) = sensor
             .final_step()
-            .map_or((SampleNo(0), DetectionCapability::Shielded), |step| (step.sample, step.ability));
+            .map_or((SampleNo(0), DetectionCapability::Shielded), |step| {
+                (step.sample, step.ability)
+            });
         let scored = result.and_then(|(input, output)| {
             let score =
                 Score::from_f64(output.score).map_err(|error| Cause::BadOutput.with_detail(error.to_string()))?;

@@ -106,7 +106,10 @@ fn evidence_records_raw_score_and_region_positions() {
         (evidence.score, &*evidence.interpreter),
         (Some(Score(1_250_000)), "cargo/7")
     );
-    assert_eq!((&evidence.readings, evidence.digest), (&scanner_evidence.readings, scanner_evidence.digest));
+    assert_eq!(
+        (&evidence.readings, evidence.digest),
+        (&scanner_evidence.readings, scanner_evidence.digest)
+    );
     assert_eq!(evidence.final_step().unwrap().ability, DetectionCapability::Degraded);
     let region = ImageRegion::parse(&evidence.findings[1].finding.detail).unwrap();
     assert_eq!(region.pixels, Some([1_000, 60, 40, 15]));
@@ -126,7 +129,10 @@ fn failure_or_invalid_score_gives_inconclusive_evidence_with_cause() {
         (scored(f64::NAN), "bad_output"),
         (scored(-1e300), "bad_output"),
     ] {
-        let evidence = algorithm().evidence(&sensor_evidence(Modality::Radiography, DetectionCapability::Clear), result);
+        let evidence = algorithm().evidence(
+            &sensor_evidence(Modality::Radiography, DetectionCapability::Clear),
+            result,
+        );
         evidence.check().unwrap();
         assert_eq!(
             (evidence.score, evidence.final_step().unwrap().ability),

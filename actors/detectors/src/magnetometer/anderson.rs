@@ -68,7 +68,13 @@ impl PassingDipole {
 
     /// Fills `columns` with the noise-normalised field of a unit moment along each axis, for each container position.
     /// `closest_position` is the position at closest approach. Positions are in metres.
-    pub(super) fn field(&self, closest_position: f64, positions: &[f64], inverse_noise: &[f64], columns: [&mut [f64]; 3]) {
+    pub(super) fn field(
+        &self,
+        closest_position: f64,
+        positions: &[f64],
+        inverse_noise: &[f64],
+        columns: [&mut [f64]; 3],
+    ) {
         write_field(self, closest_position, positions, inverse_noise, columns);
     }
 }
@@ -88,8 +94,8 @@ fn write_field(
     let [x, y, z] = columns;
     let values = x.iter_mut().zip(y).zip(z);
     for ((((x, y), z), position), inverse_noise) in values.zip(positions).zip(inverse_noise) {
-        let [first, second, third] =
-            anderson_functions((closest_position - position) / closest_distance).map(|function| function * inverse_noise);
+        let [first, second, third] = anderson_functions((closest_position - position) / closest_distance)
+            .map(|function| function * inverse_noise);
         let [field_x, field_y, field_z] = coefficients.map(|row| row[0] * first + row[1] * second + row[2] * third);
         (*x, *y, *z) = (field_x, field_y, field_z);
     }

@@ -46,7 +46,8 @@ impl DriftFilter {
         // the dipole is not mistaken for drift.
         let step_variance = (lag_two - lag_one).min(lag_one) / WALK_VARIANCE_FACTOR / retained_fraction;
         let white_variance = median(noise.iter().map(|noise| noise * noise).collect())?;
-        let prediction_variance = 0.5 * (step_variance + (step_variance * step_variance + 4.0 * step_variance * white_variance).sqrt());
+        let prediction_variance =
+            0.5 * (step_variance + (step_variance * step_variance + 4.0 * step_variance * white_variance).sqrt());
         let gain = prediction_variance / (prediction_variance + white_variance);
         (step_variance >= MIN_STEP_PT.powi(2)).then(|| Self {
             gain,

@@ -84,7 +84,10 @@ pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretati
         Err((field, reason)) => return inconclusive(FindingCode::MagneticUnusable, field, reason),
     };
     if preprocessed.coverage < MIN_USABLE_COVERAGE {
-        let reason = format!("{:.0} % of the container passed the sensors", 100.0 * preprocessed.coverage);
+        let reason = format!(
+            "{:.0} % of the container passed the sensors",
+            100.0 * preprocessed.coverage
+        );
         return inconclusive(FindingCode::MagneticIncomplete, "positions_mm", reason);
     }
     let mut findings = Vec::new();
@@ -177,7 +180,12 @@ fn threat_weights(expected_iron: ExpectedIron, ratios: &[f64; MOMENT_SCALES.len(
     let log_mixture = |prior: ScalePrior| {
         let no_dipole = 1.0 - prior.iter().sum::<f64>();
         let mut terms = vec![no_dipole.max(0.0).ln()];
-        terms.extend(prior.iter().zip(ratios).map(|(probability, ratio)| probability.ln() + ratio));
+        terms.extend(
+            prior
+                .iter()
+                .zip(ratios)
+                .map(|(probability, ratio)| probability.ln() + ratio),
+        );
         log_sum_exp(&terms)
     };
     let declared_log_ratio = log_mixture(declared_prior);

@@ -26,7 +26,8 @@ fn field(sensor: [f64; 3], front: f64, sources: &[Source]) -> f64 {
         let distance = distance_squared.sqrt();
         let r_dot_moment: f64 = r.iter().zip(moment).map(|(r, m)| r * m).sum();
         for axis in 0..3 {
-            total[axis] += 1e5 * (3.0 * r[axis] * r_dot_moment / distance_squared - moment[axis]) / (distance_squared * distance);
+            total[axis] +=
+                1e5 * (3.0 * r[axis] * r_dot_moment / distance_squared - moment[axis]) / (distance_squared * distance);
         }
     }
     total.iter().map(|part| part * part).sum::<f64>().sqrt()
@@ -285,7 +286,10 @@ fn invalid_profile_is_rejected_with_field_name() {
         let result = interpret(&reading, &manifest_with_code("080390"));
         assert_eq!(result.findings[0].code, FindingCode::MagneticUnusable, "{field}");
         assert_eq!(result.findings[0].field, field);
-        assert_eq!((result.ability, result.weights), (DetectionCapability::Shielded, Weights::ZERO));
+        assert_eq!(
+            (result.ability, result.weights),
+            (DetectionCapability::Shielded, Weights::ZERO)
+        );
     }
 }
 

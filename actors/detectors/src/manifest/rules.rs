@@ -86,7 +86,11 @@ pub(super) fn score(manifest: &Manifest, equipment: &EquipmentId) -> Interpretat
             .goods
             .iter()
             .all(|item| item.description.is_empty() && item.commodity_code.is_empty());
-    let ability = if lacks_goods_details { DetectionCapability::Degraded } else { DetectionCapability::Clear };
+    let ability = if lacks_goods_details {
+        DetectionCapability::Degraded
+    } else {
+        DetectionCapability::Clear
+    };
     Interpretation {
         weights,
         ability,
@@ -111,7 +115,12 @@ pub fn matching_rules(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Match
     let any_item = |test: fn(&GoodsItem) -> bool| goods.iter().any(test);
     let laden = !manifest.empty;
     let lacks_goods_items = laden && goods.is_empty();
-    add_if(lacks_goods_items, "a laden container without goods items", undeclared, 2_000);
+    add_if(
+        lacks_goods_items,
+        "a laden container without goods items",
+        undeclared,
+        2_000,
+    );
     let mass = manifest.declared_mass_g();
     add_if(
         laden && !lacks_goods_items && mass == Some(0),

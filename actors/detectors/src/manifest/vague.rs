@@ -182,7 +182,9 @@ mod tests {
         let checker = VagueGoods::new(&["Stückgut".to_owned(), "project load".to_owned()]);
         assert!(checker.is_vague("3 pallets STÜCKGUT") && checker.is_vague("Project-Loads, various"));
         assert!(
-            !checker.is_vague("load cells") && !checker.is_vague("project") && !VagueGoods::new(&[]).is_vague("Stückgut")
+            !checker.is_vague("load cells")
+                && !checker.is_vague("project")
+                && !VagueGoods::new(&[]).is_vague("Stückgut")
         );
     }
 
@@ -234,7 +236,10 @@ mod tests {
                 },
             );
             let held_out = Vec::from_iter(unquoted.filter(|description| is_held_out(description)));
-            let count = held_out.iter().filter(|description| checker.is_vague(description)).count();
+            let count = held_out
+                .iter()
+                .filter(|description| checker.is_vague(description))
+                .count();
             println!("{file}: {count} of {} flagged", held_out.len());
             Some(count as f64 / held_out.len() as f64)
         };

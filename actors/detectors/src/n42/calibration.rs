@@ -133,7 +133,9 @@ impl EnergyScale {
             });
         }
         let points = parse_points(calibration.child("ArrayXY")?);
-        let mut points: Vec<(f64, f64)> = points.map(|(channel, energy)| (channel, energy * kev_per_unit)).collect();
+        let mut points: Vec<(f64, f64)> = points
+            .map(|(channel, energy)| (channel, energy * kev_per_unit))
+            .collect();
         points.sort_by(|a, b| a.0.total_cmp(&b.0));
         points.dedup_by(|next, before| next.0 <= before.0);
         if let [(channel, energy)] = points.as_slice()
@@ -220,7 +222,8 @@ impl EnergyScale {
                     let edge = |channel: usize| {
                         let range_fraction = channel as f64 / size;
                         let polynomial: Vec<f64> = values.iter().take(4).copied().collect();
-                        evaluate_polynomial(&polynomial, range_fraction) + fifth_coefficient / (1.0 + 60.0 * range_fraction)
+                        evaluate_polynomial(&polynomial, range_fraction)
+                            + fifth_coefficient / (1.0 + 60.0 * range_fraction)
                     };
                     fit_edges((0..=channels).map(edge).collect(), notes)
                 }

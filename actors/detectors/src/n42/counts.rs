@@ -90,7 +90,10 @@ impl Tally {
         }
         if self.counted_zeros {
             let nonzero_channels = numbers.len().saturating_sub(zeros + run_count);
-            self.len = self.len.saturating_add(run_length_sum as usize).saturating_add(nonzero_channels);
+            self.len = self
+                .len
+                .saturating_add(run_length_sum as usize)
+                .saturating_add(nonzero_channels);
             self.integer_sum += sum - run_length_sum;
             self.expects_run_length = after_zero;
             return !invalid;

@@ -277,7 +277,9 @@ fn drop_sums_of_detectors(samples: &mut [PendingSample<'_>], notes: &mut Finding
             continue;
         }
         let lowercase_name = name.to_ascii_lowercase();
-        let named_as_sum = ["sum", "total", "combined"].iter().any(|word| lowercase_name.contains(word));
+        let named_as_sum = ["sum", "total", "combined"]
+            .iter()
+            .any(|word| lowercase_name.contains(word));
         // Two real detectors have similar counts, so treating one as a copy of the other needs stronger evidence.
         let threshold = match (candidate.max_peers, named_as_sum, candidate.has_sole_spectrum) {
             (1, false, false) => STRICT_THRESHOLD + CORROBORATED_THRESHOLD,

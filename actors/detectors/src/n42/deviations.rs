@@ -75,10 +75,14 @@ impl DeviationPairs {
 
     /// Returns the true energy. Offsets are interpolated linearly, and are constant beyond the outermost pairs.
     pub(super) fn corrected(&self, energy: f64) -> f64 {
-        let (below, above) = self.0.split_at(self.0.partition_point(|(pair_energy, _)| *pair_energy <= energy));
+        let (below, above) = self
+            .0
+            .split_at(self.0.partition_point(|(pair_energy, _)| *pair_energy <= energy));
         energy
             + match (below.last(), above.first()) {
-                (Some((low, low_offset)), Some((high, high_offset))) => low_offset + (high_offset - low_offset) * (energy - low) / (high - low),
+                (Some((low, low_offset)), Some((high, high_offset))) => {
+                    low_offset + (high_offset - low_offset) * (energy - low) / (high - low)
+                }
                 (Some((_, offset)), None) | (None, Some((_, offset))) => *offset,
                 (None, None) => 0.0,
             }

@@ -280,7 +280,10 @@ fn read_gross_counts<'e>(
     let kind_from_name = mentions(&detector, "neutron").then_some(DetectorKind::Neutron);
     let kind = match references.dual_mode_detectors.contains(detector.as_str()) {
         true => DetectorKind::Neutron,
-        false => samples.kind_of(&detector).or(kind_from_name).unwrap_or(DetectorKind::Other),
+        false => samples
+            .kind_of(&detector)
+            .or(kind_from_name)
+            .unwrap_or(DetectorKind::Other),
     };
     if kind == DetectorKind::Other {
         notes.add(FindingCode::ElementMissing, "RadDetectorCategoryCode", || {

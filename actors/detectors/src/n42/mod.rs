@@ -360,7 +360,9 @@ fn find_records<'e, 'a>(
             root: root.name.chars().take(80).collect(),
         });
     };
-    let records: Vec<&Element<'_>> = all_elements().filter(|element| edition_of(element) == Some(edition)).collect();
+    let records: Vec<&Element<'_>> = all_elements()
+        .filter(|element| edition_of(element) == Some(edition))
+        .collect();
     if all_elements().any(|element| edition_of(element).is_some_and(|other| other != edition)) {
         dedup::report_duplicate(notes, Edition::Form2006.root_element_name(), || {
             "the file has both 2006 and 2012 records; the 2012 record was read".to_owned()

@@ -411,7 +411,12 @@ fn drops_detector_that_sums_the_others() {
     assert!(codes(&record).contains(&FindingCode::CountedOnce));
     // A fifth detector whose counts only approximate the sum is treated as real.
     let with_fifth_detector = read(|start| 4 * start + 45);
-    assert!(with_fifth_detector.samples.iter().all(|sample| sample.detectors.len() == 5));
+    assert!(
+        with_fifth_detector
+            .samples
+            .iter()
+            .all(|sample| sample.detectors.len() == 5)
+    );
 }
 
 #[test]

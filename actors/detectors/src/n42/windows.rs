@@ -21,7 +21,10 @@ impl WindowRanges {
     /// start.
     pub(super) fn parse_2012(element: &Element<'_>) -> Option<Self> {
         let parse_list = |name| parse_energies_kev(element.text_at(&[name])?, None);
-        Self::new(parse_list("WindowStartEnergyValues")?, parse_list("WindowEndEnergyValues")?)
+        Self::new(
+            parse_list("WindowStartEnergyValues")?,
+            parse_list("WindowEndEnergyValues")?,
+        )
     }
 
     /// Parses the windows of a 2006 gross counts element, from its children or attributes. Returns `None` if they are
@@ -115,7 +118,11 @@ impl GrossCounts {
         let largest_unranged = self.unranged.iter().copied().max().unwrap_or(0);
         let counts = self.total.unwrap_or(0).max(sum(&widest_coverage)).max(largest_unranged);
         let finest_split = best_disjoint_subset(&self.ranged, |_| 1.0);
-        let ranged = if sum(&finest_split) <= counts { finest_split } else { widest_coverage };
+        let ranged = if sum(&finest_split) <= counts {
+            finest_split
+        } else {
+            widest_coverage
+        };
         let window = |range_kev, counts| EnergyWindow { range_kev, counts };
         let windows: Vec<EnergyWindow> = match ranged.is_empty() {
             true => self.unranged.iter().map(|counts| window(None, *counts)).collect(),

@@ -122,7 +122,10 @@ impl NqrInterpreter {
             let terms: Vec<f64> = substances
                 .filter(|(substance, _)| substance.family == Some(family))
                 .map(|(substance, ratios)| {
-                    substance.prior.ln() + ratios.best_line.map_or(ratios.summed, |line_ratio| line_ratio.max(ratios.summed))
+                    substance.prior.ln()
+                        + ratios
+                            .best_line
+                            .map_or(ratios.summed, |line_ratio| line_ratio.max(ratios.summed))
                 })
                 .collect();
             let ratio = log_sum_exp(&[
@@ -138,7 +141,12 @@ impl NqrInterpreter {
             })
     }
 
-    fn process(&mut self, waveform: &NqrWaveform, manifest: &Manifest, findings: &mut Vec<Finding>) -> DetectionCapability {
+    fn process(
+        &mut self,
+        waveform: &NqrWaveform,
+        manifest: &Manifest,
+        findings: &mut Vec<Finding>,
+    ) -> DetectionCapability {
         let Some((train, ability)) = quality::assess_reading(waveform, findings) else {
             return DetectionCapability::Shielded;
         };
@@ -146,7 +154,12 @@ impl NqrInterpreter {
         self.accumulate(&searches, manifest, findings).max(ability)
     }
 
-    fn accumulate(&mut self, searches: &SearchResults, manifest: &Manifest, findings: &mut Vec<Finding>) -> DetectionCapability {
+    fn accumulate(
+        &mut self,
+        searches: &SearchResults,
+        manifest: &Manifest,
+        findings: &mut Vec<Finding>,
+    ) -> DetectionCapability {
         let substances = &LineTable::built_in().substances;
         let is_threat = |search: &&LineSearch| substances[search.substance].family.is_some();
         let threats: Vec<&LineSearch> = searches.lines.iter().filter(is_threat).collect();

@@ -13,7 +13,10 @@ const RINGING_DEGRADED: f64 = 0.3;
 
 /// Returns the reading's echo train and whether it is clear or degraded, or `None` if it is unusable. Appends the
 /// reasons to `findings`.
-pub(super) fn assess_reading(waveform: &NqrWaveform, findings: &mut Vec<Finding>) -> Option<(EchoTrain, DetectionCapability)> {
+pub(super) fn assess_reading(
+    waveform: &NqrWaveform,
+    findings: &mut Vec<Finding>,
+) -> Option<(EchoTrain, DetectionCapability)> {
     let train = match EchoTrain::new(waveform) {
         Ok(train) => train,
         Err((field, reason)) => {

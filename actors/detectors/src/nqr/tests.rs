@@ -145,7 +145,9 @@ fn reliably_detects_two_kg_of_rdx() {
     weights.sort_unstable();
     assert!(weights[4] > 10_000 && weights[20] == WEIGHT_CAP, "{weights:?}");
     assert!(
-        results.iter().all(|result| result.ability == DetectionCapability::Clear),
+        results
+            .iter()
+            .all(|result| result.ability == DetectionCapability::Clear),
         "{:?}",
         results[0]
     );
@@ -321,7 +323,10 @@ fn metal_shielding_gives_no_evidence() {
             },
             1,
         );
-        assert_eq!((shielded.ability, shielded.weights), (DetectionCapability::Shielded, Weights::ZERO));
+        assert_eq!(
+            (shielded.ability, shielded.weights),
+            (DetectionCapability::Shielded, Weights::ZERO)
+        );
         assert!(has_finding(&shielded, FindingCode::NqrMetalLoad));
     }
     let degraded = interpret_scene(
@@ -367,7 +372,10 @@ fn detects_line_after_trimming_ringing() {
         },
         1,
     );
-    assert_eq!((low_frequency.ability, low_frequency.weights), (DetectionCapability::Shielded, Weights::ZERO));
+    assert_eq!(
+        (low_frequency.ability, low_frequency.weights),
+        (DetectionCapability::Shielded, Weights::ZERO)
+    );
     assert!(has_finding(&low_frequency, FindingCode::NqrRinging));
 }
 
@@ -414,7 +422,10 @@ fn evidence_accumulates_over_carriers_and_ignores_blind_ones() {
         &Manifest::default(),
     );
     assert!(has_finding(&blind, FindingCode::NqrBlind));
-    assert_eq!((blind.weights, blind.ability), (first.weights, DetectionCapability::Degraded));
+    assert_eq!(
+        (blind.weights, blind.ability),
+        (first.weights, DetectionCapability::Degraded)
+    );
     let tnt = Scene {
         carrier_hz: 850_000,
         spacing_us: 1_000,
@@ -441,7 +452,10 @@ fn short_train_or_weak_coil_is_reported_as_blind() {
     let mut weak = simulate(&QUIET, 1);
     weak.picovolts_per_mole = 5;
     for result in [short, NqrInterpreter::new().push(&weak, &Manifest::default())] {
-        assert_eq!((result.ability, result.weights), (DetectionCapability::Shielded, Weights::ZERO));
+        assert_eq!(
+            (result.ability, result.weights),
+            (DetectionCapability::Shielded, Weights::ZERO)
+        );
         assert!(has_finding(&result, FindingCode::NqrBlind), "{result:?}");
     }
 }

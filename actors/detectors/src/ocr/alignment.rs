@@ -33,7 +33,9 @@ pub(super) fn likelihood(painted: &[SymbolDistribution], text: &[Symbol]) -> f64
     for row in 0..=rows {
         let mut current_row = vec![0.0; width];
         for column in 0..width {
-            let cell_at = |cells: &[f64], column: Option<usize>| column.and_then(|index| cells.get(index)).copied().unwrap_or(0.0);
+            let cell_at = |cells: &[f64], column: Option<usize>| {
+                column.and_then(|index| cells.get(index)).copied().unwrap_or(0.0)
+            };
             let emission = |columns_back: usize, rows_back: usize| {
                 let symbol = column.checked_sub(columns_back).and_then(|index| text.get(index));
                 let distribution = row.checked_sub(rows_back).and_then(|index| painted.get(index));

@@ -207,7 +207,10 @@ mod tests {
 
     #[test]
     fn whole_number_accuracy_matches_gate_readers() {
-        let p_all_correct: f64 = "CBHU6192031".chars().map(|c| p_read_as(c, c, ReadQuality::Sharp)).product();
+        let p_all_correct: f64 = "CBHU6192031"
+            .chars()
+            .map(|c| p_read_as(c, c, ReadQuality::Sharp))
+            .product();
         assert!((0.95..0.99).contains(&p_all_correct), "{p_all_correct}");
     }
 

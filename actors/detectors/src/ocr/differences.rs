@@ -24,7 +24,11 @@ pub(super) fn describe_differences(read: &[Symbol], announced: &[Symbol]) -> Str
     {
         return format!(": characters {} and {} are transposed", first + 1, second + 1);
     }
-    let pairs = || differing_positions.iter().filter_map(|index| read.get(*index).zip(announced.get(*index)));
+    let pairs = || {
+        differing_positions
+            .iter()
+            .filter_map(|index| read.get(*index).zip(announced.get(*index)))
+    };
     let mut text = format!(": {} characters differ", differing_positions.len());
     if !differing_positions.is_empty() && pairs().all(|(a, b)| are_equivalent_letters(*a, *b)) {
         text.push_str("; the check digit cannot distinguish these letters");
@@ -39,7 +43,9 @@ fn are_equivalent_letters(a: Symbol, b: Symbol) -> bool {
             .filter_map(Symbol::from_char)
             .any(|letter| letter == symbol)
     };
-    EQUIVALENT_LETTERS.iter().any(|group| group_contains(group, a) && group_contains(group, b))
+    EQUIVALENT_LETTERS
+        .iter()
+        .any(|group| group_contains(group, a) && group_contains(group, b))
 }
 
 #[cfg(test)]

@@ -272,7 +272,11 @@ fn assess_reads(
         Some(_) => {
             let decisive = ratio <= 1.0 / DECISIVE_RATIO;
             detail.push_str(&describe_differences(&read.symbols, model.symbols()));
-            let ability = if decisive { DetectionCapability::Clear } else { DetectionCapability::Degraded };
+            let ability = if decisive {
+                DetectionCapability::Clear
+            } else {
+                DetectionCapability::Degraded
+            };
             (ability, FindingCode::OcrMismatch)
         }
         None => {

@@ -167,13 +167,16 @@ impl NumberModel {
             (ReadQuality::Sharp, Some(digit)) => well_formed * check_digit_factor(digit),
             _ => well_formed,
         };
-        let stray =
-            STRAY_REAL * real_number_likelihood + STRAY_WELL_FORMED * well_formed + STRAY_ARBITRARY * arbitrary_text_likelihood(text);
+        let stray = STRAY_REAL * real_number_likelihood
+            + STRAY_WELL_FORMED * well_formed
+            + STRAY_ARBITRARY * arbitrary_text_likelihood(text);
         let with_stray = |likelihood: f64| (1.0 - P_STRAY) * likelihood + P_STRAY * stray;
         let other_container_likelihood = with_stray(real_number_likelihood);
         self.announced_variants
             .iter()
-            .map(|variant| with_stray(likelihood(variant.characters(quality), &text.symbols)) / other_container_likelihood)
+            .map(|variant| {
+                with_stray(likelihood(variant.characters(quality), &text.symbols)) / other_container_likelihood
+            })
             .collect()
     }
 

@@ -51,7 +51,10 @@ fn matching_number_is_weak_negative_evidence() {
 fn check_digit_zero_from_remainder_ten_is_valid() {
     assert_eq!(interpret_text("FSCU8710190", 1_000, "FSCU8710190").2, []);
     let (weight, ability, codes) = interpret_text("FSCU8710190", 1_000, "CBHU6192031");
-    assert_eq!((ability, codes), (DetectionCapability::Clear, vec![FindingCode::OcrMismatch]));
+    assert_eq!(
+        (ability, codes),
+        (DetectionCapability::Clear, vec![FindingCode::OcrMismatch])
+    );
     assert!((15_000..25_000).contains(&weight), "{weight}");
 }
 
@@ -118,7 +121,10 @@ fn partial_number_can_lower_but_never_raise_the_weight() {
     for text in ["CBHU61", "CBHU61?2031", "6192031"] {
         let (weight, ability, codes) = interpret_text(text, 900, "CBHU6192031");
         assert!(weight < -2_000, "{text}: {weight}");
-        assert_eq!((ability, codes), (DetectionCapability::Degraded, vec![FindingCode::OcrUncertain]));
+        assert_eq!(
+            (ability, codes),
+            (DetectionCapability::Degraded, vec![FindingCode::OcrUncertain])
+        );
     }
     for text in ["TTNU48", "TTNU48?32?5", "MAERSK"] {
         let (weight, ability, codes) = interpret_text(text, 1_000, "CBHU6192031");
@@ -162,7 +168,10 @@ fn candidates_of_one_read_are_mutually_exclusive() {
     );
     // If it matches only with low confidence, the result is degraded.
     let low_confidence = recognition(&[("TTNU4873285", 900), ("CBHU6192031", 60)]);
-    assert_eq!(interpret_reads(&[low_confidence], "CBHU6192031").1, DetectionCapability::Degraded);
+    assert_eq!(
+        interpret_reads(&[low_confidence], "CBHU6192031").1,
+        DetectionCapability::Degraded
+    );
     // A repeated candidate is not independent evidence.
     let once = interpret_text("TTNU4873285", 900, "CBHU6192031").0;
     let twice = recognition(&[("TTNU4873285", 450), ("TTNU 487328-5", 450)]);
@@ -186,7 +195,10 @@ fn conflicting_reads_produce_a_finding() {
         recognition(&[("TTNU4873285", 980)]),
     ];
     let (_, ability, codes) = interpret_reads(&reads, "CBHU6192031");
-    assert_eq!((ability, codes), (DetectionCapability::Degraded, vec![FindingCode::OcrUncertain]));
+    assert_eq!(
+        (ability, codes),
+        (DetectionCapability::Degraded, vec![FindingCode::OcrUncertain])
+    );
     let unclear = [recognition(&[("CBHU6192031", 980)]), recognition(&[("CBHU??", 400)])];
     assert_eq!(interpret_reads(&unclear, "CBHU6192031").1, DetectionCapability::Clear);
 }

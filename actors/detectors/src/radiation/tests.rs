@@ -34,7 +34,13 @@ fn sample(gamma: u64, neutron: Option<u64>) -> RadiationSample {
 
 /// Simulates a pass in which the vehicle reduces the background by the fraction `suppression`, except at both ends. In
 /// the middle quarter, a source adds `gamma_cps` and `neutron_cps` counts per second.
-fn simulate_pass(seed: u64, samples: usize, suppression: f64, gamma_cps: f64, neutron_cps: f64) -> Vec<RadiationSample> {
+fn simulate_pass(
+    seed: u64,
+    samples: usize,
+    suppression: f64,
+    gamma_cps: f64,
+    neutron_cps: f64,
+) -> Vec<RadiationSample> {
     let mut noise = TestRng(seed);
     (0..samples)
         .map(|index| {
@@ -142,7 +148,8 @@ fn longer_pass_does_not_inflate_evidence() {
     let mut highest_weight = i32::MIN;
     for seed in 0..10 {
         for samples in [60, 200, 600] {
-            highest_weight = highest_weight.max(interpret(Some(background()), &simulate_pass(seed, samples, 0.15, 0.0, 0.0)).0);
+            highest_weight =
+                highest_weight.max(interpret(Some(background()), &simulate_pass(seed, samples, 0.15, 0.0, 0.0)).0);
         }
     }
     assert!(highest_weight < 0, "{highest_weight}");
@@ -256,10 +263,16 @@ fn pass_without_counts_is_inconclusive_with_zero_weight() {
         detectors: Vec::new(),
     };
     let (weight, interpreter) = interpret(None, &[empty.clone(), empty.clone()]);
-    assert_eq!((weight, interpreter.progress().ability), (0, DetectionCapability::Shielded));
+    assert_eq!(
+        (weight, interpreter.progress().ability),
+        (0, DetectionCapability::Shielded)
+    );
     assert!(finding_codes(&interpreter).contains(&FindingCode::BackgroundMissing));
     let (weight, interpreter) = interpret(Some(background()), &[empty]);
-    assert_eq!((weight, interpreter.progress().ability), (0, DetectionCapability::Shielded));
+    assert_eq!(
+        (weight, interpreter.progress().ability),
+        (0, DetectionCapability::Shielded)
+    );
     assert!(finding_codes(&interpreter).contains(&FindingCode::DetectorSilent));
 }
 

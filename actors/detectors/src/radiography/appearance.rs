@@ -35,7 +35,10 @@ impl Appearance {
             .iter_mut()
             .for_each(|height| *height = (*height - median_height).abs());
         let (spacing_columns, _) = scene.mm_to_cells((PACKAGE_SPACING_MM, 0.0));
-        let neighbours = mass.values.iter().zip(mass.values.iter().skip(spacing_columns * mass.rows));
+        let neighbours = mass
+            .values
+            .iter()
+            .zip(mass.values.iter().skip(spacing_columns * mass.rows));
         let mut differences: Vec<f32> = neighbours
             .step_by(7)
             .filter(|(left, right)| is_goods(left) && is_goods(right))

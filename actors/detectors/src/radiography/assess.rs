@@ -78,7 +78,11 @@ impl RadiographyInterpreter {
             findings.push(Finding::new(FindingCode::ImageUnusable, "image_strip", detail));
         }
         // An inconclusive view cannot rule out a threat, so its weights are never negative.
-        let min_weight = if ability == DetectionCapability::Shielded { 0 } else { -WEIGHT_CAP };
+        let min_weight = if ability == DetectionCapability::Shielded {
+            0
+        } else {
+            -WEIGHT_CAP
+        };
         let mut weights = Weights::ZERO;
         for family in ThreatFamily::ALL {
             // Our weight and the vendor's come from the same image, so take the maximum rather than the sum.

@@ -90,7 +90,8 @@ fn interpolate(values: &[f64; TABLE_LEN], mev: f64) -> f64 {
         0 => values[0],
         TABLE_LEN => values[TABLE_LEN - 1],
         _ => {
-            let fraction = (mev / ENERGIES_MEV[upper_index - 1]).ln() / (ENERGIES_MEV[upper_index] / ENERGIES_MEV[upper_index - 1]).ln();
+            let fraction = (mev / ENERGIES_MEV[upper_index - 1]).ln()
+                / (ENERGIES_MEV[upper_index] / ENERGIES_MEV[upper_index - 1]).ln();
             values[upper_index - 1] * (values[upper_index] / values[upper_index - 1]).powf(fraction)
         }
     }
@@ -130,13 +131,17 @@ impl TransmissionCurve {
 
     /// Returns the index of the first entry that is at most `log_transmission`.
     fn first_below(&self, log_transmission: f64) -> usize {
-        self.log_transmissions.partition_point(|value| *value > log_transmission)
+        self.log_transmissions
+            .partition_point(|value| *value > log_transmission)
     }
 
     /// Like [`TransmissionCurve::mass`], with a precomputed [`TransmissionCurve::first_below`].
     fn interpolate_mass(&self, first_below: usize, log_transmission: f64) -> f64 {
         let upper_index = first_below.clamp(1, self.log_transmissions.len() - 1);
-        let (low, high) = (self.log_transmissions[upper_index - 1], self.log_transmissions[upper_index]);
+        let (low, high) = (
+            self.log_transmissions[upper_index - 1],
+            self.log_transmissions[upper_index],
+        );
         ((upper_index - 1) as f64 + (low - log_transmission) / (low - high)).min(f64::from(MAX_AREAL_MASS))
     }
 
@@ -195,7 +200,9 @@ impl Beam {
             .collect();
         let index_by_cellulose_mass = curves.each_ref().map(|curve| {
             let cellulose = curves[0].log_transmissions.iter();
-            cellulose.map(|log_transmission| curve.first_below(*log_transmission)).collect()
+            cellulose
+                .map(|log_transmission| curve.first_below(*log_transmission))
+                .collect()
         });
         Self {
             curves,

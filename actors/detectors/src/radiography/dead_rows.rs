@@ -39,7 +39,9 @@ impl DipDetector {
             let is_low = |value: &&u16| f32::from(**value) < self.ratio * previous_value;
             let run = &values[first..][..values[first..].iter().take(max_run + 1).take_while(is_low).count()];
             let end = first + run.len();
-            let neighbour = values.get(end).map_or(previous_value, |after| previous_value.min(f32::from(*after)));
+            let neighbour = values
+                .get(end)
+                .map_or(previous_value, |after| previous_value.min(f32::from(*after)));
             let is_dip = run.iter().all(|value| f32::from(*value) < self.ratio * neighbour);
             if (1..=max_run).contains(&run.len()) && neighbour >= neighbour_min && is_dip {
                 dead[first..end].fill(true);

@@ -180,7 +180,8 @@ impl Grid {
     /// Returns a cell's mean cellulose-equivalent areal mass in g/cm², or `None` if too few of its pixels have arrived.
     #[inline]
     pub(super) fn areal_mass(&self, column: usize, row: usize, energy_index: usize) -> Option<f64> {
-        self.cell(column, row).map(|cell| f64::from(cell.areal_mass[energy_index]))
+        self.cell(column, row)
+            .map(|cell| f64::from(cell.areal_mass[energy_index]))
     }
 
     /// Like `areal_mass`, but in the coordinate system of `body`. `row` may be below the floor.
@@ -242,7 +243,8 @@ impl Grid {
 
     /// Counts the total and dead pixel rows that cross the given grid columns.
     pub(super) fn row_counts(&self, (from, to): (usize, usize)) -> RowCounts {
-        let [top_left, top_right, bottom_right, bottom_left] = self.pixel_corners([from as f64, 0.0, to as f64, self.size().1 as f64]);
+        let [top_left, top_right, bottom_right, bottom_left] =
+            self.pixel_corners([from as f64, 0.0, to as f64, self.size().1 as f64]);
         let rows = top_left.1.min(top_right.1) as usize..bottom_right.1.max(bottom_left.1) as usize;
         let dead = self.raster.dead_rows();
         RowCounts {

@@ -198,7 +198,10 @@ fn max_twin_dark_fraction(grid: &Grid, (from, to): (usize, usize)) -> Option<f64
         let cells = columns.flat_map(|column| (0..body.rows).map(move |row| (column, row)));
         let (dark_area, area) = cells.fold((0.0, 0.0), |(dark_area, area), (column, row)| {
             let cell_area = grid.area_cm2(column, row);
-            (dark_area + if grid.is_dark(column, row) { cell_area } else { 0.0 }, area + cell_area)
+            (
+                dark_area + if grid.is_dark(column, row) { cell_area } else { 0.0 },
+                area + cell_area,
+            )
         });
         if area > 0.0 { dark_area / area } else { 1.0 }
     };
@@ -318,7 +321,8 @@ impl Load {
         let (cell_width, cell_height) = grid.cell_mm();
         let [left, top, width, height] = bounds_mm;
         let (from, to) = (left / cell_width, (left + width) / cell_width);
-        let [top_left, top_right, bottom_right, bottom_left] = grid.pixel_corners([from, top / cell_height, to, (top + height) / cell_height]);
+        let [top_left, top_right, bottom_right, bottom_left] =
+            grid.pixel_corners([from, top / cell_height, to, (top + height) / cell_height]);
         let body = grid.body_at(from.midpoint(to));
         let columns = body.map_or(0..grid.size().0, |body| body.columns.clone());
         let from_front = match self.front {

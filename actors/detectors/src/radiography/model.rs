@@ -656,7 +656,9 @@ impl Canonical for ImageModel {
             .iter()
             .flatten()
             .for_each(|training| training.put(out));
-        self.export_model.iter().for_each(|embedded_model| embedded_model.put_site(out));
+        self.export_model
+            .iter()
+            .for_each(|embedded_model| embedded_model.put_site(out));
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {

@@ -45,7 +45,11 @@ impl RadiographyInterpreter {
             && rows.interpolated as f64 <= MAX_INTERPOLATED_FRACTION * rows.total as f64
             && self.strips_rejected == 0
             && self.strips_out_of_order == 0;
-        if clear { DetectionCapability::Clear } else { DetectionCapability::Degraded }
+        if clear {
+            DetectionCapability::Clear
+        } else {
+            DetectionCapability::Degraded
+        }
     }
 
     pub(super) fn report_quality(&self, grid: &Grid, load: &Load, findings: &mut Vec<Finding>) {

@@ -307,7 +307,11 @@ impl Raster {
             let mut gains = Vec::with_capacity(references.air.len());
             for (open_beam_signal, dead) in open_beam_signal.zip(&mut self.reported_dead) {
                 *dead |= open_beam_signal == 0;
-                gains.push(if open_beam_signal == 0 { 0.0 } else { 1.0 / f64::from(open_beam_signal) });
+                gains.push(if open_beam_signal == 0 {
+                    0.0
+                } else {
+                    1.0 / f64::from(open_beam_signal)
+                });
             }
             for column in levels.chunks_exact_mut(gains.len()) {
                 apply_references(column, &references.dark, &gains);
@@ -354,7 +358,9 @@ impl Raster {
         let reported = self.geometry.container_rows;
         let air_end_row = reported.map_or(levels.len(), |rows| (rows.first as usize).saturating_sub(AIR_MARGIN));
         let lost_top_rows = self.dead_rows.lost.first().filter(|run| run.start == 0);
-        let top_levels = levels.get(lost_top_rows.map_or(0, |run| run.end)..air_end_row).unwrap_or_default();
+        let top_levels = levels
+            .get(lost_top_rows.map_or(0, |run| run.end)..air_end_row)
+            .unwrap_or_default();
         match air_level(top_levels) {
             Some(air) if (air / f64::from(TRANSMISSION_FULL) - 1.0).abs() > BEAM_CHANGE_MAX => return false,
             Some(air) if air != f64::from(TRANSMISSION_FULL) => scale(levels, 1.0 / air),
@@ -396,7 +402,14 @@ impl Raster {
     }
 
     #[inline(always)]
-    fn bin_rows(&mut self, column: usize, cell_rows: &Range<usize>, height: usize, low_energy: &[u16], high_energy: Option<&[u16]>) {
+    fn bin_rows(
+        &mut self,
+        column: usize,
+        cell_rows: &Range<usize>,
+        height: usize,
+        low_energy: &[u16],
+        high_energy: Option<&[u16]>,
+    ) {
         let (rows, fine_pixels, top) = (
             self.rows(),
             self.pixels_per_fine_column(),

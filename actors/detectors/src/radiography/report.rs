@@ -63,7 +63,13 @@ impl VendorAssessment {
         } else if report.decision == AlarmDecision::Unknown {
             mark_incomplete(format!("{recognizer} could not decide"));
         }
-        let count = |visibility| report.objects.iter().filter(|object| object.ability == visibility).count();
+        let count = |visibility| {
+            report
+                .objects
+                .iter()
+                .filter(|object| object.ability == visibility)
+                .count()
+        };
         let (shielded, unknown) = (count(AbilityAssessment::Shield), count(AbilityAssessment::Unknown));
         if shielded + unknown > 0 {
             mark_incomplete(format!(

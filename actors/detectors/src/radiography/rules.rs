@@ -245,9 +245,7 @@ pub(super) fn family_log_ratio(family: ThreatFamily, analysis: &ImageAnalysis<'_
     let searchable = analysis.load.dark_fraction <= MAX_USABLE_DARK_FRACTION;
     match family {
         ThreatFamily::Undeclared => match &analysis.contents {
-            Some(contents) if contents.is_load() => {
-                Some((LOAD_DETECTION_RATE / LOAD_FALSE_POSITIVE_RATE).ln())
-            }
+            Some(contents) if contents.is_load() => Some((LOAD_DETECTION_RATE / LOAD_FALSE_POSITIVE_RATE).ln()),
             Some(_) => searchable.then(|| anomaly_log_ratio(family, analysis)),
             None => analysis.mass_comparison.as_ref().map(|mass| mass.log_ratio),
         },

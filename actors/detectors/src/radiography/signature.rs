@@ -68,7 +68,9 @@ impl LoadSignature {
             let pairs = laden_columns
                 .iter()
                 .filter_map(|at| Some((heights[*at], *heights.get(at + lag)?)));
-            let steps = pairs.filter(|pair| pair.1 > MIN_COLUMN_FILL).map(|(a, b)| (a - b).abs());
+            let steps = pairs
+                .filter(|pair| pair.1 > MIN_COLUMN_FILL)
+                .map(|(a, b)| (a - b).abs());
             offset_log(mean(&steps.collect::<Vec<_>>()), 0.01)
         };
         let mut masses = sample_goods(&|column, row| Some(gaps_filled.at(column, row)));
@@ -89,7 +91,8 @@ impl LoadSignature {
             let around = &profile[at.saturating_sub(3)..(**at + 4).min(profile.len())];
             around.iter().all(|other| *other >= profile[**at]) && profile[**at] < 0.92 * mean(gaps_filled.column(**at))
         };
-        let seams_per_metre = laden_columns.iter().filter(is_seam).count() as f32 * cells_per_metre / laden_columns.len() as f32;
+        let seams_per_metre =
+            laden_columns.iter().filter(is_seam).count() as f32 * cells_per_metre / laden_columns.len() as f32;
         // Each entry is (value, typical value, spread).
         let components: [(f32, f32, f32); SIGNATURE_COMPONENTS] = [
             (fill_fraction, 0.55, 0.25),

@@ -65,7 +65,12 @@ pub(super) fn find(scene: &Scene, packing: Packing) -> Vec<Silhouette> {
 
 /// Converts a region to a silhouette. Returns `None` if it resembles goods or their edge, or is too tall or too light.
 /// `median_goods_mass` is the median thickness of the goods.
-fn silhouette(region: Region, scene: &Scene, sums: &IntegralImage, median_goods_mass: Option<f32>) -> Option<Silhouette> {
+fn silhouette(
+    region: Region,
+    scene: &Scene,
+    sums: &IntegralImage,
+    median_goods_mass: Option<f32>,
+) -> Option<Silhouette> {
     let Region { cells, bounds } = region;
     let mut masses: Vec<f32> = cells.iter().map(|&(column, row)| scene.mass.at(column, row)).collect();
     let median_of_third = |from: usize| {

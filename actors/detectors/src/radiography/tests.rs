@@ -264,7 +264,10 @@ fn beam_drift_is_corrected_and_beam_failure_is_reported() {
 fn unfinished_pass_is_inconclusive() {
     // `Shielded` covers every inconclusive result, even where nothing blocks the beam.
     let interpreter = interpreter_with(&strips(half_full));
-    assert_eq!(interpreter.interpret(&rice_manifest()).ability, DetectionCapability::Shielded);
+    assert_eq!(
+        interpreter.interpret(&rice_manifest()).ability,
+        DetectionCapability::Shielded
+    );
     let no_strips = RadiographyInterpreter::new().interpret(&rice_manifest());
     assert_eq!(
         (no_strips.ability, no_strips.weights),
@@ -346,7 +349,10 @@ fn invalid_strips_are_skipped_and_reported() {
         let mut bad = good[1].clone();
         corrupt(&mut bad);
         let alone = interpret(&[bad.clone()]);
-        assert_eq!((alone.ability, alone.weights), (DetectionCapability::Shielded, Weights::ZERO));
+        assert_eq!(
+            (alone.ability, alone.weights),
+            (DetectionCapability::Shielded, Weights::ZERO)
+        );
         assert_eq!(finding_codes(&alone), [FindingCode::ImageUnusable]);
         let mut mixed = good.clone();
         mixed.insert(0, bad);
@@ -437,7 +443,8 @@ fn interpret_with_report(report: &ThreatReport) -> Interpretation {
 
 #[test]
 fn vendor_probability_is_adjusted_for_test_prevalence() {
-    let weapons_weight = |report: &ThreatReport| interpret_with_report(report).weights.for_family(ThreatFamily::Weapons);
+    let weapons_weight =
+        |report: &ThreatReport| interpret_with_report(report).weights.for_family(ThreatFamily::Weapons);
     let weight_for = |probability, prevalence| {
         let mut report = report(vec![object(ThreatCategory::ProhibitedItem, probability)]);
         report.test_prevalence_ppm = prevalence;
@@ -471,7 +478,10 @@ fn incomplete_recognition_degrades_the_result() {
     aborted.abort = Some("TIME_OUT".to_owned());
     aborted.decision = AlarmDecision::Clear;
     let result = interpret_with_report(&aborted);
-    assert_eq!((result.ability, result.weights), (DetectionCapability::Degraded, image_weights));
+    assert_eq!(
+        (result.ability, result.weights),
+        (DetectionCapability::Degraded, image_weights)
+    );
 
     let mut clear = report(Vec::new());
     clear.decision = AlarmDecision::Clear;

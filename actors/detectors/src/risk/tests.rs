@@ -196,7 +196,8 @@ fn rejects_oversized_list_before_reading_it() {
 
 #[test]
 fn rejects_malformed_trees() {
-    let error_with_node = |index: usize, new_node: Node| validation_error(|parts| parts.trees[0].nodes[index] = new_node);
+    let error_with_node =
+        |index: usize, new_node: Node| validation_error(|parts| parts.trees[0].nodes[index] = new_node);
     assert!(error_with_node(0, split(0, 0, 0, 0, 2)).contains("node 0 leads back to node 0"));
     assert!(error_with_node(4, split(400, 2, 0, 3, 6)).contains("node 4 leads back to node 3"));
     assert!(error_with_node(1, split(-700, 1, 0, 2, 4)).contains("node 1 leads back to node 2"));

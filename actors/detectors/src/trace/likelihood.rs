@@ -69,15 +69,17 @@ pub(super) fn no_peak_log_ratio(ion: &Ion) -> f64 {
 pub(super) fn peak_log_ratio(ion: &Ion, peak: &Peak, has_blank: bool) -> f64 {
     let (family, z_score) = (ion.family, peak.offset / mobility_sigma(ion));
     let family_ion_count = PUBLISHED_IONS.iter().filter(|ion| ion.family == family).count().max(1);
-    let ion_density =
-        (-0.5 * z_score * z_score).exp() / (mobility_sigma(ion) * std::f64::consts::TAU.sqrt()) / family_ion_count as f64;
+    let ion_density = (-0.5 * z_score * z_score).exp()
+        / (mobility_sigma(ion) * std::f64::consts::TAU.sqrt())
+        / family_ion_count as f64;
     let interferent_density = if has_blank {
         INTERFERENT_RATE
     } else {
         INTERFERENT_RATE_NO_BLANK
     } / (2.0 * SEARCH_RADIUS);
     let compliant_density = background_rate(family) * ion_density + interferent_density;
-    discount(ion) * ((THREAT_TRACE_RATE * ion_density + (1.0 - THREAT_TRACE_RATE) * compliant_density) / compliant_density).ln()
+    discount(ion)
+        * ((THREAT_TRACE_RATE * ion_density + (1.0 - THREAT_TRACE_RATE) * compliant_density) / compliant_density).ln()
 }
 
 /// Returns the natural-log likelihood ratio of an alarm, using the instrument's reported rates or the defaults.

@@ -128,7 +128,11 @@ impl TraceInterpreter {
             self.add_finding(FindingCode::TraceUncalibrated, "calibration", detail.to_owned());
         }
         for published in PUBLISHED_IONS {
-            if published.polarity == polarity && !ions.iter().any(|device_ion| published.matches_name(&device_ion.substance)) {
+            if published.polarity == polarity
+                && !ions
+                    .iter()
+                    .any(|device_ion| published.matches_name(&device_ion.substance))
+            {
                 ions.push(published);
             }
         }

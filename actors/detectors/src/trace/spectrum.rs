@@ -154,8 +154,15 @@ impl<'a> ScaledSpectrum<'a> {
             return Err(format!("no peak near {:.2} ms", expected / 1e6));
         }
         let is_above_half_height = |index: &usize| f64::from(points[*index]) - base >= height / 2.0;
-        let first = (0..=peak_index).rev().take_while(is_above_half_height).last().unwrap_or(peak_index);
-        let last = (peak_index..points.len()).take_while(is_above_half_height).last().unwrap_or(peak_index);
+        let first = (0..=peak_index)
+            .rev()
+            .take_while(is_above_half_height)
+            .last()
+            .unwrap_or(peak_index);
+        let last = (peak_index..points.len())
+            .take_while(is_above_half_height)
+            .last()
+            .unwrap_or(peak_index);
         let (mut sum, mut moment) = (0.0, 0.0);
         for (index, point) in points.iter().enumerate().take(last + 1).skip(first) {
             let net_intensity = f64::from(*point) - base;
@@ -220,7 +227,10 @@ impl<'a> ScaledSpectrum<'a> {
                 .collect()
         };
         let earliest_ion_ns = self.drift_constant / MAX_ION_MOBILITY;
-        let mut samples = filter_outputs(self.drift_time_ns(0).max(GATE_TRANSIENT * earliest_ion_ns), earliest_ion_ns);
+        let mut samples = filter_outputs(
+            self.drift_time_ns(0).max(GATE_TRANSIENT * earliest_ion_ns),
+            earliest_ion_ns,
+        );
         if samples.len() < NOISE_SAMPLES_MIN {
             samples = filter_outputs(self.drift_time_ns(0), self.drift_time_ns(points));
         }

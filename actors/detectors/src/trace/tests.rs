@@ -124,7 +124,11 @@ fn clean_swabs_are_weak_negative_evidence() {
 fn calibrant_compensates_for_scaled_drift_times() {
     for drift_time_scale in [0.96, 0.985, 1.03, 1.05] {
         let result = interpret(&swabs(&[(1.161, 600.0)], &[], drift_time_scale));
-        assert_eq!(codes(&result), [FindingCode::SubstanceFound], "{drift_time_scale}: {result:?}");
+        assert_eq!(
+            codes(&result),
+            [FindingCode::SubstanceFound],
+            "{drift_time_scale}: {result:?}"
+        );
         assert!(result.weights.for_family(ThreatFamily::Narcotics) > 12_000);
     }
 }

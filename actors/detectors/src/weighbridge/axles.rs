@@ -53,7 +53,8 @@ impl AxleCheck {
         let sigma = AXLE_ERROR_FACTOR * relative_sigma(speed_kmh(weighing)).max(sigma_kg(weighing) / gross.max(1.0));
         let difference = axles_kg.iter().sum::<f64>() - gross;
         let axle_sum_sigma = axles_kg.iter().map(|kg| (sigma * kg).powi(2)).sum::<f64>().sqrt();
-        let tolerance_kg = THRESHOLD_SIGMAS * axle_sum_sigma.hypot(sigma_kg(weighing)) + ROUNDING_KG * axles_kg.len() as f64;
+        let tolerance_kg =
+            THRESHOLD_SIGMAS * axle_sum_sigma.hypot(sigma_kg(weighing)) + ROUNDING_KG * axles_kg.len() as f64;
         if difference.abs() > tolerance_kg {
             return Self::SumMismatch(difference);
         }

@@ -78,7 +78,10 @@ fn gap_in_spectra_is_inconclusive() {
         };
         interpret_pass(vec![spectrometer(300, 400)], counts_at).ability
     };
-    assert_eq!((capability_with_gap(0..0), capability_with_gap(5..8)), (DetectionCapability::Clear, DetectionCapability::Shielded));
+    assert_eq!(
+        (capability_with_gap(0..0), capability_with_gap(5..8)),
+        (DetectionCapability::Clear, DetectionCapability::Shielded)
+    );
 }
 
 #[test]

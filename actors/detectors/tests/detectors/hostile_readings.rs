@@ -144,7 +144,10 @@ fn invalid_spectra_give_no_weight() {
 fn fuzz_magnetic_profiles() {
     let valid = readings::magnetic_profile(&mut TestRng(4), 60);
     let manifest = readings::banana_manifest();
-    assert_ne!(magnetometer::interpret(&valid, &manifest).ability, DetectionCapability::Shielded);
+    assert_ne!(
+        magnetometer::interpret(&valid, &manifest).ability,
+        DetectionCapability::Shielded
+    );
     cases::run("magnetic profile", 60, |rng| {
         let result = magnetometer::interpret(&corrupted(rng, &valid), &manifest);
         assert_within_limits(&result);
@@ -159,7 +162,10 @@ fn fuzz_magnetic_profiles() {
 fn fuzz_resonance_waveforms() {
     let valid = readings::nqr_waveform(&mut TestRng(5), 64);
     let manifest = readings::banana_manifest();
-    assert_ne!(NqrInterpreter::new().push(&valid, &manifest).ability, DetectionCapability::Shielded);
+    assert_ne!(
+        NqrInterpreter::new().push(&valid, &manifest).ability,
+        DetectionCapability::Shielded
+    );
     cases::run("resonance", 60, |rng| {
         let mut interpreter = NqrInterpreter::new();
         assert_within_limits(&interpreter.push(&valid, &manifest));

@@ -94,13 +94,18 @@ impl Pass {
     /// the result still has Poisson noise.
     fn with_source(&self, source_pass: &Self, strength: f64, random: &mut impl FnMut() -> f64) -> Self {
         let source_fraction = strength / SOURCE_PEAK;
-        let mut thinned = |counts: f64, probability: f64| (0..counts as u64).filter(|_| random() < probability).count() as f64;
+        let mut thinned =
+            |counts: f64, probability: f64| (0..counts as u64).filter(|_| random() < probability).count() as f64;
         let mixed = self.samples.iter().zip(&source_pass.samples).map(|(quiet, source)| {
-            std::array::from_fn(|window| thinned(quiet[window], 1.0 - source_fraction) + thinned(source[window], source_fraction))
+            std::array::from_fn(|window| {
+                thinned(quiet[window], 1.0 - source_fraction) + thinned(source[window], source_fraction)
+            })
         });
         Self {
             samples: mixed.collect(),
-            background: std::array::from_fn(|window| (1.0 - source_fraction) * self.background[window] + source_fraction * source_pass.background[window]),
+            background: std::array::from_fn(|window| {
+                (1.0 - source_fraction) * self.background[window] + source_fraction * source_pass.background[window]
+            }),
         }
     }
 }
@@ -145,7 +150,8 @@ fn energy_windows_detect_weak_source_more_often_than_gross_counts() {
         let pairs = quiet.iter().zip(&source);
         let mixed =
             Vec::from_iter(pairs.map(|(quiet, source)| quiet.with_source(source, strength, &mut || rng.uniform())));
-        let [gross, windows] = [false, true].map(|use_windows| count_unexplained_alarms(&mixed, &Manifest::default(), use_windows));
+        let [gross, windows] =
+            [false, true].map(|use_windows| count_unexplained_alarms(&mixed, &Manifest::default(), use_windows));
         println!("{strength} times the background, of 25: gross counts {gross}, windows {windows}");
         assert!(strength < 0.5 || windows == 25, "{windows}");
         (gross_alarms, window_alarms) = (gross_alarms + gross, window_alarms + windows);

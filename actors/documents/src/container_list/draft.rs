@@ -722,7 +722,10 @@ impl ManifestDraft {
             self.usage.register(*position, Relevance::Text);
         }
         for ((role, same_as_role), position) in std::mem::take(&mut self.role_aliases) {
-            let targets = self.parties.iter().filter(|(party_role, _)| *party_role == same_as_role);
+            let targets = self
+                .parties
+                .iter()
+                .filter(|(party_role, _)| *party_role == same_as_role);
             let copies = Vec::from_iter(targets.map(|(_, value)| (role, value.clone())));
             if copies.is_empty() || self.parties.len() + copies.len() > PARTIES_MAX {
                 self.usage.register(position, Relevance::Value);

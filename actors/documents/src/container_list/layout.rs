@@ -67,14 +67,18 @@ pub(super) fn header_rows(sheet: &Sheet, mapping: &Mapping) -> Vec<(usize, usize
             let mut cells = columns.iter().map(|index| cell(row, *index));
             cells.any(|text| parse_container_number(text).is_some() || multi_value::split_containers(text).is_some())
         };
-        if let Some((index, recognised_count, columns)) = best_candidate.take_if(|(.., columns)| has_container_number(columns)) {
+        if let Some((index, recognised_count, columns)) =
+            best_candidate.take_if(|(.., columns)| has_container_number(columns))
+        {
             found.push((index, recognised_count));
             container_columns = columns;
         } else if has_container_number(&container_columns) {
             best_candidate = None;
         } else if let Some((recognised_count, columns)) = header_candidate(row, mapping)
             && (found.is_empty() || recognised_count > 1 || non_empty_cells(row).count() == 1)
-            && best_candidate.as_ref().is_none_or(|(_, best_count, _)| recognised_count >= *best_count)
+            && best_candidate
+                .as_ref()
+                .is_none_or(|(_, best_count, _)| recognised_count >= *best_count)
         {
             best_candidate = Some((index, recognised_count, columns));
         }

@@ -87,7 +87,10 @@ impl MassColumns {
                 .sum::<Option<u64>>()
                 .filter(|cargo| *cargo > 0)
         };
-        let cargo_from_total = || net_if_tare_included(repeated_gross, self.total_with_tare?.checked_sub(tare)).filter(|cargo| *cargo >= net_sum);
+        let cargo_from_total = || {
+            net_if_tare_included(repeated_gross, self.total_with_tare?.checked_sub(tare))
+                .filter(|cargo| *cargo >= net_sum)
+        };
         // Gross may exceed net by the tare by coincidence, because the packaging weighs that much. If gross plus tare
         // equals the stated total, the gross mass cannot already include the tare.
         let excludes_tare = net_if_tare_included(self.total_with_tare, Some(grosses().sum())).is_some();

@@ -313,7 +313,11 @@ fn infer_notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation,
         }
     }
     Ok(Notation {
-        decimal_mark: table::decimal_mark(first_point_cell, first_comma_cell, sheets.first().and_then(|sheet| sheet.separator))?,
+        decimal_mark: table::decimal_mark(
+            first_point_cell,
+            first_comma_cell,
+            sheets.first().and_then(|sheet| sheet.separator),
+        )?,
         day_first: date_orders.first().copied().filter(|_| date_orders.len() == 1),
     })
 }

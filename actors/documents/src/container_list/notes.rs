@@ -102,7 +102,9 @@ pub(super) fn parse_unit_note(text: &str) -> Option<f64> {
                 .iter()
                 .any(|list| contains_word(list, word))
     };
-    let (last, leading_words) = words.split_last().filter(|_| has_word_from(MASS_WORDS) || has_word_from(UNIT_WORDS))?;
+    let (last, leading_words) = words
+        .split_last()
+        .filter(|_| has_word_from(MASS_WORDS) || has_word_from(UNIT_WORDS))?;
     let all_expected = words.iter().all(is_expected_word);
     let grams_per_ton = if has_word_from("metric") { 1e6 } else { f64::NAN };
     // A unit that follows a number belongs to a total.
@@ -110,11 +112,11 @@ pub(super) fn parse_unit_note(text: &str) -> Option<f64> {
         true => !pair[0].ends_with(|c: char| c.is_ascii_digit()),
         false => has_word_from(MASS_WORDS) && contains_word("in metric short long", &pair[0]),
     });
-    let known_unit =
-        pairs.find_map(|pair| parse_mass_unit(&pair[1]).or(contains_word("ton tons", &pair[1]).then_some(grams_per_ton)));
-    let last_word_is_unit = leading_words
-        .last()
-        .is_some_and(|word| contains_word("in unit uom", word) || (contains_word(MASS_WORDS, word) && text.ends_with(')')));
+    let known_unit = pairs
+        .find_map(|pair| parse_mass_unit(&pair[1]).or(contains_word("ton tons", &pair[1]).then_some(grams_per_ton)));
+    let last_word_is_unit = leading_words.last().is_some_and(|word| {
+        contains_word("in unit uom", word) || (contains_word(MASS_WORDS, word) && text.ends_with(')'))
+    });
     let has_unknown_unit = last_word_is_unit
         && has_word_from(MASS_WORDS)
         && leading_words.iter().all(is_expected_word)

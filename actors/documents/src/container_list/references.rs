@@ -28,7 +28,8 @@ pub(super) fn may_be_personal(header: &str) -> bool {
     let has_word_from = |list| words.iter().any(|word| contains_word(list, word));
     let is_impersonal =
         |meaning: ColumnMeaning| !matches!(meaning.column, Column::Party(_) | Column::Address(_) | Column::Remarks);
-    has_word_from(PERSONAL_WORDS) || !(has_word_from(CARGO_WORDS) || ColumnMeaning::from_header(header).is_some_and(is_impersonal))
+    has_word_from(PERSONAL_WORDS)
+        || !(has_word_from(CARGO_WORDS) || ColumnMeaning::from_header(header).is_some_and(is_impersonal))
 }
 
 /// Returns whether a cell of unknown type may contain a reference. Dates and decimal amounts are excluded.

@@ -90,7 +90,8 @@ pub(super) fn has_prose(text: &str) -> bool {
                 .iter()
                 .any(|list| contains_word(list, word))
     });
-    let is_code_prefix = |word: &str| has_number && word.len() <= 4 && word.bytes().all(|byte| byte.is_ascii_uppercase());
+    let is_code_prefix =
+        |word: &str| has_number && word.len() <= 4 && word.bytes().all(|byte| byte.is_ascii_uppercase());
     words.any(|word| !is_code_prefix(word))
         || (unread::is_phrase(text) && text.split_whitespace().filter(|word| is_code_prefix(word)).count() > 1)
 }
@@ -209,7 +210,12 @@ pub(super) fn parse_hs_code(text: &str) -> Option<(String, bool)> {
     };
     let lacks_leading_zero = digits.len() % 2 == 1 && digits.len() < 10 && !digits.starts_with('0');
     let valid = (1..=14).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit());
-    valid.then(|| (format!("{}{digits}", if lacks_leading_zero { "0" } else { "" }), lacks_leading_zero))
+    valid.then(|| {
+        (
+            format!("{}{digits}", if lacks_leading_zero { "0" } else { "" }),
+            lacks_leading_zero,
+        )
+    })
 }
 
 /// Parses an ISO 6346 size and type code, or a trade abbreviation such as `40'HC`.

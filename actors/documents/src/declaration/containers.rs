@@ -219,7 +219,9 @@ impl Declaration {
             .replace(char::is_whitespace, "")
             .to_uppercase();
         let digest = Digest::of(format!("{trader_reference}\0{issuer}").as_bytes()).to_string();
-        let stem = (0..TEXT_MAX - TAG_DIGITS).rev().find_map(|end| trader_reference.get(..end))?;
+        let stem = (0..TEXT_MAX - TAG_DIGITS)
+            .rev()
+            .find_map(|end| trader_reference.get(..end))?;
         Some(format!("{stem}@{}", digest.get(..TAG_DIGITS)?))
     }
 

@@ -49,18 +49,22 @@ pub(super) fn is_complete_correction(root: &Element<'_>) -> bool {
         .children("GoodsShipment")
         .flat_map(|shipment| shipment.children("GovernmentAgencyGoodsItem"))
         .collect();
-    let contains_element = |parent: &Element<'_>, name: &str| parent.self_and_descendants().any(|element| element.name == name);
+    let contains_element =
+        |parent: &Element<'_>, name: &str| parent.self_and_descendants().any(|element| element.name == name);
     let all_items_contain = |name: &str| items.iter().all(|item| contains_element(item, name));
     let count = root
         .text_at(&["GoodsItemQuantity"])
         .and_then(|count| count.parse().ok());
     // A `Pointer` identifies a changed element. A correction with pointers usually contains only those elements, so
     // require evidence that it is complete.
-    let has_pointers = root.children("Amendment").any(|amendment| contains_element(amendment, "Pointer"));
+    let has_pointers = root
+        .children("Amendment")
+        .any(|amendment| contains_element(amendment, "Pointer"));
     let complete = match has_pointers {
         true => count == Some(items.len()) && all_items_contain("Description") && all_items_contain("Classification"),
         false => {
-            let identifies_goods = |item: &&Element<'_>| contains_element(item, "Description") || contains_element(item, "Classification");
+            let identifies_goods =
+                |item: &&Element<'_>| contains_element(item, "Description") || contains_element(item, "Classification");
             count.is_none_or(|count| count <= items.len()) && items.iter().all(identifies_goods)
         }
     };

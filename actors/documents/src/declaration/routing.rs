@@ -145,7 +145,14 @@ mod tests {
 
     #[test]
     fn impossible_dates_and_offsets_are_rejected() {
-        for text in ["20260229", "20260431", "20260100", "202601012400", "20260101+99", "20260101-0175"] {
+        for text in [
+            "20260229",
+            "20260431",
+            "20260100",
+            "202601012400",
+            "20260101+99",
+            "20260101-0175",
+        ] {
             assert_eq!(parse_timestamp(text), None, "{text}");
         }
     }

@@ -164,6 +164,9 @@ fn parse_scaled(text: &str, decimal_places: usize) -> Option<u64> {
     } else {
         scaled_digits.parse().ok()?
     };
-    let round_up = fraction.as_bytes().get(decimal_places).is_some_and(|digit| *digit >= b'5');
+    let round_up = fraction
+        .as_bytes()
+        .get(decimal_places)
+        .is_some_and(|digit| *digit >= b'5');
     value.checked_add(u64::from(round_up))
 }

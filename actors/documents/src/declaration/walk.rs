@@ -122,7 +122,9 @@ impl<'r, 'e> Walker<'r, 'e> {
     /// Visits `element` and its descendants. The XML parser's depth limit bounds the recursion.
     fn visit(&mut self, parent: &'e str, element: &'e Element<'e>, in_irrelevant_group: bool, repeated: bool) {
         let scope_containers = self.reader.scopes.remove(&element.offset);
-        let outer_scope = scope_containers.is_some().then(|| std::mem::take(&mut self.current_scope));
+        let outer_scope = scope_containers
+            .is_some()
+            .then(|| std::mem::take(&mut self.current_scope));
         let role = role_of(element.name);
         let in_irrelevant_group = role.is_none() && (in_irrelevant_group || unused::is_irrelevant_group(element.name));
         // Traders sometimes put free text in a document's `ID`.
@@ -215,7 +217,10 @@ impl<'r, 'e> Walker<'r, 'e> {
             self.party_offsets.insert(part.offset);
             self.reader.consume_text(part)
         };
-        let ids = element.children("ID").filter(|_| include_ids).filter_map(&mut consume_part);
+        let ids = element
+            .children("ID")
+            .filter(|_| include_ids)
+            .filter_map(&mut consume_part);
         let mut names: Vec<String> = ids.map(normalised).collect();
         let lines = std::iter::once(element).chain(element.children("Name"));
         let name = Vec::from_iter(lines.filter_map(&mut consume_part)).join(" ");

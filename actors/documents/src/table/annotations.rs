@@ -67,7 +67,8 @@ impl<'b> Package<'b> {
         let missing_sheet_error = || workbook_error("a sheet is missing");
         let part = self.sheets.get(sheet).cloned().ok_or_else(missing_sheet_error)?;
         let mut annotations = Annotations::default();
-        let (mut position, mut in_value, mut is_string_formula, mut formula_lacks_value) = ((0_u64, 0), false, false, false);
+        let (mut position, mut in_value, mut is_string_formula, mut formula_lacks_value) =
+            ((0_u64, 0), false, false, false);
         let mut header_footer: Option<String> = None;
         let is_hidden = |tag: &BytesStart<'_>| matches!(attribute(tag, "hidden").as_str(), "1" | "true");
         let part_exists = self.scan(&part, |node| match node {
@@ -89,7 +90,9 @@ impl<'b> Package<'b> {
             }
             Node::Open("oleObject", _) => annotations.pictures.push(Picture::default()),
             Node::Open("f", _) => formula_lacks_value = true,
-            Node::Open("v" | "is", _) => (in_value, formula_lacks_value) = (true, formula_lacks_value && !is_string_formula),
+            Node::Open("v" | "is", _) => {
+                (in_value, formula_lacks_value) = (true, formula_lacks_value && !is_string_formula)
+            }
             Node::Text(_) if in_value => formula_lacks_value = false,
             Node::Close("v" | "is") => in_value = false,
             Node::Close("c") => {
@@ -109,9 +112,7 @@ impl<'b> Package<'b> {
                 }
             }
             Node::Open("headerFooter", _) => header_footer = Some(String::new()),
-            Node::Text(text) => header_footer
-                .iter_mut()
-                .for_each(|buffer| buffer.push_str(text)),
+            Node::Text(text) => header_footer.iter_mut().for_each(|buffer| buffer.push_str(text)),
             Node::Close("headerFooter") => annotations
                 .floating_texts
                 .extend(header_footer.take().as_deref().map(strip_format_codes)),
@@ -123,7 +124,8 @@ impl<'b> Package<'b> {
         for (kind, part) in self.relationships(&part)?.into_values() {
             let (mut text, mut in_text) = (String::new(), false);
             let (mut anchor, mut in_row) = (Picture::default(), false);
-            let attribute_in_rows = |tag: &BytesStart<'_>, name| attribute(tag, name).parse::<u64>().unwrap_or(0) / ROW_EMU;
+            let attribute_in_rows =
+                |tag: &BytesStart<'_>, name| attribute(tag, name).parse::<u64>().unwrap_or(0) / ROW_EMU;
             if kind == "comments" || kind == "drawing" {
                 self.scan(&part, |node| match node {
                     Node::Open("comment", tag) => position = parse_cell_ref(&attribute(tag, "ref")).unwrap_or_default(),

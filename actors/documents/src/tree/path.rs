@@ -152,8 +152,14 @@ impl Path {
                 .iter()
                 .filter(|step| self.steps[**step].matches_node(child))
                 .map(|step| step + 1);
-            let mut next_steps =
-                Vec::from_iter(steps_after_match.chain(active_steps.iter().copied().filter(|step| self.steps[*step].at_any_depth)));
+            let mut next_steps = Vec::from_iter(
+                steps_after_match.chain(
+                    active_steps
+                        .iter()
+                        .copied()
+                        .filter(|step| self.steps[*step].at_any_depth),
+                ),
+            );
             next_steps.sort_unstable();
             next_steps.dedup();
             if next_steps.pop_if(|step| *step == self.steps.len()).is_some() {

@@ -203,7 +203,9 @@ fn first_malformed(encoding: &'static Encoding, bytes: &[u8]) -> usize {
         match result {
             DecoderResult::InputEmpty => return bytes.len(),
             DecoderResult::OutputFull => text.clear(),
-            DecoderResult::Malformed(length, bytes_read_after) => return offset.saturating_sub(usize::from(length + bytes_read_after)),
+            DecoderResult::Malformed(length, bytes_read_after) => {
+                return offset.saturating_sub(usize::from(length + bytes_read_after));
+            }
         }
     }
 }

@@ -20,22 +20,33 @@ impl ApprovalAudit {
             Actor::Placed { .. } | Actor::Cluster => None,
         };
         match &leaf.event {
-            Event::ApprovalRequested { action, ends: expires_at, .. } => {
+            Event::ApprovalRequested {
+                action,
+                ends: expires_at,
+                ..
+            } => {
                 // If the audit covers the whole log, approving an unknown request is a violation, just like approving a
                 // consumed or expired request. Consumed and expired requests can therefore be forgotten.
                 if coverage.is_complete() {
                     self.0
                         .retain(|_, request| request.as_ref().is_some_and(|(_, expires_at)| leaf.at < *expires_at));
                 }
-                self.0
-                    .insert(action.clone(), officer.map(|requester| (requester.clone(), *expires_at)));
+                self.0.insert(
+                    action.clone(),
+                    officer.map(|requester| (requester.clone(), *expires_at)),
+                );
             }
-            Event::Approved { action, first: first_officer, .. } => {
+            Event::Approved {
+                action,
+                first: first_officer,
+                ..
+            } => {
                 if officer.is_none_or(|approver| approver == first_officer) {
                     report_violation(format!("{first_officer} alone decides to {action}"));
                 }
                 let has_valid_request = match self.0.insert(action.clone(), None) {
-                    Some(request) => request.is_some_and(|(requester, expires_at)| requester == *first_officer && leaf.at < expires_at),
+                    Some(request) => request
+                        .is_some_and(|(requester, expires_at)| requester == *first_officer && leaf.at < expires_at),
                     None => match *action {
                         Action::Waive { inspection }
                         | Action::ReverseSeizure { inspection }

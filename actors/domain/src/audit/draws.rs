@@ -109,7 +109,8 @@ impl DrawAudit {
             Some(rest) => (rest < rates.scan).then_some(Channel::Scan),
         };
         let controls = &context.selection.controls;
-        let is_control_applied = required_control.is_none_or(|required_control| controls.scan && controls.channel() >= required_control);
+        let is_control_applied =
+            required_control.is_none_or(|required_control| controls.scan && controls.channel() >= required_control);
         if context.selection.drawn_channel() != required_control || !is_control_applied {
             let required_control = required_control.map_or("no control", Channel::as_str);
             report_violation(&format!(

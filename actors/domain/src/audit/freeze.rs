@@ -54,8 +54,15 @@ impl FreezeAudit {
                 },
                 _,
             ) => self.first_officer = None,
-            (Event::RecoveryConfirmed { first: first_confirmer, .. }, Some(_)) => match &leaf.actor {
-                Actor::External { principal, .. } if first_confirmer.is_none() => self.first_officer = Some(principal.clone()),
+            (
+                Event::RecoveryConfirmed {
+                    first: first_confirmer, ..
+                },
+                Some(_),
+            ) => match &leaf.actor {
+                Actor::External { principal, .. } if first_confirmer.is_none() => {
+                    self.first_officer = Some(principal.clone())
+                }
                 Actor::External { principal, .. }
                     if *first_confirmer == self.first_officer && first_confirmer.as_ref() != Some(principal) =>
                 {

@@ -99,8 +99,12 @@ impl GateAudit {
                 let Some(inspection) = event.subjects().inspections.first().copied() else {
                     return;
                 };
-                let Some(visit) = self.visits.get_mut(&inspection) else { return };
-                let unmet = visit.apply(event).and_then(|released_by| visit.unmet_condition(released_by));
+                let Some(visit) = self.visits.get_mut(&inspection) else {
+                    return;
+                };
+                let unmet = visit
+                    .apply(event)
+                    .and_then(|released_by| visit.unmet_condition(released_by));
                 if let Event::Adjudicated {
                     ruling: Ruling::Release,
                     ..
@@ -230,7 +234,11 @@ impl Visit {
                     ReleasedBy::OneOfficer
                 });
             }
-            Event::Ruled { ruling, first: first_ruling, .. } => {
+            Event::Ruled {
+                ruling,
+                first: first_ruling,
+                ..
+            } => {
                 return (*ruling == Ruling::Release && first_ruling.is_some()).then_some(ReleasedBy::TwoOfficers);
             }
             _ => {}

@@ -130,8 +130,9 @@ impl LaneAudit {
     }
 
     fn lane_of(&self, inspection: InspectionNo) -> Option<LaneId> {
-        let has_inspection =
-            |occupancy: &LaneOccupancy| occupancy.called_up == Some(inspection) || occupancy.in_pass == Some(inspection);
+        let has_inspection = |occupancy: &LaneOccupancy| {
+            occupancy.called_up == Some(inspection) || occupancy.in_pass == Some(inspection)
+        };
         self.lanes
             .iter()
             .find(|(_, occupancy)| has_inspection(occupancy))

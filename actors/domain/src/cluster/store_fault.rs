@@ -130,7 +130,9 @@ impl StoreFault {
         let chars_within_limit = cause
             .char_indices()
             .take_while(|(offset, c)| offset + c.len_utf8() <= CAUSE_MAX_BYTES);
-        let cause = chars_within_limit.map(|(_, c)| if c.is_control() { ' ' } else { c }).collect();
+        let cause = chars_within_limit
+            .map(|(_, c)| if c.is_control() { ' ' } else { c })
+            .collect();
         Self {
             store,
             condition,

@@ -104,7 +104,9 @@ impl Cause {
             let is_radiation = decisive
                 .as_ref()
                 .is_some_and(|item| item.modality == Modality::Radiation);
-            let rank = breakdowns.iter().position(|breakdown| Some(breakdown.family) == family_of(reason));
+            let rank = breakdowns
+                .iter()
+                .position(|breakdown| Some(breakdown.family) == family_of(reason));
             (!is_radiation, rank.unwrap_or(breakdowns.len()))
         });
         let mut causes = causes.into_iter();

@@ -59,11 +59,15 @@ fn group_thousands(number: u32) -> String {
 
 /// Collects a source's findings up to and including `last_sample`. `capability` is how well the source could observe
 /// the load.
-pub(super) fn summarize_source(evidence: &Evidence, capability: DetectionCapability, last_sample: SampleNo) -> SourceSummary {
+pub(super) fn summarize_source(
+    evidence: &Evidence,
+    capability: DetectionCapability,
+    last_sample: SampleNo,
+) -> SourceSummary {
     // Load signatures serve only the similarity search and are not displayed.
     let visible = evidence.findings.iter();
-    let visible =
-        visible.filter(|recorded| recorded.sample <= last_sample && recorded.finding.code != FindingCode::LoadSignature);
+    let visible = visible
+        .filter(|recorded| recorded.sample <= last_sample && recorded.finding.code != FindingCode::LoadSignature);
     let mut findings: Vec<Finding> = visible.map(|recorded| recorded.finding.clone()).collect();
     // If the source is a sensor that reports a score, add that score as a finding. External algorithms already report
     // their score as a finding.

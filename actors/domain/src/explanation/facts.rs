@@ -17,14 +17,17 @@ pub(super) fn is_image(modality: Modality) -> bool {
 pub(super) fn opaque_percent(sources: &[SourceSummary]) -> Option<u32> {
     let images = sources.iter().filter(|source| is_image(source.modality));
     let percent = |source: &SourceSummary| -> Option<u32> {
-        source.finding(FindingCode::NotPenetrated)?
+        source
+            .finding(FindingCode::NotPenetrated)?
             .detail
             .split_once(" %")?
             .0
             .parse()
             .ok()
     };
-    let all_inconclusive = images.clone().all(|source| source.ability == DetectionCapability::Shielded);
+    let all_inconclusive = images
+        .clone()
+        .all(|source| source.ability == DetectionCapability::Shielded);
     images.filter_map(percent).min().filter(|_| all_inconclusive)
 }
 

@@ -141,7 +141,10 @@ pub fn headline(case: &Inspection, explanation: Option<&Explanation>, audience: 
     let last_examination = case.targeting.examinations.last();
     let finds = last_examination.filter(|_| audience == HeadlineAudience::Customs);
     let finds = finds.map_or_else(Vec::new, |record| record.examination.finds.clone());
-    let selected = matches!(circumstance, Some(Circumstance::Examination | Circumstance::DocumentCheck));
+    let selected = matches!(
+        circumstance,
+        Some(Circumstance::Examination | Circumstance::DocumentCheck)
+    );
     Headline {
         status: status(case, circumstance),
         cause,
@@ -243,7 +246,10 @@ fn main_circumstance(case: &Inspection, audience: HeadlineAudience, flagged: boo
         }
     };
     let adverse_reviews = case.image_reviews.iter().filter(|item| item.is_adverse());
-    let adverse_verdict = adverse_reviews.filter_map(|item| item.outcome).max().filter(|_| pending);
+    let adverse_verdict = adverse_reviews
+        .filter_map(|item| item.outcome)
+        .max()
+        .filter(|_| pending);
     let is_customs = audience == HeadlineAudience::Customs;
     Some(match examination_has_finds {
         _ if (is_stopped || case.stage == Stage::Seized) && case.left_unreleased() => Circumstance::LeftUnreleased,

@@ -123,7 +123,8 @@ pub fn explain_verdict(policy: &Policy, manifest: &Manifest, evidence: &[&Eviden
 }
 
 fn explain_case(policy: &Policy, case: &Inspection, evidence: &[&Evidence], verdict: &Verdict) -> Explanation {
-    let is_from_current_manifest = |item: &&Evidence| item.modality == Modality::Manifest && item.digest == case.manifest_digest();
+    let is_from_current_manifest =
+        |item: &&Evidence| item.modality == Modality::Manifest && item.digest == case.manifest_digest();
     build_explanation(
         policy,
         &case.manifest,
@@ -186,7 +187,12 @@ fn build_explanation(
             }
         })
         .collect();
-    breakdowns.sort_by_key(|breakdown| (i64::from(breakdown.review) - i64::from(breakdown.score), breakdown.family));
+    breakdowns.sort_by_key(|breakdown| {
+        (
+            i64::from(breakdown.review) - i64::from(breakdown.score),
+            breakdown.family,
+        )
+    });
 
     let evidence_gaps = sources
         .iter()
@@ -244,7 +250,11 @@ pub fn describe_reason(reason: &Reason) -> String {
             format_decibans(i64::from(*threshold))
         ),
         Reason::Missing { modality, .. } => format!("{modality} evidence is required and missing"),
-        Reason::NotSeen { modality, ability: capability, .. } => {
+        Reason::NotSeen {
+            modality,
+            ability: capability,
+            ..
+        } => {
             format!("{modality} evidence is required and could not see ({capability})")
         }
         Reason::Stale { modality, age_s, .. } => {

@@ -112,9 +112,11 @@ pub(crate) fn declarant_differences(documents: &[PackedManifest]) -> Option<Stri
     };
     of_kind(DocumentKind::Declaration).find_map(|declaration| {
         let routing = &declaration.routing;
-        let may_cover_same_goods = |other: &Routing| routing.bills.is_empty() || other.bills.is_empty() || routing.shares_bill(other);
-        let manifests =
-            Vec::from_iter(of_kind(DocumentKind::CargoManifest).filter(|document| may_cover_same_goods(&document.routing)));
+        let may_cover_same_goods =
+            |other: &Routing| routing.bills.is_empty() || other.bills.is_empty() || routing.shares_bill(other);
+        let manifests = Vec::from_iter(
+            of_kind(DocumentKind::CargoManifest).filter(|document| may_cover_same_goods(&document.routing)),
+        );
         let only_first_is_empty =
             |document: &Manifest, other: &Manifest| document.empty && !other.empty && declares_goods(other);
         if manifests
@@ -227,7 +229,10 @@ pub(crate) fn has_unchanged_content(
         let kind = DocumentKind::of(new);
         let same_content = kind == DocumentKind::of(known) && known.same_cargo(new) && known.parties == new.parties;
         let same_consolidated_bills = known.routing.consolidated_bills().eq(new.routing.consolidated_bills());
-        kind != DocumentKind::Declaration && same_content && same_consolidated_bills && known.routing.same_route(&new.routing)
+        kind != DocumentKind::Declaration
+            && same_content
+            && same_consolidated_bills
+            && known.routing.same_route(&new.routing)
     })
 }
 
@@ -284,7 +289,10 @@ pub(crate) fn change_of_goods(new: &Manifest, old: &Manifest) -> Option<String> 
     contradiction(new, old).or_else(|| {
         let changed_item = compared_by_description
             .find(|item| !old_words.is_empty() && description_words(item).any(|word| !old_words.contains(&word)))?;
-        Some(format!("{:?}, which it did not before", changed_item.description.as_str()))
+        Some(format!(
+            "{:?}, which it did not before",
+            changed_item.description.as_str()
+        ))
     })
 }
 

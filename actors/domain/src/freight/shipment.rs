@@ -14,7 +14,9 @@ pub fn shipment_keys(manifest: &Manifest) -> Vec<String> {
     if !bills.is_empty() {
         let has_house_bill = bills.iter().any(|bill| bill.house);
         let most_specific_bills = bills.iter().filter(|bill| bill.house == has_house_bill);
-        return most_specific_bills.map(|bill| format!("bill {}", bill.number.as_str())).collect();
+        return most_specific_bills
+            .map(|bill| format!("bill {}", bill.number.as_str()))
+            .collect();
     }
     let Some(document) = manifest.document.as_ref().filter(|_| !manifest.empty) else {
         return Vec::new();

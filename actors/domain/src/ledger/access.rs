@@ -299,7 +299,8 @@ mod tests {
         )
         .unwrap();
         let terminal_system = "system/tos-1".parse().unwrap();
-        let is_allowed = |roles: &[Role], scope: Option<Scope>| ledger.grant_for(&terminal_system, roles, scope.as_ref()).is_some();
+        let is_allowed =
+            |roles: &[Role], scope: Option<Scope>| ledger.grant_for(&terminal_system, roles, scope.as_ref()).is_some();
         let terminal_scope = |terminal: &str| Some(Scope::Terminal(terminal.parse().unwrap()));
         assert!(is_allowed(&[Role::System], None) && is_allowed(&[Role::Viewer, Role::System], terminal_scope("T1")));
         assert!(!is_allowed(&[Role::System], terminal_scope("T2")) && !is_allowed(&[Role::System], Some(Scope::Port)));

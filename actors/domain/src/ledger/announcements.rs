@@ -133,7 +133,10 @@ impl Ledger {
         let is_known = is_known || self.scanners().any(|scanner| scanner.spec.terminal == *terminal);
         (!is_known).then(|| {
             let served_terminals: Vec<String> = self.terminals().iter().map(ToString::to_string).collect();
-            let detail = format!("no lane is at {terminal}; there are lanes at {}", served_terminals.join(", "));
+            let detail = format!(
+                "no lane is at {terminal}; there are lanes at {}",
+                served_terminals.join(", ")
+            );
             Finding::new(FindingCode::TerminalUnknown, "announcement.terminal", detail)
         })
     }

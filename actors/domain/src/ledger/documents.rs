@@ -7,7 +7,7 @@
 //! cluster version enables.
 
 use super::announcements::{
-    AnnouncementChange, check_exercise, ignored_field_changes, document_reference, filter_unread_text_findings,
+    AnnouncementChange, check_exercise, document_reference, filter_unread_text_findings, ignored_field_changes,
     is_changeable, other_source_finding, references_match, unstored_declaration_finding,
 };
 use super::idempotency::Fingerprint;
@@ -300,8 +300,9 @@ impl Ledger {
                 response: answer(case.stage),
             });
         };
-        let is_cancelled =
-            |other: usize| self.uses_v5_visit_rules() && case.findings.contains(&cancelled_plan_finding(&stored[other]));
+        let is_cancelled = |other: usize| {
+            self.uses_v5_visit_rules() && case.findings.contains(&cancelled_plan_finding(&stored[other]))
+        };
         if (0..stored.len()).all(|other| other == index || is_cancelled(other)) {
             let event = self
                 .withdraw(equipment, format!("message {message_reference} was cancelled"))?

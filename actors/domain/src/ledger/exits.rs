@@ -256,8 +256,8 @@ impl Ledger {
             None => (self.hold_on(&equipment).is_some() || self.is_under_agency_hold(&equipment))
                 .then(|| "it must not leave".to_owned()),
         };
-        let detail =
-            blocked_reason.map(|reason| format!("{by} reported {equipment} as restowed or remaining on board, but {reason}"));
+        let detail = blocked_reason
+            .map(|reason| format!("{by} reported {equipment} as restowed or remaining on board, but {reason}"));
         let alarm = AlarmKey::Exit(equipment);
         match detail.filter(|detail| self.is_new_cause(&alarm, detail)) {
             Some(detail) => Decision::event(Event::AlarmRaised { alarm, detail }),

@@ -270,7 +270,8 @@ impl Ledger {
             if lane.spec.terminal != spec.terminal {
                 self.check_no_scanners(spec.id, "change the lane's terminal")?;
             }
-            let may_change_while_busy = self.is_rule_active(Rule::LanesChange) && lane.spec.is_pass_compatible_with(&spec);
+            let may_change_while_busy =
+                self.is_rule_active(Rule::LanesChange) && lane.spec.is_pass_compatible_with(&spec);
             if lane.is_busy() && !may_change_while_busy {
                 return Err(lane_busy_refusal(spec.id, "define"));
             }

@@ -198,7 +198,11 @@ impl Ledger {
         let logins = std::mem::take(&mut self.origins.logins).into_iter();
         self.origins.logins = logins.filter(|(_, expires_at)| self.now < *expires_at).collect();
         for origin in origins {
-            let expires_at = self.origins.logins.entry((name.to_string(), origin)).or_insert(access_end);
+            let expires_at = self
+                .origins
+                .logins
+                .entry((name.to_string(), origin))
+                .or_insert(access_end);
             *expires_at = access_end.plus_millis(ORIGIN_RETENTION_MS).max(*expires_at);
         }
     }

@@ -165,7 +165,14 @@ impl Ledger {
         let outcome = self.apply_decision(Actor::Cluster, restored, leaves);
         if outcome.refusal().is_none() {
             let upgrade = self.finish_upgrade(Rule::RestoresFreeze.since());
-            for decision in [upgrade, Decision::event(Event::RecoveryStarted { former, size, until: restored_until })] {
+            for decision in [
+                upgrade,
+                Decision::event(Event::RecoveryStarted {
+                    former,
+                    size,
+                    until: restored_until,
+                }),
+            ] {
                 self.advance_command_number();
                 self.apply_decision(Actor::Cluster, decision, leaves);
             }

@@ -139,7 +139,9 @@ impl Fingerprint {
         }
         let starts = std::iter::once(0).chain(ends.iter().copied());
         let hash_inputs: Vec<&[u8]> = starts.zip(&ends).map(|(start, end)| &bytes[start..*end]).collect();
-        let mut digests = hashing::sha256_batch(&[], &hash_inputs).into_iter().map(truncate_digest);
+        let mut digests = hashing::sha256_batch(&[], &hash_inputs)
+            .into_iter()
+            .map(truncate_digest);
         let mut next = || digests.next().expect("a request has two hashes");
         let mut next_fingerprint = |_| Self {
             key: next(),

@@ -55,12 +55,17 @@ impl Ledger {
         match command {
             ImageReviewCommand::StartDuty { terminals } => self.start_duty(by, terminals),
             ImageReviewCommand::EndDuty { analyst } => self.end_duty(analyst, DutyEnd::SignedOff),
-            ImageReviewCommand::Read { review, report, lot: random_draw } => {
+            ImageReviewCommand::Read {
+                review,
+                report,
+                lot: random_draw,
+            } => {
                 let (open, round) = self.pending_review_round(review)?;
                 // `duty.held` lists the analyst's allocated reviews, starting with the current review.
                 let duty = self.duty(by).filter(|duty| duty.held.first() == Some(&review));
                 // Accept a verdict on a review that was reclaimed from this analyst, unless it has been reallocated.
-                let was_reclaimed = open.holder.is_none() && self.image_reviews.returned_by(by).first() == Some(&review);
+                let was_reclaimed =
+                    open.holder.is_none() && self.image_reviews.returned_by(by).first() == Some(&review);
                 if round == Round::Arbitration || (duty.is_none() && !was_reclaimed) {
                     let detail = format!(
                         "review {review} is not the current image of {by}; if it was taken back and you saw something in it, tell an officer"

@@ -171,7 +171,10 @@ impl Ledger {
             self.check_two_people(first_officer, by)?;
         }
         // A shared origin is a person or account that could have logged in under both names.
-        if let Some(origin) = first_officer.as_ref().and_then(|first_officer| self.shared_origin(first_officer, by)) {
+        if let Some(origin) = first_officer
+            .as_ref()
+            .and_then(|first_officer| self.shared_origin(first_officer, by))
+        {
             let detail = format!("{origin} has confirmed the recovery already; another officer has to confirm it too");
             return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
@@ -251,7 +254,13 @@ impl Ledger {
                     checks.caught_up.insert(scanner, position.at);
                 }
             }
-            (Event::RecoveryReported { lost, completes: completed_terminal }, Some((recovery, by))) => {
+            (
+                Event::RecoveryReported {
+                    lost,
+                    completes: completed_terminal,
+                },
+                Some((recovery, by)),
+            ) => {
                 recovery.reported.extend(completed_terminal);
                 if is_new_reporter(recovery, &by) {
                     recovery.reporters.push_back(by.clone());
@@ -331,7 +340,10 @@ fn decide_loss_report(
         terminal.filter(|item| known.contains(&Lost::Gateway(item.clone())) && !recovery.reported.contains(item));
     match lost.is_empty() && completed_terminal.is_none() && !is_new_reporter(recovery, by) {
         true => Decision::no_change(Answer::Done),
-        false => Decision::event(Event::RecoveryReported { lost, completes: completed_terminal }),
+        false => Decision::event(Event::RecoveryReported {
+            lost,
+            completes: completed_terminal,
+        }),
     }
 }
 

@@ -81,7 +81,11 @@ impl Ledger {
         let permit_or_reopening = self
             .standing_permit_event_for_request(request.principal, &body)
             .or_else(|| self.reopen_for_hold(&body));
-        let preceding_events = Vec::from_iter(permit_or_reopening.into_iter().chain(self.observation_end_events(&body)));
+        let preceding_events = Vec::from_iter(
+            permit_or_reopening
+                .into_iter()
+                .chain(self.observation_end_events(&body)),
+        );
         let savepoint = (!preceding_events.is_empty()).then(|| (self.clone(), request.leaves.next_entry()));
         for event in preceding_events {
             self.log_before(request, event);
@@ -175,7 +179,10 @@ impl Ledger {
     pub(super) fn findings_for_differences(&self, differences: Vec<Discrepancy>, is_late: bool) -> Vec<Finding> {
         let (mut blocking, mut notes) = (Vec::new(), Vec::new());
         for Discrepancy {
-            kind, observed: is_from_plan_or_terminal, detail, ..
+            kind,
+            observed: is_from_plan_or_terminal,
+            detail,
+            ..
         } in differences
         {
             let is_blocking = self.response_to_difference(kind) == Response::Stop;
@@ -220,7 +227,8 @@ impl Ledger {
     ) -> Vec<Finding> {
         let digest = |manifest: &PackedManifest| manifest.document.as_ref().map(|document| document.digest);
         let make_distinct = |finding: Finding| {
-            let was_reviewed = self.uses_v5_visit_rules() && self.is_revocable(case) && case.findings.contains(&finding);
+            let was_reviewed =
+                self.uses_v5_visit_rules() && self.is_revocable(case) && case.findings.contains(&finding);
             match document.filter(|_| was_reviewed).and_then(digest) {
                 Some(new) if case.documents().all(|manifest| digest(manifest) != Some(new)) => {
                     let detail = format!("in document {:.12}: {}", new.to_string(), finding.detail);

@@ -150,7 +150,11 @@ impl Ledger {
                 && scans.all(|earlier| earlier.origin.scanner() == scan.origin.scanner() && is_incomplete(earlier))
         };
         let copy_of = self.scans.find_original(&scan, no);
-        let copy_of = copy_of.filter(|other| self.cases.get(*other).is_none_or(|other| !holds_incomplete_version(other)));
+        let copy_of = copy_of.filter(|other| {
+            self.cases
+                .get(*other)
+                .is_none_or(|other| !holds_incomplete_version(other))
+        });
         let scan = self.merge_revisions(scan);
         self.scan_event(no, equipment, scan, analysis, copy_of)
     }
@@ -435,7 +439,10 @@ impl Ledger {
                 .image_reviews
                 .iter()
                 .all(|item| !item.is_adverse() || is_reviewed_elsewhere(item.task.image));
-        if leaves_no_suspicion && case.scans.len() == 1 && self.is_scan_only_visit(case) && !self.has_record_in_inbox(inspection)
+        if leaves_no_suspicion
+            && case.scans.len() == 1
+            && self.is_scan_only_visit(case)
+            && !self.has_record_in_inbox(inspection)
         {
             return Decision::event(self.close_unannounced_event(case, Closure::Identified));
         }
@@ -488,7 +495,8 @@ impl Ledger {
             let mut scanners_used = case
                 .usable_scans()
                 .filter_map(|item| self.scanner(item.scan.origin.scanner()?));
-            scanner.spec.terminal == case.terminal || scanners_used.any(|item| item.spec.terminal == scanner.spec.terminal)
+            scanner.spec.terminal == case.terminal
+                || scanners_used.any(|item| item.spec.terminal == scanner.spec.terminal)
         };
         let is_available = |sensor: &_| {
             self.scanners()

@@ -76,12 +76,19 @@ impl Ledger {
     ///
     /// Checks the nodes that are enrolled or up, plus `raft_only_members`, which have joined the Raft group but are not
     /// enrolled in the ledger yet. Enrolled nodes count even while down, because they will return.
-    pub fn upgrade_blockers(&self, version: Version, raft_only_members: impl IntoIterator<Item = NodeId>) -> Vec<UpgradeBlocker> {
+    pub fn upgrade_blockers(
+        &self,
+        version: Version,
+        raft_only_members: impl IntoIterator<Item = NodeId>,
+    ) -> Vec<UpgradeBlocker> {
         let enrolled = self.roster().filter(|(_, enrolment)| !enrolment.removed);
         let enrolled = enrolled.map(|(node, _)| node);
         let is_removed = |node: &NodeId| self.roster.get(node).is_some_and(|enrolment| enrolment.removed);
         let up = self.nodes().filter(|(node, record)| record.up && !is_removed(node));
-        let members: BTreeSet<NodeId> = enrolled.chain(up.map(|(node, _)| node)).chain(raft_only_members).collect();
+        let members: BTreeSet<NodeId> = enrolled
+            .chain(up.map(|(node, _)| node))
+            .chain(raft_only_members)
+            .collect();
         let candidates = members.into_iter().map(|node| UpgradeBlocker {
             node,
             knows: self.nodes.get(&node).map(|record| record.version),

@@ -385,8 +385,9 @@ impl Ledger {
 }
 
 fn allows_attempt(state: &CredentialState, step: u64) -> bool {
-    let has_waited =
-        |excess_attempts: u32| step.saturating_sub(state.attempted_step) >= (1_u64 << excess_attempts.min(BACKOFF_DOUBLINGS_MAX));
+    let has_waited = |excess_attempts: u32| {
+        step.saturating_sub(state.attempted_step) >= (1_u64 << excess_attempts.min(BACKOFF_DOUBLINGS_MAX))
+    };
     state.attempts < ATTEMPTS_MAX
         && state
             .attempts

@@ -48,7 +48,10 @@ pub fn rebuild(leaves: impl IntoIterator<Item = (EntryNo, Leaf)>) -> Result<Insp
     let mut leaves = leaves.into_iter();
     let (first_entry, leaf) = leaves.next().ok_or(RebuildError::Nothing)?;
     let kind = leaf.event.kind();
-    let mut case = open_inspection(first_entry, leaf).ok_or(RebuildError::NotAnnounced { entry: first_entry, kind })?;
+    let mut case = open_inspection(first_entry, leaf).ok_or(RebuildError::NotAnnounced {
+        entry: first_entry,
+        kind,
+    })?;
     let mut previous_entry = first_entry;
     for (entry, leaf) in leaves {
         if entry <= previous_entry || leaf.number <= case.version {

@@ -221,7 +221,10 @@ impl Inspection {
                 }
             }
             Event::SecondLookGranted {
-                with: rescan_modality, verdict, ends, ..
+                with: rescan_modality,
+                verdict,
+                ends,
+                ..
             } => {
                 self.second_look = Some(GrantedRescan {
                     with: rescan_modality,

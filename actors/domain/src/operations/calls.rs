@@ -79,8 +79,12 @@ impl Call {
 }
 
 fn is_overlanded(case: &Inspection) -> bool {
-    let discharged = case.visit.arrival.is_some_and(|arrival| arrival.mode == ArrivalMode::Discharge);
-    discharged && (case.lacks_goods_declaration() || case.documents().all(|document| document.routing().arrived.is_some()))
+    let discharged = case
+        .visit
+        .arrival
+        .is_some_and(|arrival| arrival.mode == ArrivalMode::Discharge);
+    discharged
+        && (case.lacks_goods_declaration() || case.documents().all(|document| document.routing().arrived.is_some()))
 }
 
 /// Returns the vessel calls of the open inspections that `visible` accepts, earliest first. A transhipment appears in

@@ -129,7 +129,10 @@ impl Layout {
                 node,
             )
         };
-        let mut ranked: Vec<(u32, NodeId)> = rank_nodes(inspection, &self.nodes()).into_iter().map(with_rank_in_zone).collect();
+        let mut ranked: Vec<(u32, NodeId)> = rank_nodes(inspection, &self.nodes())
+            .into_iter()
+            .map(with_rank_in_zone)
+            .collect();
         ranked.sort_by_key(|(rank_in_zone, _)| *rank_in_zone);
         ranked.into_iter().map(|(_, node)| node).collect()
     }
@@ -397,7 +400,10 @@ mod tests {
             completes_pass: true,
         };
         let digests = vec![Digest([1; 32]), Digest([3; 32])];
-        assert_eq!(round_trip(recorded), Ok(Some(ReadingEvent::Recorded(inspection, digests))));
+        assert_eq!(
+            round_trip(recorded),
+            Ok(Some(ReadingEvent::Recorded(inspection, digests)))
+        );
         let late = Event::EvidenceAfterConclusion {
             inspection,
             evidence: vec![evidence(6, true)],
@@ -411,7 +417,10 @@ mod tests {
             inspection,
             equipment: "MSKU1234565".parse().unwrap(),
         };
-        assert_eq!(round_trip(departed), Ok(Some(ReadingEvent::Closed(inspection, Timestamp(9)))));
+        assert_eq!(
+            round_trip(departed),
+            Ok(Some(ReadingEvent::Closed(inspection, Timestamp(9))))
+        );
         let deleted = Event::ReadingsDeleted {
             fate: Fate::Released,
             rule: DeletionRule::Age { days: 30 },

@@ -172,8 +172,8 @@ impl<'a> GasResult<'a> {
             let new_exposure = Exposure::classify(reading, limit, measurement.unreliable);
             // Compare recording times, so that a mistyped measurement time cannot let an earlier clean reading clear a
             // hazard.
-            let may_clear =
-                vented_since_reading && effective.is_some_and(|(_, hazard)| hazard.recorded_at <= measurement.recorded_at);
+            let may_clear = vented_since_reading
+                && effective.is_some_and(|(_, hazard)| hazard.recorded_at <= measurement.recorded_at);
             let previous = effective.and_then(|(previous, _)| previous.detected());
             let replaces = match (exposure, new_exposure) {
                 (Exposure::Hazardous, Exposure::WithinLimit) => may_clear,
@@ -259,7 +259,10 @@ impl Inspection {
     /// Assesses the container's air at `now` against the active policy's limits.
     pub fn assess_air(&self, policy: &Policy, now: Timestamp) -> AirAssessment<'_> {
         let measurements = self.air_measurements();
-        let measured = measurements.iter().flat_map(|measurement| measurement.gases).map(|reading| reading.gas);
+        let measured = measurements
+            .iter()
+            .flat_map(|measurement| measurement.gases)
+            .map(|reading| reading.gas);
         let mut seen = std::collections::BTreeSet::new();
         let gases = policy.required_gases().chain(measured).filter(|gas| seen.insert(*gas));
         let mut gases = Vec::from_iter(gases.map(|gas| GasResult::assess(gas, &measurements, policy, now)));
@@ -268,7 +271,8 @@ impl Inspection {
         let carbon_dioxide = measurements
             .iter()
             .map(|measurement| CarbonDioxideResult::assess(measurement.gases, &self.manifest));
-        let carbon_dioxide = carbon_dioxide.max_by_key(|result| (*result == CarbonDioxideResult::Explained, result.excess()));
+        let carbon_dioxide =
+            carbon_dioxide.max_by_key(|result| (*result == CarbonDioxideResult::Explained, result.excess()));
         AirAssessment {
             exposure: worst.map_or(Exposure::NotMeasured, |result| result.exposure),
             fumigation_declared: self.declares_fumigation(),

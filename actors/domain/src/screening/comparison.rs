@@ -167,7 +167,9 @@ impl VisitDocuments<'_> {
             }
         }
         discrepancies.extend(new.into_iter().flat_map(|new| self.seal_and_route_discrepancies(new)));
-        let has_new_seal = discrepancies.iter().any(|discrepancy| discrepancy.kind == Difference::Seal);
+        let has_new_seal = discrepancies
+            .iter()
+            .any(|discrepancy| discrepancy.kind == Difference::Seal);
         discrepancies.extend(self.detect_reload_after_revision(new, index, has_new_seal));
         dedup_by_kind(discrepancies)
     }

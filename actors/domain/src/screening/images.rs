@@ -202,7 +202,9 @@ impl Inspection {
     /// Returns the images from completed passes and attached scans.
     pub(crate) fn images(&self) -> impl Iterator<Item = Image> {
         let pass_before_rescan = self.second_look.as_ref().map(|rescan| rescan.after);
-        let passes = pass_before_rescan.into_iter().chain(self.pass_complete.then_some(self.passes));
+        let passes = pass_before_rescan
+            .into_iter()
+            .chain(self.pass_complete.then_some(self.passes));
         let scans = self.scans.iter().filter(|record| !record.detached);
         let pass_images = passes.filter_map(|pass| self.image_of_pass(pass));
         pass_images.chain(scans.filter_map(|scan| self.image_of_scan(scan)))
@@ -229,7 +231,10 @@ impl Inspection {
     }
 
     pub(crate) fn image_of_scan(&self, scan: &RecordedScan) -> Option<Image> {
-        let mut recorded = scan.evidence.iter().filter_map(|index| self.evidence.get(*index as usize));
+        let mut recorded = scan
+            .evidence
+            .iter()
+            .filter_map(|index| self.evidence.get(*index as usize));
         Some(Image {
             entry: recorded.find(|record| is_xray_view(&record.evidence))?.entry,
             source: ImageSource::Scan(scan.scan.id),

@@ -313,7 +313,10 @@ impl Policy {
             &self.calibration
         };
         let next_index = points.partition_point(|point| point.score <= score);
-        match (next_index.checked_sub(1).and_then(|i| points.get(i)), points.get(next_index)) {
+        match (
+            next_index.checked_sub(1).and_then(|i| points.get(i)),
+            points.get(next_index),
+        ) {
             (None, None) => 0,
             (Some(last), None) => last.ppm,
             (None, Some(first)) => first.ppm,

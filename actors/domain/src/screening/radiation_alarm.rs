@@ -40,7 +40,9 @@ impl Inspection {
             .filter(|item| !is_detached(item.pass))
             .map(|recorded| &recorded.evidence);
         let portal_evidence = evidence.filter(|item| item.modality == Modality::Radiation);
-        let findings = portal_evidence.flat_map(|item| &item.findings).map(|entry| &entry.finding);
+        let findings = portal_evidence
+            .flat_map(|item| &item.findings)
+            .map(|entry| &entry.finding);
         // A notice refers to an unidentified alarm or scan that may belong to this container.
         let notices = self.scans.iter().filter(|item| item.scan.is_notice());
         let findings = findings.chain(notices.flat_map(|item| &item.scan.findings));

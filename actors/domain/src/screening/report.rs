@@ -165,7 +165,9 @@ impl Inspection {
 
     /// Returns whether a known move is at least as recent as the move that `document` reports.
     pub(crate) fn has_moved_since(&self, document: &PackedManifest) -> bool {
-        let mut times = self.accepted_documents().filter_map(|accepted| accepted.routing.details.moved_at);
+        let mut times = self
+            .accepted_documents()
+            .filter_map(|accepted| accepted.routing.details.moved_at);
         document
             .routing
             .details
@@ -176,7 +178,10 @@ impl Inspection {
     /// Returns the declarations that have routing details, followed by the contents of the reports. Such documents
     /// exist only from cluster version 5, so they never affect the recomputation of an older selection.
     pub(crate) fn detailed_documents(&self) -> impl Iterator<Item = &PackedManifest> {
-        let declarations = self.individual_declarations().iter().filter(|declaration| declaration.has_details());
+        let declarations = self
+            .individual_declarations()
+            .iter()
+            .filter(|declaration| declaration.has_details());
         declarations.chain(self.report_contents())
     }
 

@@ -56,7 +56,10 @@ impl Fate {
             .findings
             .iter()
             .any(|finding| finding.code == FindingCode::LeftUnreleased);
-        let held = closed.adjudications.iter().any(|adjudication| adjudication.ruling == Ruling::Hold);
+        let held = closed
+            .adjudications
+            .iter()
+            .any(|adjudication| adjudication.ruling == Ruling::Hold);
         // Only the last ruling shows whether the container was seized, because an earlier `Seize` may have been
         // overruled by a third officer.
         let seized = closed

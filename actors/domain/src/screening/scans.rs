@@ -201,7 +201,11 @@ pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
         return false;
     };
     let is_preserved = |code: FindingCode| {
-        !code.is_about_the_container() || scan.findings.iter().any(|sample_finding| sample_finding.finding.code == code)
+        !code.is_about_the_container()
+            || scan
+                .findings
+                .iter()
+                .any(|sample_finding| sample_finding.finding.code == code)
     };
     // `ability` is the quality of the observation, and lower is better.
     new.ability < old.ability
@@ -212,7 +216,10 @@ pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
             .zip(new.weights.0)
             .all(|(old, new)| old <= new.max(0))
         && pass.gases.is_empty()
-        && pass.findings.iter().all(|sample_finding| is_preserved(sample_finding.finding.code))
+        && pass
+            .findings
+            .iter()
+            .all(|sample_finding| is_preserved(sample_finding.finding.code))
 }
 
 impl Scan {
@@ -298,7 +305,11 @@ impl Inspection {
             .map(|sample_finding| sample_finding.finding.code);
         let has_gamma_finding =
             codes.any(|code| matches!(code, FindingCode::GammaAlarm | FindingCode::GammaUnexplained));
-        let examination = self.targeting.examinations.iter().rfind(|record| record.correction.is_none());
+        let examination = self
+            .targeting
+            .examinations
+            .iter()
+            .rfind(|record| record.correction.is_none());
         let Some(examination) = examination.filter(|_| !has_gamma_finding) else {
             return verdict.tier;
         };
@@ -307,7 +318,11 @@ impl Inspection {
             .iter()
             .filter(|scan| !scan.detached)
             .map(|scan| (scan.entry, &scan.verdict));
-        let earlier = scan_verdicts.chain(self.conclusion.iter().map(|conclusion| (conclusion.entry, &conclusion.verdict)));
+        let earlier = scan_verdicts.chain(
+            self.conclusion
+                .iter()
+                .map(|conclusion| (conclusion.entry, &conclusion.verdict)),
+        );
         let known_reasons = earlier
             .filter(|(entry, _)| *entry < examination.entry)
             .flat_map(|(_, verdict)| &verdict.reasons);
@@ -348,7 +363,11 @@ impl Inspection {
 
     /// Returns whether at least one scan needs review, and the only reason in each case is that a person uploaded it.
     pub fn has_only_clean_uploads_open(&self) -> bool {
-        let mut open = self.scans.iter().filter(|scan| scan.suspicion > Tier::Release).peekable();
+        let mut open = self
+            .scans
+            .iter()
+            .filter(|scan| scan.suspicion > Tier::Release)
+            .peekable();
         open.peek().is_some()
             && open.all(RecordedScan::is_clean_upload)
             && !self.image_reviews.iter().any(|review| review.is_adverse())
@@ -388,7 +407,9 @@ impl Inspection {
             .iter()
             .filter(|other| other.scan.has_same_image_as(&recorded.scan));
         let same_image = similar.filter(|other| !(may_be_rescan && other.before_referral) || is_exact_copy(other));
-        same_image.min_by_key(|other| other.scan.captured_at).unwrap_or(recorded)
+        same_image
+            .min_by_key(|other| other.scan.captured_at)
+            .unwrap_or(recorded)
     }
 
     /// Returns the reason why a scan cannot satisfy this visit's selection, if any.
@@ -498,8 +519,17 @@ impl Inspection {
 
     /// Returns whether the conclusion, or the later scoring of late evidence or a rescan, uses `scan`.
     pub fn conclusion_uses_scan(&self, scan: &RecordedScan) -> bool {
-        let late_evidence = self.visit.lane_work.completion.iter().flat_map(|completion| &completion.evidence);
-        let mut used = self.conclusion.iter().flat_map(|conclusion| &conclusion.evidence).chain(late_evidence);
+        let late_evidence = self
+            .visit
+            .lane_work
+            .completion
+            .iter()
+            .flat_map(|completion| &completion.evidence);
+        let mut used = self
+            .conclusion
+            .iter()
+            .flat_map(|conclusion| &conclusion.evidence)
+            .chain(late_evidence);
         used.any(|index| {
             self.evidence
                 .get(*index as usize)
@@ -535,7 +565,9 @@ impl Inspection {
         self.scans.iter().find(|recorded| {
             let is_readable = recorded.scan.can_satisfy_selection() && !self.scan_evidence(recorded).is_empty();
             let is_eligible = !recorded.detached && (!is_in_pass || recorded.scan.origin.lane().is_some());
-            is_readable && is_eligible && (recorded.manifest != Some(current_manifest) || self.may_be_trailer_excess(recorded))
+            is_readable
+                && is_eligible
+                && (recorded.manifest != Some(current_manifest) || self.may_be_trailer_excess(recorded))
         })
     }
 
@@ -578,7 +610,8 @@ impl Inspection {
         };
         let conclusion_tier = conclusion.verdict.without_outstanding_controls().tier;
         let has_separate_suspicion = scan.suspicion > Tier::Release && !self.conclusion_uses_scan(scan);
-        (scan.verdict.tier > conclusion_tier || (has_separate_suspicion && scan.verdict.tier == conclusion_tier)).then_some(scan)
+        (scan.verdict.tier > conclusion_tier || (has_separate_suspicion && scan.verdict.tier == conclusion_tier))
+            .then_some(scan)
     }
 
     /// Returns the policy used to explain the case: that of the leading scan, or else of the conclusion.
@@ -601,19 +634,29 @@ impl Inspection {
         // the container.
         let is_accepted_exit = |blocker: Blocker| blocker == Blocker::UnreleasedExit && !self.adjudications.is_empty();
         let only_awaited_analyst = !self.image_reviews.is_empty()
-            && self.adjudications.iter().all(|adjudication| adjudication.ruling == Ruling::Release)
+            && self
+                .adjudications
+                .iter()
+                .all(|adjudication| adjudication.ruling == Ruling::Release)
             && self
                 .blocker_counts()
                 .all(|(blocker, _)| blocker == Blocker::ImageReview || is_accepted_exit(blocker));
-        let late_evidence_tier = self.visit.lane_work.completion.as_ref().map(|completion| completion.tier);
+        let late_evidence_tier = self
+            .visit
+            .lane_work
+            .completion
+            .as_ref()
+            .map(|completion| completion.tier);
         let conclusion_tier = self
             .conclusion
             .as_ref()
             .filter(|_| late_evidence_tier.is_none() || !self.was_held_only_for_missing_evidence())
-            .map(|conclusion| match only_awaited_analyst && conclusion.verdict.is_held_only_by_gate() {
-                true => Tier::Release,
-                false => conclusion.verdict.tier,
-            });
+            .map(
+                |conclusion| match only_awaited_analyst && conclusion.verdict.is_held_only_by_gate() {
+                    true => Tier::Release,
+                    false => conclusion.verdict.tier,
+                },
+            );
         scan_tier
             .max(conclusion_tier)
             .max(late_evidence_tier)

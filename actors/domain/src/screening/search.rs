@@ -178,8 +178,16 @@ pub fn backlog_reasons(case: &Inspection, blockers: &[Blocker]) -> BTreeSet<Stri
 }
 
 fn reasons(case: &Inspection) -> impl Iterator<Item = Reason> {
-    let scans = case.scans.iter().filter(|scan| !scan.detached).map(|scan| &scan.verdict);
-    let verdicts = case.conclusion.iter().map(|conclusion| &conclusion.verdict).chain(scans);
+    let scans = case
+        .scans
+        .iter()
+        .filter(|scan| !scan.detached)
+        .map(|scan| &scan.verdict);
+    let verdicts = case
+        .conclusion
+        .iter()
+        .map(|conclusion| &conclusion.verdict)
+        .chain(scans);
     verdicts.flat_map(|verdict| {
         // Missing evidence is expected if the lane stopped the pass early.
         let reasons = verdict.without_outstanding_controls().reasons.into_iter();

@@ -134,7 +134,11 @@ fn manifest_takes_precedence_over_plans(version: Version) {
     let has_release_gate = port.ledger.is_rule_active(Rule::ReleasesAreGated);
     assert_eq!(
         port.profile_and_select(CONTAINER),
-        if has_release_gate { Stage::Profiled } else { Stage::Released }
+        if has_release_gate {
+            Stage::Profiled
+        } else {
+            Stage::Released
+        }
     );
     assert!(
         !port.case(CONTAINER).manifest.empty,
@@ -175,7 +179,11 @@ fn manifest_takes_precedence_over_plans(version: Version) {
             .iter()
             .any(|finding| finding.code == FindingCode::PlanDiffers)
     );
-    let stage = if has_release_gate { Stage::UnderReview } else { Stage::Released };
+    let stage = if has_release_gate {
+        Stage::UnderReview
+    } else {
+        Stage::Released
+    };
     assert_eq!((declared_load(&port).1, port.stage(CONTAINER)), (18, stage));
     port.assert_consistent();
 }

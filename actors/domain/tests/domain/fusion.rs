@@ -272,7 +272,12 @@ fn weights_with_extremes() -> impl Strategy<Value = i32> {
 
 /// Reference implementation of `first_stop`, which recomputes the scores at each sample from the user-visible
 /// contributions.
-fn naive_first_stop(policy: &Policy, manifest: &Manifest, evidence: &[&Evidence], last_sample: u32) -> Option<SampleNo> {
+fn naive_first_stop(
+    policy: &Policy,
+    manifest: &Manifest,
+    evidence: &[&Evidence],
+    last_sample: u32,
+) -> Option<SampleNo> {
     let stopping = &policy.stopping;
     let has_step_at = |sample: u32| {
         evidence
@@ -293,7 +298,8 @@ fn naive_first_stop(policy: &Policy, manifest: &Manifest, evidence: &[&Evidence]
             let matching = evidence.iter().filter(|item| item.modality == requirement.modality);
             let mut steps = matching.filter_map(|item| item.step_at(at));
             steps.any(|step| {
-                step.ability == DetectionCapability::Clear || (step.ability == DetectionCapability::Degraded && requirement.degraded_is_enough)
+                step.ability == DetectionCapability::Clear
+                    || (step.ability == DetectionCapability::Degraded && requirement.degraded_is_enough)
             })
         };
         let score = |rule: &FamilyRule| i64::from(scores.for_family(rule.family));

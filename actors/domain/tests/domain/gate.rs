@@ -715,10 +715,16 @@ fn count_high_risk_scanned(version: Version, plans_first: bool) -> usize {
 
 #[apply(from_v4!)]
 fn budget_selects_riskiest_containers_in_either_document_order(version: Version) {
-    let (with_plans_first, with_manifests_first) = (count_high_risk_scanned(version, true), count_high_risk_scanned(version, false));
+    let (with_plans_first, with_manifests_first) = (
+        count_high_risk_scanned(version, true),
+        count_high_risk_scanned(version, false),
+    );
     // The budget allows 100 scans, and four fifths of them are allocated by risk. A random draw decides between
     // containers of equal risk.
-    assert!(with_plans_first.min(with_manifests_first) >= 70, "{with_plans_first} and {with_manifests_first} of 100");
+    assert!(
+        with_plans_first.min(with_manifests_first) >= 70,
+        "{with_plans_first} and {with_manifests_first} of 100"
+    );
 }
 
 /// Each step sends one document, and optionally runs profiling and selection before the next step.

@@ -495,7 +495,13 @@ impl Driver {
             let captured_ms = self
                 .now
                 .saturating_sub(if detail.is_multiple_of(13) { 90_000_000 } else { 2000 });
-            all.push(evidence(modality, Some(range), captured_ms, variant ^ (sensor_index * 37), detail));
+            all.push(evidence(
+                modality,
+                Some(range),
+                captured_ms,
+                variant ^ (sensor_index * 37),
+                detail,
+            ));
         }
         all
     }
@@ -717,7 +723,9 @@ impl Driver {
                     reason: String::new(),
                 },
             ),
-            1 => self.cluster(ClusterCommand::ActivateVersion { version: u32::from(detail) }),
+            1 => self.cluster(ClusterCommand::ActivateVersion {
+                version: u32::from(detail),
+            }),
             // These node ids do not collide with the running nodes.
             3 => self.external(
                 0,

@@ -38,5 +38,7 @@ pub(crate) fn verify_by_replay(leaves: &[Leaf]) -> Result<(), String> {
         }
         violations.extend_from_slice(audit.violations());
     }
-    violations.first().map_or(Ok(()), |violation| Err(violation.what.clone()))
+    violations
+        .first()
+        .map_or(Ok(()), |violation| Err(violation.what.clone()))
 }

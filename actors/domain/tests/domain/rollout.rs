@@ -357,13 +357,18 @@ fn a_shadow_run_changes_no_inspection_and_counts_each_conclusion_once(version: V
         (1, 0, 1)
     );
     assert_eq!(tally.disagreements[0].candidate, Some(Tier::Review));
-    assert_eq!(port.start_run(&lenient_policy(), None), Err(RefusalReason::RolloutRunning));
+    assert_eq!(
+        port.start_run(&lenient_policy(), None),
+        Err(RefusalReason::RolloutRunning)
+    );
     port.check_rollout();
 }
 
 #[apply(from_v3!)]
 fn canary_rolls_back_when_hold_rate_is_too_high_or_low(version: Version) {
-    for (candidate, side, first_after_rollback) in [(strict_policy(), Side::Above, 8), (lenient_policy(), Side::Below, 35)] {
+    for (candidate, side, first_after_rollback) in
+        [(strict_policy(), Side::Above, 8), (lenient_policy(), Side::Below, 35)]
+    {
         let mut port = Port::at_version(version, None);
         port.start_run(&candidate, canary(1_000_000, &[])).unwrap();
         let decided_by_active = |number: &usize| port.screen(&container(*number), leave_clean).1;
@@ -409,7 +414,9 @@ fn canary_uses_its_own_models_but_cannot_override_nuclear_holds(version: Version
     };
     let dense = set_weight(Modality::Radiography, ThreatFamily::Nuclear, 20_000);
     let drugs = set_weight(Modality::Radiography, ThreatFamily::Narcotics, 60_000);
-    let shielded = |evidence: &mut Evidence| evidence.steps[0].ability = portcullis_domain::evidence::DetectionCapability::Shielded;
+    let shielded = |evidence: &mut Evidence| {
+        evidence.steps[0].ability = portcullis_domain::evidence::DetectionCapability::Shielded
+    };
     let cases: [(&EvidenceEdit, _); 4] = [
         (&dense, (Stage::UnderReview, true)),
         (&add_portal_finding(FindingCode::NeutronAlarm), (Stage::Held, true)),
@@ -472,7 +479,10 @@ fn canary_hold_for_degraded_portal_does_not_mask_nuclear_detection(version: Vers
         evidence.steps[0].ability = portcullis_domain::evidence::DetectionCapability::Degraded;
         set_weight(Modality::Radiation, ThreatFamily::Nuclear, 20_000)(evidence);
     };
-    assert_eq!(port.screen(CONTAINER, degraded_with_nuclear_signal), (Stage::UnderReview, true));
+    assert_eq!(
+        port.screen(CONTAINER, degraded_with_nuclear_signal),
+        (Stage::UnderReview, true)
+    );
     assert_eq!(
         (
             port.current_run().tally.candidate_held(),
@@ -587,7 +597,8 @@ fn checkpoints_gate_canary_and_activation_but_not_a_rollback(version: Version) {
     });
     let unmet = |port: &Port| {
         let (by, now) = ("ana".parse().unwrap(), port.ledger.now());
-        port.ledger.unmet_promotion_criteria(&strict_policy().digest(), Some(&by), now)
+        port.ledger
+            .unmet_promotion_criteria(&strict_policy().digest(), Some(&by), now)
     };
     assert_eq!(port.activate(&candidate), Err(CheckpointUnmet));
     port.start_run(&candidate, None).unwrap();
@@ -672,7 +683,8 @@ fn rollout_commands_and_events_need_v3_and_match_golden_files(version: Version) 
     port.sign_off("ben", &strict_policy()).unwrap();
     let reason = "enough".to_owned();
     port.send_rollout("ana", RolloutCommand::Stop { reason }).unwrap();
-    port.start_run(&strict_policy(), canary(1_000_000, &[SCANNING_LANE])).unwrap();
+    port.start_run(&strict_policy(), canary(1_000_000, &[SCANNING_LANE]))
+        .unwrap();
     (1..100)
         .find(|number| port.screen(&container(*number), leave_clean).1)
         .unwrap();

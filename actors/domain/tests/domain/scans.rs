@@ -382,7 +382,10 @@ fn misread_number_is_reviewed_with_suggested_match(version: Version) {
     submit(&mut port, &misread, CLEAN);
     let (misread_case, correct_inspection) = (port.case(MISREAD), port.case(CONTAINER).no);
     assert!(misread_case.stage == Stage::UnderReview && port.adjudicate(MISREAD, Ruling::Release).is_err());
-    assert_eq!(port.ledger.scan_candidates(&misread_case), [(correct_inspection, id(CONTAINER), Some(1))]);
+    assert_eq!(
+        port.ledger.scan_candidates(&misread_case),
+        [(correct_inspection, id(CONTAINER), Some(1))]
+    );
     let detach = |inspection, container| ScanCommand::Detach {
         inspection,
         equipment: id(container),
@@ -399,7 +402,11 @@ fn misread_number_is_reviewed_with_suggested_match(version: Version) {
     );
     let log_size_before = port.leaves.len();
     submit(&mut port, &misread, CLEAN);
-    assert_eq!(port.leaves.len(), log_size_before, "the gateway's retry must be a no-op");
+    assert_eq!(
+        port.leaves.len(),
+        log_size_before,
+        "the gateway's retry must be a no-op"
+    );
 
     // Detaching the scan revokes the release that was based on it.
     command(&mut port, detach(correct_inspection, CONTAINER));

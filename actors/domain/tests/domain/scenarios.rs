@@ -88,7 +88,9 @@ fn check(text: &str, bless: bool) -> Result<String, String> {
     let mut script = Script::parse(text)?;
     let pinned_version = run_script(&mut script, Version::V1, VersionTranslation::identity(), bless)?;
     let mut variants = script.steps.iter().flat_map(|step| &step.variants);
-    if let Some(redundant_clause) = variants.find(|variant| variant.rule.is_some() && variant.min_version() <= pinned_version) {
+    if let Some(redundant_clause) =
+        variants.find(|variant| variant.rule.is_some() && variant.min_version() <= pinned_version)
+    {
         return Err(format!(
             "line {}: the rule already holds at the pinned version",
             redundant_clause.line

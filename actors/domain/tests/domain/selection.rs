@@ -136,7 +136,10 @@ fn scan_budget_favours_high_risk_and_excludes_mandatory_scans(version: Version) 
         assert!(country != "EC" || (selection.controls.scan && selection.scan_ppm == CERTAIN_PPM));
         *budget_scans_by_country.entry(country).or_default() += u32::from(selection.grounds.contains(&Ground::Budget));
     }
-    assert!(budget_scans_by_country["CO"] > 10 * budget_scans_by_country["DE"], "{budget_scans_by_country:?}");
+    assert!(
+        budget_scans_by_country["CO"] > 10 * budget_scans_by_country["DE"],
+        "{budget_scans_by_country:?}"
+    );
     let [today, _] = port.ledger.daily_selection_stats();
     assert!((45..=55).contains(&(today.random + today.risk)), "{today:?}");
     assert!(today.containers == 500 && today.is_over_budget(), "{today:?}");

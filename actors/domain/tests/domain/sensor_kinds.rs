@@ -3,7 +3,7 @@
 use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::drift::{ChartKey, Charts, DriftObservation};
 use portcullis_domain::evidence::{
-    DetectionCapability, CustomName, Evidence, Modality, ReadingRange, Score, Step, ThreatFamily, WEIGHT_LIMIT, Weights,
+    CustomName, DetectionCapability, Evidence, Modality, ReadingRange, Score, Step, ThreatFamily, WEIGHT_LIMIT, Weights,
 };
 use portcullis_domain::explanation::{adds_up, explain_verdict};
 use portcullis_domain::fusion::{FusionCase, FusionRule, Reason, Verdict};
@@ -169,9 +169,16 @@ fn only_a_fresh_clear_score_from_the_calibrated_source_releases() {
         reasons(&device_policy, &[&device_evidence(None, DetectionCapability::Clear)]),
         missing
     );
-    assert_eq!(reasons(&model_policy, &[&low_score]), missing, "a model's score is required");
+    assert_eq!(
+        reasons(&model_policy, &[&low_score]),
+        missing,
+        "a model's score is required"
+    );
     assert_eq!(reasons(&model_policy, &[&model_evidence("net/1", 0)]), missing);
-    for (score, ability) in [(Some(0), DetectionCapability::Degraded), (None, DetectionCapability::Shielded)] {
+    for (score, ability) in [
+        (Some(0), DetectionCapability::Degraded),
+        (None, DetectionCapability::Shielded),
+    ] {
         let expected = Reason::NotSeen {
             modality,
             ability,
@@ -199,7 +206,10 @@ fn a_faulty_sensor_never_lowers_a_score_and_an_undefined_source_changes_none() {
         12_000
     );
     assert_eq!(
-        narcotics_score(&Policy::initial(), &[&device_evidence(Some(900), DetectionCapability::Clear)]),
+        narcotics_score(
+            &Policy::initial(),
+            &[&device_evidence(Some(900), DetectionCapability::Clear)]
+        ),
         -24_000
     );
     let versions = [&model_evidence("net/1", 0), &model_evidence("net/2", 900)];

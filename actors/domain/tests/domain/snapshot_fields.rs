@@ -152,10 +152,22 @@ impl SnapshotFields {
             take_or_default(reader, header_version)?,
             take_or_default(reader, header_version)?,
         );
-        let (retention, sweep_cursors) = (take_or_default(reader, header_version)?, take_or_default(reader, header_version)?);
-        let (grants, sessions) = (take_or_default(reader, header_version)?, take_or_default(reader, header_version)?);
-        let (ruling_states, sealed_rulings) = (take_or_default(reader, header_version)?, take_or_default(reader, header_version)?);
-        let (lane_switches, rescans) = (take_or_default(reader, header_version)?, take_or_default(reader, header_version)?);
+        let (retention, sweep_cursors) = (
+            take_or_default(reader, header_version)?,
+            take_or_default(reader, header_version)?,
+        );
+        let (grants, sessions) = (
+            take_or_default(reader, header_version)?,
+            take_or_default(reader, header_version)?,
+        );
+        let (ruling_states, sealed_rulings) = (
+            take_or_default(reader, header_version)?,
+            take_or_default(reader, header_version)?,
+        );
+        let (lane_switches, rescans) = (
+            take_or_default(reader, header_version)?,
+            take_or_default(reader, header_version)?,
+        );
         let drills = take_or_default(reader, header_version)?;
         let version_activation = match header_version {
             None => None,

@@ -231,9 +231,13 @@ fn parse_duration_ms(text: &str) -> Result<i64, Failure> {
 }
 
 fn parse_ability(text: &str) -> Option<DetectionCapability> {
-    [DetectionCapability::Clear, DetectionCapability::Degraded, DetectionCapability::Shielded]
-        .into_iter()
-        .find(|ability| ability.as_str() == text)
+    [
+        DetectionCapability::Clear,
+        DetectionCapability::Degraded,
+        DetectionCapability::Shielded,
+    ]
+    .into_iter()
+    .find(|ability| ability.as_str() == text)
 }
 
 fn parse_tier(text: &str) -> Result<Tier, Failure> {

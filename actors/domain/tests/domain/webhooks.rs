@@ -233,7 +233,12 @@ fn webhook_commands_need_version_3_and_encodings_are_stable(version: Version) {
     port.rotate_webhook(2, 1000).unwrap();
     port.webhook_command("tos", WebhookCommand::Remove).unwrap();
     let names = ["add", "advance", "suspend", "replay", "rotate", "remove"].map(str::to_owned);
-    let commands = Vec::from_iter(names.clone().into_iter().zip(port.commands[first_command..].iter().cloned()));
+    let commands = Vec::from_iter(
+        names
+            .clone()
+            .into_iter()
+            .zip(port.commands[first_command..].iter().cloned()),
+    );
     let leaves = Vec::from_iter(names.into_iter().zip(port.leaves[first_leaf..].iter().cloned()));
     for ((name, command), (_, leaf)) in commands.iter().zip(&leaves) {
         assert_eq!(command.body.required_version(), Version::V3);

@@ -631,7 +631,11 @@ impl Cuscar {
             // Inherit from an earlier bill under the same CNI only if that bill is not bound for another port.
             let master = master.map(|master| master.with_defaults(&container_itinerary));
             let master = master.filter(|master| master.foreign_discharge_port().is_none());
-            itineraries.push(consignment.itinerary.with_defaults(master.as_ref().unwrap_or(&container_itinerary)));
+            itineraries.push(
+                consignment
+                    .itinerary
+                    .with_defaults(master.as_ref().unwrap_or(&container_itinerary)),
+            );
         }
         if itineraries.is_empty() || equipment.itinerary.includes_local_port() {
             itineraries.push(container_itinerary);

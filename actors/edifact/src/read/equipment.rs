@@ -282,7 +282,10 @@ impl Equipment {
             self.dangerous_goods
                 .retain(|item| seen.insert((item.dangerous_goods, item.description.clone())));
         }
-        for candidate in std::mem::take(&mut self.dangerous_goods).into_iter().chain(described_item) {
+        for candidate in std::mem::take(&mut self.dangerous_goods)
+            .into_iter()
+            .chain(described_item)
+        {
             let is_duplicate = |item: &GoodsItem| {
                 candidate
                     .dangerous_goods
@@ -359,7 +362,10 @@ impl Equipment {
     /// Returns the total mass minus the tare. The weighbridge check adds the same tare back, so an estimate does not
     /// distort the comparison.
     fn mass_without_tare(&mut self, manifest: &Manifest) -> Option<u64> {
-        let (total, tare) = (self.verified_gross_g.or(self.gross_with_tare_g)?, tare::estimate(manifest).mass_g);
+        let (total, tare) = (
+            self.verified_gross_g.or(self.gross_with_tare_g)?,
+            tare::estimate(manifest).mass_g,
+        );
         if total <= tare {
             let detail = format!(
                 "{} kg with the container is no more than its tare of {} kg",

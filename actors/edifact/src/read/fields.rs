@@ -35,7 +35,9 @@ impl PersonalDataTracker {
             _ => PARTY_TAGS.contains(&tag),
         };
         match tag {
-            "RFF" => PARTY_REFERENCES.contains(&qualifier) || (self.in_party_group && !CARGO_REFERENCES.contains(&qualifier)),
+            "RFF" => {
+                PARTY_REFERENCES.contains(&qualifier) || (self.in_party_group && !CARGO_REFERENCES.contains(&qualifier))
+            }
             "FTX" => !describes_goods(segment),
             "TDT" => !is_by_water(segment, message_type),
             "PCI" => true,

@@ -231,13 +231,16 @@ impl Goods {
     pub(super) fn per_container(&self, mut placement: Placement, container_count: usize) -> GoodsItem {
         let undivided_item = (container_count == 1).then_some(&self.item);
         // After DGS, the quantities may be those of the dangerous part only.
-        if let Some(item) = undivided_item.filter(|_| self.dgs_count_at_placement.get(&placement.equipment) > Some(&0)) {
+        if let Some(item) = undivided_item.filter(|_| self.dgs_count_at_placement.get(&placement.equipment) > Some(&0))
+        {
             placement.gross_mass_g = placement.gross_mass_g.max(item.gross_mass_g);
             placement.net_mass_g = placement.net_mass_g.max(item.net_mass_g);
             placement.packages = placement.packages.max(item.packages);
         }
         GoodsItem {
-            gross_mass_g: placement.gross_mass_g.or(undivided_item.and_then(|item| item.gross_mass_g)),
+            gross_mass_g: placement
+                .gross_mass_g
+                .or(undivided_item.and_then(|item| item.gross_mass_g)),
             net_mass_g: placement.net_mass_g.or(undivided_item.and_then(|item| item.net_mass_g)),
             packages: placement.packages.or(undivided_item.and_then(|item| item.packages)),
             amount: undivided_item.and_then(|item| item.amount.clone()),

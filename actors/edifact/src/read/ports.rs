@@ -184,7 +184,11 @@ impl VesselTimes {
 
     /// Returns the arrival and departure times at the local port. Orders and reports cover one port, whereas a manifest
     /// covers both ends of the voyage.
-    pub(super) fn port_stay(&self, message_type: MessageType, is_outbound: bool) -> (Option<DateTime>, Option<DateTime>) {
+    pub(super) fn port_stay(
+        &self,
+        message_type: MessageType,
+        is_outbound: bool,
+    ) -> (Option<DateTime>, Option<DateTime>) {
         let (arrival, departure) = match (message_type, is_outbound) {
             (MessageType::Cuscar, true) => (None, self.first_departure.time()),
             (MessageType::Cuscar | MessageType::Baplie, _) => (self.arrival_time(), self.onward_departure.time()),

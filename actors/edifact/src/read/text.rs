@@ -93,7 +93,10 @@ impl ServiceChars {
         };
         let special_chars = [component, element, release, terminator];
         let distinct = (1..special_chars.len()).all(|index| !special_chars[..index].contains(&special_chars[index]));
-        if !distinct || special_chars.iter().any(|c| c.is_alphanumeric()) || [component, element, terminator].contains(&' ') {
+        if !distinct
+            || special_chars.iter().any(|c| c.is_alphanumeric())
+            || [component, element, terminator].contains(&' ')
+        {
             return Err(ReadError::Syntax {
                 segment: 0,
                 why: "UNA must name different separators that are no letters, digits or spaces".to_owned(),

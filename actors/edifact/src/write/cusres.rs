@@ -174,19 +174,25 @@ pub fn cusres_with_instructions<'a>(
     let mut writer = InterchangeWriter::begin(envelope);
     let association = truncate(&profile.association_code, 6);
     for (report, instruction) in reports {
-        writer.add_message(&["CUSRES", "D", "96B", "UN", &association], |writer, document_number| {
-            let code: Vec<&str> = report.code.0.split(':').collect();
-            let container = report.equipment.as_str();
-            writer.add("BGM", &[&[&truncate(&profile.document_code, 3)], &[document_number], &["9"]]);
-            writer.add("DTM", &[&["137", &format_timestamp(envelope.at_ms), "203"]]);
-            if !instruction.is_empty() {
-                writer.add("FTX", &[&["HAN"], &[""], &[""], &[&truncate(instruction, 70)]]);
-            }
-            writer.add("GIS", &[&code]);
-            writer.add("EQD", &[&["CN"], &[container]]);
-            writer.add("RFF", &[&[&truncate(&profile.container_qualifier, 3), container]]);
-            writer.add("RFF", &[&["ZZZ", &format!("INSP-{}", report.inspection)]]);
-        });
+        writer.add_message(
+            &["CUSRES", "D", "96B", "UN", &association],
+            |writer, document_number| {
+                let code: Vec<&str> = report.code.0.split(':').collect();
+                let container = report.equipment.as_str();
+                writer.add(
+                    "BGM",
+                    &[&[&truncate(&profile.document_code, 3)], &[document_number], &["9"]],
+                );
+                writer.add("DTM", &[&["137", &format_timestamp(envelope.at_ms), "203"]]);
+                if !instruction.is_empty() {
+                    writer.add("FTX", &[&["HAN"], &[""], &[""], &[&truncate(instruction, 70)]]);
+                }
+                writer.add("GIS", &[&code]);
+                writer.add("EQD", &[&["CN"], &[container]]);
+                writer.add("RFF", &[&[&truncate(&profile.container_qualifier, 3), container]]);
+                writer.add("RFF", &[&["ZZZ", &format!("INSP-{}", report.inspection)]]);
+            },
+        );
     }
     writer.finish()
 }

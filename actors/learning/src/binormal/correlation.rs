@@ -156,7 +156,9 @@ mod tests {
         ];
         for (target_rate, cells) in rows {
             for (rho, (false_positive, claimed, real)) in [0.1, 0.3, 0.5].into_iter().zip(cells) {
-                let sum = Correlation::uniform(4, rho).unwrap().naive_sum(&SENSOR_D_PRIMES, target_rate);
+                let sum = Correlation::uniform(4, rho)
+                    .unwrap()
+                    .naive_sum(&SENSOR_D_PRIMES, target_rate);
                 assert_eq!(
                     format!("{:.1}", 100.0 * sum.false_positive),
                     false_positive,

@@ -74,16 +74,31 @@ mod tests {
     #[test]
     fn measurement_value_matches_published_values() {
         let common_threat = MeasurementValue::evaluate(0.01, 2.84, COSTS);
-        assert_eq!(format!("{:.1} {:.4}", common_threat.cost_now, common_threat.threshold), "10.0 1.6605");
+        assert_eq!(
+            format!("{:.1} {:.4}", common_threat.cost_now, common_threat.threshold),
+            "10.0 1.6605"
+        );
         assert_eq!(
             format!("{:.4} {:.4}", common_threat.false_positive, common_threat.pd),
             "0.0484 0.8809"
         );
-        assert_eq!(format!("{:.4} {:+.2}", common_threat.cost_after, common_threat.value), "2.1495 +6.55");
+        assert_eq!(
+            format!("{:.4} {:+.2}", common_threat.cost_after, common_threat.value),
+            "2.1495 +6.55"
+        );
         let rare_threat = MeasurementValue::evaluate(0.001, 2.84, COSTS);
-        assert_eq!(format!("{:.1} {:.4}", rare_threat.cost_now, rare_threat.threshold), "1.0 2.4745");
-        assert_eq!(format!("{:.4} {:.4}", rare_threat.false_positive, rare_threat.pd), "0.0067 0.6426");
-        assert_eq!(format!("{:.4} {:+.2}", rare_threat.cost_after, rare_threat.value), "0.4907 -0.79");
+        assert_eq!(
+            format!("{:.1} {:.4}", rare_threat.cost_now, rare_threat.threshold),
+            "1.0 2.4745"
+        );
+        assert_eq!(
+            format!("{:.4} {:.4}", rare_threat.false_positive, rare_threat.pd),
+            "0.0067 0.6426"
+        );
+        assert_eq!(
+            format!("{:.4} {:+.2}", rare_threat.cost_after, rare_threat.value),
+            "0.4907 -0.79"
+        );
         assert_eq!(
             format!("{:+.2}", MeasurementValue::evaluate(0.01, 1.0, COSTS).value),
             "+0.63"

@@ -101,7 +101,12 @@ pub(crate) fn tune_weighted(
     let uncalibrated_scores: Vec<f64> = best_scores.iter().map(|score| score + boosted.base).collect();
     Tuning {
         trees: best_tree_count,
-        calibration: Calibration::fit(&uncalibrated_scores, validation.margins, validation.outcomes, sample_weights),
+        calibration: Calibration::fit(
+            &uncalibrated_scores,
+            validation.margins,
+            validation.outcomes,
+            sample_weights,
+        ),
     }
 }
 

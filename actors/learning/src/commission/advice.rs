@@ -84,7 +84,8 @@ fn caveats(report: &Report, policy: &Policy, members: &[DatasetMember<'_>], opti
     };
     let rescan_modality = policy.look_again.map(|rescan_policy| rescan_policy.with);
     let affects_scores = |item: &Modality| {
-        policy.coefficient_permille(*item) > 0 && (*item != Modality::RadiographyAbove || rescan_modality == Some(*item))
+        policy.coefficient_permille(*item) > 0
+            && (*item != Modality::RadiographyAbove || rescan_modality == Some(*item))
     };
     let unmeasured = policy.modalities().filter(affects_scores);
     let unmeasured = unmeasured.filter(|item| !members.iter().any(|member| has_source(member, *item)));

@@ -41,7 +41,9 @@ pub(super) fn drop_simulated_manifest_models(
 ) -> LearnedModels {
     let (mut models, original_model_count) = (models.clone(), policy.manifest_models.len());
     let removed_families = models.manifests.remove_simulated();
-    policy.manifest_models.retain(|entry| !removed_families.contains(&entry.family));
+    policy
+        .manifest_models
+        .retain(|entry| !removed_families.contains(&entry.family));
     if policy.manifest_models.len() < original_model_count {
         // `watch` holds the expected values for drift monitoring. Those for manifests came from the removed models.
         if let Some(drift_baseline) = &mut policy.watch {

@@ -156,9 +156,9 @@ fn calibration(compliant: &[Score], threats: &[Score]) -> Vec<ScorePoint> {
         let last = labelled[(start + size).min(labelled.len()) - 1].0;
         let mut bin = start..labelled.partition_point(|(score, _)| *score <= last);
         start = bin.end;
-        while let Some(previous) =
-            bins.pop_if(|previous| likelihood_ratio(&labelled[previous.clone()]) >= likelihood_ratio(&labelled[bin.clone()]))
-        {
+        while let Some(previous) = bins.pop_if(|previous| {
+            likelihood_ratio(&labelled[previous.clone()]) >= likelihood_ratio(&labelled[bin.clone()])
+        }) {
             bin.start = previous.start;
         }
         bins.push(bin);

@@ -117,14 +117,20 @@ impl<'a> TrialMetrics<'a> {
 
     pub(super) fn curves_by_shape(&self) -> Vec<Curve> {
         let hold_scorer = HoldScorer::new(self.untuned, self.now);
-        let compliant: Vec<i32> = self.compliant().map(|item| hold_scorer.score(&item.unmodified)).collect();
+        let compliant: Vec<i32> = self
+            .compliant()
+            .map(|item| hold_scorer.score(&item.unmodified))
+            .collect();
         let curve_for = |shape: Option<Shape>| {
             let matches_shape = |item: &&Projection<'_>| shape.is_none_or(|shape| shape.name() == item.shape.name());
             let trials = || self.projections().filter(matches_shape).map(|item| &item.trial);
             Some(Curve {
                 name: shape.map_or("all shapes", |shape| shape.name()).to_owned(),
                 held: self.measured_hold_rate(trials())?,
-                points: roc_curve(&compliant, &Vec::from_iter(trials().map(|trial| hold_scorer.score(trial)))),
+                points: roc_curve(
+                    &compliant,
+                    &Vec::from_iter(trials().map(|trial| hold_scorer.score(trial))),
+                ),
             })
         };
         [None]

@@ -46,7 +46,8 @@ impl Picture {
                     let references = energy.references.as_ref();
                     let dark_and_air = references.and_then(|levels| levels.dark.get(y).zip(levels.air.get(y)));
                     pixels[y * width as usize + x] = dark_and_air.map_or(*raw, |(dark, air)| {
-                        let transmission = f32::from(raw.saturating_sub(*dark)) / f32::from(air.saturating_sub(*dark).max(1));
+                        let transmission =
+                            f32::from(raw.saturating_sub(*dark)) / f32::from(air.saturating_sub(*dark).max(1));
                         (transmission * f32::from(TRANSMISSION_FULL)) as u16
                     });
                 }

@@ -87,13 +87,20 @@ pub(super) fn measure(
         Ok(held.collect::<Vec<bool>>())
     };
     let results: Result<Vec<Vec<bool>>, CommissionError> =
-        parallel::map(&released, &is_held_with_each_source, progress).into_iter().collect();
+        parallel::map(&released, &is_held_with_each_source, progress)
+            .into_iter()
+            .collect();
     let results = results?;
     let injected = sources.iter().enumerate().filter_map(|(index, (nuclide, strength))| {
         Some(InjectionResult {
             nuclide: (*nuclide).to_owned(),
             strength: *strength,
-            held: hit_rate(released.iter().zip(&results).map(|(member, held)| (*member, held[index])))?,
+            held: hit_rate(
+                released
+                    .iter()
+                    .zip(&results)
+                    .map(|(member, held)| (*member, held[index])),
+            )?,
         })
     });
     let by_portal = portals.into_iter().filter(|_| has_multiple_portals);

@@ -101,7 +101,10 @@ fn scan_jpeg(readings: &[ReadingContent]) -> Option<Vec<u8>> {
     let strips = strips_of(readings);
     let (picture, first) = (Picture::from_strips(&strips)?, strips.first()?);
     let (width, height) = picture.size();
-    let (width, height) = (width * first.column_um / PIXEL_WIDTH_UM, height * first.row_um / PIXEL_HEIGHT_UM);
+    let (width, height) = (
+        width * first.column_um / PIXEL_WIDTH_UM,
+        height * first.row_um / PIXEL_HEIGHT_UM,
+    );
     Some(picture.jpeg(width, height, |transmission| libm::powf(transmission, GAMMA)))
 }
 

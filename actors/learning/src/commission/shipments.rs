@@ -115,7 +115,10 @@ impl Split {
         };
         for (shipment, containers) in shuffled(shipments.into_iter().collect(), seed) {
             let remaining = max_scans - split.training.len();
-            let Some(fold) = (0..folds).min_by_key(|fold| fold_sizes[*fold]).filter(|_| remaining > 0) else {
+            let Some(fold) = (0..folds)
+                .min_by_key(|fold| fold_sizes[*fold])
+                .filter(|_| remaining > 0)
+            else {
                 break;
             };
             let taken = &containers[..containers.len().min(remaining).min(max_per_shipment.max(1))];

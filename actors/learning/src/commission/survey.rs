@@ -142,7 +142,10 @@ fn drop_duplicates(
     let (mut original_by_hash, mut duplicates) = (BTreeMap::new(), Vec::new());
     let mut record_if_duplicate = |hash: u64, index: usize, file: &Option<String>| {
         let file = file.clone().unwrap_or_default();
-        let (original, original_file) = original_by_hash.entry(hash).or_insert_with(|| (index, file.clone())).clone();
+        let (original, original_file) = original_by_hash
+            .entry(hash)
+            .or_insert_with(|| (index, file.clone()))
+            .clone();
         let is_pair = [index, original]
             .iter()
             .all(|item| containers[*item].paired && containers[*item].is_compliant());

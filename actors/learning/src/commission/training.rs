@@ -114,7 +114,9 @@ pub(super) fn train(
     }
     let scans = training_scans.iter().filter(|scan| scan.is_compliant).count();
     if scans < SCANS_MIN {
-        let first = unusable_scans.first().map(|scan| format!("{}: {}", scan.file, scan.error));
+        let first = unusable_scans
+            .first()
+            .map(|scan| format!("{}: {}", scan.file, scan.error));
         return Err(CommissionError::Training(format!(
             "only {scans} compliant scans are usable for training, and {SCANS_MIN} of {SHIPMENTS_MIN} shipments are needed; first unusable scan: {}",
             first.unwrap_or_default()

@@ -107,11 +107,20 @@ fn run_scan<'a>(
             evidence: scan_evidence(run, scorer, run_algorithms, manifest, readings),
             sensor: Modality::Radiography,
         };
-    let half_training_set_trial =
-        |readings: &[ReadingContent]| Some(trial(half_training_set_scorer.as_ref()?, false, manifest, readings.to_vec()));
+    let half_training_set_trial = |readings: &[ReadingContent]| {
+        Some(trial(
+            half_training_set_scorer.as_ref()?,
+            false,
+            manifest,
+            readings.to_vec(),
+        ))
+    };
 
     let mut projections = Vec::new();
-    let shapes = Shape::TESTING.into_iter().cycle().take(projection_rounds * Shape::TESTING.len());
+    let shapes = Shape::TESTING
+        .into_iter()
+        .cycle()
+        .take(projection_rounds * Shape::TESTING.len());
     for (nth, shape) in shapes.enumerate() {
         let seed = run.seed_of(member, 1 + nth as u64);
         let Some(projected) = project(&strips, manifest, shape, seed) else {

@@ -59,7 +59,8 @@ pub(super) fn monitor(world: &World, drift_free_world: &World, policy: &Policy, 
         containers,
     )
     .next();
-    let first_alarm = first_alarm.and_then(|(containers_seen, alarms)| Some((containers_seen, alarms.into_iter().next()?)));
+    let first_alarm =
+        first_alarm.and_then(|(containers_seen, alarms)| Some((containers_seen, alarms.into_iter().next()?)));
     Drift {
         alarm_after: first_alarm.as_ref().map(|(containers_seen, _)| *containers_seen),
         alarm_by: first_alarm.map(|(_, alarm)| describe_alarm(&alarm)),

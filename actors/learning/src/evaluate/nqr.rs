@@ -134,7 +134,10 @@ mod tests {
             // In cold goods, a diglycine hydrochloride line shifts into the TNT window, and an ambiguous line is
             // reported as the threat.
             let allowed_false_alarms = u32::from(substance == Substance::DiglycineHydrochloride);
-            assert!(result.found >= 2 && result.false_alarms <= allowed_false_alarms, "{result:?}");
+            assert!(
+                result.found >= 2 && result.false_alarms <= allowed_false_alarms,
+                "{result:?}"
+            );
         }
     }
 }

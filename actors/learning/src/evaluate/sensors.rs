@@ -98,7 +98,8 @@ pub fn sensors(
             package,
         }));
     }
-    let is_held = |(_, sample): &(usize, &SampledContainer)| final_verdict(policy, &sample.container).tier > Tier::Release;
+    let is_held =
+        |(_, sample): &(usize, &SampledContainer)| final_verdict(policy, &sample.container).tier > Tier::Release;
     let held: Vec<(usize, &SampledContainer)> = samples.iter().enumerate().filter(is_held).collect();
     let raises_alarm = |(number, sample): &(usize, &SampledContainer)| {
         let readings = sample.package.readings(sample.seed, &number.to_string());
@@ -142,7 +143,9 @@ fn evaluate_without(
     let (mut narcotics_scores, mut compliant_scores) = (Vec::new(), Vec::new());
     for item in samples {
         let mut container = item.container.clone();
-        container.evidence.retain(|item| !omitted_sensors.contains(&item.modality));
+        container
+            .evidence
+            .retain(|item| !omitted_sensors.contains(&item.modality));
         let rescan_evidence = &mut container.again;
         rescan_evidence.retain(|item| !omitted_sensors.contains(&item.modality));
         let verdict = final_verdict(&policy, &container);

@@ -156,7 +156,9 @@ fn fit_by_newton(rows: &[Row], fixed: &[Option<f64>]) -> Vec<f64> {
                 if let Some(slope) = gradient.get_mut(i) {
                     *slope += error * x;
                 }
-                let Some(hessian_row) = hessian.get_mut(i) else { continue };
+                let Some(hessian_row) = hessian.get_mut(i) else {
+                    continue;
+                };
                 for (j, y) in entries() {
                     if let Some(cell) = hessian_row.get_mut(j) {
                         *cell += curvature * x * y;

@@ -181,7 +181,11 @@ fn establish_guarantees(
 }
 
 /// Sets the thresholds of every family that is not in `untuned_families`.
-pub(super) fn apply_thresholds(policy: &mut Policy, untuned_families: &BTreeSet<ThreatFamily>, thresholds: &Thresholds) {
+pub(super) fn apply_thresholds(
+    policy: &mut Policy,
+    untuned_families: &BTreeSet<ThreatFamily>,
+    thresholds: &Thresholds,
+) {
     for rule in policy
         .families
         .iter_mut()

@@ -22,7 +22,12 @@ const BISECTION_STEPS: u32 = 21;
 
 /// Configures `policy` to rescan at most the fraction `max_rescan_rate` of all containers, with a false positive rate
 /// of at most `false_positive_budget`. Does nothing if the samples have no rescan evidence.
-pub(crate) fn configure(policy: &mut Policy, samples: &[&LabelledSample], max_rescan_rate: f64, false_positive_budget: f64) {
+pub(crate) fn configure(
+    policy: &mut Policy,
+    samples: &[&LabelledSample],
+    max_rescan_rate: f64,
+    false_positive_budget: f64,
+) {
     let rescan_evidence = samples.iter().flat_map(|sample| &sample.again);
     let has_top_view = rescan_evidence
         .into_iter()

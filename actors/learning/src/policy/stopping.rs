@@ -33,7 +33,10 @@ pub(super) fn tune(policy: &mut Policy, samples: &[&LabelledSample], extra_misse
             |tier| tier == Tier::Exam,
         )
     };
-    let (max_missed, max_examined) = (miss_rate(policy) + extra_missed, false_exam_rate(policy) + extra_examined);
+    let (max_missed, max_examined) = (
+        miss_rate(policy) + extra_missed,
+        false_exam_rate(policy) + extra_examined,
+    );
     let release_margin = smallest_margin(|margin| {
         let mut candidate = policy.clone();
         candidate.stopping.release_margin = margin;

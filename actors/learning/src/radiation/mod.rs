@@ -294,7 +294,11 @@ impl Evaluator<'_> {
         let bins = self.background.common_bins(&slice);
         let observation = Observation::new(self.templates, bins, &slice.counts, &expected, &variance);
         let (natural_radioactivity_declared, observations_per_pass) = (false, 1);
-        Ok(explain(&observation, natural_radioactivity_declared, observations_per_pass))
+        Ok(explain(
+            &observation,
+            natural_radioactivity_declared,
+            observations_per_pass,
+        ))
     }
 
     fn evaluate_spectrum(

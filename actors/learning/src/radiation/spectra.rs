@@ -195,7 +195,8 @@ mod tests {
         assert!(read("name,c0\n").unwrap_err().to_string().contains("live_time_s"));
         let expected = read(&format!("{header}background,10,1,2\nCs137_Shielded,10,3,4.5\n")).unwrap();
         assert_eq!(expected[1].counts, [3.0, 4.5]);
-        let spreadsheet_export = "\u{feff}c1;c0;note;live_time_s;Name\r\n2;1;;10;background\r\n4,5;3;x;10;Cs137_Shielded\0\r\n";
+        let spreadsheet_export =
+            "\u{feff}c1;c0;note;live_time_s;Name\r\n2;1;;10;background\r\n4,5;3;x;10;Cs137_Shielded\0\r\n";
         assert_eq!(read(spreadsheet_export).unwrap(), expected);
         let with_totals_row = format!("{header}background,10,1,2\nCs137_Shielded,10,3,4.5\nTotal,20,4,6.5\n");
         assert_eq!(read(&with_totals_row).unwrap(), expected);

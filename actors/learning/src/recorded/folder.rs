@@ -220,19 +220,25 @@ fn default_labels(listing: &Listing, unused: &mut Vec<String>) -> Vec<Label> {
     let (backgrounds, passes): (Vec<&str>, Vec<&str>) =
         listing.files_with_role(FileRole::PortalRecord).partition(is_background);
     let pass_keys: BTreeSet<_> = passes.iter().map(|file| pairing_key(file)).collect();
-    let (mut backgrounds_by_pass, mut backgrounds_by_directory) = (BTreeMap::<_, Vec<&str>>::new(), BTreeMap::<_, Vec<&str>>::new());
+    let (mut backgrounds_by_pass, mut backgrounds_by_directory) =
+        (BTreeMap::<_, Vec<&str>>::new(), BTreeMap::<_, Vec<&str>>::new());
     for &file in &backgrounds {
         if pass_keys.contains(&pairing_key(file)) {
             backgrounds_by_pass.entry(pairing_key(file)).or_default().push(file);
         } else if container_number(directory_and_name(file).1).is_none() {
-            backgrounds_by_directory.entry(directory_and_name(file).0).or_default().push(file);
+            backgrounds_by_directory
+                .entry(directory_and_name(file).0)
+                .or_default()
+                .push(file);
         }
     }
     let scans = listing.files_with_role(FileRole::Scan);
     let mut labels = Vec::from_iter(scans.map(|file| Label::for_file(file.to_owned(), RecordingKind::Image)));
     let mut unassigned = BTreeSet::from_iter(backgrounds);
     for file in passes {
-        let candidates = backgrounds_by_pass.get(&pairing_key(file)).or_else(|| backgrounds_by_directory.get(directory_and_name(file).0));
+        let candidates = backgrounds_by_pass
+            .get(&pairing_key(file))
+            .or_else(|| backgrounds_by_directory.get(directory_and_name(file).0));
         let background = candidates.filter(|all| all.len() == 1).map(|all| all[0]);
         background.inspect(|background| _ = unassigned.remove(background));
         labels.push(Label {

@@ -71,21 +71,20 @@ pub(super) fn group_rates(rows: &[Row<'_>], detector_of: impl Fn(&Label) -> &str
             .or_default()
             .push(row);
     }
-    let group =
-        |((kind, detector, seconds), rows): ((RecordingKind, &str, Option<u32>), Vec<&Row<'_>>)| GroupRates {
-            kind,
-            set: detector.to_owned(),
-            seconds,
-            files: rows.len(),
-            held: rates_by_class(&rows, |scored| scored.held),
-            alarms: if kind == RecordingKind::Image {
-                BTreeMap::new()
-            } else {
-                rates_by_class(&rows, |scored| scored.alarm)
-            },
-            identified: identification_rate(&rows, true),
-            identified_others: identification_rate(&rows, false),
-        };
+    let group = |((kind, detector, seconds), rows): ((RecordingKind, &str, Option<u32>), Vec<&Row<'_>>)| GroupRates {
+        kind,
+        set: detector.to_owned(),
+        seconds,
+        files: rows.len(),
+        held: rates_by_class(&rows, |scored| scored.held),
+        alarms: if kind == RecordingKind::Image {
+            BTreeMap::new()
+        } else {
+            rates_by_class(&rows, |scored| scored.alarm)
+        },
+        identified: identification_rate(&rows, true),
+        identified_others: identification_rate(&rows, false),
+    };
     groups.into_iter().map(group).collect()
 }
 

@@ -54,7 +54,10 @@ impl KeyCounts {
             let share = (f64::from(count) + smoothing * share) / (f64::from(self.rows) + smoothing);
             log_odds(share)
         };
-        (smooth(self.frauds, base_rates.0), smooth(self.critical_frauds, base_rates.1))
+        (
+            smooth(self.frauds, base_rates.0),
+            smooth(self.critical_frauds, base_rates.1),
+        )
     }
 
     /// Returns the fraud and critical fraud rates. Adds a pseudo-count of 0.5 per class so that no rate is 0 or 1.

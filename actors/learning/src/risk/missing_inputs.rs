@@ -49,7 +49,11 @@ pub(super) fn mask_inputs(matrix: &mut Matrix, records: &[Record], encoding: &En
     let missing_by_row: Vec<Inputs> = records.iter().map(missing_inputs).collect();
     for (feature, column) in encoding.features.iter().zip(matrix) {
         let needed = feature.inputs(&encoding.categories, &encoding.prices);
-        for (value, _) in column.iter_mut().zip(&missing_by_row).filter(|(_, missing)| missing.intersects(needed)) {
+        for (value, _) in column
+            .iter_mut()
+            .zip(&missing_by_row)
+            .filter(|(_, missing)| missing.intersects(needed))
+        {
             *value = MISSING;
         }
     }
@@ -70,7 +74,9 @@ pub(super) fn neutral_weights(records: &[Record], sample_weights: &[f64]) -> Vec
         let (own_outcome, other_outcome) = (usize::from(record.fraud), usize::from(!record.fraud));
         let group = groups.get(&Inputs::missing_from(&record.item));
         group.map_or(1.0, |group| {
-            (group[other_outcome] * total_by_outcome[own_outcome] / (group[own_outcome] * total_by_outcome[other_outcome])).min(1.0)
+            (group[other_outcome] * total_by_outcome[own_outcome]
+                / (group[own_outcome] * total_by_outcome[other_outcome]))
+                .min(1.0)
         })
     };
     records.iter().map(weight).collect()

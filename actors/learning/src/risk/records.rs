@@ -537,7 +537,9 @@ mod tests {
             &ROW.replace("2020-01-01", "13/01/2020"),
             &ROW.replace("2020-01-01", "01/13/2020"),
         ]);
-        assert!(error_message(&mixed_date_orders).contains("line 3, column \"Date\": \"01/13/2020\" is not in the format"));
+        assert!(
+            error_message(&mixed_date_orders).contains("line 3, column \"Date\": \"01/13/2020\" is not in the format")
+        );
         assert!(error_message(&csv(&[&ROW.replace(",BE,BE,", ",BE.,BE,")])).contains("a two-letter country code"));
     }
 }

@@ -327,7 +327,10 @@ fn tune(
         is_weighted_model_better(with, without, &later_outcomes, &later_sample.sample_weights)
     };
     let unweighted_tree_odds = log_odds(&scores, settings.tuning.calibration);
-    if weighting_helps(&log_odds(&weighted_scores, weighted_settings.tuning.calibration), &unweighted_tree_odds) {
+    if weighting_helps(
+        &log_odds(&weighted_scores, weighted_settings.tuning.calibration),
+        &unweighted_tree_odds,
+    ) {
         return Ok(weighted_settings);
     }
     // The trees do not benefit from the sample weights. Check whether the calibration does.

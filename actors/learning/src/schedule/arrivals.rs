@@ -85,11 +85,7 @@ impl Traffic {
         let (mut now, mut busy, mut next_rate_change) = (0.0, true, 0.0);
         let mut arrivals = Vec::new();
         loop {
-            let factor = if busy {
-                BUSY_RATE_FACTOR
-            } else {
-                QUIET_RATE_FACTOR
-            };
+            let factor = if busy { BUSY_RATE_FACTOR } else { QUIET_RATE_FACTOR };
             let next = now + exponential(&mut rng, 60_000.0 / (self.per_minute * factor));
             if next > next_rate_change {
                 // Exponential gaps are memoryless, so resample from the time of the rate change.

@@ -64,7 +64,9 @@ impl Pattern {
             }
         };
         injected.iter().for_each(|index| records[*index].fraud = true);
-        let start_date = evaluation_records.get(evaluation_records.len() / 2).map_or("", |record| &record.date);
+        let start_date = evaluation_records
+            .get(evaluation_records.len() / 2)
+            .map_or("", |record| &record.date);
         Injection {
             records,
             injected,

@@ -192,7 +192,8 @@ pub(super) fn replay(
             result.picks.extend(budget_category.map(|budget_category| Pick {
                 index,
                 random: budget_category == BudgetCategory::Random,
-                probability: 1.0 - (1.0 - ppm_to_fraction(policy.random_ppm())) * (1.0 - ppm_to_fraction(risk_selection_ppm)),
+                probability: 1.0
+                    - (1.0 - ppm_to_fraction(policy.random_ppm())) * (1.0 - ppm_to_fraction(risk_selection_ppm)),
             }));
             index += 1;
         }

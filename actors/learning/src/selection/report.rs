@@ -208,10 +208,17 @@ impl BudgetUse {
         let days: Vec<DailyScans> = by_day.collect();
         let shares = days.iter().map(|day| day.scanned as f64 / day.declarations as f64);
         let mut spreads = vec![ScanShareVariation::new(None, &Vec::from_iter(shares), budget)];
-        for window_size in WINDOW_SIZES.into_iter().filter(|window_size| *window_size <= records.len()) {
-            let shares =
-                (0..records.len() / window_size).map(|index| scanned(index * window_size, window_size) as f64 / window_size as f64);
-            spreads.push(ScanShareVariation::new(Some(window_size), &Vec::from_iter(shares), budget));
+        for window_size in WINDOW_SIZES
+            .into_iter()
+            .filter(|window_size| *window_size <= records.len())
+        {
+            let shares = (0..records.len() / window_size)
+                .map(|index| scanned(index * window_size, window_size) as f64 / window_size as f64);
+            spreads.push(ScanShareVariation::new(
+                Some(window_size),
+                &Vec::from_iter(shares),
+                budget,
+            ));
         }
         Self { spreads, days }
     }

@@ -56,7 +56,12 @@ pub(super) fn train(examples: &[&Examples]) -> Option<GoodsMatcher> {
                     .0,
             )
         };
-        true_heading_scores.extend(supported_headings.iter().filter(|entry| *entry == heading).filter_map(score));
+        true_heading_scores.extend(
+            supported_headings
+                .iter()
+                .filter(|entry| *entry == heading)
+                .filter_map(score),
+        );
         let rotated = supported_headings
             .iter()
             .cycle()
@@ -76,8 +81,8 @@ pub(super) fn train(examples: &[&Examples]) -> Option<GoodsMatcher> {
     true_heading_scores.sort_unstable_by(f64::total_cmp);
     let rank = ((1.0 - MISMATCH_FALSE_POSITIVE_RATE_MAX) * (true_heading_scores.len() + 1) as f64).ceil() as usize;
     let quantile_threshold = true_heading_scores[rank.min(true_heading_scores.len()) - 1];
-    let ratio_threshold =
-        (1_000.0 * MISMATCH_LIKELIHOOD_RATIO_MIN.ln() - f64::from(calibration.offset)) / f64::from(calibration.slope.max(1));
+    let ratio_threshold = (1_000.0 * MISMATCH_LIKELIHOOD_RATIO_MIN.ln() - f64::from(calibration.offset))
+        / f64::from(calibration.slope.max(1));
     Some(GoodsMatcher {
         calibration,
         mismatch: (1_000.0 * quantile_threshold.max(ratio_threshold)).ceil() as i32,

@@ -79,7 +79,8 @@ pub(super) fn select_rows<'a>(examples: &[&'a Examples], seed: u64) -> Result<Ve
     }
     let keep_probability = OBJECTS_MAX as f64 / objects.len() as f64;
     objects.retain(|_| rng.chance(keep_probability));
-    let keep_probability = RANDOM_NEGATIVES as f64 / negatives.iter().map(|group| group.candidates.len()).sum::<usize>() as f64;
+    let keep_probability =
+        RANDOM_NEGATIVES as f64 / negatives.iter().map(|group| group.candidates.len()).sum::<usize>() as f64;
     let all = negatives.iter().flat_map(|group| group.rows(false, 1.0));
     let mut rows: Vec<Row<'a>> = all.filter(|_| rng.chance(keep_probability)).collect();
     let best_overlaps = objects.iter().flat_map(|group| group.rows(true, 1.0).take(2));

@@ -1,6 +1,8 @@
 //! A simulated container: its true contents, sensor observations and resulting evidence.
 
-use portcullis_domain::evidence::{DetectionCapability, Evidence, ReadingRange, Step, ThreatFamily, WEIGHT_LIMIT, Weights};
+use portcullis_domain::evidence::{
+    DetectionCapability, Evidence, ReadingRange, Step, ThreatFamily, WEIGHT_LIMIT, Weights,
+};
 use portcullis_domain::id::{DeviceId, Digest, Timestamp};
 
 use super::{World, family_value};
@@ -85,7 +87,10 @@ impl Container {
                 let (ability, weights) = match observation {
                     Observation::Failed => return None,
                     Observation::Shielded => (DetectionCapability::Shielded, Weights::ZERO),
-                    Observation::Seen(score) => (DetectionCapability::Clear, Weights(sensor.d_prime.map(|d| weight(d, *score)))),
+                    Observation::Seen(score) => (
+                        DetectionCapability::Clear,
+                        Weights(sensor.d_prime.map(|d| weight(d, *score))),
+                    ),
                 };
                 let device = DeviceId::new(sensor.modality.as_str()).ok();
                 let readings = device.map(|device| ReadingRange {

@@ -290,11 +290,7 @@ fn eight_bit_support_requires_version_4_and_does_not_affect_raw_images() {
     let visit = &visits(1, None)[0];
     let interpret_with = |model: &Arc<ImageModel>, condition| {
         let scoring = ImageScoring::Learned(Arc::clone(model));
-        interpret(
-            &simulate_scan(visit, condition),
-            &visit.announcement.manifest,
-            &scoring,
-        )
+        interpret(&simulate_scan(visit, condition), &visit.announcement.manifest, &scoring)
     };
     assert_eq!(
         interpret_with(&v3_model, ScanCondition::Plain),
@@ -366,7 +362,8 @@ impl RealScan {
         rng: &mut ChaCha8Rng,
     ) -> (Scan, Vec<PixelBox>) {
         const ATTENUATION: f64 = 0.035;
-        let mut random_between = |low: f64, high: f64| low + (high - low) * f64::from(rng.next_u32()) / f64::from(u32::MAX);
+        let mut random_between =
+            |low: f64, high: f64| low + (high - low) * f64::from(rng.next_u32()) / f64::from(u32::MAX);
         let pixel_size_m = [self.geometry.column_um, self.geometry.row_um].map(|um| f64::from(um.unwrap()) / 1e6);
         let rows = self.geometry.container_rows.unwrap();
         let mut scan = self.scan.clone();

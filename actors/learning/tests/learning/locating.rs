@@ -29,7 +29,12 @@ fn run_interpreter(view: View, strips: &[ImageStrip]) -> RadiographyInterpreter 
 
 /// Returns the bounding box as left, top, right and bottom.
 fn bounds([top_left, top_right, bottom_right, bottom_left]: Corners) -> [u32; 4] {
-    [top_left.0.min(bottom_left.0), top_left.1.min(top_right.1), top_right.0.max(bottom_right.0), bottom_right.1.max(bottom_left.1)]
+    [
+        top_left.0.min(bottom_left.0),
+        top_left.1.min(top_right.1),
+        top_right.0.max(bottom_right.0),
+        bottom_right.1.max(bottom_left.1),
+    ]
 }
 
 /// Describes each way in which the regions located in a simulated scan differ from the ground truth.
@@ -375,11 +380,14 @@ impl ExpectedBounds {
     /// `to_original` maps coordinates in the transformed image back to the uncropped original.
     #[track_caller]
     fn assert_box(&self, corners: Corners, to_original: impl Fn(f64, f64) -> (f64, f64)) {
-        let [top_left, top_right, bottom_right, bottom_left] = corners.map(|(x, y)| to_original(f64::from(x), f64::from(y)));
+        let [top_left, top_right, bottom_right, bottom_left] =
+            corners.map(|(x, y)| to_original(f64::from(x), f64::from(y)));
         let (first_end, second_end) = (top_left.0.midpoint(bottom_left.0), top_right.0.midpoint(bottom_right.0));
         let near = |found: f64, expected: u32| (found - f64::from(expected)).abs() <= 5.0;
         let ends_match = near(first_end.min(second_end), self.ends.0) && near(first_end.max(second_end), self.ends.1);
-        let floor_matches = self.floor.contains(&(bottom_right.1.midpoint(bottom_left.1).round() as u32));
+        let floor_matches = self
+            .floor
+            .contains(&(bottom_right.1.midpoint(bottom_left.1).round() as u32));
         let roof_matches = near(top_left.1.midpoint(top_right.1), self.roof);
         assert!(
             ends_match && roof_matches && floor_matches,
@@ -445,11 +453,15 @@ fn real_scans_are_located_with_a_cab_or_a_second_box_pasted_in() {
         const CAB_COLUMNS: u32 = 90;
         let (front, doors) = expected.ends;
         let crop_start = front - 3;
-        let with_cab = GrayImage::from_fn(image.width() - crop_start + CAB_COLUMNS, image.height(), |x, y| match (x, y) {
-            (CAB_COLUMNS.., _) => image[(x - CAB_COLUMNS + crop_start, y)],
-            (5..30, 60..) | (30..84, 20..) => Luma([90]),
-            _ => Luma([254]),
-        });
+        let with_cab = GrayImage::from_fn(
+            image.width() - crop_start + CAB_COLUMNS,
+            image.height(),
+            |x, y| match (x, y) {
+                (CAB_COLUMNS.., _) => image[(x - CAB_COLUMNS + crop_start, y)],
+                (5..30, 60..) | (30..84, 20..) => Luma([90]),
+                _ => Luma([254]),
+            },
+        );
         let boxes = outline_of(&encoded(with_cab, ImageFormat::Tiff), expected.size_type).boxes;
         assert_eq!(boxes.len(), 1);
         expected.assert_box(boxes[0], |x, y| (x + f64::from(crop_start) - f64::from(CAB_COLUMNS), y));
@@ -477,7 +489,10 @@ fn partial_container_is_not_stretched_to_full_length() {
         .findings
         .iter()
         .any(|finding| finding.code == FindingCode::ColumnsMissing);
-    assert!(result.ability == DetectionCapability::Shielded && has_missing_columns, "{result:?}");
+    assert!(
+        result.ability == DetectionCapability::Shielded && has_missing_columns,
+        "{result:?}"
+    );
 
     let middle = Scan::read(&encoded(whole.crop_imm(300, 0, 390, whole.height()), ImageFormat::Png)).unwrap();
     let error = middle.strips(&geometry_for("45G1")).unwrap_err().to_string();

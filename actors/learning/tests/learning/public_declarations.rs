@@ -82,7 +82,11 @@ fn selection_meets_budget_beats_random_and_estimates_fraud_rate() {
     let report = selection::evaluate(&records, &settings, &|_, _| {}).unwrap();
     let budget = &report.budgets[0];
     let without_pattern = &budget.recorded;
-    for run in [&without_pattern.random, &without_pattern.fixed, &without_pattern.adaptive] {
+    for run in [
+        &without_pattern.random,
+        &without_pattern.fixed,
+        &without_pattern.adaptive,
+    ] {
         assert!((0.09..=0.11).contains(&run.scanned_share), "{run:?}");
     }
     let by_day = budget.budget_use.days.iter().map(|day| day.scanned);

@@ -46,7 +46,8 @@ fn load_held_out(sets: &[&str]) -> Option<Vec<RealScan>> {
     rows.retain(|row| {
         let name = row["file"].trim_end_matches(".jpg");
         let counter = u32::from_str_radix(&name[name.len() - 6..], 16).unwrap();
-        shipment += u32::from(std::mem::replace(&mut previous_counter, counter).abs_diff(counter) > SHIPMENT_COUNTER_GAP);
+        shipment +=
+            u32::from(std::mem::replace(&mut previous_counter, counter).abs_diff(counter) > SHIPMENT_COUNTER_GAP);
         shipment.is_multiple_of(3) && sets.contains(&row["set"].as_str())
     });
     let read = |row: &BTreeMap<String, String>| {
@@ -109,11 +110,17 @@ fn report_rate(name: &str, outcomes: impl Iterator<Item = bool>) -> f64 {
 /// Prints the false positive and detection rates at several thresholds on the narcotics weight.
 fn print_roc_curve(compliant: &[Interpretation], trials: &[Trial]) {
     for decibans in [1, 6, 12, 18] {
-        let reaches_threshold = |result: &Interpretation| result.weights.for_family(ThreatFamily::Narcotics) >= 1_000 * decibans;
-        report_rate(&format!("  from {decibans} dB, compliant"), compliant.iter().map(reaches_threshold));
+        let reaches_threshold =
+            |result: &Interpretation| result.weights.for_family(ThreatFamily::Narcotics) >= 1_000 * decibans;
+        report_rate(
+            &format!("  from {decibans} dB, compliant"),
+            compliant.iter().map(reaches_threshold),
+        );
         report_rate(
             &format!("  from {decibans} dB, found"),
-            trials.iter().map(|trial| trial.is_marked && reaches_threshold(&trial.result)),
+            trials
+                .iter()
+                .map(|trial| trial.is_marked && reaches_threshold(&trial.result)),
         );
     }
 }
@@ -150,7 +157,8 @@ fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
         let [column_mm, row_mm] = [real.strips[0].column_um, real.strips[0].row_um].map(|um| f64::from(um) / 1e3);
         // Converts millimetres from the front wall and above the floor to a pixel box.
         let region = |depths: Range<f64>, heights: Range<f64>| {
-            let [a, b] = [depths.start, depths.end].map(|mm| (f64::from(front_column) + inwards * mm / column_mm) as u32);
+            let [a, b] =
+                [depths.start, depths.end].map(|mm| (f64::from(front_column) + inwards * mm / column_mm) as u32);
             PixelBox {
                 columns: a.min(b)..a.max(b),
                 rows: floor - (heights.end / row_mm) as u32..floor - (heights.start / row_mm) as u32,
@@ -170,8 +178,14 @@ fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
             for areal_mass in AREAL_MASSES {
                 // Place the slab at the reefer unit's nominal depth, or less if the truck's speed compressed the unit
                 // in the image.
-                let (back, bottom) = (random_between(420.0, 460.0).min(unit_depth_mm - 60.0), random_between(0.0, 150.0));
-                let slab = region(back - random_between(50.0, 150.0)..back, bottom..random_between(600.0, 1_200.0));
+                let (back, bottom) = (
+                    random_between(420.0, 460.0).min(unit_depth_mm - 60.0),
+                    random_between(0.0, 150.0),
+                );
+                let slab = region(
+                    back - random_between(50.0, 150.0)..back,
+                    bottom..random_between(600.0, 1_200.0),
+                );
                 let bricks: [f64; 8] = std::array::from_fn(|_| areal_mass * random_between(0.7, 1.3));
                 let mut strips = real.strips.clone();
                 darken(&mut strips, &slab, |row| {

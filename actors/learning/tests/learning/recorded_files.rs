@@ -142,7 +142,22 @@ fn with_second_page(tiff: &[u8], subfile_type: u8) -> Vec<u8> {
     let next_pointer_offset = directory_offset + 2 + 12 * usize::from(tiff[directory_offset]);
     let mut bytes = tiff.to_vec();
     bytes[next_pointer_offset..next_pointer_offset + 4].copy_from_slice(&(tiff.len() as u32).to_le_bytes());
-    bytes.extend([tiff[directory_offset] + 1, 0, 254, 0, 4, 0, 1, 0, 0, 0, subfile_type, 0, 0, 0]);
+    bytes.extend([
+        tiff[directory_offset] + 1,
+        0,
+        254,
+        0,
+        4,
+        0,
+        1,
+        0,
+        0,
+        0,
+        subfile_type,
+        0,
+        0,
+        0,
+    ]);
     bytes.extend(&tiff[directory_offset + 2..next_pointer_offset + 4]);
     bytes
 }

@@ -21,7 +21,11 @@ fn accepts_semicolons_decimal_commas_and_float_flags() {
         return;
     };
     assert_eq!(
-        (plain_csv.len(), plain_csv[0].item.net_mass_g, plain_csv[0].item.tax_rate),
+        (
+            plain_csv.len(),
+            plain_csv[0].item.net_mass_g,
+            plain_csv[0].item.tax_rate
+        ),
         (4, 108_250, 6_500)
     );
     assert_eq!(plain_csv.iter().filter(|record| record.fraud).count(), 2);

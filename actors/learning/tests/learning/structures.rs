@@ -93,7 +93,8 @@ impl EmptyScan {
                     let v = ((f64::from(row) - middle.1) / half_size_px.1).abs();
                     let areal_mass = 25.0 * (1.0 - u.powi(3) - v.powi(3)).max(0.0).cbrt();
                     if areal_mass > 0.0 {
-                        *pixel = ((f64::from(*pixel) * (-0.035 * areal_mass).exp() / grey_step).round() * grey_step) as u16;
+                        *pixel =
+                            ((f64::from(*pixel) * (-0.035 * areal_mass).exp() / grey_step).round() * grey_step) as u16;
                     }
                 }
             }
@@ -128,7 +129,8 @@ fn structures_only_model<'a>(scans: impl Iterator<Item = &'a EmptyScan> + Clone)
         ranking: LinearMap::new(0.0, -1.0),
         goods: None,
     };
-    let model = ImageModel::new_site_model("structures", parts, scans.clone().map(|scan| &scan.image_features)).unwrap();
+    let model =
+        ImageModel::new_site_model("structures", parts, scans.clone().map(|scan| &scan.image_features)).unwrap();
     let pictures = scans.flat_map(|scan| scan.structures.iter().map(|picture| (scan.number as u64, picture)));
     let decoded = LearnedModel::read(&to_bytes(&model.with_structures(&Vec::from_iter(pictures)))).unwrap();
     assert_eq!(decoded.min_version(), Version::V4);
@@ -150,7 +152,10 @@ fn detects_packages_in_real_reefer_units() {
             false_positives += scan.hold_count(&scan.strips, &model);
             let [top_left, top_right, bottom_right, _] = scan.outline.reefer_unit.unwrap();
             for height_fraction in [0.15, 0.35, 0.55, 0.75] {
-                let middle = (interpolate(top_left, top_right, 0.5).0, interpolate(top_right, bottom_right, height_fraction).1);
+                let middle = (
+                    interpolate(top_left, top_right, 0.5).0,
+                    interpolate(top_right, bottom_right, height_fraction).1,
+                );
                 detected += scan.hold_count(&scan.with_package(middle, (300.0, 350.0)), &model);
             }
         }

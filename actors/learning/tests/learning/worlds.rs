@@ -60,7 +60,10 @@ fn load_handles_text_encodings_and_size_limit() {
 fn calm_scenario_has_reference_joint_d_prime() {
     let world = World::parse("calm", &calm_toml()).unwrap();
     let sensor_d_primes: Vec<f64> = world.sensors.iter().map(|sensor| sensor.d_prime[0]).collect();
-    assert_eq!(format!("{:.2}", world.dependence.joint_d_prime(&sensor_d_primes)), "3.08");
+    assert_eq!(
+        format!("{:.2}", world.dependence.joint_d_prime(&sensor_d_primes)),
+        "3.08"
+    );
 }
 
 #[test]

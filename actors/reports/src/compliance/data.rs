@@ -244,7 +244,10 @@ fn disposal_section(history: &History, ledger: &Ledger) -> Section {
     let rows = vec![
         ("Decision log", "indefinitely".to_owned()),
         ("Personal data", days(Some(personal_retention.days))),
-        ("Personal data after a find or seizure", days(Some(personal_retention.found_days))),
+        (
+            "Personal data after a find or seizure",
+            days(Some(personal_retention.found_days)),
+        ),
         ("Legal holds", ledger.legal_holds().count().to_string()),
         ("Readings of released containers", days(reading_retention.released)),
         ("Readings of held containers", days(reading_retention.held)),

@@ -136,7 +136,8 @@ impl History {
             | Event::PolicyProposed { policy, .. } => {
                 let digest = policy.digest();
                 if self.policy_index(&digest).is_none() {
-                    self.policies.push(PolicyRecord::new(digest, policy, attribution_with("")));
+                    self.policies
+                        .push(PolicyRecord::new(digest, policy, attribution_with("")));
                 }
                 digest
             }
@@ -171,10 +172,12 @@ impl History {
                     .rollout_events
                     .push(format!("{run} started by {}", attribution_with(reason)));
             }
-            Event::RolloutStopped { reason, .. } => {
-                record.rollout_events.push(format!("stopped by {}", attribution_with(reason)))
-            }
-            Event::CanaryRolledBack { .. } => record.rollout_events.push(format!("rolled back by {}", attribution_with(""))),
+            Event::RolloutStopped { reason, .. } => record
+                .rollout_events
+                .push(format!("stopped by {}", attribution_with(reason))),
+            Event::CanaryRolledBack { .. } => record
+                .rollout_events
+                .push(format!("rolled back by {}", attribution_with(""))),
             Event::FairnessChecked { check, .. } => {
                 let (groups, containers) = (check.disparities, check.containers);
                 let result = format!("{groups} disparities in {containers} containers");

@@ -181,6 +181,9 @@ mod tests {
         use Stage::{Closed, Departed, Held, Released, Seized};
         assert_eq!(release_time_and_seized_after(&[Held, Seized, Closed]), (None, true));
         assert_eq!(release_time_and_seized_after(&[Held, Released, Closed]), (None, false));
-        assert_eq!(release_time_and_seized_after(&[Held, Released, Departed]), (Some(Timestamp(1)), false));
+        assert_eq!(
+            release_time_and_seized_after(&[Held, Released, Departed]),
+            (Some(Timestamp(1)), false)
+        );
     }
 }

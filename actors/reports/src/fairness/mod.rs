@@ -162,7 +162,8 @@ fn risk_adjusted_table(groups: &[(&Group, &GroupStats)]) -> (Vec<Column>, Vec<Ro
     let large_groups = groups
         .iter()
         .filter(|(_, stats)| container_count(stats) >= MIN_OBSERVATIONS);
-    let rows = large_groups.map(|(group, stats)| row(**group, stats.all_contrasts().map(|item| ratio_cell(&item.ratio))));
+    let rows =
+        large_groups.map(|(group, stats)| row(**group, stats.all_contrasts().map(|item| ratio_cell(&item.ratio))));
     (columns.into_iter().chain([calibration]).collect(), rows.collect())
 }
 

@@ -132,7 +132,8 @@ impl ArrivalCounts {
                 Some(index) if amended_at < forecast_time(index) => lead.already_announced[index] += 1.0,
                 _ => {}
             }
-            let is_announced_but_not_yet_amended = |index: &usize| arrival.announced_at < forecast_time(*index) && amended_at >= forecast_time(*index);
+            let is_announced_but_not_yet_amended =
+                |index: &usize| arrival.announced_at < forecast_time(*index) && amended_at >= forecast_time(*index);
             if let Some(index) = planned.filter(is_announced_but_not_yet_amended) {
                 lead.already_announced[index] += 1.0;
                 lead.rescheduled_away[index] += f64::from(u8::from(final_shift != Some(index)));

@@ -107,8 +107,10 @@ pub fn shift_accuracy(seeds: impl Iterator<Item = u64>) -> [Accuracy; 3] {
         let arrivals = simulation::vessel_calls(seed, history_weeks as u32 + TEST_WEEKS + 1);
         let mut arrival_shifts: Vec<u64> = arrivals.iter().map(|item| shifts.number_at(item.ready_at)).collect();
         arrival_shifts.sort_unstable();
-        let actual =
-            |shift| (arrival_shifts.partition_point(|item| *item <= shift) - arrival_shifts.partition_point(|item| *item < shift)) as f64;
+        let actual = |shift| {
+            (arrival_shifts.partition_point(|item| *item <= shift)
+                - arrival_shifts.partition_point(|item| *item < shift)) as f64
+        };
         let first = shifts.number_at(START) + history_weeks * shifts_per_week;
         for current in first..first + u64::from(TEST_WEEKS) * shifts_per_week {
             let now = Timestamp(shifts.start(current + 1).0 - HOUR_MS);

@@ -34,7 +34,11 @@ fn shift_row(start: Timestamp, cells: Vec<Cell>) -> Row {
 }
 
 /// Multiplies the forecast by `factor`. The three functions round the lower bound, point value and upper bound.
-fn scaled_forecast_cell(forecast: &ShiftForecast, factor: f64, [round_low, round_value, round_high]: [fn(f64) -> f64; 3]) -> Cell {
+fn scaled_forecast_cell(
+    forecast: &ShiftForecast,
+    factor: f64,
+    [round_low, round_value, round_high]: [fn(f64) -> f64; 3],
+) -> Cell {
     match forecast.arrivals {
         Ok(prediction) => Cell::Measure(Measure {
             interval: Some((

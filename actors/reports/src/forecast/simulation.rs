@@ -101,8 +101,12 @@ pub(super) fn vessel_calls(seed: u64, weeks: u32) -> Vec<Arrival> {
                         filing_hour
                     }),
                     ready_at: hours_after_start(berth_hour + hours_to_discharge),
-                    rescheduled: (!announced_late && berth_hour > expected_hour)
-                        .then(|| (hours_after_start(expected_hour + hours_to_discharge), hours_after_start(berth_hour - 6.0))),
+                    rescheduled: (!announced_late && berth_hour > expected_hour).then(|| {
+                        (
+                            hours_after_start(expected_hour + hours_to_discharge),
+                            hours_after_start(berth_hour - 6.0),
+                        )
+                    }),
                 });
             }
         }
@@ -150,7 +154,11 @@ pub(super) fn inspections(seed: u64, injected_share: f64) -> Vec<Facts> {
                 0.01 + if is_after_change { injected_share } else { 0.0 },
             ),
             share if share < if is_after_change { 0.04 } else { 0.02 } => (2402, "AE", 0.15),
-            _ => (heading, COUNTRIES[country], (0.01 * risk * country_risks[country]).min(0.5)),
+            _ => (
+                heading,
+                COUNTRIES[country],
+                (0.01 * risk * country_risks[country]).min(0.5),
+            ),
         };
         let dispatch = if rng.chance(0.2) {
             COUNTRIES[rng.zipf_rank(COUNTRIES.len())]

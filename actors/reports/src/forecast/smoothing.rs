@@ -65,7 +65,9 @@ pub(super) fn rolling_forecasts(values: &[f64], season_length: usize, ahead: usi
         return forecasts;
     };
     let level = (first_season.iter().sum::<f64>() / season_length as f64).max(LEVEL_MIN);
-    let pairs = LEVEL_WEIGHTS.iter().flat_map(|for_level| SEASON_WEIGHTS.map(|for_season| (*for_level, for_season)));
+    let pairs = LEVEL_WEIGHTS
+        .iter()
+        .flat_map(|for_level| SEASON_WEIGHTS.map(|for_season| (*for_level, for_season)));
     let models = pairs.map(|(level_weight, season_weight)| Model {
         level_weight,
         season_weight,

@@ -174,8 +174,11 @@ impl Trends {
             .map(|(rise, _)| min_p_value(rise.recent, rise.before))
             .collect();
         min_p_values.sort_unstable_by(f64::total_cmp);
-        let count_able_to_reach_significance = |test_count: usize| min_p_values.partition_point(|p| *p <= FAMILYWISE_ERROR_RATE / test_count as f64);
-        let test_count = (1..).find(|test_count| count_able_to_reach_significance(*test_count) <= *test_count).unwrap_or(1);
+        let count_able_to_reach_significance =
+            |test_count: usize| min_p_values.partition_point(|p| *p <= FAMILYWISE_ERROR_RATE / test_count as f64);
+        let test_count = (1..)
+            .find(|test_count| count_able_to_reach_significance(*test_count) <= *test_count)
+            .unwrap_or(1);
         let mut rises = Vec::new();
         while rises.len() < RISES_MAX {
             let eligible = self.candidates().filter(|(_, days)| *days >= FIND_DAYS_MIN);
@@ -228,8 +231,10 @@ impl Trends {
 fn hypergeometric(recent: Rate, before: Rate, events: u64) -> f64 {
     let ln_choose = |n: u64, k: u64| lgamma((n + 1) as f64) - lgamma((k + 1) as f64) - lgamma((n - k + 1) as f64);
     let finds = recent.events + before.events;
-    exp(ln_choose(recent.total, events) + ln_choose(before.total, finds - events)
-        - ln_choose(recent.total + before.total, finds))
+    exp(
+        ln_choose(recent.total, events) + ln_choose(before.total, finds - events)
+            - ln_choose(recent.total + before.total, finds),
+    )
 }
 
 fn max_events(recent: Rate, before: Rate) -> u64 {

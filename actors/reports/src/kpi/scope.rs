@@ -115,7 +115,9 @@ pub(super) fn resolve(
         Some(Comparison::Sensors(sensors)) => {
             let sensor_names = Vec::from_iter(sensors.iter().map(Modality::name)).join(" or ");
             let lanes_where = |has_sensor: Option<bool>| -> Lanes {
-                let lanes = selected.iter().filter(|(_, lane)| lane.has_any_sensor(sensors) == has_sensor);
+                let lanes = selected
+                    .iter()
+                    .filter(|(_, lane)| lane.has_any_sensor(sensors) == has_sensor);
                 lanes.map(|(id, lane)| (*id, lane.clone())).collect()
             };
             let (with_sensors, without_sensors, changed_or_undeclared) =

@@ -295,7 +295,8 @@ fn open_lane_incurs_cost_but_is_available_only_while_placed() {
         ..CostRates::default()
     };
     let document = run_report(&source, &[4, 5, 6], None, Some(&rates)).unwrap();
-    let availabilities = ["lane-4", "lane-5", "lane-6"].map(|lane| measure(&document, "lanes", lane, "availability").value);
+    let availabilities =
+        ["lane-4", "lane-5", "lane-6"].map(|lane| measure(&document, "lanes", lane, "availability").value);
     assert_eq!(availabilities, [1.0, 0.7, 1.0]);
     let cost = |row| measure(&document, "costs", row, "value");
     assert_eq!(cost("lanes").value, 24.0 * (30.0 * 10.0 + (24.0 + 15.0) * 15.0));

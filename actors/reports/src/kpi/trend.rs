@@ -30,7 +30,10 @@ impl Trend {
     }
 
     pub(super) fn add(&mut self, facts: &Facts) {
-        let sub_period = self.0.iter_mut().find(|(sub_period, ..)| sub_period.contains(facts.announced_at));
+        let sub_period = self
+            .0
+            .iter_mut()
+            .find(|(sub_period, ..)| sub_period.contains(facts.announced_at));
         if let Some((_, traffic, release_times)) = sub_period.filter(|_| !facts.is_withdrawn()) {
             traffic.add(facts);
             release_times.add(facts.controlled_time_to_release_ms());

@@ -40,7 +40,8 @@ const METRICS: [Metric; 8] = [
         pooled.holding.iter().map(|seconds| f64::from(*seconds)).sum::<f64>() / pooled.holding.len() as f64
     }),
     ("times", "holding_p90", |_, pooled| {
-        pooled.holding
+        pooled
+            .holding
             .get(pooled.holding.len() * 9 / 10)
             .map_or(0.0, |seconds| f64::from(*seconds))
     }),
@@ -66,9 +67,11 @@ pub fn evaluate(settings: Settings, progress: &dyn Fn(u64, u64)) -> Result<Docum
     let (done, total) = (std::cell::Cell::new(0), (2 + BIASES.len() as u64) * settings.months + 2);
     let advance_progress = || progress(done.replace(done.get() + 1) + 1, total);
     let (mut document, pooled) = evaluate_without_ledger(settings, &advance_progress)?;
-    document
-        .sections
-        .push(evaluate_with_ledger(settings.first_month(), &pooled, &advance_progress)?);
+    document.sections.push(evaluate_with_ledger(
+        settings.first_month(),
+        &pooled,
+        &advance_progress,
+    )?);
     Ok(document)
 }
 
@@ -83,7 +86,10 @@ impl Settings {
 
 /// Evaluates the fast simulation, which bypasses the ledger. Also returns the pooled ground truth of the unbiased
 /// months.
-pub(super) fn evaluate_without_ledger(settings: Settings, advance_progress: &dyn Fn()) -> Result<(Document, GroundTruth), Error> {
+pub(super) fn evaluate_without_ledger(
+    settings: Settings,
+    advance_progress: &dyn Fn(),
+) -> Result<(Document, GroundTruth), Error> {
     let first = settings.first_month();
     let months = |scenario: Scenario| {
         let scenarios = (0..settings.months).map(move |month| Scenario {
@@ -181,7 +187,11 @@ fn detected_disparities(source: &MemorySource, month: Scenario) -> Result<[bool;
         Group::Origin(Country::new(BIASED_ORIGIN)),
         lasting_disparities(source, month.period, month.end())?,
     );
-    Ok([true, false].map(|is_biased_group| found.iter().any(|disparity| (disparity.group == biased_group) == is_biased_group)))
+    Ok([true, false].map(|is_biased_group| {
+        found
+            .iter()
+            .any(|disparity| (disparity.group == biased_group) == is_biased_group)
+    }))
 }
 
 fn interval_contains(measure: &Measure, truth: f64) -> bool {

@@ -311,7 +311,10 @@ impl<'a> SimulatedPort<'a> {
         }
         self.run_and_write(|driver| driver.finish_pass(inspection, lane, evidence))?;
         self.run_and_write(|driver| driver.conclude(inspection))?;
-        self.complete_image_review(will_have_find || (container.opened && container.tier > Tier::Release), mark)
+        self.complete_image_review(
+            will_have_find || (container.opened && container.tier > Tier::Release),
+            mark,
+        )
     }
 
     fn adjudicate(&mut self, container: &Container, case: &Inspection) -> Result<(), SimulationError> {

@@ -142,7 +142,10 @@ fn estimates_on_public_data_match_fairlearn_and_cover_true_rate() {
         source.extend((0..).zip(&quarter).map(|(number, &(heading, origin, fraud))| {
             let Rate { events, total } = fraud_rate_by_heading.get(&heading).copied().unwrap_or_default();
             let risk = (10_000.0 * libm::log10(4.0 * (events + 1) as f64 / (total - events + 4) as f64)).round() as i32;
-            let (targeted, drawn) = (risk >= 2400 || also_targeted(number, origin), number % 50 == sample_offset);
+            let (targeted, drawn) = (
+                risk >= 2400 || also_targeted(number, origin),
+                number % 50 == sample_offset,
+            );
             let at = month
                 .period
                 .from
@@ -226,7 +229,10 @@ fn estimates_on_public_data_match_fairlearn_and_cover_true_rate() {
     let biased = build_source(0, &|number, origin| origin == Country::new("JP") && number % 5 == 0);
     assert_eq!(lasting_disparity_labels(&fair), [""; 0]);
     // 44 % of the goods in HS chapter 33 come from JP, so the bias affects that chapter too.
-    assert_eq!(lasting_disparity_labels(&biased), ["origin JP (selected)", "goods 33 (selected)"]);
+    assert_eq!(
+        lasting_disparity_labels(&biased),
+        ["origin JP (selected)", "goods 33 (selected)"]
+    );
 }
 
 #[test]

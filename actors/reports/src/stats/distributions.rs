@@ -41,7 +41,11 @@ pub fn beta_cdf(a: f64, b: f64, x: f64) -> f64 {
         }
     }
     let tail_probability = prefactor / (a * fraction);
-    if mirrored { 1.0 - tail_probability } else { tail_probability }
+    if mirrored {
+        1.0 - tail_probability
+    } else {
+        tail_probability
+    }
 }
 
 /// Returns a quantile of Beta(a, b).

@@ -56,8 +56,16 @@ fn missing_optional_field_is_unknown_and_fails_presence_test() {
             true => (missing(*field), NoMatch),
             false => (Match, Match),
         };
-        check(&undeclared_case, &format!("goods.all(item, {name} == {name})"), expected_equality);
-        check(&undeclared_case, &format!("goods.all(item, has({name}))"), expected_presence);
+        check(
+            &undeclared_case,
+            &format!("goods.all(item, {name} == {name})"),
+            expected_equality,
+        );
+        check(
+            &undeclared_case,
+            &format!("goods.all(item, has({name}))"),
+            expected_presence,
+        );
         check(&battery_shipment(), &format!("goods.exists(item, has({name}))"), Match);
     }
 }

@@ -149,7 +149,9 @@ fn second_container_explains_excess_mass_only_if_declared_total_matches() {
             equipment,
         };
         assert_eq!(
-            originals.explain_excess_mass(&single_container_result, &subject, neighbour).is_some(),
+            originals
+                .explain_excess_mass(&single_container_result, &subject, neighbour)
+                .is_some(),
             is_explained,
             "{tonnes:?}"
         );

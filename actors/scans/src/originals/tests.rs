@@ -126,7 +126,10 @@ fn inseparable_containers_are_marked_shielded() {
     let originals = read_images(&[&sample_file("honest.png")], ImageSetup::default());
     // `Shielded` means that the evidence is inconclusive.
     let capability = |empty: &[bool]| measure(&originals, empty, 0)[0].evidence.final_step().unwrap().ability;
-    assert!(capability(&[false]) < DetectionCapability::Shielded && capability(&[false; 2]) == DetectionCapability::Shielded);
+    assert!(
+        capability(&[false]) < DetectionCapability::Shielded
+            && capability(&[false; 2]) == DetectionCapability::Shielded
+    );
 }
 
 #[test]
@@ -140,7 +143,10 @@ fn most_suspicious_image_of_a_record_wins() {
     let alone = evidence(&[&with_hidden_object]);
     assert_ne!(evidence(&[&clean]), alone);
     assert_eq!(
-        [evidence(&[&clean, &with_hidden_object]), evidence(&[&with_hidden_object, &clean])],
+        [
+            evidence(&[&clean, &with_hidden_object]),
+            evidence(&[&with_hidden_object, &clean])
+        ],
         [alone.clone(), alone]
     );
 }
@@ -164,7 +170,10 @@ fn truncated_image_is_reported_and_portal_file_is_still_used() {
         panic!()
     };
     assert!(has_finding(image, FindingCode::ImageUnusable) && has_finding(portal, FindingCode::GammaAlarm));
-    assert_eq!(image.evidence.final_step().unwrap().ability, DetectionCapability::Shielded);
+    assert_eq!(
+        image.evidence.final_step().unwrap().ability,
+        DetectionCapability::Shielded
+    );
 }
 
 /// Builds an uncompressed 8-bit TIFF file from `pages`.

@@ -157,5 +157,8 @@ fn cell_means(scan: &Scan) -> Vec<f64> {
         *sum += f64::from(*pixel);
         *sum_if_all_air += f64::from(TRANSMISSION_FULL);
     }
-    cells.iter().map(|(sum, sum_if_all_air)| sum / sum_if_all_air.max(1.0)).collect()
+    cells
+        .iter()
+        .map(|(sum, sum_if_all_air)| sum / sum_if_all_air.max(1.0))
+        .collect()
 }

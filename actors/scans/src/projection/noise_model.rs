@@ -58,7 +58,8 @@ impl NoiseModel {
         let measured = squared_differences.map(|mut squared_differences| {
             squared_differences.sort_unstable_by(f64::total_cmp);
             let kept = &squared_differences[..(KEPT_FRACTION * squared_differences.len() as f64) as usize];
-            (squared_differences.len() >= BLOCKS_PER_OCTAVE_MIN).then(|| kept.iter().sum::<f64>() / kept.len() as f64 / KEPT_VARIANCE_RATIO)
+            (squared_differences.len() >= BLOCKS_PER_OCTAVE_MIN)
+                .then(|| kept.iter().sum::<f64>() / kept.len() as f64 / KEPT_VARIANCE_RATIO)
         });
         // Noise grows with the signal. If an octave has more variance than a brighter octave, the excess is texture in
         // the cargo, so cap the variance. Below the darkest measured octave, assume photon noise, whose variance halves

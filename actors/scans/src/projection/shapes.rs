@@ -207,7 +207,8 @@ impl Profile {
             Self::Lump(exponent, harmonics) => {
                 let angle = libm::atan2(v, u);
                 let waves = (2..).zip(harmonics);
-                let waves = waves.map(|(order, (amplitude, phase))| amplitude * libm::cos(f64::from(order) * angle + phase));
+                let waves =
+                    waves.map(|(order, (amplitude, phase))| amplitude * libm::cos(f64::from(order) * angle + phase));
                 let radius = 1.0 + waves.sum::<f64>();
                 libm::pow((1.0 - (u * u + v * v) / (radius * radius)).max(0.0), exponent)
             }

@@ -40,7 +40,8 @@ impl Mapping {
     }
 
     pub(super) fn check_measurement_keys(&self) -> Result<(), &'static str> {
-        let has_other_mass_keys = self.vehicle_mass.is_some() || self.mass_unit.is_some() || self.decimal_mark.is_some();
+        let has_other_mass_keys =
+            self.vehicle_mass.is_some() || self.mass_unit.is_some() || self.decimal_mark.is_some();
         match self.gross_mass {
             None if has_other_mass_keys => Err("vehicle_mass, mass_unit and decimal_mark need the key gross_mass"),
             Some(_) if self.mass_unit.is_none() => Err("gross_mass needs the key mass_unit: \"kg\", \"t\" or \"lb\""),

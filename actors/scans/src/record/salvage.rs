@@ -108,7 +108,11 @@ fn xml_tree(text: &str) -> Option<Node> {
             continue;
         };
         if let Some(name) = tag.strip_prefix('/').map(|name| local_name(name.trim())) {
-            if let Some(node) = nodes.0.last_mut().filter(|node| node.name == name && is_intact(text_before_tag)) {
+            if let Some(node) = nodes
+                .0
+                .last_mut()
+                .filter(|node| node.name == name && is_intact(text_before_tag))
+            {
                 text_before_tag.trim().clone_into(&mut node.text);
             }
             if let Some(depth) = nodes.0.iter().rposition(|node| node.name == name) {

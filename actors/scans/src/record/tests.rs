@@ -126,9 +126,16 @@ fn invalid_mapping_error_explains_the_problem() {
 fn finds_numbers_in_file_names_with_any_separator() {
     let numbers_in = |name| container_numbers_in(name).join(" ");
     assert_eq!(numbers_in("20260301msku1234565.jpg"), "MSKU1234565");
-    assert_eq!(numbers_in("MSKU 123456-5_TSTU1000019_01.tif"), "MSKU1234565 TSTU1000019");
     assert_eq!(
-        [numbers_in("MSKU123456.jpg"), numbers_in("MENU20260301.jpg"), numbers_in("é")],
+        numbers_in("MSKU 123456-5_TSTU1000019_01.tif"),
+        "MSKU1234565 TSTU1000019"
+    );
+    assert_eq!(
+        [
+            numbers_in("MSKU123456.jpg"),
+            numbers_in("MENU20260301.jpg"),
+            numbers_in("é")
+        ],
         ["", "", ""]
     );
 }

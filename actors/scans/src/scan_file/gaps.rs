@@ -56,19 +56,24 @@ impl Scan {
             let (level, above) = (self.row(band.start)[0], band.start.saturating_sub(2));
             if is_air(level, air_level) {
                 return match (band.start == 0, band.end == height) {
-                    (true, _) => band.len() > rows_for_fraction(TOP_MARGIN_FRACTION_MAX) && crosses_vehicle(band.end + 1),
+                    (true, _) => {
+                        band.len() > rows_for_fraction(TOP_MARGIN_FRACTION_MAX) && crosses_vehicle(band.end + 1)
+                    }
                     (_, true) => band.len() > rows_for_fraction(BOTTOM_MARGIN_FRACTION_MAX) && crosses_vehicle(above),
                     _ => {
-                        let is_inside =
-                            above > rows_for_fraction(TOP_BORDER_FRACTION) && band.start < height - rows_for_fraction(BOTTOM_BORDER_FRACTION);
+                        let is_inside = above > rows_for_fraction(TOP_BORDER_FRACTION)
+                            && band.start < height - rows_for_fraction(BOTTOM_BORDER_FRACTION);
                         is_inside && crosses_vehicle(above) && crosses_vehicle(band.end + 1)
                     }
                 };
             }
             // A border starts at a row boundary, whereas an interrupted copy can stop mid-row.
             let zeros_at_end = |index: usize| self.row(index).iter().rev().take_while(|pixel| **pixel == 0).count();
-            let starts_mid_row = band.end == height && zeros_at_end(above + 1) >= zeros_at_end(above) + TILE_COLUMNS_MIN;
-            is_damaged || starts_mid_row || (band.start < height - rows_for_fraction(BOTTOM_BORDER_FRACTION) && !is_in_caption(band))
+            let starts_mid_row =
+                band.end == height && zeros_at_end(above + 1) >= zeros_at_end(above) + TILE_COLUMNS_MIN;
+            is_damaged
+                || starts_mid_row
+                || (band.start < height - rows_for_fraction(BOTTOM_BORDER_FRACTION) && !is_in_caption(band))
         });
         bands
     }
@@ -113,7 +118,9 @@ impl Scan {
                 (row..row + TILE_ROWS_MIN)
                     .all(|below| self.row(below).get(column).is_some_and(|pixel| *pixel > air_level / 8))
             };
-            let has_corner = |edge: &Range<usize>| is_bright_beside_tile(edge.start.saturating_sub(1)) || is_bright_beside_tile(edge.end);
+            let has_corner = |edge: &Range<usize>| {
+                is_bright_beside_tile(edge.start.saturating_sub(1)) || is_bright_beside_tile(edge.end)
+            };
             let edge = runs(width, is_top_edge)
                 .into_iter()
                 .find(|edge| edge.len() >= tile_width_min && has_corner(edge))?;

@@ -153,7 +153,8 @@ pub(super) fn decode(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, ScanErr
     }));
     passes_with_zeros.sort_by_key(|(zero_run_length, _)| Reverse(*zero_run_length));
     for (_, tail) in passes_with_zeros.into_iter().take(SURPLUS_TESTS_MAX) {
-        let is_ignored = |filler: &[u8]| decodes_identically(&[&bytes[..tail.start], filler, &bytes[tail.end..]].concat());
+        let is_ignored =
+            |filler: &[u8]| decodes_identically(&[&bytes[..tail.start], filler, &bytes[tail.end..]].concat());
         if is_ignored(&[]) && FILLERS.into_iter().all(is_ignored) {
             return Err(damaged("partly overwritten with zeros"));
         }

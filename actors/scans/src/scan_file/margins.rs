@@ -26,8 +26,14 @@ impl Scan {
             return 0..width;
         }
         let margin_columns = (AIR_MARGIN_UM / column_um) as usize;
-        let right = self.blank_width((0..width).rev()).saturating_sub(margin_columns).min(excess);
-        let left = self.blank_width(0..width).saturating_sub(margin_columns).min(excess - right);
+        let right = self
+            .blank_width((0..width).rev())
+            .saturating_sub(margin_columns)
+            .min(excess);
+        let left = self
+            .blank_width(0..width)
+            .saturating_sub(margin_columns)
+            .min(excess - right);
         left..width - right
     }
 

@@ -108,7 +108,8 @@ fn interpolate_across_line(pixels: &[u16], coloured: &[bool], width: usize, inde
     let spans = [(1, 0), (0, 1), (1, 1), (1, -1)]
         .into_iter()
         .filter_map(|(right, down)| {
-            let ((steps_before, start_value), (steps_after, end_value)) = (nearest_grey(-right, -down)?, nearest_grey(right, down)?);
+            let ((steps_before, start_value), (steps_after, end_value)) =
+                (nearest_grey(-right, -down)?, nearest_grey(right, down)?);
             Some((
                 steps_before + steps_after,
                 (start_value * steps_after + end_value * steps_before) / (steps_before + steps_after),

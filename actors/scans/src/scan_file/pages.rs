@@ -96,7 +96,10 @@ pub(crate) fn split_two_pages(bytes: &[u8]) -> Option<[Vec<u8>; 2]> {
     }
     let (mut first_page, mut second_page) = (bytes.to_vec(), bytes.to_vec());
     first_page[next_pointer_offset..][..tiff.offset_size].fill(0);
-    second_page.copy_within(next_pointer_offset..next_pointer_offset + tiff.offset_size, tiff.offset_size);
+    second_page.copy_within(
+        next_pointer_offset..next_pointer_offset + tiff.offset_size,
+        tiff.offset_size,
+    );
     Some([first_page, second_page])
 }
 

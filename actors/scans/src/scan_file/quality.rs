@@ -116,5 +116,6 @@ fn is_overexposed(rows: &[&[u16]], columns: &[usize], air_level: u16, white: u16
             saturated += usize::from(*has_roof && row[*column] == white);
         }
     }
-    pixels_under_roof * 5 > rows.len() * columns.len() && saturated as f64 > SATURATED_SHARE_MAX * pixels_under_roof as f64
+    pixels_under_roof * 5 > rows.len() * columns.len()
+        && saturated as f64 > SATURATED_SHARE_MAX * pixels_under_roof as f64
 }

@@ -197,6 +197,7 @@ fn peak(profile: &[f64]) -> (f64, f64) {
     };
     let height = highest - profile[profile.len() - 1];
     let is_within_peak = |value: &&f64| **value > highest - 0.75 * height;
-    let width = profile[..peak_index].iter().rev().take_while(is_within_peak).count() + profile[peak_index..].iter().take_while(is_within_peak).count();
+    let width = profile[..peak_index].iter().rev().take_while(is_within_peak).count()
+        + profile[peak_index..].iter().take_while(is_within_peak).count();
     (height, width as f64)
 }

@@ -62,12 +62,18 @@ pub(super) fn axle_loads_kg(visit: &Visit, rng: &mut SeededRng) -> [f64; 5] {
         rng.range(0.8, length_m - 0.8)
     };
     loads.push((concealed, behind_pin(concealed_position_m)));
-    let static_trailer_axles_kg: f64 = loads.iter().map(|(kg, behind_pin_m)| kg * behind_pin_m / chassis.wheelbase_m).sum();
+    let static_trailer_axles_kg: f64 = loads
+        .iter()
+        .map(|(kg, behind_pin_m)| kg * behind_pin_m / chassis.wheelbase_m)
+        .sum();
     let total_kg: f64 = loads.iter().map(|(kg, _)| kg).sum();
     // Braking presses the front down and lifts the rear.
     let braking = BRAKING_SD_M_S2 * rng.normal() / GRAVITY_M_S2;
     let load_transfer_kg = total_kg * braking * CENTRE_OF_MASS_HEIGHT_M / chassis.wheelbase_m;
-    let (rear, king_pin_kg) = (static_trailer_axles_kg - load_transfer_kg, total_kg - static_trailer_axles_kg + load_transfer_kg);
+    let (rear, king_pin_kg) = (
+        static_trailer_axles_kg - load_transfer_kg,
+        total_kg - static_trailer_axles_kg + load_transfer_kg,
+    );
     let front = tractor * TRACTOR_FRONT_SHARE + king_pin_kg * KING_PIN_LEAD_M / TRACTOR_WHEELBASE_M;
     let drive_axle_kg = tractor + king_pin_kg - front;
     // The suspension distributes the load slightly unevenly over the three trailer axles.

@@ -41,7 +41,12 @@ struct Dipole {
 
 /// Returns a moment along the Earth's field plus a remanent component in a random direction.
 fn random_moment(rng: &mut SeededRng, magnitude: f64, remanent: f64) -> [f64; 3] {
-    let strength = libm::sqrt(EARTH_FIELD_PT.iter().map(|component| component * component).sum::<f64>());
+    let strength = libm::sqrt(
+        EARTH_FIELD_PT
+            .iter()
+            .map(|component| component * component)
+            .sum::<f64>(),
+    );
     EARTH_FIELD_PT.map(|component| magnitude * (component / strength + remanent * rng.normal()))
 }
 
@@ -191,7 +196,8 @@ impl Dipole {
         let ends = [-0.5, 0.5].into_iter().filter(move |_| moment_magnitude > 0.0);
         ends.map(move |end| Pole {
             position: std::array::from_fn(|axis| {
-                position[axis] + end * POLE_SEPARATION_M * moment[axis] / moment_magnitude * CONTAINER_TO_LANE_SIGNS[axis]
+                position[axis]
+                    + end * POLE_SEPARATION_M * moment[axis] / moment_magnitude * CONTAINER_TO_LANE_SIGNS[axis]
             }),
             strength: 1e5 * 2.0 * end * moment_magnitude / POLE_SEPARATION_M,
         })

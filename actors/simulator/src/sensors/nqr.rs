@@ -118,7 +118,11 @@ fn coil_load(seed: u64, visit: &Visit, access: CoilAccess) -> CoilLoad {
         CoilAccess::TakenOut => (0.2 + 0.6 * reach_roll, 0.85 + 0.12 * q_factor_roll),
     };
     // One time in five, a tin box shields the explosives.
-    let kg = if shielded { 0.0 } else { (hidden_kg * fraction_in_range).min(10.0) };
+    let kg = if shielded {
+        0.0
+    } else {
+        (hidden_kg * fraction_in_range).min(10.0)
+    };
     CoilLoad {
         lines: EXPLOSIVES[kind].random_batch_lines(kg, &mut rng),
         kelvin,

@@ -179,7 +179,9 @@ pub(super) fn sample(seed: u64, visit: &Visit, sample: SampleNo, portal: PortalT
         match fault {
             Some(PortalFault::Silent(silent)) if silent == index => continue,
             Some(PortalFault::NoLiveTime) => reading.live_time_us = 0,
-            Some(PortalFault::Burst(faulty_detector, faulty_sample)) if faulty_detector == index && faulty_sample == sample.0 => {
+            Some(PortalFault::Burst(faulty_detector, faulty_sample))
+                if faulty_detector == index && faulty_sample == sample.0 =>
+            {
                 reading.counts += reading.counts / 2;
             }
             _ => {}
@@ -251,7 +253,10 @@ fn background_fraction(detector: &Detector, visit: &Visit, front_mm: f64, portal
         // Model the cab, the gap behind it, the chassis and the container. The wheels also shadow the lower panels.
         let cab_coverage = aperture_coverage(front_mm, 0, CAB_LENGTH_MM);
         let height_factor = if detector.low == Some(true) { 1.05 } else { 0.95 };
-        return 1.0 - (0.125 + 1.5 * suppression) * height_factor * (0.25 * vehicle_coverage + 0.55 * cab_coverage + 0.75 * container_coverage);
+        return 1.0
+            - (0.125 + 1.5 * suppression)
+                * height_factor
+                * (0.25 * vehicle_coverage + 0.55 * cab_coverage + 0.75 * container_coverage);
     }
     let suppression = match detector.kind {
         RadiationKind::Gamma => suppression,

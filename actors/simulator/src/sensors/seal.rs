@@ -106,7 +106,11 @@ mod tests {
         let plan = PortPlan::new(5, 4_000, options);
         let anomaly_rate = |has_drugs: bool| {
             let mut counts = (0, 0);
-            for visit in plan.visits().iter().filter(|visit| visit.truth.is_compliant() != has_drugs) {
+            for visit in plan
+                .visits()
+                .iter()
+                .filter(|visit| visit.truth.is_compliant() != has_drugs)
+            {
                 let Some(seal) = read_seal(5, visit) else { continue };
                 let declared = &visit.announcement.manifest.seals[0];
                 let matches_declared = seal

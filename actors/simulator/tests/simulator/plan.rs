@@ -87,7 +87,12 @@ fn cargo_mix_matches_a_real_port() {
             .iter()
             .any(|s| s.kind == SourceKind::NaturalGoods && s.gamma_cps > 100)
     };
-    assert_within("noticeable natural radioactivity", share(&plan, has_natural_radioactivity), 0.02, 0.08);
+    assert_within(
+        "noticeable natural radioactivity",
+        share(&plan, has_natural_radioactivity),
+        0.02,
+        0.08,
+    );
     for family in ThreatFamily::ALL {
         let actual = share(&plan, |v| v.truth.families.contains(&family));
         let expected = f64::from(plan.options().threat_permille[family.index()]) / 1_000.0;
@@ -121,8 +126,18 @@ fn masses_are_consistent() {
             tonnes_and_count_by_size[size].1 += 1.0;
         }
     }
-    assert_within("mean of 20 feet, t", tonnes_and_count_by_size[0].0 / tonnes_and_count_by_size[0].1, 15.0, 16.5);
-    assert_within("mean of 40 feet, t", tonnes_and_count_by_size[1].0 / tonnes_and_count_by_size[1].1, 13.2, 14.8);
+    assert_within(
+        "mean of 20 feet, t",
+        tonnes_and_count_by_size[0].0 / tonnes_and_count_by_size[0].1,
+        15.0,
+        16.5,
+    );
+    assert_within(
+        "mean of 40 feet, t",
+        tonnes_and_count_by_size[1].0 / tonnes_and_count_by_size[1].1,
+        13.2,
+        14.8,
+    );
 }
 
 #[test]

@@ -103,7 +103,10 @@ fn plastic_panels_count_in_windows_and_are_shadowed_by_20_to_50_percent() {
         })
         .collect();
     background_suppressions.sort_by(f64::total_cmp);
-    let (low, high) = (background_suppressions[background_suppressions.len() / 20], background_suppressions[background_suppressions.len() * 19 / 20]);
+    let (low, high) = (
+        background_suppressions[background_suppressions.len() / 20],
+        background_suppressions[background_suppressions.len() * 19 / 20],
+    );
     assert!(
         (0.2..0.32).contains(&low) && (0.42..0.52).contains(&high),
         "{low} {high}"
@@ -261,7 +264,8 @@ fn about_one_percent_of_passes_have_a_portal_fault() {
 fn weighbridge_error_is_within_reported_uncertainty() {
     let plan = plan(SEED, 4_000);
     let sensors = Sensors::new(SEED);
-    let (mut within_two_sigma, mut with_stated_sigma, mut speeding_trucks, mut unknown_vehicles, mut dead_axles) = (0, 0, 0, 0, 0);
+    let (mut within_two_sigma, mut with_stated_sigma, mut speeding_trucks, mut unknown_vehicles, mut dead_axles) =
+        (0, 0, 0, 0, 0);
     for visit in plan.visits() {
         let weighing = sensors.weighing(visit);
         let truth = &visit.truth;

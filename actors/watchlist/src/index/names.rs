@@ -246,7 +246,8 @@ impl NameIndex {
                 .flat_map(|key| self.terms_by_key.get(key));
             terms.extend(found.map(|term| (term as usize, span.word_mask)));
             let acronym = span.word_mask.is_power_of_two().then_some(!span.text_hash);
-            let [sound_key, coarse_key] = [span.sound_hash, span.coarse_key()].map(|key| (!span.acronym).then_some(key));
+            let [sound_key, coarse_key] =
+                [span.sound_hash, span.coarse_key()].map(|key| (!span.acronym).then_some(key));
             span_keys.extend(
                 [sound_key, coarse_key, optional_key, acronym]
                     .into_iter()
@@ -349,7 +350,8 @@ impl NameIndex {
                 let similar_terms = terms
                     .clone()
                     .filter(|(other, _)| signature.may_be_close(*other, edit_limit));
-                let similar_terms = similar_terms.filter(|(_, term)| edits(self.text(*term)).is_some_and(|edits| edits <= edit_limit));
+                let similar_terms =
+                    similar_terms.filter(|(_, term)| edits(self.text(*term)).is_some_and(|edits| edits <= edit_limit));
                 similar_terms.for_each(|(_, term)| visit(term, false));
             }
             if length > common_signature.length && (word.shortened && !rest.is_empty() || !short_forms.is_empty()) {
@@ -358,7 +360,9 @@ impl NameIndex {
                         || short_forms.iter().any(|form| spelling::abbreviates(form, listed))
                 };
                 let expansions = terms.clone().filter(|(other, term)| {
-                    common_signature.may_abbreviate(*other) && self.text(*term) != text && is_expansion(self.text(*term))
+                    common_signature.may_abbreviate(*other)
+                        && self.text(*term) != text
+                        && is_expansion(self.text(*term))
                 });
                 expansions.for_each(|(_, term)| visit(term, true));
             }

@@ -156,7 +156,8 @@ fn delimited_parts(name: &Name, is_first_passage: bool) -> Vec<(u32, u8)> {
                 let is_separate = next.after_break || next.role == Role::Number && words[end - 1].text.len() > 1;
                 let may_start_address = is_separate && later_required_words.count_ones() >= 2;
                 next.is_party_marker
-                    || !next.is_legal_form() && (may_start_address || words[end - 1].is_legal_form() && later_required_words != 0)
+                    || !next.is_legal_form()
+                        && (may_start_address || words[end - 1].is_legal_form() && later_required_words != 0)
             });
             let mask = range_mask(start, end);
             if may_end_name && mask != whole && !words[end - 1].is_party_marker && mask & name.required_mask != 0 {

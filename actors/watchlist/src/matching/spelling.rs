@@ -123,7 +123,8 @@ impl WordSignature {
             let unique_letters = unique_letters & unique_letters.wrapping_sub(u32::from(remaining_edits > 0));
             unique_letters & unique_letters.wrapping_sub(u32::from(remaining_edits > 1))
         };
-        (u32::from(self.length.abs_diff(other.length)) <= max_edits) & (excess_letters(self, other) | excess_letters(other, self) == 0)
+        (u32::from(self.length.abs_diff(other.length)) <= max_edits)
+            & (excess_letters(self, other) | excess_letters(other, self) == 0)
     }
 
     /// Returns `false` if this word cannot be an abbreviation of `other`.

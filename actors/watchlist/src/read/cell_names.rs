@@ -138,7 +138,10 @@ fn collect_brackets(text: &str, depth: usize, names: &mut Vec<(String, bool)>) {
             collect_names(aliases, commas, depth + 1, names);
         } else if is_acronym(inner, text_before_bracket) {
             names.push((inner.to_owned(), true));
-        } else if !is_note && is_distinctive(inner) && (has_legal_form(inner) || is_acronym(text_before_bracket.trim(), inner)) {
+        } else if !is_note
+            && is_distinctive(inner)
+            && (has_legal_form(inner) || is_acronym(text_before_bracket.trim(), inner))
+        {
             collect_names(inner, CommaMode::Unknown, depth + 1, names);
         } else if Some(index) < last_unbracketed || is_only_legal_form(inner) {
             outer.push_str(part);
@@ -211,7 +214,10 @@ fn split_name_list(text: &str, commas: CommaMode) -> Vec<&str> {
     for part in split_outside_brackets(text, |c| SEPARATORS.contains(&c)) {
         // "Zarvenko Co., Ltd." is one item.
         let continues_previous_item = strip_prefix_ignore_case(part.trim_start(), "ltd").is_some();
-        if end > start && !continues_previous_item && !is_only_legal_form(part.split(OPENING_BRACKETS).next().unwrap_or(part)) {
+        if end > start
+            && !continues_previous_item
+            && !is_only_legal_form(part.split(OPENING_BRACKETS).next().unwrap_or(part))
+        {
             items.push(&text[std::mem::replace(&mut start, end)..end]);
         }
         for word in split_outside_brackets(part, |c| c == ' ' || c == '/') {

@@ -340,7 +340,11 @@ fn name_is_found_anywhere_in_a_long_text() {
             "pump ".repeat(words_before),
             " valve".repeat(70 - words_before)
         );
-        assert_eq!(index.check_name(&text, DEFAULT_THRESHOLD).unwrap().len(), 1, "{words_before}");
+        assert_eq!(
+            index.check_name(&text, DEFAULT_THRESHOLD).unwrap().len(),
+            1,
+            "{words_before}"
+        );
     }
 }
 

@@ -40,7 +40,10 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
         Kind::Split => {
             let mut shuffled_nodes = nodes.clone();
             shuffled_nodes.shuffle(rng);
-            let (minority, majority) = shuffled_nodes.split_at(rng.random_range(1..=shuffled_nodes.len().max(2) / 2).min(shuffled_nodes.len()));
+            let (minority, majority) = shuffled_nodes.split_at(
+                rng.random_range(1..=shuffled_nodes.len().max(2) / 2)
+                    .min(shuffled_nodes.len()),
+            );
             let links = minority.iter().flat_map(|node| {
                 majority
                     .iter()

@@ -72,10 +72,11 @@ mod tests {
             read(cuscar(3).as_bytes(), &options, || [0; 16]).unwrap(),
             read_structured(asycuda(3).as_bytes(), None, None, &options, || [0; 16]).unwrap(),
         ];
-        let [cuscar_cargo, asycuda_cargo] = files.map(|mut file| match file.messages.remove(0).items.remove(2).action {
-            Action::Declare(manifest) => (manifest.goods, manifest.parties, manifest.routing.bills),
-            other => panic!("{other:?}"),
-        });
+        let [cuscar_cargo, asycuda_cargo] =
+            files.map(|mut file| match file.messages.remove(0).items.remove(2).action {
+                Action::Declare(manifest) => (manifest.goods, manifest.parties, manifest.routing.bills),
+                other => panic!("{other:?}"),
+            });
         assert_eq!(cuscar_cargo, asycuda_cargo);
     }
 }

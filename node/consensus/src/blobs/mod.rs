@@ -262,7 +262,12 @@ impl Inner {
         numbers.sort_unstable();
         // A table may remain after its pack was deleted. Do not reuse its number, or a new pack would be paired with
         // the stale table.
-        let next = numbers.iter().copied().chain(table_numbers).max().map_or(0, |last| last + 1);
+        let next = numbers
+            .iter()
+            .copied()
+            .chain(table_numbers)
+            .max()
+            .map_or(0, |last| last + 1);
         self.next_pack_number.store(next, Ordering::Relaxed);
         for number in numbers {
             let contents = match names.contains(&table::file_name(number)) {

@@ -302,7 +302,11 @@ async fn receive(
             Err(_) => break Err(timeout_message()),
         };
         let length = partial_file.len() as u64 + piece.data.len() as u64;
-        if piece.bundle != next_bundle || !wanted.contains(&next_bundle) || piece.length > MAX_BUNDLE_BYTES || length > piece.length {
+        if piece.bundle != next_bundle
+            || !wanted.contains(&next_bundle)
+            || piece.length > MAX_BUNDLE_BYTES
+            || length > piece.length
+        {
             break Err(format!(
                 "sent {length} of {} bytes of bundle {}, but bundle {next_bundle} was expected",
                 piece.length, piece.bundle

@@ -56,11 +56,14 @@ async fn receive(mut pieces: Streaming<pb::ReadingPiece>) -> Result<Vec<(Digest,
     let mut readings = Vec::new();
     let mut total_bytes = 0;
     while let Some(first_piece) = pieces.message().await? {
-        let digest = <[u8; 32]>::try_from(&first_piece.digest[..]).map_err(|_| invalid("digest: not 32 bytes".to_owned()))?;
+        let digest =
+            <[u8; 32]>::try_from(&first_piece.digest[..]).map_err(|_| invalid("digest: not 32 bytes".to_owned()))?;
         let length = first_piece.length as usize;
         total_bytes += length;
         if length > MAX_BLOB_BYTES || total_bytes > MAX_UPLOAD_BYTES {
-            return Err(invalid(format!("{length} bytes ({total_bytes} in total) exceed the limit")));
+            return Err(invalid(format!(
+                "{length} bytes ({total_bytes} in total) exceed the limit"
+            )));
         }
         let mut content = BytesMut::from(first_piece.data);
         while content.len() < length {

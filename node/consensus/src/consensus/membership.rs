@@ -270,7 +270,9 @@ impl Consensus {
         let last_index = self
             .raft()
             .with_raft_state(|state| state.log_ids.last().map(|id| id.index));
-        let last_index = last_index.await.map_err(|fatal| ChangeError::Stopped(fatal.to_string()))?;
+        let last_index = last_index
+            .await
+            .map_err(|fatal| ChangeError::Stopped(fatal.to_string()))?;
         let mut metrics = self.raft().metrics();
         loop {
             let (applied, matched) = {

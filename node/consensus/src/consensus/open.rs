@@ -327,7 +327,10 @@ fn open_files(settings: &Settings) -> Result<OpenedStorage, OpenError> {
             folder: data_folder.raft_dir(),
             source,
         })?;
-    let snapshot = snapshot_scan.snapshot.as_ref().and_then(|(content, _)| content.last_log_id);
+    let snapshot = snapshot_scan
+        .snapshot
+        .as_ref()
+        .and_then(|(content, _)| content.last_log_id);
     let snapshot = snapshot.map(|id| id.index);
     if let Some(purged) = purged
         && snapshot.is_none_or(|last| last < purged)

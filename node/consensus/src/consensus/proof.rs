@@ -75,7 +75,9 @@ impl Consensus {
             for Range { start, end } in ranges {
                 let number = start / BUNDLE_LEAVES;
                 if end - start >= BUNDLE_LEAVES {
-                    roots.push(root(&bundle_roots[number as usize..end.div_ceil(BUNDLE_LEAVES) as usize]));
+                    roots.push(root(
+                        &bundle_roots[number as usize..end.div_ceil(BUNDLE_LEAVES) as usize],
+                    ));
                     continue;
                 }
                 let leaves = match hashes_by_bundle.entry(number) {

@@ -27,7 +27,11 @@ impl LogLoad {
     pub fn check_busy(&mut self, size: u64) -> bool {
         let previous_sample = std::mem::replace(self, Self::new(size));
         let new_entries = size.saturating_sub(previous_sample.size) as f64;
-        new_entries > BUSY_ENTRIES_PER_SEC * (self.sampled_at - previous_sample.sampled_at).max(MIN_SAMPLE_INTERVAL).as_secs_f64()
+        new_entries
+            > BUSY_ENTRIES_PER_SEC
+                * (self.sampled_at - previous_sample.sampled_at)
+                    .max(MIN_SAMPLE_INTERVAL)
+                    .as_secs_f64()
     }
 }
 

@@ -183,7 +183,12 @@ mod tests {
             let entries: Vec<(u64, Bytes)> = (next..until)
                 .map(|entry| {
                     let (group, index_in_group) = (entry / (OPEN * STEPS), entry % (OPEN * STEPS));
-                    let leaf = samples::leaf(entry, group * OPEN + index_in_group % OPEN, index_in_group / OPEN, STEPS);
+                    let leaf = samples::leaf(
+                        entry,
+                        group * OPEN + index_in_group % OPEN,
+                        index_in_group / OPEN,
+                        STEPS,
+                    );
                     (entry, leaf)
                 })
                 .collect();

@@ -18,7 +18,10 @@ impl Admission {
     /// Removes the commands that the active cluster version does not allow. Commands are first downgraded to that
     /// version's encoding where possible. `with_ledger` runs a closure on the latest ledger state, and is only called
     /// if a command needs more than version 1.
-    pub(crate) fn filter_commands(commands: &mut Vec<Command>, with_ledger: impl FnOnce(&mut dyn FnMut(&Ledger))) -> Self {
+    pub(crate) fn filter_commands(
+        commands: &mut Vec<Command>,
+        with_ledger: impl FnOnce(&mut dyn FnMut(&Ledger)),
+    ) -> Self {
         let mut refused = Vec::new();
         if commands
             .iter()

@@ -128,7 +128,11 @@ mod tests {
     #[test]
     fn large_commands_need_more_slots_up_to_capacity() {
         let (large_pool, small_pool) = (SlotPool::new(1000), SlotPool::new(16));
-        assert_eq!(large_pool.slots_needed(64, 64 * 60), 64, "small commands take one slot each");
+        assert_eq!(
+            large_pool.slots_needed(64, 64 * 60),
+            64,
+            "small commands take one slot each"
+        );
         assert_eq!(large_pool.slots_needed(1, 40 * BYTES_PER_SLOT), 41);
         assert_eq!(small_pool.slots_needed(1, MAX_COMMAND_BYTES), 16);
         assert_eq!(small_pool.slots_needed(17, 0), 17, "too many commands do not fit");

@@ -117,7 +117,8 @@ impl ReadingStore {
                 progress
                     .missing
                     .extend(page.map(|(digest, inspection)| (inspection, digest)));
-                (lost_retried_at, lost_retry_cursor) = (Instant::now(), progress.missing.back().map(|(_, digest)| *digest));
+                (lost_retried_at, lost_retry_cursor) =
+                    (Instant::now(), progress.missing.back().map(|(_, digest)| *digest));
             }
             let copied = self.copy_batch(&mut progress, standby).await;
             lost_recheck_cursor = self.recheck_lost(&mut progress, lost_recheck_cursor).await;

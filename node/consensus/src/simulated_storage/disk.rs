@@ -232,7 +232,8 @@ impl SimulatedDisk {
         state.mutations_left = None;
         let happened = |entry: &JournalEntry| entry.at <= now;
         let unsynced = |entry: &JournalEntry| happened(entry) && entry.durable_at.is_none_or(|at| at > now);
-        let mut changes_to_keep = random.below(state.journal.iter().filter(|change| unsynced(change)).count() as u64 + 1);
+        let mut changes_to_keep =
+            random.below(state.journal.iter().filter(|change| unsynced(change)).count() as u64 + 1);
         let mut lost = Vec::new();
         for entry in std::mem::take(&mut state.journal) {
             if unsynced(&entry) && changes_to_keep > 0 {
@@ -475,7 +476,10 @@ impl RandomAccess for Handle {
     fn sync_data(&self) -> io::Result<()> {
         let mut state = self.disk.lock_if_alive()?;
         state.record_call(DiskCall::Sync, &self.path)?;
-        let Latency { least: min_latency, most: max_latency } = state.latency;
+        let Latency {
+            least: min_latency,
+            most: max_latency,
+        } = state.latency;
         let range = max_latency.saturating_sub(min_latency).as_micros() as u64;
         let duration = match max_latency.is_zero() {
             true => Duration::ZERO,

@@ -281,8 +281,8 @@ pub(super) fn available_actions(
         ),
         (
             Seize,
-            stage == Held || (stage == UnderReview && has_condition("watchlist_hit") && frame.status.cluster_version >=
-                5),
+            stage == Held
+                || (stage == UnderReview && has_condition("watchlist_hit") && frame.status.cluster_version >= 5),
         ),
         (EmergencyRelease, releasable && emergency_only && has_no_other_ruling),
         (
@@ -393,8 +393,8 @@ mod tests {
     #[test]
     fn release_conditions_restrict_actions_and_finds_restrict_reasons() {
         let (ana, selection) = (Frame::for_test("person/ana", &[]), pb::GetSelectionResponse::default());
-        let actions_with = |kinds: &[&str]|
-            available_actions(&ana, &gate::case_with_gate(pb::Stage::Held, kinds), &selection);
+        let actions_with =
+            |kinds: &[&str]| available_actions(&ana, &gate::case_with_gate(pb::Stage::Held, kinds), &selection);
         assert_eq!(actions_with(&["watchlist_hit"]), [Refer, Seize, EmergencyRelease]);
         assert_eq!(actions_with(&["manifest"]), [Refer, Seize, EmergencyRelease]);
         assert_eq!(actions_with(&["hold", "watchlist_hit"]), [Refer, Seize]);

@@ -275,8 +275,9 @@ mod tests {
         assert!(error_for(&form("3", "Detector gave a false alarm", "x")).contains("does not fit"));
         assert_eq!(error_for(&form("3", "Prohibited goods found", "cocaine")), "");
         assert!(error_for(&form("3", "", &"ü".repeat(260))).contains("8 characters"));
-        assert!(!error_for(&form("9", "", "x")).is_empty() &&
-            !error_for(&form("1", "Other, see text", " ")).is_empty());
+        assert!(
+            !error_for(&form("9", "", "x")).is_empty() && !error_for(&form("1", "Other, see text", " ")).is_empty()
+        );
         let mut emergency = form("waive", "", "x");
         emergency.0.push(("alone".to_owned(), "1".to_owned()));
         assert!(error_for(&emergency).contains("emergency"));

@@ -349,7 +349,13 @@ mod tests {
     #[test]
     fn the_form_grows_by_one_find_up_to_the_limit() {
         let rows_after_adding = |finds: &str| row_count(&draft(&[("finds", finds), ("another", "1")]));
-        assert_eq!([rows_after_adding("1"), rows_after_adding("20"), rows_after_adding("18446744073709551615")],
-            [2, 20, 20]);
+        assert_eq!(
+            [
+                rows_after_adding("1"),
+                rows_after_adding("20"),
+                rows_after_adding("18446744073709551615")
+            ],
+            [2, 20, 20]
+        );
     }
 }

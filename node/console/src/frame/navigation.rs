@@ -110,7 +110,8 @@ fn visible_count(names: impl Iterator<Item = String>) -> usize {
         *right_edge += PADDING_PX + LETTER_PX * name.chars().count();
         Some(*right_edge)
     });
-    right_edges.take_while(|right_edge| *right_edge <= AVAILABLE_PX)
+    right_edges
+        .take_while(|right_edge| *right_edge <= AVAILABLE_PX)
         .count()
         .clamp(MAX_PHONE_VIEWS, MAX_DESKTOP_VIEWS)
 }
@@ -160,7 +161,10 @@ mod tests {
     #[test]
     fn long_names_move_views_into_the_menu() {
         let count_in_bar = |name: &str| visible_count(std::iter::repeat_n(name.to_owned(), 17));
-        assert_eq!((count_in_bar("Fälle"), count_in_bar("Risikoauswahl")), (MAX_DESKTOP_VIEWS, 4));
+        assert_eq!(
+            (count_in_bar("Fälle"), count_in_bar("Risikoauswahl")),
+            (MAX_DESKTOP_VIEWS, 4)
+        );
     }
 
     #[test]

@@ -172,9 +172,9 @@ mod tests {
             }),
             ..Default::default()
         };
-        let edit =
-            |digest, share| with_second_read_share(policy(0), "ab",
-                &draft(&[("policy", digest), ("share", share)])).ok();
+        let edit = |digest, share| {
+            with_second_read_share(policy(0), "ab", &draft(&[("policy", digest), ("share", share)])).ok()
+        };
         assert_eq!(edit("ab", "12.5"), Some(policy(125_000)));
         for (digest, share) in [("cd", "10"), ("ab", "101"), ("ab", "-1"), ("ab", "")] {
             assert_eq!(edit(digest, share), None, "{digest} {share}");

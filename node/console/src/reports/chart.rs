@@ -50,7 +50,9 @@ impl Axis {
         };
         let min_step = (high - low) / display_unit_size / 4.0;
         let power_of_ten = 10_f64.powf(min_step.log10().floor());
-        let mut steps = [1.0, 2.0, 2.5, 5.0, 10.0].into_iter().map(|factor| factor * power_of_ten);
+        let mut steps = [1.0, 2.0, 2.5, 5.0, 10.0]
+            .into_iter()
+            .map(|factor| factor * power_of_ten);
         let step = steps.find(|step| step.is_normal() && *step >= min_step)? * display_unit_size;
         Some(Self {
             low: (low / step).floor() * step,
@@ -184,7 +186,11 @@ fn line_chart(rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Mar
     let line = |dataset: &Series<'_>| {
         let steps = dataset.points.iter().enumerate().filter_map(|(index, point)| {
             let continues_line = index > 0 && dataset.points[index - 1].is_some();
-            Some(format!("{}{}", if continues_line { 'L' } else { 'M' }, xy(index, (*point)?.0)))
+            Some(format!(
+                "{}{}",
+                if continues_line { 'L' } else { 'M' },
+                xy(index, (*point)?.0)
+            ))
         });
         steps.collect::<String>()
     };

@@ -201,8 +201,9 @@ fn entry(frame: &Frame, hold: &pb::ContainerHold, pending: &[pb::PendingApproval
     let default_to_customs = |agency: pb::Agency| agency.max(pb::Agency::Customs);
     let is_lift_request = |approval: &&pb::PendingApproval| {
         let same_target = approval.equipment_id == hold.equipment_id && approval.bill == hold.bill;
-        approval.action == approvals::LIFT && same_target && default_to_customs(approval.agency()) ==
-            default_to_customs(hold.agency())
+        approval.action == approvals::LIFT
+            && same_target
+            && default_to_customs(approval.agency()) == default_to_customs(hold.agency())
     };
     let pending_lift = pending.iter().find(is_lift_request);
     let may_lift = frame.may_call("TargetingService/LiftHold") && frame.has_agency_role(hold.agency());

@@ -292,8 +292,10 @@ fn check_interchange(partner: &Partner, bytes: &[u8], may_grow: bool) -> Prechec
     let accepts_any_sender = partner.address.id.is_empty() && partner.other_senders.is_empty();
     let accepts_any_recipient = partner.port_address.id.is_empty() && partner.other_port_ids.is_empty();
     let is_known = |sender: &String| {
-        accepts_any_sender || sender.is_empty() || *sender == partner.address.id ||
-            partner.other_senders.contains(sender)
+        accepts_any_sender
+            || sender.is_empty()
+            || *sender == partner.address.id
+            || partner.other_senders.contains(sender)
     };
     if let Some(sender) = interchange
         .messages

@@ -130,8 +130,10 @@ mod tests {
         for result in ["accepted", "rejected", "partly_accepted", "incomplete"] {
             metrics.count_file("north", result);
         }
-        assert!(has_line("rejected_files_total{partner=\"north\"} 2") &&
-            has_line("rejected_files_total{partner=\"south\"} 0"));
+        assert!(
+            has_line("rejected_files_total{partner=\"north\"} 2")
+                && has_line("rejected_files_total{partner=\"south\"} 0")
+        );
         let failure = Failure::new(Exit::Error, "disk full");
         assert!(metrics.track_inbox("south", Err(failure.clone())).is_err());
         assert!(metrics.track_statuses(Err(failure)).is_err());

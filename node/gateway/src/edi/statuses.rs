@@ -443,8 +443,8 @@ fn differences(
         let released_by_officer =
             status == Status::Released && inspection.as_ref().is_some_and(|case| !case.adjudications.is_empty());
         let release_code = partner.codes.code(Status::Released);
-        let is_alarmed = alarmed.contains(container) && !released_by_officer && partner.codes.code(status) ==
-            release_code;
+        let is_alarmed =
+            alarmed.contains(container) && !released_by_officer && partner.codes.code(status) == release_code;
         let state = match inspection {
             Some(_) if is_alarmed && open => ContainerState::Stopped(StopKind::Review),
             Some(case) => ContainerState::from_inspection(case, status, open),
@@ -471,9 +471,8 @@ fn differences(
             .and_then(|case| case.instruction);
         // The status can be stricter than the cluster's instruction. Drop a "leave" instruction that would contradict
         // it.
-        let instruction =
-            instruction.filter(|instruction| instruction.action() != v1::instruction::Action::Leave || status ==
-                Status::Released);
+        let instruction = instruction
+            .filter(|instruction| instruction.action() != v1::instruction::Action::Leave || status == Status::Released);
         let current = SentStatus {
             inspection: number,
             instruction: instruction.map(instruction_text).unwrap_or_default().to_uppercase(),

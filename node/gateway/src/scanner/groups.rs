@@ -103,7 +103,10 @@ impl ScanGroup {
     /// Orders scans oldest first, and a corrected log row after its earlier version.
     pub(super) fn sort_key(&self) -> (u64, Option<(u64, u64)>) {
         let corrected_mtime_ms = self.primary.corrected_mtime_ms;
-        let in_log = self.log_part.as_ref().map(|part| (corrected_mtime_ms, part.source.line));
+        let in_log = self
+            .log_part
+            .as_ref()
+            .map(|part| (corrected_mtime_ms, part.source.line));
         (self.record.captured_at_ms.unwrap_or(corrected_mtime_ms), in_log)
     }
 

@@ -226,7 +226,11 @@ impl Journal {
             } else {
                 entry.move_key()
             };
-            if self.move_keys.get(&move_key).is_none_or(|known| *known < file_watermark) {
+            if self
+                .move_keys
+                .get(&move_key)
+                .is_none_or(|known| *known < file_watermark)
+            {
                 self.move_keys.insert(move_key, file_watermark);
                 bytes.extend(encode([(&move_key, &file_watermark)], MOVE_KEY_FLAG));
             }

@@ -255,8 +255,8 @@ impl Logs {
             )));
         }
         let latest_ms = records.last().and_then(|last| last.record.captured_at_ms);
-        let has_clock_offset = latest_ms.is_some_and(|at| at.abs_diff(entry.corrected_mtime_ms) >
-            UTC_DIFFERENCE_MAX_MS);
+        let has_clock_offset =
+            latest_ms.is_some_and(|at| at.abs_diff(entry.corrected_mtime_ms) > UTC_DIFFERENCE_MAX_MS);
         // `remove_tail` may have queued an unfinished version of a pass that has now been read again. Drop that
         // version, so that it cannot overwrite the more complete one in the cluster.
         let fresh_records = || {
@@ -265,9 +265,9 @@ impl Logs {
                 .map(|item| &item.record)
                 .chain(tail.unfinished.iter().map(|item| &item.record))
         };
-        self.undelivered
-            .retain(|_, queued| !queued.is_incomplete(false) ||
-                fresh_records().all(|item| item.id != queued.record.id));
+        self.undelivered.retain(|_, queued| {
+            !queued.is_incomplete(false) || fresh_records().all(|item| item.id != queued.record.id)
+        });
         for record in records {
             let (key, mut group) = to_group(entry, record, true);
             if assumes_utc && has_grown && has_clock_offset {

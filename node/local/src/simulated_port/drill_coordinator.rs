@@ -65,7 +65,9 @@ impl DrillCoordinator {
 
     /// Waits for the first lane to scan and returns its ID, or `None` if the simulation finishes first.
     pub async fn wait_for_first_lane(&self) -> Option<LaneId> {
-        self.over.run_until_cancelled(self.first_reading_sent.cancelled()).await?;
+        self.over
+            .run_until_cancelled(self.first_reading_sent.cancelled())
+            .await?;
         self.first_lane.get().copied()
     }
 

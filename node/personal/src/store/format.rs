@@ -284,7 +284,10 @@ mod tests {
         let spare_pages = (0..100).find(|spare_pages| {
             assert_eq!(version(&store.db).unwrap(), B_TREES);
             assert_eq!(store.get(record(3).id()).unwrap(), Lookup::Found(record(3)));
-            store.db.pragma_update(None, "max_page_count", pages + spare_pages).unwrap();
+            store
+                .db
+                .pragma_update(None, "max_page_count", pages + spare_pages)
+                .unwrap();
             store.upgrade().is_ok()
         });
         assert!(spare_pages > Some(3), "{spare_pages:?}");

@@ -31,7 +31,13 @@ pub fn accept_tls(
     allow_plaintext: bool,
     connection_limiter: ConnectionLimiter,
 ) -> Incoming {
-    authenticate_incoming(incoming, identity, allow_plaintext, connection_limiter, Monitor::default())
+    authenticate_incoming(
+        incoming,
+        identity,
+        allow_plaintext,
+        connection_limiter,
+        Monitor::default(),
+    )
 }
 
 /// Like [`accept_tls`], and reports refused certificates as security events.

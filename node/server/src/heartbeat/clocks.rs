@@ -61,9 +61,7 @@ impl Heartbeats {
         let peer_clocks: Vec<ClockSample> = {
             let table = self.table();
             let clocks = voters.iter().filter_map(|node| Some(table.responses.get(node)?.clock));
-            clocks
-                .filter(|clock| clock.at.elapsed() <= max_sample_age)
-                .collect()
+            clocks.filter(|clock| clock.at.elapsed() <= max_sample_age).collect()
         };
         let log_time = inner.consensus.with_ledger(|ledger| ledger.now());
         let startup_grace_elapsed = inner.started.elapsed() >= inner.timing.down;

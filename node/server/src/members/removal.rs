@@ -12,7 +12,10 @@ pub(crate) fn check_quorum_without(
     available: impl Fn(NodeId) -> bool,
 ) -> Result<(), Refusal> {
     let remaining_voters = || voters.iter().filter(|other| **other != node);
-    let (remaining, up) = (remaining_voters().count(), remaining_voters().filter(|other| available(**other)).count());
+    let (remaining, up) = (
+        remaining_voters().count(),
+        remaining_voters().filter(|other| available(**other)).count(),
+    );
     if !voters.contains(&node) || is_quorum(up, remaining) {
         return Ok(());
     }

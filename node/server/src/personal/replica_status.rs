@@ -58,7 +58,9 @@ impl ReplicaStatus {
         let reports = || self.members.iter().filter_map(|(_, report)| *report);
         let reported_lost = reports().map(|entry| entry.lost).fold(self.lost_in_alarm, u64::max);
         let up_to_date_reports = reports().filter(|entry| entry.checked_log_size >= self.log_size);
-        up_to_date_reports.map(|entry| entry.missing).fold(reported_lost, u64::min)
+        up_to_date_reports
+            .map(|entry| entry.missing)
+            .fold(reported_lost, u64::min)
     }
 
     /// Checks that the members selected by `include` have every record that is not lost.

@@ -116,8 +116,10 @@ pub(super) fn serve(
     let max_message_bytes = config.limits.message_bytes;
     macro_rules! public_service {
         ($server:ident) => {
-            $server::new(handlers.clone())
-                .max_decoding_message_size(http_api::request_limit($server::<GrpcServices>::NAME, max_message_bytes))
+            $server::new(handlers.clone()).max_decoding_message_size(http_api::request_limit(
+                $server::<GrpcServices>::NAME,
+                max_message_bytes,
+            ))
         };
     }
     let reflection = || {

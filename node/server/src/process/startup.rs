@@ -163,7 +163,8 @@ impl Startup {
             let applicant = applicant(config, consensus.incarnation());
             admission = Some(members::join(&applicant, &config.cluster.join, connector).await?);
         }
-        let initial_neighbours = admission.map_or_else(|| configured_neighbours(config), |admission| admission.neighbours);
+        let initial_neighbours =
+            admission.map_or_else(|| configured_neighbours(config), |admission| admission.neighbours);
         let neighbours = neighbours::watch_membership(config.node.id, initial_neighbours, consensus, stop);
         let links = Links::start(self.link_identity(), neighbours.clone(), connector, stop);
         let attached_devices = Arc::new(AtomicU32::new(0));
@@ -445,7 +446,9 @@ impl Startup {
         let tolerance_ms = MIN_CAPTURE_TOLERANCE.as_millis() as f64 * config.clock.speed;
         // The maximum clock skew of a reading's capture time, in port time.
         host_config.capture_off_ms = host_config.capture_off_ms.max(tolerance_ms as u64);
-        let host = Host::start(host_config, host_services).await.context("starting the actors")?;
+        let host = Host::start(host_config, host_services)
+            .await
+            .context("starting the actors")?;
         self.host.store(Some(Arc::new(host.clone())));
         supervise!(
             peers.heartbeats.tasks(),

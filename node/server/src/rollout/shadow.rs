@@ -71,7 +71,13 @@ impl Shadow<'_> {
         let (at, rule) = (conclusion.at, self.0.consensus.with_ledger(Ledger::fusion_rule));
         let verdict = self.0.candidate_evidence(&case).await?.map(|evidence| {
             let case = case.with_evidence(&evidence, entry, at);
-            case.compute_verdict(rule, self.0.candidate.policy(), &case.evidence_set(), at, &drifting_charts)
+            case.compute_verdict(
+                rule,
+                self.0.candidate.policy(),
+                &case.evidence_set(),
+                at,
+                &drifting_charts,
+            )
         });
         let policy = self
             .0

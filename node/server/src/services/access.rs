@@ -116,10 +116,15 @@ impl AccessService for GrpcServices {
             })?,
         };
         let is_allowed_for_nodes = methods::is_allowed_for_nodes(&format!("/portcullis.v1.{}", query.method));
-        let response = self
-            .core
-            .consensus
-            .with_ledger(|ledger| explain(ledger, name.as_ref(), allowed_callers, is_allowed_for_nodes, scope.as_ref()));
+        let response = self.core.consensus.with_ledger(|ledger| {
+            explain(
+                ledger,
+                name.as_ref(),
+                allowed_callers,
+                is_allowed_for_nodes,
+                scope.as_ref(),
+            )
+        });
         Ok(Response::new(response))
     }
 }

@@ -166,9 +166,9 @@ impl Devices {
         // With `home_only`, the device asks to be redirected to the lane's node instead of being relayed.
         if hello.home_only && placement.node != self.core.config.node.id {
             let mut members = self.core.consensus.members();
-            let owner = members
-                .remove(&placement.node.0)
-                .ok_or_else(|| lane_unavailable(format!("{} runs on {}, which is leaving", hello.lane, placement.node)))?;
+            let owner = members.remove(&placement.node.0).ok_or_else(|| {
+                lane_unavailable(format!("{} runs on {}, which is leaving", hello.lane, placement.node))
+            })?;
             let owner = LaneOwner {
                 node: placement.node,
                 address: owner.address,

@@ -89,10 +89,16 @@ impl Core {
             let all_if_customs = || all().filter(|_| reader.audience() == Audience::Customs);
             let vessel_calls = count_by_name(all().map(|case| call_name(case)));
             let blocked_cases = Vec::from_iter(all_if_customs().map(|case| (case, ledger.release_blockers(case))));
-            let reasons = count_by_name(blocked_cases.iter().flat_map(|(case, blockers)| backlog_reasons(case, blockers)));
+            let reasons = count_by_name(
+                blocked_cases
+                    .iter()
+                    .flat_map(|(case, blockers)| backlog_reasons(case, blockers)),
+            );
             let blockers = blocked_cases.into_iter().flat_map(|(_, blockers)| blockers);
             let blocker_counts = count_by_name(blockers.map(|blocker| blocker.as_str().to_owned()));
-            let awaiting_ruling = all_if_customs().filter(|case| case.pending_ruling(now).is_some()).count();
+            let awaiting_ruling = all_if_customs()
+                .filter(|case| case.pending_ruling(now).is_some())
+                .count();
             let first_due_ms = waiting
                 .iter()
                 .filter_map(|(deadline, _)| *deadline)
@@ -168,10 +174,17 @@ impl<'a> Filter<'a> {
 
     fn matches(&self, ledger: &Ledger, now: Timestamp, due: Option<Timestamp>, case: &Inspection) -> bool {
         let request = self.request;
-        let is_reserved_by = |officer: &Principal| case.active_reservation(now).is_some_and(|reservation| reservation.by == *officer);
+        let is_reserved_by = |officer: &Principal| {
+            case.active_reservation(now)
+                .is_some_and(|reservation| reservation.by == *officer)
+        };
         let awaits_approver = || {
             let pending = case.pending_ruling(now);
-            pending.is_some_and(|pending| self.approver.as_ref().is_none_or(|approver| !pending.has_ruling_by(approver)))
+            pending.is_some_and(|pending| {
+                self.approver
+                    .as_ref()
+                    .is_none_or(|approver| !pending.has_ruling_by(approver))
+            })
         };
         self.reserved_by.as_ref().is_none_or(is_reserved_by)
             && (!request.overdue || due.is_some_and(|due| due < now))

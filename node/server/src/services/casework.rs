@@ -95,7 +95,10 @@ impl CaseworkService for GrpcServices {
         let (ledger, terminal) = (&view.ledger, &request.get_ref().terminal);
         let officers = ledger.grants().map(|(grant, _)| grant).filter(|grant| {
             matches!(grant.role, Role::Officer | Role::SeniorOfficer)
-                && grant.terminal.as_ref().is_none_or(|granted_terminal| granted_terminal.as_str() == terminal)
+                && grant
+                    .terminal
+                    .as_ref()
+                    .is_none_or(|granted_terminal| granted_terminal.as_str() == terminal)
         });
         let mut names = BTreeSet::from_iter(officers.map(|grant| grant.name.to_string()));
         // Without TLS, officers need no role, so also list everyone who has worked on an open case.

@@ -159,7 +159,8 @@ impl Checkpoints {
                 while detail.len() > TEXT_MAX {
                     detail.pop();
                 }
-                let is_new_refusal = matches!(problem, CosignError::Refused(_)) && active_detail.as_ref() != Some(&detail);
+                let is_new_refusal =
+                    matches!(problem, CosignError::Refused(_)) && active_detail.as_ref() != Some(&detail);
                 (is_new_refusal || stalled).then_some(detail)
             });
             if active_detail.is_some() && (cosigned || new_alarm_detail.is_some()) {
@@ -184,7 +185,8 @@ impl Checkpoints {
             };
             let obsolete = self.core.consensus.with_ledger(|ledger| {
                 let mut keys = ledger.alarms().iter().map(|(key, _)| key);
-                keys.find(|key| is_for_removed_witness(key) && ledger.alarms().is_raised(key)).cloned()
+                keys.find(|key| is_for_removed_witness(key) && ledger.alarms().is_raised(key))
+                    .cloned()
             });
             if let Some(alarm) = obsolete {
                 self.core.try_propose(ClusterCommand::ClearAlarm { alarm }).await;

@@ -163,7 +163,11 @@ impl DrillService for GrpcServices {
         let planned = drill_from_toml(&running.plan)
             .map(|plan| plan.faults)
             .unwrap_or_default();
-        if !planned.iter().map(|fault| fault.does).any(|action| fault_kind.is_part_of(action)) {
+        if !planned
+            .iter()
+            .map(|fault| fault.does)
+            .any(|action| fault_kind.is_part_of(action))
+        {
             return Err(refuse("the plan of this drill has no such fault"));
         }
         let (faults, personal) = (self.drills.faults.clone(), self.core.personal.clone());

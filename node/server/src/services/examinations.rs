@@ -94,8 +94,8 @@ impl ExaminationService for GrpcServices {
             .examinations
             .last()
             .filter(|_| correction.is_some());
-        let (mut examination, notes) =
-            decode_result(request.result, record_to_correct.map(AsRef::as_ref)).map_err(|invalid| status::invalid(&invalid))?;
+        let (mut examination, notes) = decode_result(request.result, record_to_correct.map(AsRef::as_ref))
+            .map_err(|invalid| status::invalid(&invalid))?;
         examination.check().map_err(|refusal| status::refused(&refusal))?;
         let warning = change
             .redact_and_store_notes(&mut examination, correction.as_mut(), notes)
@@ -339,7 +339,9 @@ impl<'a> CaseUpdate<'a> {
         let texts = crate::personal::examination_texts(examination, correction);
         if has_finds {
             let withheld_warning = self.redact_or_withhold(texts).await;
-            let Some(notes) = notes else { return Ok(withheld_warning) };
+            let Some(notes) = notes else {
+                return Ok(withheld_warning);
+            };
             let (id, deferred_warning) = personal.put_or_defer(notes, self.rpc.timeout).await?;
             examination.notes = Some(id);
             return Ok(withheld_warning.or(deferred_warning));

@@ -407,7 +407,8 @@ impl MembershipManager {
         let node = NodeId(positive("node", message.node).map_err(|invalid| status::invalid(&invalid))?);
         let view = core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?.view;
         let member = view.ledger.enrolment(node).filter(|enrolment| !enrolment.removed);
-        let Some((incarnation, address)) = member.and_then(|enrolment| Some((enrolment.incarnation?, enrolment.address.clone())))
+        let Some((incarnation, address)) =
+            member.and_then(|enrolment| Some((enrolment.incarnation?, enrolment.address.clone())))
         else {
             let detail = format!("there is no {node}; see `cluster status`");
             return Err(super::refusal_status(RefusalReason::UnknownNode, "node", detail));

@@ -38,25 +38,30 @@ impl IndexQueries {
         let (rule, active) = (view.ledger.fusion_rule(), Arc::clone(active));
         let initial_state = (response, BTreeMap::new());
         let (mut response, counts) = self
-            .fold_concluded(view, limit, initial_state, move |(response, counts), inspection, conclusion| {
-                if inspection.is_exercise() {
-                    return;
-                }
-                let evaluate = |policy| inspection.dry_run(rule, policy, conclusion);
-                let active_verdict = evaluate(&active);
-                let candidate_verdict = evaluate(&policy);
-                response.containers += 1;
-                *counts.entry((active_verdict.tier, candidate_verdict.tier)).or_insert(0) += 1;
-                if active_verdict.tier != candidate_verdict.tier && response.differences.len() < DIFFERENCES_MAX {
-                    response.differences.push(pb::TriedContainer {
-                        inspection: inspection.no.0,
-                        equipment_id: inspection.equipment.to_string(),
-                        active: encode_tier(active_verdict.tier).into(),
-                        tried: encode_tier(candidate_verdict.tier).into(),
-                        because: explain_verdict(&policy, inspection, conclusion, candidate_verdict),
-                    });
-                }
-            })
+            .fold_concluded(
+                view,
+                limit,
+                initial_state,
+                move |(response, counts), inspection, conclusion| {
+                    if inspection.is_exercise() {
+                        return;
+                    }
+                    let evaluate = |policy| inspection.dry_run(rule, policy, conclusion);
+                    let active_verdict = evaluate(&active);
+                    let candidate_verdict = evaluate(&policy);
+                    response.containers += 1;
+                    *counts.entry((active_verdict.tier, candidate_verdict.tier)).or_insert(0) += 1;
+                    if active_verdict.tier != candidate_verdict.tier && response.differences.len() < DIFFERENCES_MAX {
+                        response.differences.push(pb::TriedContainer {
+                            inspection: inspection.no.0,
+                            equipment_id: inspection.equipment.to_string(),
+                            active: encode_tier(active_verdict.tier).into(),
+                            tried: encode_tier(candidate_verdict.tier).into(),
+                            because: explain_verdict(&policy, inspection, conclusion, candidate_verdict),
+                        });
+                    }
+                },
+            )
             .await?;
         let counts = counts
             .into_iter()

@@ -173,7 +173,9 @@ impl GrpcServices {
     async fn cleared_scan(&self, caller: &Caller, no: InspectionNo) -> Result<ClearedScan, Status> {
         let (view, terminals) = (self.core.consensus.view(), self.practice_terminals(caller));
         let describe = |case: &Inspection| {
-            let covered = terminals.as_ref().is_none_or(|allowed| allowed.contains(&case.terminal));
+            let covered = terminals
+                .as_ref()
+                .is_none_or(|allowed| allowed.contains(&case.terminal));
             let digest = cleared_image(case).filter(|_| covered)?;
             Some((digest, Manifest::clone(&case.manifest), goods_summary(case)))
         };

@@ -113,7 +113,10 @@ impl ReadingRoomService for GrpcServices {
         let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
         let context = rpc.resolve_context(&mut request.context)?;
-        let (review, report) = (EntryNo(request.review), self.decode_report_and_store_note(request.report).await?);
+        let (review, report) = (
+            EntryNo(request.review),
+            self.decode_report_and_store_note(request.report).await?,
+        );
         Box::pin(self.check_image_exists(review, &report, &rpc)).await?;
         // Catch up first: authorizing the caller's terminal requires the review to be in the local ledger.
         self.core.read_ledger(pb::Consistency::Lease.into(), &rpc).await?;

@@ -111,7 +111,11 @@ impl Core {
     /// of the caller's terminals.
     pub(super) async fn redact_exit_response(&self, caller: &Caller, applied: &mut Applied) {
         let recorded = applied.entry.is_some();
-        let Answer::Exit { inspection, free: was_cleared } = &mut applied.answer else {
+        let Answer::Exit {
+            inspection,
+            free: was_cleared,
+        } = &mut applied.answer
+        else {
             return;
         };
         // If this report closed the inspection, there is nothing to hide: only the inspection's own terminal can close

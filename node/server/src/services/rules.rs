@@ -160,8 +160,7 @@ impl IndexQueries {
             ..Default::default()
         };
         let cluster = self.core.cluster;
-        let search =
-            decode_search(period, cluster).map_err(|error| status::invalid_query("page_token", &error))?;
+        let search = decode_search(period, cluster).map_err(|error| status::invalid_query("page_token", &error))?;
         let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, rpc).await?;
         let now = self.core.now(&view.ledger);
         let page = self.index.read(view.log_size, move |reader| {

@@ -290,7 +290,12 @@ impl Core {
 /// Builds vessel calls from only the containers that the caller (`reader`) may see, so that counts and times reveal
 /// nothing about other terminals.
 fn visible_calls(ledger: &Ledger, reader: &Reader, filter: &CallFilter) -> Vec<Call> {
-    let matches_terminal = |case: &Inspection| filter.terminal.as_ref().is_none_or(|terminal| *terminal == case.terminal);
+    let matches_terminal = |case: &Inspection| {
+        filter
+            .terminal
+            .as_ref()
+            .is_none_or(|terminal| *terminal == case.terminal)
+    };
     block_in_place(|| {
         filter.select(vessel_calls(ledger, |case| {
             reader.covers_terminal(&case.terminal) && matches_terminal(case)

@@ -137,7 +137,9 @@ impl<S: Subscriber> Layer<S> for ExportLayer {
         let Some(export) = LOG_EXPORT.load_full() else { return };
         let (tracer, collector) = &*export;
         let mut line = LogLine::from_event(event);
-        let Some(suppressed_count) = self.0.admit(&line) else { return };
+        let Some(suppressed_count) = self.0.admit(&line) else {
+            return;
+        };
         if suppressed_count > 0 {
             let fields = &mut line.about;
             fields.push(("repeated", suppressed_count.to_string()));

@@ -151,7 +151,12 @@ impl OtlpEncoder {
     }
 
     /// Encodes the current metrics. Times are in nanoseconds since the Unix epoch.
-    pub(super) fn metrics(&self, families: Vec<MetricFamily>, started_ns: u64, now_ns: u64) -> ExportMetricsServiceRequest {
+    pub(super) fn metrics(
+        &self,
+        families: Vec<MetricFamily>,
+        started_ns: u64,
+        now_ns: u64,
+    ) -> ExportMetricsServiceRequest {
         let metrics = families.into_iter().filter(|family| !family.points.is_empty());
         let resource = self.resource(None);
         let attributes = resource
@@ -168,7 +173,9 @@ impl OtlpEncoder {
                         name: SERVICE_NAME.to_owned(),
                         ..Default::default()
                     }),
-                    metrics: metrics.map(|family| encode_metric(family, started_ns, now_ns)).collect(),
+                    metrics: metrics
+                        .map(|family| encode_metric(family, started_ns, now_ns))
+                        .collect(),
                     ..ScopeMetrics::default()
                 }],
                 ..ResourceMetrics::default()

@@ -294,8 +294,10 @@ impl Counters {
                 *self.conclusions.entry(tier).or_default() += 1;
                 let pass_started_at = self.open_visits.get(inspection).and_then(|visit| visit.pass_started_at);
                 if let Some(pass_started_at) = pass_started_at {
-                    self.screening_time
-                        .add(seconds_since(pass_started_at), self.exemplar_trace_id(*inspection, tier));
+                    self.screening_time.add(
+                        seconds_since(pass_started_at),
+                        self.exemplar_trace_id(*inspection, tier),
+                    );
                 }
                 self.update_visit(*inspection, |visit| visit.tier = Some(tier));
             }

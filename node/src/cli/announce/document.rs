@@ -181,7 +181,12 @@ fn render_text(response: &v1::SubmitDocumentResponse, layout: Layout) -> String 
         .collect();
     let total = results.len();
     if total > ROWS_MAX {
-        results.retain(|result| matches!(result.outcome(), ContainerOutcome::Refused | ContainerOutcome::LeftUnreleased));
+        results.retain(|result| {
+            matches!(
+                result.outcome(),
+                ContainerOutcome::Refused | ContainerOutcome::LeftUnreleased
+            )
+        });
         results.truncate(ROWS_MAX);
     }
     if !results.is_empty() {
@@ -193,7 +198,9 @@ fn render_text(response: &v1::SubmitDocumentResponse, layout: Layout) -> String 
     let announces_without_goods = |message: &v1::DocumentMessage| {
         let is_plan = matches!(message.r#type.as_str(), "BAPLIE" | "COPRAR" | "COARRI");
         let mut results = message.containers.iter();
-        results.any(|item| item.outcome() == ContainerOutcome::Announced && !item.duplicate && (is_plan || item.goods == 0))
+        results.any(|item| {
+            item.outcome() == ContainerOutcome::Announced && !item.duplicate && (is_plan || item.goods == 0)
+        })
     };
     if response.messages.iter().any(announces_without_goods) {
         parts.push(layout.paragraph(

@@ -437,7 +437,11 @@ mod tests {
         let xml = include_str!("../../../../actors/edifact/src/read/tests/asycuda.xml");
         for (code, needs_house_bills) in [("710", false), ("711", true)] {
             let text = preview(xml.replace("710", code).as_bytes()).text(Layout::unbounded(), "T1");
-            assert_eq!(text.contains("all house bills of SSZ260412"), needs_house_bills, "{text}");
+            assert_eq!(
+                text.contains("all house bills of SSZ260412"),
+                needs_house_bills,
+                "{text}"
+            );
         }
     }
 

@@ -198,11 +198,14 @@ impl Exporter<'_> {
         let announced = case_history
             .first()
             .and_then(|(entry, leaf)| Some((*entry, leaf.event.subjects().equipment?)));
-        let (announcement_entry, equipment) =
-            announced.ok_or_else(|| Failure::new(Exit::NotFound, format!("the log has no announcement of {inspection}")))?;
+        let (announcement_entry, equipment) = announced
+            .ok_or_else(|| Failure::new(Exit::NotFound, format!("the log has no announcement of {inspection}")))?;
         let until_entry = ConfigurationSelector::last_relevant_entry(&case_history).unwrap_or(announcement_entry);
-        let mut configuration =
-            ConfigurationSelector::new(equipment.clone(), announcement_entry, case_history.iter().map(|(_, leaf)| leaf));
+        let mut configuration = ConfigurationSelector::new(
+            equipment.clone(),
+            announcement_entry,
+            case_history.iter().map(|(_, leaf)| leaf),
+        );
         let mut from_entry = 0;
         while from_entry < until_entry {
             let request = v1::ListConfigurationEntriesRequest {

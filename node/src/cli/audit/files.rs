@@ -108,7 +108,9 @@ impl<'a> AttachmentFetcher<'a> {
             // "PK" starts a ZIP file, such as an Excel workbook. Compressed content cannot be searched for container
             // numbers, so treat it as shared.
             AttachmentKind::Documents => content.starts_with(b"PK") || mentions_other_container(content, own_container),
-            AttachmentKind::Personal => std::str::from_utf8(content).is_ok() && mentions_other_container(content, own_container),
+            AttachmentKind::Personal => {
+                std::str::from_utf8(content).is_ok() && mentions_other_container(content, own_container)
+            }
             AttachmentKind::Readings | AttachmentKind::Models => false,
         })
     }

@@ -409,7 +409,10 @@ fn files_table(pack: &Pack, case: &Case) -> Markup {
                 let label = match attachment.kind {
                     AttachmentKind::Documents => "Original document".to_owned(),
                     AttachmentKind::Readings => {
-                        format!("Readings of {}", reading_range.map_or("", |range| range.device.as_str()))
+                        format!(
+                            "Readings of {}",
+                            reading_range.map_or("", |range| range.device.as_str())
+                        )
                     }
                     AttachmentKind::Models => "Model".to_owned(),
                     AttachmentKind::Personal => "Name, note, photo or hit".to_owned(),

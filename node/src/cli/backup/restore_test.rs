@@ -61,8 +61,9 @@ pub(in crate::cli) async fn test_restore(output: &mut Output, args: &TestRestore
         let exit = result.as_ref().map_or_else(|failure| failure.exit, |exit| *exit);
         let mut recorded = backup::note_restore_test(&data_dir, now_ms(), exit == Exit::Ok);
         if exit == Exit::VerificationFailed {
-            recorded =
-                recorded.and(Store::open(&args.from).and_then(|store| store.mark_for_reverification(&data_dir, &lost_readings)));
+            recorded = recorded.and(
+                Store::open(&args.from).and_then(|store| store.mark_for_reverification(&data_dir, &lost_readings)),
+            );
         }
         if let Err(error) = recorded {
             print_stderr(format!(

@@ -104,7 +104,9 @@ fn breakdown_table(family: &v1::FamilyExplanation, sources: &[v1::SourceView], l
     )];
     for (index, contribution) in family.contributions.iter().enumerate() {
         let view = sources.get(index).filter(|view| view.source == contribution.source);
-        let description = view.map(|v1::SourceView { says: observation, .. }| observation.clone()).unwrap_or_default();
+        let description = view
+            .map(|v1::SourceView { says: observation, .. }| observation.clone())
+            .unwrap_or_default();
         rows.push(row(
             &source_label(contribution),
             signed_decibans(contribution.adds_milli_decibans),
@@ -120,9 +122,7 @@ fn breakdown_table(family: &v1::FamilyExplanation, sources: &[v1::SourceView], l
         ("review threshold", family.review_milli_decibans, String::new()),
         ("exam threshold", family.exam_milli_decibans, String::new()),
     ];
-    rows.extend(
-        footer.map(|(label, points, description)| row(label, format_decibans(i64::from(points)), description)),
-    );
+    rows.extend(footer.map(|(label, points, description)| row(label, format_decibans(i64::from(points)), description)));
     table_or_empty(&COLUMNS, rows, layout)
 }
 

@@ -356,7 +356,11 @@ fn evidence_findings_table(evidence: &[v1::Evidence], layout: Layout) -> String 
         });
         rows.collect()
     };
-    table_or_empty(&COLUMNS, evidence.iter().enumerate().flat_map(finding_rows).collect(), layout)
+    table_or_empty(
+        &COLUMNS,
+        evidence.iter().enumerate().flat_map(finding_rows).collect(),
+        layout,
+    )
 }
 
 /// Renders the score breakdown: one column per threat family (most significant first) and one row per source. A source

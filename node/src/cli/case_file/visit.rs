@@ -82,7 +82,11 @@ fn describe_permit(permit: &v1::Permit, layout: Layout) -> String {
     let return_suffix = if permit.returns { " and back" } else { "" };
     let issuer_prefix = if permit.by.is_empty() { "" } else { ", by " };
     let state = match permit.left_at_ms.zip(permit.due_at_ms) {
-        Some((gate_out_ms, due)) => format!("left {}, due {}", layout.format_time(gate_out_ms), layout.format_time(due)),
+        Some((gate_out_ms, due)) => format!(
+            "left {}, due {}",
+            layout.format_time(gate_out_ms),
+            layout.format_time(due)
+        ),
         None => format!("not used, valid until {}", layout.format_time(permit.expires_at_ms)),
     };
     let time_limit = format_duration(permit.within_ms);

@@ -106,7 +106,9 @@ impl OutputDir {
         }
         // Check again, because another run may have written to the directory in the meantime.
         let output_dir = Self::new_checked(&self.directory, self.replace)?;
-        output_dir.publish(&contents).map_err(|error| self.write_failure(&error))
+        output_dir
+            .publish(&contents)
+            .map_err(|error| self.write_failure(&error))
     }
 
     fn publish(&self, contents: &[(PathBuf, Vec<u8>)]) -> io::Result<()> {
@@ -128,7 +130,8 @@ impl OutputDir {
             .iter()
             .rev()
             .filter(|part| self.directory.join(part).exists());
-        let mut renames = Vec::from_iter(previous_outputs.map(|part| (self.directory.join(part), staging.path().join(part))));
+        let mut renames =
+            Vec::from_iter(previous_outputs.map(|part| (self.directory.join(part), staging.path().join(part))));
         renames.extend(PUBLISH_ORDER.map(|part| (staged_dir.join(part), self.directory.join(part))));
         for (completed_count, (from, to)) in renames.iter().enumerate() {
             if let Err(error) = fs::rename(from, to) {

@@ -83,7 +83,13 @@ fn headline_tiles(report: &Report) -> Markup {
     }
 }
 
-fn interval_and_count(Rate { count, of: total, share: estimate }: Rate) -> Markup {
+fn interval_and_count(
+    Rate {
+        count,
+        of: total,
+        share: estimate,
+    }: Rate,
+) -> Markup {
     html! { small { (format_interval(estimate.low, estimate.high)) "; " (count) " of " (total) } }
 }
 
@@ -320,8 +326,14 @@ fn files_section(data: &DataSummary) -> Markup {
     let groups = [
         ("Unreadable, excluded from all rates", describe_errors(&data.unreadable)),
         ("Duplicates, counted once", describe_duplicates(&data.duplicates)),
-        ("Near-duplicates, counted as one shipment", describe_duplicates(&data.look_alike)),
-        ("Evaluated, but unsuitable for training", describe_errors(&data.untrained)),
+        (
+            "Near-duplicates, counted as one shipment",
+            describe_duplicates(&data.look_alike),
+        ),
+        (
+            "Evaluated, but unsuitable for training",
+            describe_errors(&data.untrained),
+        ),
         (
             "Unused: not in the labels, or a declaration or background without a matching reading",
             data.unused.clone(),

@@ -53,7 +53,11 @@ pub(super) fn render_summary(report: &Report, output_dir: &Path, layout: Layout)
         .flatten()
         .chain(others)
         .map(|Row { name, rate, base_rate }| {
-            let Rate { count, of: total, share: estimate } = rate;
+            let Rate {
+                count,
+                of: total,
+                share: estimate,
+            } = rate;
             let count = format!("{count}/{total}");
             vec![
                 name,

@@ -51,8 +51,8 @@ pub(super) fn check_certificate(config: &mut NodeConfig, config_file: &Path) -> 
             ]
         })
         .flatten();
-    let service_user =
-        Owner::service_user().filter(|_| std::path::absolute(config_file).is_ok_and(|file| file.starts_with(CONFIG_DIR)));
+    let service_user = Owner::service_user()
+        .filter(|_| std::path::absolute(config_file).is_ok_and(|file| file.starts_with(CONFIG_DIR)));
     if let Some(unreadable) =
         service_user.and_then(|service_user| files.into_iter().find(|file| !service_user.can_read(file)))
     {

@@ -5,7 +5,7 @@ use portcullis_wire::context::Context;
 use serde_json::json;
 
 use crate::client::Cluster;
-use crate::drill::{Members, blockers, interrupts_port, describe_action};
+use crate::drill::{Members, blockers, describe_action, interrupts_port};
 use crate::failure::{Exit, Failure};
 use crate::layout::Column;
 use crate::output::Output;

@@ -25,7 +25,9 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
         .iter()
         .zip(members.drill_states(&v1::GetDrillRequest::default()).await)
         .collect();
-    let drill = node_states.iter().find_map(|(_, state)| state.as_ref().ok()?.drill.clone());
+    let drill = node_states
+        .iter()
+        .find_map(|(_, state)| state.as_ref().ok()?.drill.clone());
     output.print_document(
         || {
             let nodes = node_states.iter().map(|(member, state)| match state {

@@ -36,7 +36,8 @@ pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) 
         return Err(Failure::new(Exit::Error, message));
     }
     let readings = readings::import(cluster, from).await?;
-    let personal_source = personal_source.inspect_err(|_| print_stderr(format!("Imported {} readings.", readings.imported)))?;
+    let personal_source =
+        personal_source.inspect_err(|_| print_stderr(format!("Imported {} readings.", readings.imported)))?;
     let personal = personal::import(cluster, personal_source).await?;
     output.print_document(
         || {
@@ -53,7 +54,11 @@ pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) 
                 let (imported, lost, from) = (summary.imported, summary.still_lost, from.display());
                 format!("Imported {imported} {kind}; {lost} lost {kind} were not found in {from}{suffix}")
             };
-            format!("{}\n{}", summary_line("readings", readings), summary_line("personal records", personal))
+            format!(
+                "{}\n{}",
+                summary_line("readings", readings),
+                summary_line("personal records", personal)
+            )
         },
     )?;
     if readings.still_lost > 0 {

@@ -253,9 +253,10 @@ pub(super) fn risk(output: &mut Output, args: &EvaluateRiskArgs) -> Result<Exit,
         ..TrainOptions::default()
     };
     let progress = Progress::new("Training");
-    let report = portcullis_learning::risk::evaluate(&train, &test, validation_set.as_deref(), &options, &|done, total| {
-        progress.update(done, total);
-    });
+    let report =
+        portcullis_learning::risk::evaluate(&train, &test, validation_set.as_deref(), &options, &|done, total| {
+            progress.update(done, total);
+        });
     drop(progress);
     let report = report_json(&report.map_err(|error| files::failure(&args.train, error.to_string()))?)?;
     output.print_document(

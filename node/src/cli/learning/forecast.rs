@@ -67,7 +67,8 @@ fn evaluate_recorded(output: &mut Output, file: &Path, months: usize) -> Result<
 fn evaluate_simulated(output: &mut Output, args: &EvaluateForecastArgs) -> Result<(), Failure> {
     let seeds = |count| u64::from(args.seed)..u64::from(args.seed) + count;
     let shifts = Vec::from_iter(SHIFTS_AHEAD.into_iter().zip(shift_accuracy(seeds(args.ports))));
-    let detections = INJECTED_SMUGGLING_RATES.map(|injected_rate| (injected_rate, trend_detection(seeds(args.runs), injected_rate)));
+    let detections =
+        INJECTED_SMUGGLING_RATES.map(|injected_rate| (injected_rate, trend_detection(seeds(args.runs), injected_rate)));
     output.print_document(
         || {
             let shifts = shifts.iter().map(|(ahead, accuracy)| {
@@ -96,7 +97,10 @@ fn evaluate_simulated(output: &mut Output, args: &EvaluateForecastArgs) -> Resul
             let labelled = |(ahead, accuracy): &(usize, Accuracy)| (format!("{} h", 8 * ahead - 7), *accuracy);
             let rows = detections.map(|(injected_rate, detection)| {
                 let counts = [args.runs, detection.found, detection.false_alarms].map(|count| count.to_string());
-                [format!("{:.0} %", 100.0 * injected_rate)].into_iter().chain(counts).collect()
+                [format!("{:.0} %", 100.0 * injected_rate)]
+                    .into_iter()
+                    .chain(counts)
+                    .collect()
             });
             let shifts = accuracy_table(&Vec::from_iter(shifts.iter().map(labelled)), layout);
             format!("{shifts}\n\n{}", layout.table(&COLUMNS, rows.to_vec()))

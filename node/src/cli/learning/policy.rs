@@ -42,7 +42,10 @@ pub struct PolicyArgs {
 impl PolicyArgs {
     /// Reads the policy and its models.
     pub(in crate::cli) fn load(&self) -> Result<(Policy, LearnedModels), Failure> {
-        let policy = self.policy.as_deref().map_or_else(|| shipped_policy(Sensors::All), read_policy)?;
+        let policy = self
+            .policy
+            .as_deref()
+            .map_or_else(|| shipped_policy(Sensors::All), read_policy)?;
         let models = ModelStore::load(&self.models, self.policy.as_deref())?.resolve(&policy)?;
         Ok((policy, models))
     }

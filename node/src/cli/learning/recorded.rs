@@ -115,9 +115,15 @@ fn rates_table(groups: &[GroupRates], layout: Layout) -> String {
     ];
     let rows = groups.iter().flat_map(|group| {
         let mut name = Some(group_name(group));
-        labelled_rates(group)
-            .into_iter()
-            .map(move |(measure, Rate { count, of: total, share: estimate })| {
+        labelled_rates(group).into_iter().map(
+            move |(
+                measure,
+                Rate {
+                    count,
+                    of: total,
+                    share: estimate,
+                },
+            )| {
                 vec![
                     name.take().unwrap_or_default(),
                     measure,
@@ -125,7 +131,8 @@ fn rates_table(groups: &[GroupRates], layout: Layout) -> String {
                     format!("{:.0} %", estimate.value * 100.0),
                     format!("{:.0} to {:.0}", estimate.low * 100.0, estimate.high * 100.0),
                 ]
-            })
+            },
+        )
     });
     if groups.is_empty() {
         String::new()

@@ -167,7 +167,11 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
     }
     if let Some((file, device)) = scanner {
         let announced_size_type = case.manifest.as_ref().map_or("", |manifest| &manifest.size_type);
-        let image = recordings::read_image(file, args.size_type.as_deref().unwrap_or(announced_size_type), args.pixel_size)?;
+        let image = recordings::read_image(
+            file,
+            args.size_type.as_deref().unwrap_or(announced_size_type),
+            args.pixel_size,
+        )?;
         let assumed = image
             .assumed_size_type
             .map(|code| format!("; size {code} assumed, specify the real one with --size-type"));

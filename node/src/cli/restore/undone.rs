@@ -94,7 +94,9 @@ impl UndoneChanges {
             ..Self::default()
         };
         if let Some(url) = store {
-            let compared = undone.compare_with_newer_backup(&restored, former_cluster, url, scratch).await;
+            let compared = undone
+                .compare_with_newer_backup(&restored, former_cluster, url, scratch)
+                .await;
             undone.comparison_error = compared.err().map(|error| format!("{error:#}"));
         }
         let mut lost = std::mem::take(&mut undone.lost);
@@ -116,7 +118,10 @@ impl UndoneChanges {
         scratch: &Path,
     ) -> anyhow::Result<()> {
         let (store, work_dir) = (Store::open(url)?, create_work_dir(scratch)?);
-        let Some((id, newer)) = store.download_log_after(former_cluster, restored, work_dir.path()).await? else {
+        let Some((id, newer)) = store
+            .download_log_after(former_cluster, restored, work_dir.path())
+            .await?
+        else {
             return Ok(());
         };
         self.newer_backup = Some(id);
@@ -213,7 +218,9 @@ impl UndoneChanges {
 /// conclusions and watch-list hits.
 fn lost_stops<'a>(restored: &Ledger, newer: &'a Ledger) -> Vec<(&'a Inspection, Option<Stage>)> {
     let changed = newer.inspections_from(InspectionNo(0)).filter_map(|case| {
-        let restored_stage = restored.open_inspection(&case.equipment).map(|restored_case| restored_case.stage);
+        let restored_stage = restored
+            .open_inspection(&case.equipment)
+            .map(|restored_case| restored_case.stage);
         let stopped = matches!(case.stage, Stage::UnderReview | Stage::Held | Stage::Seized);
         let has_new_blocker = || {
             let restored_blockers = restored

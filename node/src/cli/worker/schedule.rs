@@ -23,7 +23,11 @@ pub(super) fn due_job(jobs: &v1::ListJobsResponse, scheduled_ms: u64, worker_sta
     let last_good = jobs.last_good_backup.as_ref();
     let Some(last_good) = last_good.filter(|job| job.finished_at_ms >= scheduled_ms) else {
         // No backup has succeeded since the scheduled time. Request one unless the last attempt is too recent.
-        let attempt_cutoff_ms = jobs.now_ms.saturating_sub(BACKUP_RETRY_MS).max(scheduled_ms).max(worker_started_ms);
+        let attempt_cutoff_ms = jobs
+            .now_ms
+            .saturating_sub(BACKUP_RETRY_MS)
+            .max(scheduled_ms)
+            .max(worker_started_ms);
         return backup
             .is_none_or(|job| job.requested_at_ms.max(job.finished_at_ms) < attempt_cutoff_ms)
             .then_some(JobKind::Backup);

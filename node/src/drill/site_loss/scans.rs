@@ -167,10 +167,14 @@ impl Scans {
     pub(super) async fn reconcile(&mut self, sites: &Sites, standby_client: &Client) -> anyhow::Result<()> {
         use recovery_entry::Check;
         let is_scanner = |check: Check| check == Check::Scanner;
-        let premature_confirm_command = confirm_command(&open_recovery_entries(standby_client, |check| !is_scanner(check)).await?);
+        let premature_confirm_command =
+            confirm_command(&open_recovery_entries(standby_client, |check| !is_scanner(check)).await?);
         ensure!(
             !open_recovery_entries(standby_client, is_scanner).await?.is_empty()
-                && sites.run_cli(&sites.standby, OFFICERS[0], &premature_confirm_command).await.is_err(),
+                && sites
+                    .run_cli(&sites.standby, OFFICERS[0], &premature_confirm_command)
+                    .await
+                    .is_err(),
             "the freeze does not wait for the scanner's gateway"
         );
         self.gateway.start()?;

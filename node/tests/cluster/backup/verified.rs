@@ -148,7 +148,8 @@ impl Site {
     async fn announce(&self, count: u64) {
         let first = self.cluster.converged_log_head().await.size;
         let requests = Vec::from_iter(
-            (first..first + count).map(|serial| announce_request(&format!("r{serial}"), &format!("MORE{serial}"), "T9")),
+            (first..first + count)
+                .map(|serial| announce_request(&format!("r{serial}"), &format!("MORE{serial}"), "T9")),
         );
         futures::future::join_all(requests.iter().map(|request| self.cluster.announce(request))).await;
     }
@@ -253,7 +254,10 @@ async fn backup_of_a_damaged_node_either_fails_or_is_restorable() {
         "looks",
         "backup-cache",
     ] {
-        assert!(kinds.keys().any(|kind| kind.starts_with(top_dir)), "{top_dir}: {kinds:?}");
+        assert!(
+            kinds.keys().any(|kind| kind.starts_with(top_dir)),
+            "{top_dir}: {kinds:?}"
+        );
     }
     replace_with_copy(&site.path("intact-data"), &site.data_dir());
     replace_with_copy(&site.path("intact-store"), &site.path("store"));
@@ -525,6 +529,9 @@ async fn store_from_an_older_release_works_before_and_after_the_upgrade() {
                 json!([0, []])
             );
         }
-        assert_eq!(site.restore("$WORK/full").await["log_root"], directory_backup["log_root"]);
+        assert_eq!(
+            site.restore("$WORK/full").await["log_root"],
+            directory_backup["log_root"]
+        );
     }
 }

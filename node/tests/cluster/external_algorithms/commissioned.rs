@@ -21,7 +21,9 @@ async fn run_as(port: &TestSeaport, user: &str, line: &str) -> Value {
 /// Labels the first scan as suspicious, the second as unreadable, the third as containing narcotics, and the rest as
 /// clear. Returns the container numbers of the clear scans.
 fn write_labels(samples_dir: &str) -> Vec<String> {
-    let files = fs::read_dir(samples_dir).unwrap().map(|entry| entry.unwrap().file_name());
+    let files = fs::read_dir(samples_dir)
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name());
     let mut numbers = Vec::from_iter(files.filter_map(|file| Some(file.to_str()?.strip_suffix(".jpg")?.to_owned())));
     numbers.sort();
     let classes = ["suspicious,150 90 190 120", "unreadable,", "narcotics,150 90 190 120"];

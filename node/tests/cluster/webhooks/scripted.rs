@@ -92,7 +92,10 @@ async fn events_keep_their_order_and_ids_across_retries_replays_and_a_restore() 
     wait_for_state("suspended").await;
 
     let replay_before_creation = cli(&["webhook", "replay", "gate", "--from", "0"]).await;
-    assert!(replay_before_creation.stderr.contains("began at entry"), "{replay_before_creation:?}");
+    assert!(
+        replay_before_creation.stderr.contains("began at entry"),
+        "{replay_before_creation:?}"
+    );
     let replay = ["webhook", "replay", "gate", "--from", &first_entry.to_string()];
     cli(&replay).await.ok_json();
     assert_eq!(
@@ -125,8 +128,10 @@ async fn events_keep_their_order_and_ids_across_retries_replays_and_a_restore() 
     );
     let restored = respond_to_next(200).await;
     assert_eq!(restored["type"], "portcullis.event.restored");
-    assert!(restored["source"] != second_event["source"]
-        && restored["sequence"].as_str() > second_event["sequence"].as_str());
+    assert!(
+        restored["source"] != second_event["source"]
+            && restored["sequence"].as_str() > second_event["sequence"].as_str()
+    );
 }
 
 /// Backs up the node and restores it as a new cluster at the same address.

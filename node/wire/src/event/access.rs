@@ -18,7 +18,12 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             grant: Some(encode_grant(grant)),
             reason: reason.clone(),
         }),
-        Event::LoginLinkMade { name, ends: expires_at, reason, .. } => Details::LoginLinkMade(pb_event::LoginLinkMade {
+        Event::LoginLinkMade {
+            name,
+            ends: expires_at,
+            reason,
+            ..
+        } => Details::LoginLinkMade(pb_event::LoginLinkMade {
             name: name.to_string(),
             ends_at_ms: expires_at.0,
             reason: reason.clone(),

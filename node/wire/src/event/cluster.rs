@@ -50,7 +50,9 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             boot: boot.0,
             aborted: inspection_numbers(aborted),
         }),
-        Event::VersionActivated { version } => Details::VersionActivated(pb_event::VersionActivated { version: *version }),
+        Event::VersionActivated { version } => {
+            Details::VersionActivated(pb_event::VersionActivated { version: *version })
+        }
         // `incarnation` identifies the node's data directory.
         Event::NodeEnrolled {
             node,

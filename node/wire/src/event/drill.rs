@@ -24,13 +24,18 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             verdict: encode_verdict(*verdict) as i32,
             reason: reason.clone(),
         }),
-        Event::DrillMarked { mark: probe_write_id } => Details::DrillMarked(pb_event::DrillMarked { mark: *probe_write_id }),
+        Event::DrillMarked { mark: probe_write_id } => {
+            Details::DrillMarked(pb_event::DrillMarked { mark: *probe_write_id })
+        }
         Event::DrillApproved { name, plan, ends } => Details::DrillApproved(pb_event::DrillApproved {
             name: name.clone(),
             plan: plan.0.to_vec().into(),
             ends_at_ms: ends.0,
         }),
-        Event::DrillRulesSet { second_person: needs_approval, reason } => Details::DrillRulesSet(pb_event::DrillRulesSet {
+        Event::DrillRulesSet {
+            second_person: needs_approval,
+            reason,
+        } => Details::DrillRulesSet(pb_event::DrillRulesSet {
             second_person: *needs_approval,
             reason: reason.clone(),
         }),

@@ -12,7 +12,10 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             public_key: public.to_vec().into(),
             endorsed: endorsement.is_some(),
         }),
-        Event::LogKeyRetired { lost: private_key_lost, reason } => Details::LogKeyRetired(pb_event::LogKeyRetired {
+        Event::LogKeyRetired {
+            lost: private_key_lost,
+            reason,
+        } => Details::LogKeyRetired(pb_event::LogKeyRetired {
             lost: *private_key_lost,
             reason: reason.clone(),
         }),

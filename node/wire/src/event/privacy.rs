@@ -22,12 +22,14 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             held: *held,
             reason: reason.clone(),
         }),
-        Event::PrivacyRetentionSet { retention, reason } => Details::PrivacyRetentionSet(pb_event::PrivacyRetentionSet {
-            days: retention.days,
-            // The retention period for cases with a contraband find or a seizure.
-            found_days: retention.found_days,
-            reason: reason.clone(),
-        }),
+        Event::PrivacyRetentionSet { retention, reason } => {
+            Details::PrivacyRetentionSet(pb_event::PrivacyRetentionSet {
+                days: retention.days,
+                // The retention period for cases with a contraband find or a seizure.
+                found_days: retention.found_days,
+                reason: reason.clone(),
+            })
+        }
         events_outside!(Privacy) => return None,
     })
 }

@@ -36,12 +36,18 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             },
         }),
         // A cause is the reason why containers were stopped, such as a contraband find or a watch list.
-        Event::WithdrawalRequested { cause, reason, ends } => Details::WithdrawalRequested(pb_event::WithdrawalRequested {
-            cause: Some(encode_cause(cause)),
-            reason: reason.clone(),
-            ends_at_ms: ends.0,
-        }),
-        Event::CauseWithdrawn { cause, first: first_officer, reason } => Details::CauseWithdrawn(pb_event::CauseWithdrawn {
+        Event::WithdrawalRequested { cause, reason, ends } => {
+            Details::WithdrawalRequested(pb_event::WithdrawalRequested {
+                cause: Some(encode_cause(cause)),
+                reason: reason.clone(),
+                ends_at_ms: ends.0,
+            })
+        }
+        Event::CauseWithdrawn {
+            cause,
+            first: first_officer,
+            reason,
+        } => Details::CauseWithdrawn(pb_event::CauseWithdrawn {
             cause: Some(encode_cause(cause)),
             first: first_officer.to_string(),
             reason: reason.clone(),

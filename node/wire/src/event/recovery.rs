@@ -13,9 +13,15 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             restored_log_size: *size,
             restored_until_ms: until.0,
         }),
-        Event::RecoveryReported { lost, completes: fully_reported_terminal } => Details::RecoveryReported(pb_event::RecoveryReported {
+        Event::RecoveryReported {
+            lost,
+            completes: fully_reported_terminal,
+        } => Details::RecoveryReported(pb_event::RecoveryReported {
             entries: lost.iter().map(encode_lost_entry).collect(),
-            terminal: fully_reported_terminal.as_ref().map(ToString::to_string).unwrap_or_default(),
+            terminal: fully_reported_terminal
+                .as_ref()
+                .map(ToString::to_string)
+                .unwrap_or_default(),
         }),
         Event::ScannerCaughtUp { scanner } => Details::ScannerCaughtUp(pb_event::ScannerCaughtUp {
             scanner: scanner.to_string(),

@@ -21,7 +21,11 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
                 ends_at_ms: ends.0,
             })
         }
-        Event::StopLifted { key, first: requester, reason } => Details::AgencyHoldLifted(pb_event::AgencyHoldLifted {
+        Event::StopLifted {
+            key,
+            first: requester,
+            reason,
+        } => Details::AgencyHoldLifted(pb_event::AgencyHoldLifted {
             hold: Some(encode_stop_key(key)),
             first: requester.to_string(),
             reason: reason.clone(),

@@ -40,7 +40,9 @@ pub(super) fn encode(headline: &Headline) -> pb::Headline {
         reason: headline.reason(),
         status: encode_status(headline.status).into(),
         cause: cause.map(|cause| encode_reason(&cause.reason)),
-        decisive: cause.and_then(|cause| cause.decisive.as_ref()).map(encode_cited_evidence),
+        decisive: cause
+            .and_then(|cause| cause.decisive.as_ref())
+            .map(encode_cited_evidence),
         key_facts: cause
             .iter()
             .flat_map(|item| &item.key_facts)
@@ -50,7 +52,9 @@ pub(super) fn encode(headline: &Headline) -> pb::Headline {
         opaque_percent: cause.and_then(|item| item.opaque_percent),
         also_flagged: other_families.map(flagged).collect(),
         nuclides: cause.map(|cause| cause.nuclides.clone()).unwrap_or_default(),
-        control: headline.control.map_or(0, |circumstance| encode_circumstance(circumstance).into()),
+        control: headline
+            .control
+            .map_or(0, |circumstance| encode_circumstance(circumstance).into()),
         grounds: headline.grounds.iter().map(ToString::to_string).collect(),
         finds: Vec::from_iter(headline.finds.iter().map(|find| pb::headline::Find {
             family: encode_family(find.family) as i32,

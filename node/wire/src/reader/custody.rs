@@ -101,7 +101,10 @@ impl Whereabouts {
                 Some(to) if *to == self.terminal => None,
                 Some(_) => {
                     self.in_transit = false;
-                    let covers_return_trip = self.permit.take().is_some_and(|(_, covers_return_trip)| covers_return_trip);
+                    let covers_return_trip = self
+                        .permit
+                        .take()
+                        .is_some_and(|(_, covers_return_trip)| covers_return_trip);
                     self.permit = covers_return_trip.then(|| (self.terminal.clone(), false));
                     None
                 }
@@ -129,7 +132,10 @@ impl Whereabouts {
             Some((at, from)) if *at == entry => from,
             _ => &self.terminal,
         };
-        match (reader.covers_terminal(previous_terminal), reader.covers_terminal(&self.terminal)) {
+        match (
+            reader.covers_terminal(previous_terminal),
+            reader.covers_terminal(&self.terminal),
+        ) {
             (true, true) => Custody::Own,
             (false, false) => match (&self.permit, &self.cancelled_permit) {
                 (Some((to, _)), _) if reader.covers_terminal(to) => Custody::Expected,

@@ -235,7 +235,8 @@ impl Submission {
     pub fn all_findings(&self, content_findings: &[Finding]) -> Vec<Finding> {
         let mut findings = [&self.findings[..], content_findings].concat();
         let absent = self.files.iter().filter(|file| file.content.is_none());
-        let (missing_interpreted, missing_others): (Vec<_>, Vec<_>) = absent.partition(|file| file.kind.is_interpreted());
+        let (missing_interpreted, missing_others): (Vec<_>, Vec<_>) =
+            absent.partition(|file| file.kind.is_interpreted());
         let has_unreadable_finding = findings
             .iter()
             .any(|finding| finding.code == FindingCode::ScanUnreadable);

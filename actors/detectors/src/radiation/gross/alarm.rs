@@ -200,7 +200,10 @@ pub(super) fn sigmas_above_flanks(
     let (ratio, variance) = subset.log_ratio(run)?;
     let [before, after] = flanks(run, 3 * run.len(), span)?.map(|flank| {
         let (flank_ratio, flank_variance) = subset.log_ratio(&flank)?;
-        Some((ratio - flank_ratio) / (profile.dispersion * (variance + flank_variance) + systematic_error.powi(2)).sqrt())
+        Some(
+            (ratio - flank_ratio)
+                / (profile.dispersion * (variance + flank_variance) + systematic_error.powi(2)).sqrt(),
+        )
     });
     Some([before?, after?])
 }

@@ -247,12 +247,23 @@ fn series_by_energy(slices: &[TimeSlice], total: &TotalSeries, baseline: &Baseli
         }
     }
     let background_total: f64 = background_bands.iter().sum();
-    let mut cumulative_bands = vec![Series::default(); if background_total > 0.0 { background_bands.len() } else { 0 }];
+    let mut cumulative_bands = vec![
+        Series::default();
+        if background_total > 0.0 {
+            background_bands.len()
+        } else {
+            0
+        }
+    ];
     for (index, slice) in slices.iter().enumerate() {
         let expected = total.series.sum_over(&(index..index + 1)).expected;
         let mut cumulative = Tally::default();
         for (band, (series, background_counts)) in cumulative_bands.iter_mut().zip(&background_bands).enumerate() {
-            if let Some(counts) = slice.bands.get(band).filter(|_| slice.bands.len() == background_bands.len()) {
+            if let Some(counts) = slice
+                .bands
+                .get(band)
+                .filter(|_| slice.bands.len() == background_bands.len())
+            {
                 cumulative.counts += counts;
                 cumulative.expected += expected * background_counts / background_total;
             }

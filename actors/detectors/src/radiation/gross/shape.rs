@@ -163,7 +163,8 @@ impl BinnedPass {
     fn fit_load(&self) -> Fit<5> {
         let (centre, length) = self.extent(|bin| bin.level - 1.0 >= (self.highest_bin.level - 1.0) / 3.0);
         let starts = START_FLOORS.map(|floor| [floor, self.highest_bin.level - floor, centre, length, INITIAL_BLUR]);
-        let model = |response: DetectorResponse, position, [floor, load @ ..]: [f64; 5]| floor + response.load(position, load);
+        let model =
+            |response: DetectorResponse, position, [floor, load @ ..]: [f64; 5]| floor + response.load(position, load);
         self.fit(
             model,
             starts,
@@ -187,7 +188,8 @@ impl BinnedPass {
                 self.point_width.1,
             ]
         });
-        let model = |response: DetectorResponse, position, [floor, peak @ ..]: [f64; 4]| floor + response.peak(position, peak);
+        let model =
+            |response: DetectorResponse, position, [floor, peak @ ..]: [f64; 4]| floor + response.peak(position, peak);
         self.fit(
             model,
             starts,

@@ -111,7 +111,10 @@ impl Vehicle {
             parts.extend(thirds.map(|(from, to)| (from, to, shadow_depth * between(0.8, 1.1))));
             (4.8, LENGTH_M)
         } else {
-            parts.extend([(4.8, 10.9, shadow_depth * between(0.1, 0.3)), (10.9, LENGTH_M, shadow_depth * 1.05)]);
+            parts.extend([
+                (4.8, 10.9, shadow_depth * between(0.1, 0.3)),
+                (10.9, LENGTH_M, shadow_depth * 1.05),
+            ]);
             (10.9, LENGTH_M)
         };
         Self {

@@ -226,7 +226,10 @@ fn a_point_source_inside_fertiliser_is_held() {
 #[test]
 fn pass_without_empty_lane_gives_no_negative_weight() {
     let complete_pass = interpret(&NO_BACKGROUND.simulate_pass(3, &[]), &Manifest::default());
-    assert!(weight(&complete_pass) < 0 && complete_pass.ability == DetectionCapability::Clear, "{complete_pass:?}");
+    assert!(
+        weight(&complete_pass) < 0 && complete_pass.ability == DetectionCapability::Clear,
+        "{complete_pass:?}"
+    );
     // Keep only samples taken while the radioactive load was in view.
     let mut pass = NO_BACKGROUND.simulate_pass(3, &[Source::load(3.0, CAESIUM)]);
     let count = pass.samples.len();

@@ -147,5 +147,7 @@ fn bremsstrahlung(beta: Beta, kev: f64) -> f64 {
     let absorber_atomic_number = beta.stopper;
     let radiated = 3.5e-4 * absorber_atomic_number * endpoint_kev / 1_000.0 * endpoint_kev / 3.0;
     // The integral of (1 - k/E)⁴ over k is E/5.
-    100.0 * BREMSSTRAHLUNG_CORRECTION * radiated * 5.0 / endpoint_kev * libm::pow((1.0 - kev / endpoint_kev).max(0.0), 4.0) / kev
+    100.0 * BREMSSTRAHLUNG_CORRECTION * radiated * 5.0 / endpoint_kev
+        * libm::pow((1.0 - kev / endpoint_kev).max(0.0), 4.0)
+        / kev
 }

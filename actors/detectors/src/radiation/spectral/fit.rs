@@ -8,8 +8,8 @@
 use std::ops::Range;
 
 use super::model::{
-    self, FIRST_AMOUNT_INDEX, BACKGROUND_PARAMETERS, Calibration, KNOTS, Model, Prediction, SCALE, SCALE_DEVIATION, SCALE_MIN,
-    SMOOTH_FACTOR_STARTS, Source,
+    self, BACKGROUND_PARAMETERS, Calibration, FIRST_AMOUNT_INDEX, KNOTS, Model, Prediction, SCALE, SCALE_DEVIATION,
+    SCALE_MIN, SMOOTH_FACTOR_STARTS, Source,
 };
 use super::pile_up;
 use super::templates::Templates;
@@ -180,7 +180,10 @@ impl<'t> Observation<'t> {
 
     /// Like `fit`, but starts from the nuisance parameters of `from`.
     pub(super) fn refit(&self, from: &Fit, sources: Vec<(usize, f64)>) -> Fit {
-        self.optimise(from.parameters.iter().copied().take(FIRST_AMOUNT_INDEX).collect(), sources)
+        self.optimise(
+            from.parameters.iter().copied().take(FIRST_AMOUNT_INDEX).collect(),
+            sources,
+        )
     }
 
     fn optimise(&self, mut parameters: Vec<f64>, mut sources: Vec<(usize, f64)>) -> Fit {
@@ -234,7 +237,8 @@ impl<'t> Observation<'t> {
 
     /// Backtracks along `step` and returns the first point that improves the posterior, if any.
     fn line_search(&self, shapes: &[Source], from: &PosteriorPoint, step: &[f64]) -> Option<PosteriorPoint> {
-        let size = |(parameter, step): (usize, &f64)| step.abs() * if parameter < FIRST_AMOUNT_INDEX { 1.0 } else { 5.0 };
+        let size =
+            |(parameter, step): (usize, &f64)| step.abs() * if parameter < FIRST_AMOUNT_INDEX { 1.0 } else { 5.0 };
         let longest = step.iter().enumerate().map(size).fold(STEP_MAX, f64::max);
         let lengths = std::iter::successors(Some(STEP_MAX / longest), |length| Some(0.35 * length));
         let point_at = |length: f64| {

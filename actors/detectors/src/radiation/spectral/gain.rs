@@ -171,7 +171,11 @@ pub(super) fn explain(
     // The fit itself can correct a drift of one step.
     let mut drifts = vec![
         drift_from_background,
-        if drift_from_source.abs() > 1.5 * step { drift_from_source } else { 0.0 },
+        if drift_from_source.abs() > 1.5 * step {
+            drift_from_source
+        } else {
+            0.0
+        },
     ];
     drifts.dedup();
     drifts.retain(|drift| *drift != 0.0);

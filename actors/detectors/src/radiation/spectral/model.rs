@@ -148,7 +148,10 @@ pub(super) struct Prediction {
 impl Prediction {
     /// Returns the total counts of each source.
     pub(super) fn source_counts(&self) -> Vec<f64> {
-        let columns = self.derivatives.chunks_exact(self.counts.len()).skip(FIRST_AMOUNT_INDEX);
+        let columns = self
+            .derivatives
+            .chunks_exact(self.counts.len())
+            .skip(FIRST_AMOUNT_INDEX);
         columns
             .map(|column| column.iter().sum::<f64>() / AMOUNT_DEVIATION)
             .collect()
@@ -156,7 +159,12 @@ impl Prediction {
 }
 
 impl<'t> Model<'t> {
-    pub(super) fn new(templates: &'t Templates, calibration: Calibration, background: Vec<f64>, gross_counts: f64) -> Self {
+    pub(super) fn new(
+        templates: &'t Templates,
+        calibration: Calibration,
+        background: Vec<f64>,
+        gross_counts: f64,
+    ) -> Self {
         let grid = &templates.grid;
         let tilt = grid.centres_kev().zip(&background);
         let tilt = tilt.map(|(kev, counts)| TILT_DEVIATION * 0.5 * libm::log(kev / 250.0) * counts);
@@ -318,15 +326,18 @@ impl<'t> Model<'t> {
         );
         for line in &source.lines {
             let kev = line.kev * (1.0 + gain_deviation * parameters[GAIN]) + offset_deviation * parameters[OFFSET];
-            let log_width =
-                width_deviation * parameters[WIDTH] + slope_deviation * line.log_relative_energy * parameters[WIDTH_SLOPE];
+            let log_width = width_deviation * parameters[WIDTH]
+                + slope_deviation * line.log_relative_energy * parameters[WIDTH_SLOPE];
             let intrinsic_sigma = line.sigma_kev * libm::exp(log_width.clamp(-2.0, 2.0));
             // Channel width broadens a peak. A peak much narrower than a bin would also give the fit no gradient.
             let sigma = libm::hypot(
                 intrinsic_sigma,
                 (0.4 * calibration.channel_kev).max(MIN_SIGMA_BINS * grid.width_kev(line.kev)),
             );
-            let (counts, intrinsic_fraction) = (amount * line.count_fraction, intrinsic_sigma * intrinsic_sigma / (sigma * sigma));
+            let (counts, intrinsic_fraction) = (
+                amount * line.count_fraction,
+                intrinsic_sigma * intrinsic_sigma / (sigma * sigma),
+            );
             for peak_bin in peak::bin_shares(grid, kev, sigma) {
                 let (d_centre, d_width) = (
                     counts * peak_bin.centre_derivative,

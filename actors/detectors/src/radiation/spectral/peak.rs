@@ -16,7 +16,9 @@ static NORMAL_TABLE: LazyLock<Vec<(f64, f64)>> = LazyLock::new(|| {
         let density = libm::exp(-0.5 * z * z) / libm::sqrt(std::f64::consts::TAU);
         (0.5 * libm::erfc(-z / std::f64::consts::SQRT_2), density)
     };
-    (0..=(2.0 * CUTOFF_SIGMAS * STEPS_PER_SIGMA) as usize).map(cdf_and_pdf).collect()
+    (0..=(2.0 * CUTOFF_SIGMAS * STEPS_PER_SIGMA) as usize)
+        .map(cdf_and_pdf)
+        .collect()
 });
 
 /// The contribution of a unit-area peak to one bin.

@@ -28,7 +28,11 @@ pub(super) fn sum<'s>(slices: impl IntoIterator<Item = &'s Slice>) -> Option<Sli
 /// Returns up to two windows worth fitting separately: the window that differs most from the background, and the window
 /// that differs most from any mix of the background and the whole pass. A constant source yields no windows, so it is
 /// fitted once, with all counts.
-pub(super) fn anomalous_windows(one_second_slices: &[Slice], whole_pass: &Slice, background: &SpectralBackground) -> Vec<Slice> {
+pub(super) fn anomalous_windows(
+    one_second_slices: &[Slice],
+    whole_pass: &Slice,
+    background: &SpectralBackground,
+) -> Vec<Slice> {
     if one_second_slices.len() < 2 * WINDOW_SECONDS {
         return Vec::new();
     }
@@ -46,7 +50,11 @@ pub(super) fn anomalous_windows(one_second_slices: &[Slice], whole_pass: &Slice,
             .collect();
         // A vehicle can suppress the background, but never raise it.
         let scale = counts.iter().sum::<f64>() / expected.iter().sum::<f64>().max(1.0);
-        let scale = if source_strength > 0.0 { scale } else { scale.min(live_time_fraction) };
+        let scale = if source_strength > 0.0 {
+            scale
+        } else {
+            scale.min(live_time_fraction)
+        };
         let deviations = counts
             .iter()
             .zip(&expected)
@@ -55,7 +63,8 @@ pub(super) fn anomalous_windows(one_second_slices: &[Slice], whole_pass: &Slice,
     };
     let best_window = |score: &dyn Fn(&Slice) -> f64, threshold: f64| {
         let best = windows.iter().map(score).enumerate().max_by(|a, b| a.1.total_cmp(&b.1));
-        best.filter(|(_, score)| *score > threshold).map(|(start_second, _)| start_second)
+        best.filter(|(_, score)| *score > threshold)
+            .map(|(start_second, _)| start_second)
     };
     let strongest = best_window(
         &|window| max_excess_sigmas(window, 0.0),
@@ -87,13 +96,22 @@ fn bands(counts: &[f64]) -> Vec<f64> {
 
 /// Returns whether the count rate peaks sharply enough to indicate a point source, alone or within a radioactive load.
 pub(super) fn has_point_source(one_second_slices: &[Slice], background: &SpectralBackground) -> bool {
-    let net_cps: Vec<f64> = one_second_slices.iter().map(|slice| slice.cps() - background.cps()).collect();
+    let net_cps: Vec<f64> = one_second_slices
+        .iter()
+        .map(|slice| slice.cps() - background.cps())
+        .collect();
     // A median-of-three filter removes single-sample bursts.
     let median = |three: &[f64]| three[0].max(three[1]).min(three[0].min(three[1]).max(three[2]));
     let net_cps: Vec<f64> = net_cps.windows(3).map(median).collect();
     let height = net_cps.iter().copied().fold(0.0, f64::max);
-    let live_s = one_second_slices.iter().map(|slice| slice.live_s).sum::<f64>() / one_second_slices.len().max(1) as f64;
+    let live_s =
+        one_second_slices.iter().map(|slice| slice.live_s).sum::<f64>() / one_second_slices.len().max(1) as f64;
     let deviation = libm::sqrt((height + background.cps()) / live_s);
-    let width_at = |height_fraction: f64| net_cps.iter().filter(|net_cps| **net_cps > height_fraction * height).count() as f64;
+    let width_at = |height_fraction: f64| {
+        net_cps
+            .iter()
+            .filter(|net_cps| **net_cps > height_fraction * height)
+            .count() as f64
+    };
     height > MIN_HEIGHT_SIGMAS * deviation && width_at(0.8) < MAX_POINT_WIDTH_RATIO * width_at(0.2)
 }

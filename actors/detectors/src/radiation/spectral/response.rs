@@ -157,16 +157,24 @@ impl Detector {
     pub(super) fn photon_response(&self, grid: &Grid, kev: f64) -> (Vec<(f64, f64)>, Vec<f64>) {
         let detected = self.interaction_probability(kev);
         let full_energy_fraction = self.photopeak_fraction(kev, 6);
-        let single_scatter = (1.0 - self.reinteraction_probability(kev - mean_energy_transfer_kev(kev))).min(1.0 - full_energy_fraction);
+        let single_scatter =
+            (1.0 - self.reinteraction_probability(kev - mean_energy_transfer_kev(kev))).min(1.0 - full_energy_fraction);
         let multiple_scatter = (1.0 - full_energy_fraction - single_scatter).max(0.0);
         let mut peaks = vec![(kev, detected * full_energy_fraction)];
         if kev > 2.0 * ELECTRON_KEV + 500.0 {
             // Pair production: one or both annihilation photons escape. At these energies, pair production is the total
             // cross-section minus scattering.
-            let pair_production_fraction = 1.0 - self.material.scattering_attenuation(kev) / self.material.total_attenuation(kev);
+            let pair_production_fraction =
+                1.0 - self.material.scattering_attenuation(kev) / self.material.total_attenuation(kev);
             let escape = 1.0 - self.reinteraction_probability(ELECTRON_KEV);
-            peaks.push((kev - ELECTRON_KEV, detected * pair_production_fraction * escape * (1.0 - escape)));
-            peaks.push((kev - 2.0 * ELECTRON_KEV, detected * pair_production_fraction * escape * escape * 0.5));
+            peaks.push((
+                kev - ELECTRON_KEV,
+                detected * pair_production_fraction * escape * (1.0 - escape),
+            ));
+            peaks.push((
+                kev - 2.0 * ELECTRON_KEV,
+                detected * pair_production_fraction * escape * escape * 0.5,
+            ));
         }
         let mut continuum = vec![0.0; grid.bins()];
         let total_cross_section = attenuation::klein_nishina_total(kev);
@@ -179,7 +187,8 @@ impl Detector {
             let to = high.min(compton_edge_kev);
             if *low < to {
                 let middle = 0.5 * (low + to);
-                *bin += detected * single_scatter * attenuation::klein_nishina(kev, middle) / total_cross_section * (to - low);
+                *bin += detected * single_scatter * attenuation::klein_nishina(kev, middle) / total_cross_section
+                    * (to - low);
             }
             // Multiple scattering fills the range from the middle of the continuum to the photopeak.
             let from = low.max(0.5 * compton_edge_kev);

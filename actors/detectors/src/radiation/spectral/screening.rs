@@ -195,7 +195,9 @@ impl<'r> RigidFit<'r> {
 
     /// Returns half the deviance, approximated to third order.
     fn misfit(&mut self, shape: &[f64], scale: f64, source_counts: f64) -> f64 {
-        self.reweight(shape, scale, source_counts, |expected, counts| (2.0 * expected + counts) / 3.0);
+        self.reweight(shape, scale, source_counts, |expected, counts| {
+            (2.0 * expected + counts) / 3.0
+        });
         0.5 * weighted_dot(&self.weights, &self.residuals, &self.residuals)
     }
 
@@ -207,10 +209,12 @@ impl<'r> RigidFit<'r> {
             let (curvature, cross_term) = (dot(shape, shape).max(f64::MIN_POSITIVE), dot(shape, self.background));
             let slope = dot(shape, &self.residuals);
             let prior = 1.0 / (SCALE_DEVIATION * SCALE_DEVIATION);
-            let scale_slope = dot(self.background, &self.residuals) - cross_term * slope / curvature - prior * (scale - 1.0);
+            let scale_slope =
+                dot(self.background, &self.residuals) - cross_term * slope / curvature - prior * (scale - 1.0);
             let scale_curvature = dot(self.background, self.background) - cross_term * cross_term / curvature + prior;
             let next_scale = (scale + scale_slope / scale_curvature).clamp(SCALE_MIN, 1.0);
-            source_counts = (source_counts + (slope - cross_term * (next_scale - scale)) / curvature).max(0.2 * source_counts);
+            source_counts =
+                (source_counts + (slope - cross_term * (next_scale - scale)) / curvature).max(0.2 * source_counts);
             scale = next_scale;
         }
         (self.misfit(shape, scale, source_counts), source_counts)

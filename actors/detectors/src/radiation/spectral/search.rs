@@ -54,9 +54,15 @@ impl Observation<'_> {
         let mut chosen: Vec<Candidate> = Vec::new();
         let scores: [fn(&Candidate) -> f64; 2] = [|entry| entry.shape_score, |entry| entry.peaks_score];
         for score in scores {
-            let score_after_penalty = |entry: &Candidate| score(entry) - self.templates().rarity_penalty(entry.template);
-            for candidate in best_per_nuclide(self, &candidates, score_after_penalty).into_iter().take(limit) {
-                if score_after_penalty(&candidate) > min_score && chosen.iter().all(|other| other.template != candidate.template) {
+            let score_after_penalty =
+                |entry: &Candidate| score(entry) - self.templates().rarity_penalty(entry.template);
+            for candidate in best_per_nuclide(self, &candidates, score_after_penalty)
+                .into_iter()
+                .take(limit)
+            {
+                if score_after_penalty(&candidate) > min_score
+                    && chosen.iter().all(|other| other.template != candidate.template)
+                {
                     chosen.push(candidate);
                 }
             }

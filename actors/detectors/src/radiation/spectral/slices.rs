@@ -138,11 +138,7 @@ impl SpectrumReader {
                 Ok(None) => {}
                 Ok(Some(CachedCalibration { rebinning, .. })) => {
                     self.accepted += 1;
-                    self.has_counts = self.has_counts
-                        || spectrum
-                            .counts
-                            .iter()
-                            .any(|count| *count > 0);
+                    self.has_counts = self.has_counts || spectrum.counts.iter().any(|count| *count > 0);
                     if self.spectrometers.len() < DETECTORS_MAX && !self.spectrometers.contains(&detector.name) {
                         self.spectrometers.insert(detector.name.clone());
                     }

@@ -152,7 +152,11 @@ fn pass_without_source_has_small_negative_weight() {
         );
         assert_eq!(interpreter.progress().ability, DetectionCapability::Clear);
         // `Shielded` means inconclusive, which the result is until the pass has ended.
-        assert!(steps[..40].iter().all(|step| step.ability == DetectionCapability::Shielded));
+        assert!(
+            steps[..40]
+                .iter()
+                .all(|step| step.ability == DetectionCapability::Shielded)
+        );
         let scale = interpreter.explanation().unwrap().background_scale;
         assert!((0.85..0.95).contains(&scale), "{scale}");
         assert!(
@@ -171,7 +175,11 @@ fn distinguishes_uranium_from_potash_at_equal_counts() {
         let (potash_explanation, uranium_explanation) = (potash.explanation().unwrap(), uranium.explanation().unwrap());
         assert_eq!(potash_explanation.class, NuclideClass::Norm, "{potash_explanation:?}");
         assert!(potash_explanation.identifies("K40"));
-        assert_eq!(uranium_explanation.class, NuclideClass::SpecialNuclear, "{uranium_explanation:?}");
+        assert_eq!(
+            uranium_explanation.class,
+            NuclideClass::SpecialNuclear,
+            "{uranium_explanation:?}"
+        );
         assert!(uranium_explanation.identifies("U235"));
         assert!(weight(&uranium) > weight(&potash) + 15_000);
     }
@@ -225,7 +233,11 @@ fn potassium_is_explained_only_by_matching_declared_goods() {
 
 /// Simulates a 40-second pass with 35 % background suppression. `source_cps` returns the spectra of two sources for
 /// each second, such as a radioactive load and a point source.
-fn run_long_pass(seed: u64, manifest: Option<&Manifest>, source_cps: impl Fn(f64) -> [Vec<f64>; 2]) -> SpectralInterpreter {
+fn run_long_pass(
+    seed: u64,
+    manifest: Option<&Manifest>,
+    source_cps: impl Fn(f64) -> [Vec<f64>; 2],
+) -> SpectralInterpreter {
     let mut noise = TestRng(seed);
     let suppressed = ambient_spectrum(0.65 * BACKGROUND_CPS);
     let mut interpreter = SpectralInterpreter::new(Some(background()), manifest, 40);
@@ -364,7 +376,10 @@ fn pass_without_spectra_is_inconclusive() {
         interpreter.finish();
         interpreter.interpretation()
     };
-    assert_eq!((result.weights, result.ability), (Weights::ZERO, DetectionCapability::Shielded));
+    assert_eq!(
+        (result.weights, result.ability),
+        (Weights::ZERO, DetectionCapability::Shielded)
+    );
     assert!(finding_codes(&interpreter).contains(&FindingCode::SpectrumMissing));
 }
 

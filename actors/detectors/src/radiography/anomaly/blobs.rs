@@ -64,7 +64,10 @@ struct BlobSearch<'a> {
 
 /// Returns the blobs in the scene, sorted by descending score.
 pub(in crate::radiography) fn find(scene: &Scene, declared_empty: bool) -> Vec<Blob> {
-    let (search, half_stack) = (BlobSearch::new(scene, declared_empty), scene.mm_to_cells(HALF_STACK_SIZE_MM));
+    let (search, half_stack) = (
+        BlobSearch::new(scene, declared_empty),
+        scene.mm_to_cells(HALF_STACK_SIZE_MM),
+    );
     let mass = &search.mass;
     // Two contrast maps are searched. The top-hat transform (the image minus its morphological opening) outlines an
     // object however thick the goods around it are, but mistakes a cluster of objects for a stack of goods. The second
@@ -99,7 +102,10 @@ pub(in crate::radiography) fn find(scene: &Scene, declared_empty: bool) -> Vec<B
 
 impl<'a> BlobSearch<'a> {
     fn new(scene: &'a Scene, declared_empty: bool) -> Self {
-        let (mass, goods_threshold) = (smoothed(&scene.mass), (!declared_empty).then_some(scene.goods_threshold));
+        let (mass, goods_threshold) = (
+            smoothed(&scene.mass),
+            (!declared_empty).then_some(scene.goods_threshold),
+        );
         let sampled_columns = || (TEXTURE_STEP..mass.columns).step_by(3);
         let row_median = |row| {
             median(
@@ -234,7 +240,9 @@ fn outline(contrast_map: &Field, peak: (usize, usize), level: f32, radius: usize
     let mut visited = vec![false; (2 * radius + 1).pow(2)];
     visited[index(peak)] = true;
     while let Some(&(column, row)) = cells.get(next) {
-        if column.abs_diff(peak.0).max(row.abs_diff(peak.1)) == radius || contrast_map.at(column, row) > 1.1 * peak_height {
+        if column.abs_diff(peak.0).max(row.abs_diff(peak.1)) == radius
+            || contrast_map.at(column, row) > 1.1 * peak_height
+        {
             return None;
         }
         next += 1;
@@ -245,7 +253,9 @@ fn outline(contrast_map: &Field, peak: (usize, usize), level: f32, radius: usize
             (column, row.wrapping_sub(1)),
             (column, row + 1),
         ] {
-            let inside = cell.0 < contrast_map.columns && cell.1 < contrast_map.rows && contrast_map.at(cell.0, cell.1) >= level * peak_height;
+            let inside = cell.0 < contrast_map.columns
+                && cell.1 < contrast_map.rows
+                && contrast_map.at(cell.0, cell.1) >= level * peak_height;
             if inside && !std::mem::replace(&mut visited[index(cell)], true) {
                 cells.push(cell);
             }

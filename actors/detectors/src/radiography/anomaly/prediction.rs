@@ -58,7 +58,11 @@ pub(super) fn predict_mass(scene: &Scene) -> Field {
             STRETCHED_MISFIT_MAX * misfit(&prediction) - misfit(&height_adjusted)
         })
         .collect();
-    let benefit = |column: Option<usize>| column.and_then(|at| stretch_benefits.get(at).copied()).unwrap_or(f32::NAN);
+    let benefit = |column: Option<usize>| {
+        column
+            .and_then(|at| stretch_benefits.get(at).copied())
+            .unwrap_or(f32::NAN)
+    };
     let mut votes = SortedWindow::default();
     (0..VOTE_RADIUS).for_each(|column| votes.replace(f32::NAN, benefit(Some(column))));
     for (column, cells) in prediction.values.chunks_mut(mass.rows).enumerate() {

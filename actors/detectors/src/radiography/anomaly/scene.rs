@@ -69,7 +69,9 @@ impl Scene {
         }
         let mass = Field::from_fn(end - first_column, rows, |column, row| {
             let areal_mass = grid.areal_mass(first_column + column, row, 0);
-            areal_mass.map_or(f32::NAN, |areal_mass| (grey_depth.stabilise(areal_mass) - load.wall_mass) as f32)
+            areal_mass.map_or(f32::NAN, |areal_mass| {
+                (grey_depth.stabilise(areal_mass) - load.wall_mass) as f32
+            })
         });
         let distance_to_end = |column: usize| {
             let interior = grid
@@ -119,7 +121,12 @@ impl Scene {
         );
         let [top_left, top_right, bottom_right, bottom_left] =
             grid.pixel_corners([left, window.rows.start, right, window.rows.end].map(|cells| cells as f64));
-        [top_left.0.min(bottom_left.0), top_left.1.min(top_right.1), top_right.0.max(bottom_right.0), bottom_right.1.max(bottom_left.1)]
+        [
+            top_left.0.min(bottom_left.0),
+            top_left.1.min(top_right.1),
+            top_right.0.max(bottom_right.0),
+            bottom_right.1.max(bottom_left.1),
+        ]
     }
 
     /// Returns whether the beam failed to penetrate a cell.

@@ -69,8 +69,9 @@ impl Slab {
         let (picture, evaporator_mass) = (&bulkhead.picture, bulkhead.evaporator_mass());
         let width = ((STRIP_WIDTH * bulkhead.depth as f32).round() as usize).max(3);
         let min_relative_mass = |columns: Range<usize>, row: usize| picture.row_min(columns, row) / evaporator_mass;
-        let cargo_space_mass =
-            Vec::from_iter((0..picture.rows).map(|row| min_relative_mass(scale_range(CARGO_SPACE_DEPTHS, bulkhead.depth), row)));
+        let cargo_space_mass = Vec::from_iter(
+            (0..picture.rows).map(|row| min_relative_mass(scale_range(CARGO_SPACE_DEPTHS, bulkhead.depth), row)),
+        );
         let wall_mass = quantile(&mut cargo_space_mass.clone(), 0.1);
         let excess = |column: usize, row: usize, mass_at_evaporator_height: f32| {
             let (depth, height) = (column as f32 / bulkhead.depth as f32, row as f32 / picture.rows as f32);
@@ -88,8 +89,10 @@ impl Slab {
                 baseline += interpolate(&CARGO_OVERLAP, depth);
             }
             if depth < COMPRESSOR_MAX_DEPTH {
-                baseline =
-                    baseline.max(MAX_COMPRESSOR_MASS_RATIO * min_relative_mass(scale_range(COMPRESSOR_CORE_DEPTHS, bulkhead.depth), row));
+                baseline = baseline.max(
+                    MAX_COMPRESSOR_MASS_RATIO
+                        * min_relative_mass(scale_range(COMPRESSOR_CORE_DEPTHS, bulkhead.depth), row),
+                );
             } else if depth >= BULKHEAD_MIN_DEPTH {
                 baseline = baseline.max(MAX_BULKHEAD_MASS_RATIO * mass_at_evaporator_height);
             }

@@ -49,19 +49,28 @@ impl Contents {
         let baselines = row_baselines(scene);
         let (end_columns, rail_rows) = scene.mm_to_cells((END_MARGIN_MM, RAIL_MARGIN_MM));
         let excess = |column: usize, row: usize| mass.at(column, row) - baselines[row];
-        let (min_size_mm, min_size_on_frame_mm) = ((MIN_GOODS_SIZE_MM, MIN_GOODS_SIZE_MM), (2.0 * MIN_GOODS_SIZE_MM, MIN_HEIGHT_ON_FRAME_MM));
+        let (min_size_mm, min_size_on_frame_mm) = (
+            (MIN_GOODS_SIZE_MM, MIN_GOODS_SIZE_MM),
+            (2.0 * MIN_GOODS_SIZE_MM, MIN_HEIGHT_ON_FRAME_MM),
+        );
         let between_ends = |column: usize| scene.distance_to_end[column] >= end_columns;
         let mut parts = mass.solid_regions(scene.mm_to_cells(min_size_mm), |column, row| {
-            between_ends(column) && row >= rail_rows && row + rail_rows < mass.rows && excess(column, row) > MIN_GOODS_EXCESS
+            between_ends(column)
+                && row >= rail_rows
+                && row + rail_rows < mass.rows
+                && excess(column, row) > MIN_GOODS_EXCESS
         });
-        parts.extend(mass.solid_regions(scene.mm_to_cells(min_size_on_frame_mm), |column, row| {
-            between_ends(column) && row + rail_rows >= mass.rows && excess(column, row) > MIN_EXCESS_ON_FRAME
-        }));
+        parts.extend(
+            mass.solid_regions(scene.mm_to_cells(min_size_on_frame_mm), |column, row| {
+                between_ends(column) && row + rail_rows >= mass.rows && excess(column, row) > MIN_EXCESS_ON_FRAME
+            }),
+        );
         let cells = parts.iter().flat_map(|part| &part.cells);
         let sum: f32 = cells.map(|&(column, row)| excess(column, row)).sum();
         // A thin layer across the whole floor forms no region, but it still shows in the total mass if the image has
         // raw, high-resolution grey levels.
-        let total_is_significant = scene.grey_depth == GreyDepth::Fine && load.goods_kg > MAX_FLOOR_KG + 4.0 * load.sigma_kg;
+        let total_is_significant =
+            scene.grey_depth == GreyDepth::Fine && load.goods_kg > MAX_FLOOR_KG + 4.0 * load.sigma_kg;
         let total_kg = if total_is_significant { load.goods_kg } else { 0.0 };
         Self {
             kg: (f64::from(sum) * scene.cell_cm2() / 1_000.0).max(total_kg),
@@ -89,8 +98,16 @@ fn row_baselines(scene: &Scene) -> Vec<f32> {
     let (_, floor_rows) = scene.mm_to_cells((0.0, FLOOR_MM));
     let baseline = |(row, level): (usize, &f32)| {
         let on_floor = scene.view == View::Side && row + floor_rows >= mass.rows;
-        let max_structure_excess = if on_floor { MIN_EXCESS_ON_FRAME } else { MIN_GOODS_EXCESS };
-        if *level > wall_level + max_structure_excess { wall_level } else { *level }
+        let max_structure_excess = if on_floor {
+            MIN_EXCESS_ON_FRAME
+        } else {
+            MIN_GOODS_EXCESS
+        };
+        if *level > wall_level + max_structure_excess {
+            wall_level
+        } else {
+            *level
+        }
     };
     levels.iter().enumerate().map(baseline).collect()
 }

@@ -75,8 +75,8 @@ impl<'a> Marks<'a> {
                 (0.0..bounds_mm[axis + 2]).contains(&(existing[axis] + existing[axis + 2] / 2.0 - bounds_mm[axis]))
             })
         };
-        let already_marked =
-            self.overlaps(scene.bounds_mm(&middle)) || self.entries.iter().any(|(existing, _)| is_centred_in_blob(existing));
+        let already_marked = self.overlaps(scene.bounds_mm(&middle))
+            || self.entries.iter().any(|(existing, _)| is_centred_in_blob(existing));
         if self.entries.len() < self.limit && !already_marked {
             let opaque = middle.cells().all(|cell| scene.is_dark(grid, cell));
             self.entries.push((

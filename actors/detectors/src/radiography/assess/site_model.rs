@@ -179,10 +179,19 @@ pub(super) fn corroborate_with_rules(
             && rules::is_suspect(anomaly, analysis)
             && marks.overlaps(analysis.scene.bounds_mm(&anomaly.window))
     };
-    let corroborated: Vec<&Anomaly> = analysis.search_results.anomalies.iter().filter(is_corroborated).collect();
+    let corroborated: Vec<&Anomaly> = analysis
+        .search_results
+        .anomalies
+        .iter()
+        .filter(is_corroborated)
+        .collect();
     let mut raised_weight = None;
     for family in [ThreatFamily::Narcotics, ThreatFamily::Explosives] {
-        let rule_weight = log_ratio_to_weight(rules::log_ratio_for_anomalies(corroborated.iter().copied(), family, analysis));
+        let rule_weight = log_ratio_to_weight(rules::log_ratio_for_anomalies(
+            corroborated.iter().copied(),
+            family,
+            analysis,
+        ));
         if rule_weight > weights[family.index()].unwrap_or(0).max(0) {
             weights[family.index()] = Some(rule_weight);
             raised_weight = Some(rule_weight);

@@ -106,8 +106,9 @@ impl Bulkhead {
             motor_contrast,
             edge_contrast,
         };
-        (motor_contrast >= LIKELY_MOTOR_CONTRAST || (edge_contrast >= LIKELY_EDGE_CONTRAST && found.has_plausible_core_mass()))
-            .then_some(found)
+        (motor_contrast >= LIKELY_MOTOR_CONTRAST
+            || (edge_contrast >= LIKELY_EDGE_CONTRAST && found.has_plausible_core_mass()))
+        .then_some(found)
     }
 
     /// Returns whether the evidence is strong enough to accept an undeclared reefer unit.
@@ -248,7 +249,8 @@ fn edge_strength(log_mass: &Field, depth: usize) -> f32 {
         let fall = mean(depth - 2..depth + 1) - log_mass.row_min(depth + 2..depth + 5, row);
         let rise = log_mass.row_min(depth + 1..depth + 8, row) - mean(depth - 6..depth - 1);
         let adjoins_unit = log_mass.row_min(depth - 6..depth + 1, row) > min_unit_log_mass;
-        fall.max(if adjoins_unit { RISING_EDGE_WEIGHT * rise } else { 0.0 }).max(0.0)
+        fall.max(if adjoins_unit { RISING_EDGE_WEIGHT * rise } else { 0.0 })
+            .max(0.0)
     };
     rows.clone().map(step).sum::<f32>() / rows.len().max(1) as f32
 }

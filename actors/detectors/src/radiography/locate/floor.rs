@@ -80,10 +80,11 @@ pub(super) fn find(
     let row_at_fraction = |fraction: f64, total: usize| (fraction * total as f64).round() as usize;
     let plausible_decks = row_at_fraction(MIN_DECK_POSITION, underside)..underside;
     let deck_rows = find_deck_rows(raster, skyline, frame, combined_columns, &plausible_decks);
-    let reported_row =
-        reported_floor(raster, frame, columns).filter(|reported_row| (underside / 2..=underside + 3).contains(reported_row));
+    let reported_row = reported_floor(raster, frame, columns)
+        .filter(|reported_row| (underside / 2..=underside + 3).contains(reported_row));
     if let Some(reported_row) = reported_row {
-        let reported_reaches_deck = view == View::Side && deck_rows.iter().max().is_some_and(|deck| reported_row + 1 >= *deck);
+        let reported_reaches_deck =
+            view == View::Side && deck_rows.iter().max().is_some_and(|deck| reported_row + 1 >= *deck);
         match profile.step_near(reported_row) {
             Some(step) if step != reported_row => return Some((step, FloorSource::Detected)),
             None if reported_reaches_deck => {}
@@ -230,7 +231,9 @@ impl<'a> Profile<'a> {
             self.low_quantiles.get(row..row + rows)?,
         );
         let floor_mass_range = above + STEP_MIN..MAX_UNOBSTRUCTED_MASS;
-        band.iter().all(|areal_mass| floor_mass_range.contains(areal_mass)).then_some(row - rows / 2)
+        band.iter()
+            .all(|areal_mass| floor_mass_range.contains(areal_mass))
+            .then_some(row - rows / 2)
     }
 
     /// Returns the floor's edge if it is visible near the reported row.
@@ -240,7 +243,9 @@ impl<'a> Profile<'a> {
     fn step_near(&self, reported: usize) -> Option<usize> {
         let [tolerance, band] = [REPORTED_TOLERANCE_MM, BAND_MM].map(|mm| mm_to_cells(mm, self.raster.cell_mm().1));
         let first = if self.low_quantiles.len() > reported + 2 * tolerance {
-            let light_rows = (1..=band).take_while(|rows_above| self.low_quantiles[reported.saturating_sub(*rows_above)] < MAX_FLOOR_BAND_MASS);
+            let light_rows = (1..=band).take_while(|rows_above| {
+                self.low_quantiles[reported.saturating_sub(*rows_above)] < MAX_FLOOR_BAND_MASS
+            });
             reported.saturating_sub(light_rows.count().max(tolerance))
         } else if self.low_quantiles.len() > reported + 1 {
             // Without a chassis, the rows below the reported row are the floor itself.
@@ -270,7 +275,9 @@ impl<'a> Profile<'a> {
             )
         };
         let (first, last) = rows.into_inner();
-        let Some(mass_above) = load_mass(first - 1) else { return first };
+        let Some(mass_above) = load_mass(first - 1) else {
+            return first;
+        };
         let steady_mass_range = THINNING_RATIO * mass_above..mass_above + STEP_MIN + STEP_SHARE * mass_above;
         (first..last)
             .find(|row| load_mass(*row).is_none_or(|mass| !steady_mass_range.contains(&mass)))

@@ -234,8 +234,9 @@ impl ContainerBody {
             0..roof.columns.start.saturating_sub(1),
             roof.columns.end + 1..raster.columns(),
         ];
-        let is_padded =
-            |end: usize| view == View::Side && !posts[end] && posts[1 - end] && skyline.is_blank(columns_beyond_end[end].clone());
+        let is_padded = |end: usize| {
+            view == View::Side && !posts[end] && posts[1 - end] && skyline.is_blank(columns_beyond_end[end].clone())
+        };
         // The beam may switch on just as the first corner post reaches it. The container is then complete, although no
         // air is visible before it.
         let starts_at_post = view == View::Side

@@ -250,7 +250,8 @@ impl ContainerEnd<'_> {
         let cell_mm = self.raster.cell_mm().0;
         // Include one extra column, since the bulkhead may straddle two.
         let depth = bulkhead.unwrap_or(mm_to_cells(DEFAULT_DEPTH_MM, cell_mm)) + 2;
-        let (post_columns, Range { start, end }) = ((END_FRAME_MIN_MM / cell_mm).ceil() as usize, self.body.columns.clone());
+        let (post_columns, Range { start, end }) =
+            ((END_FRAME_MIN_MM / cell_mm).ceil() as usize, self.body.columns.clone());
         ReeferUnit {
             side: self.side,
             columns: match self.side {

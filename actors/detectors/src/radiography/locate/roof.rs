@@ -111,7 +111,9 @@ impl Skyline {
             .skip(band_width)
             .map(|column| self.tops[column] == Top::Row(0));
         band_width += usize::from((reaches_top_row.next(), reaches_top_row.next()) == (Some(true), Some(false)));
-        columns_inwards.take(band_width).for_each(|column| self.tops[column] = Top::Missing);
+        columns_inwards
+            .take(band_width)
+            .for_each(|column| self.tops[column] = Top::Missing);
     }
 
     /// Returns whether `columns` show nothing, not even a chassis.
@@ -283,7 +285,8 @@ impl Roof {
                 .reduce(f32::max)
         };
         let median_rail = quantile(sample_columns(&self.columns).filter_map(rail_mass), 0.5)?;
-        let is_outlier = |rail_mass: f32| rail_mass > CASTING_RATIO * median_rail || rail_mass * CASTING_RATIO < median_rail;
+        let is_outlier =
+            |rail_mass: f32| rail_mass > CASTING_RATIO * median_rail || rail_mass * CASTING_RATIO < median_rail;
         let (middle, radius) = (
             start.midpoint(end),
             (JOINT_OFF_CENTRE * self.columns.len() as f64) as usize,
@@ -292,7 +295,8 @@ impl Roof {
             .filter(|column| rail_mass(*column).is_some_and(is_outlier))
             .collect();
         let (first, last) = (*joint.first()?, *joint.last()?);
-        let is_plausible_joint = joint.len() * 2 > last - first && JOINT_MM.contains(&((last + 1 - first) as f64 * cell_mm));
+        let is_plausible_joint =
+            joint.len() * 2 > last - first && JOINT_MM.contains(&((last + 1 - first) as f64 * cell_mm));
         let split = first.midpoint(last + 1);
         let part = |columns, ends_visible| Self {
             frame: self.frame,

@@ -196,7 +196,10 @@ fn map_pixels(strips: &mut [ImageStrip], change: impl Fn(u32, u16) -> u16) {
 fn load_excludes_cab_chassis_roof_and_floor() {
     let pass = Drawing::truck().with_cab().scan();
     pass.assert_container(0, FRONT..DOORS, 3);
-    assert_eq!((pass.ability(), pass.outline().boxes.len()), (DetectionCapability::Clear, 1));
+    assert_eq!(
+        (pass.ability(), pass.outline().boxes.len()),
+        (DetectionCapability::Clear, 1)
+    );
     assert!(pass.load().goods_kg.abs() < 50.0, "{:?}", pass.load());
     let located = pass.finding_detail(FindingCode::ContainerLocated);
     assert_eq!(located.unwrap(), "6.1 m container (pixels 399,60 to 1008,297)");
@@ -507,7 +510,12 @@ fn dead_rows_are_interpolated_whether_dark_stuck_or_reported() {
             air: air.collect(),
         });
     }
-    for strips in [stuck_at(0), stuck_at(20_000), stuck_at(TRANSMISSION_FULL), dead_in_calibration] {
+    for strips in [
+        stuck_at(0),
+        stuck_at(20_000),
+        stuck_at(TRANSMISSION_FULL),
+        dead_in_calibration,
+    ] {
         let pass = FinishedPass::new(&strips, "22G1");
         assert!(pass.finding_detail(FindingCode::RowsDead).unwrap().starts_with("4 of "));
         assert_eq!(pass.ability(), DetectionCapability::Clear);
@@ -541,7 +549,10 @@ fn eight_bit_load_counts_as_penetrated_unless_fully_black() {
         FinishedPass::new(&strips, "22G1")
     };
     let (faint, steady) = (with_grey(|row| u16::from(row % 3 == 0)), with_grey(|_| 1));
-    assert_eq!((faint.ability(), faint.load().dark_fraction), (DetectionCapability::Clear, 0.0));
+    assert_eq!(
+        (faint.ability(), faint.load().dark_fraction),
+        (DetectionCapability::Clear, 0.0)
+    );
     // A zero pixel represents half a grey level, rather than the 16-bit penetration limit.
     let ratio = faint.load().goods_kg / steady.load().goods_kg;
     assert!((1.05..1.15).contains(&ratio), "{ratio}");
@@ -617,7 +628,10 @@ fn truncated_scan_without_planned_length_is_inconclusive() {
 fn empty_container_does_not_offset_unpenetrated_twin() {
     let twins = Drawing::truck().with_container(DOORS + 30);
     let pass = twins.with_rect(FRONT + 20..DOORS - 20, FLOOR - 100..FLOOR, 0.0).scan();
-    assert_eq!((pass.ability(), pass.outline().boxes.len()), (DetectionCapability::Shielded, 2));
+    assert_eq!(
+        (pass.ability(), pass.outline().boxes.len()),
+        (DetectionCapability::Shielded, 2)
+    );
 }
 
 #[test]
@@ -637,7 +651,13 @@ fn twins_are_assessed_separately_and_worse_result_wins() {
                 .any(|finding| finding.code == FindingCode::EmptyVerified),
         )
     });
-    assert_eq!(results, [(DetectionCapability::Shielded, false), (DetectionCapability::Clear, true)]);
+    assert_eq!(
+        results,
+        [
+            (DetectionCapability::Shielded, false),
+            (DetectionCapability::Clear, true)
+        ]
+    );
     assert!(
         pass.finding_detail(FindingCode::EmptyVerified).is_none()
             && pass.finding_detail(FindingCode::LoadInEmpty).is_some()
@@ -661,8 +681,10 @@ fn mark_identifies_its_container() {
 
 #[test]
 fn side_guides_over_soft_floor_edge_do_not_count_as_load() {
-    let add_floor_band = |drawing: Drawing, step: u32| drawing.with_rect(FRONT..DOORS, FLOOR - 33 + 3 * step..FLOOR, 0.92);
-    let add_side_guide = |drawing: Drawing, at: u32| drawing.with_rect(FRONT + at..FRONT + at + 90, FLOOR - 50..FLOOR + 40, 0.4);
+    let add_floor_band =
+        |drawing: Drawing, step: u32| drawing.with_rect(FRONT..DOORS, FLOOR - 33 + 3 * step..FLOOR, 0.92);
+    let add_side_guide =
+        |drawing: Drawing, at: u32| drawing.with_rect(FRONT + at..FRONT + at + 90, FLOOR - 50..FLOOR + 40, 0.4);
     let trailer = [60, 260, 450]
         .into_iter()
         .fold((0..4).fold(Drawing::truck(), add_floor_band), add_side_guide);

@@ -209,7 +209,10 @@ fn spread_features(field: &Field, window: &Window) -> [f32; 3] {
 /// each ray from the centre. Returns the second-smallest, lower-quartile and median fall, and the median rise.
 fn outline_features(field: &Field, window: &Window) -> [f32; 4] {
     let half_size = (window.columns.len() as f32 / 2.0, window.rows.len() as f32 / 2.0);
-    let middle = (window.columns.start as f32 + half_size.0, window.rows.start as f32 + half_size.1);
+    let middle = (
+        window.columns.start as f32 + half_size.0,
+        window.rows.start as f32 + half_size.1,
+    );
     let (mut falls, mut rises) = ([0.0_f32; RAYS], [0.0_f32; RAYS]);
     for (ray, (fall, rise)) in falls.iter_mut().zip(&mut rises).enumerate() {
         let (sin, cos) = DIRECTIONS[ray];

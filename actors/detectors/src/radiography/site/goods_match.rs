@@ -95,8 +95,9 @@ impl GoodsMatcher {
                 neighbours.sort_by(|a, b| a.0.total_cmp(&b.0));
             }
         }
-        let [own_distance, other_distance] =
-            nearest.map(|neighbours| neighbours.iter().map(|neighbour| f64::from(neighbour.0)).sum::<f64>() / NEIGHBOURS as f64);
+        let [own_distance, other_distance] = nearest.map(|neighbours| {
+            neighbours.iter().map(|neighbour| f64::from(neighbour.0)).sum::<f64>() / NEIGHBOURS as f64
+        });
         (own_distance + other_distance).is_finite().then(|| {
             (
                 libm::log((own_distance + DISTANCE_OFFSET) / (other_distance + DISTANCE_OFFSET)),
@@ -113,7 +114,11 @@ impl GoodsMatcher {
         manifest: &Manifest,
     ) -> Result<(f64, Option<Finding>), String> {
         let heading = declared_heading(manifest).ok_or("the goods are mixed or have no HS heading")?;
-        let count = self.references.iter().filter(|(reference_heading, _)| *reference_heading == heading).count();
+        let count = self
+            .references
+            .iter()
+            .filter(|(reference_heading, _)| *reference_heading == heading)
+            .count();
         let scored = self
             .score(load, heading, &|_| true)
             .filter(|_| count >= MIN_SCANS_PER_HEADING);

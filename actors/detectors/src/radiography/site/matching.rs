@@ -94,10 +94,14 @@ impl RowMajorField {
         let mut by_patch = by_ring.clone();
         for shift in ROW_SHIFTS {
             let [ring_sums, inside_sums] = distances(self, &samples, shift, positions);
-            let distant_positions = (0..positions).filter(|at| at.abs_diff(window.columns.start) >= window.columns.len() + min_gap);
+            let distant_positions =
+                (0..positions).filter(|at| at.abs_diff(window.columns.start) >= window.columns.len() + min_gap);
             for at in distant_positions {
                 let ring_error = ring_sums[at] / ring_samples;
-                for (best, distance) in [(&mut by_ring[at], ring_error), (&mut by_patch[at], ring_error + inside_sums[at] / inner_samples)] {
+                for (best, distance) in [
+                    (&mut by_ring[at], ring_error),
+                    (&mut by_patch[at], ring_error + inside_sums[at] / inner_samples),
+                ] {
                     *best = if distance < best.0 { (distance, shift) } else { *best };
                 }
             }

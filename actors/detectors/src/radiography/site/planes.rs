@@ -134,9 +134,20 @@ impl BlockMeans {
     /// that the fan beam causes. The upper pair comes first, and each pair is in ascending order.
     #[inline]
     pub(super) fn corner_contrasts(&self) -> [f32; 4] {
-        let corner_contrast = |column: usize, row: usize| self.0[1][1] - self.0[column][1] - self.0[1][row] + self.0[column][row];
-        let [top_left, top_right, bottom_left, bottom_right] = [corner_contrast(0, 0), corner_contrast(2, 0), corner_contrast(0, 2), corner_contrast(2, 2)];
-        [top_left.min(top_right), top_left.max(top_right), bottom_left.min(bottom_right), bottom_left.max(bottom_right)]
+        let corner_contrast =
+            |column: usize, row: usize| self.0[1][1] - self.0[column][1] - self.0[1][row] + self.0[column][row];
+        let [top_left, top_right, bottom_left, bottom_right] = [
+            corner_contrast(0, 0),
+            corner_contrast(2, 0),
+            corner_contrast(0, 2),
+            corner_contrast(2, 2),
+        ];
+        [
+            top_left.min(top_right),
+            top_left.max(top_right),
+            bottom_left.min(bottom_right),
+            bottom_left.max(bottom_right),
+        ]
     }
 }
 

@@ -66,7 +66,11 @@ impl ContrastMeasure {
             let cell_salience = salience.at(column, row);
             cell_salience > MIN_PROPOSAL_SALIENCE && {
                 let Window { mut columns, rows } = Window::new((column, row), (1, 1)).grown(1, &salience);
-                columns.all(|column| salience.column(column)[rows.clone()].iter().all(|near| *near <= cell_salience))
+                columns.all(|column| {
+                    salience.column(column)[rows.clone()]
+                        .iter()
+                        .all(|near| *near <= cell_salience)
+                })
             }
         };
         let maxima = salience.bounds().cells().filter(is_peak);

@@ -100,7 +100,9 @@ impl<'a> StructureLocation<'a> {
                 load.reefer_unit_columns
                     .is_some_and(|unit| body.columns.contains(&unit.0) && at_side(unit))
             };
-            let walls = [Side::Left, Side::Right].into_iter().filter(|side| !has_reefer_unit(side));
+            let walls = [Side::Left, Side::Right]
+                .into_iter()
+                .filter(|side| !has_reefer_unit(side));
             locations.extend(walls.map(|side| part(Structure::EndWall, Anchor::End(side), WALL_DEPTH)));
             locations.push(part(
                 Structure::Floor,

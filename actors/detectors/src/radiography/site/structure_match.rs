@@ -101,7 +101,10 @@ impl Warp {
         let [column_shift, column_stretch, row_shift, row_stretch, shear] = self.0;
         let (x, y) = (column as f32 + 0.5, (row as f32 + 0.5) / PICTURE_ROWS as f32 - 0.5);
         let x = x * (1.0 + 0.08 * column_stretch) + column_shift + 2.0 * shear * y;
-        (x as usize, (row as f32 + 0.5 + row_shift + 2.0 * row_stretch * y) as usize)
+        (
+            x as usize,
+            (row as f32 + 0.5 + row_shift + 2.0 * row_stretch * y) as usize,
+        )
     }
 }
 

@@ -65,7 +65,10 @@ fn model_with_embedded_site_model(decibans: f64) -> ImageModel {
 #[test]
 fn object_above_lowest_hold_threshold_is_marked() {
     let above_threshold = interpret_with_model(site_model(0.6), with_bag);
-    assert!((590..=610).contains(&narcotics_weight(&above_threshold)), "{above_threshold:?}");
+    assert!(
+        (590..=610).contains(&narcotics_weight(&above_threshold)),
+        "{above_threshold:?}"
+    );
     let mark = finding_details(&above_threshold, FindingCode::DensityAnomaly)[0];
     assert!((2.7..3.1).contains(&metres_from_front(mark)), "{mark}");
     let below_threshold = interpret_with_model(site_model(0.4), with_bag);

@@ -157,7 +157,10 @@ fn unreadable_model_is_reported_and_falls_back_to_rules() {
     let by_rules = interpret_with(with_block, View::Side, ImageScoring::Rules);
     let result = interpret_with(with_block, View::Side, ImageScoring::Unreadable);
     assert_eq!(result.weights, by_rules.weights);
-    assert_eq!((by_rules.ability, result.ability), (DetectionCapability::Clear, DetectionCapability::Degraded));
+    assert_eq!(
+        (by_rules.ability, result.ability),
+        (DetectionCapability::Clear, DetectionCapability::Degraded)
+    );
     assert!(finding_codes(&result).contains(&FindingCode::ModelUnreadable));
 }
 

@@ -56,7 +56,11 @@ fn random_range(rng: &mut TestRng, bytes: &[u8], max_len: usize) -> std::ops::Ra
 
 /// Finds tokens, such as tags or numbers, whose first byte matches `is_start` and whose remaining bytes match
 /// `is_continuation`.
-fn tokens(bytes: &[u8], is_start: impl Fn(u8) -> bool, is_continuation: impl Fn(u8) -> bool) -> Vec<std::ops::Range<usize>> {
+fn tokens(
+    bytes: &[u8],
+    is_start: impl Fn(u8) -> bool,
+    is_continuation: impl Fn(u8) -> bool,
+) -> Vec<std::ops::Range<usize>> {
     let mut found = Vec::new();
     let mut position = 0;
     while position < bytes.len() {

@@ -39,7 +39,10 @@ impl<'a> Reader<'a> {
         };
         // The title's references are parsed again for each row, so count them against the text size limit each time.
         let reference_columns = [Column::HouseBill, Column::Bill, Column::Reference];
-        for field in title.iter().filter(|field| reference_columns.contains(&field.meaning.column)) {
+        for field in title
+            .iter()
+            .filter(|field| reference_columns.contains(&field.meaning.column))
+        {
             self.charge_text_budget(&[*field])?;
         }
         let reference = [fields, title].into_iter().find_map(|fields| {

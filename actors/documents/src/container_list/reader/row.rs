@@ -263,8 +263,12 @@ impl<'a> TableRow<'a> {
             return Ok(());
         };
         let (header, line, row) = (self.header, self.line, self.cells);
-        let looks_like_row = |text: &str| text.contains(char::from(separator)) && find_container_numbers(text).next().is_some();
-        if row.iter().any(|text| text.split(['\n', '\r']).skip(1).any(looks_like_row)) {
+        let looks_like_row =
+            |text: &str| text.contains(char::from(separator)) && find_container_numbers(text).next().is_some();
+        if row
+            .iter()
+            .any(|text| text.split(['\n', '\r']).skip(1).any(looks_like_row))
+        {
             let reason = format!("line {line} has a quotation mark that is closed in a later row or never");
             return Err(TableError::Quotes(reason).into());
         }
@@ -275,9 +279,13 @@ impl<'a> TableRow<'a> {
             .map_or(0, |last| last + 1);
         let has_extra_cells = non_empty_cells(row).any(|(column, _)| column >= header.columns.len());
         match has_extra_cells || (has_container && row.len() < expected_width) {
-            true => Err(
-                TableError::row_length_mismatch(line, row.len(), expected_width, has_extra_cells && separator == b',').into(),
-            ),
+            true => Err(TableError::row_length_mismatch(
+                line,
+                row.len(),
+                expected_width,
+                has_extra_cells && separator == b',',
+            )
+            .into()),
             false => Ok(()),
         }
     }

@@ -90,7 +90,12 @@ impl<'a> SheetState<'a> {
     /// Returns the entry that a row without a container number continues. `container_index` selects among the
     /// containers of the row above. Fails if there is no container row directly above, or if this row seems to describe
     /// a different container.
-    pub(super) fn continued_entry(&self, line: u64, fields: &[Field<'_>], container_index: usize) -> Result<usize, ListError> {
+    pub(super) fn continued_entry(
+        &self,
+        line: u64,
+        fields: &[Field<'_>],
+        container_index: usize,
+    ) -> Result<usize, ListError> {
         let describes_other_container = fields.iter().any(|field| {
             let is_per_container = matches!(
                 field.meaning.column,

@@ -28,7 +28,10 @@ impl<'a> Reader<'a> {
         row.check_container_formula()?;
         let container_text = row.container_text();
         let ids = multi_value::split_containers(container_text).unwrap_or_default();
-        let id = ids.get(container_index).cloned().or_else(|| parse_container_number(container_text));
+        let id = ids
+            .get(container_index)
+            .cloned()
+            .or_else(|| parse_container_number(container_text));
         let is_new_container = id.as_ref().is_some_and(|id| !self.entry_indices.contains_key(id));
         let is_total = row.is_total(state, is_new_container);
         if is_total || (id.is_none() && row.is_note(state, self.mapping)) {

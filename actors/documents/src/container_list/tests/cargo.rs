@@ -215,6 +215,10 @@ fn picture_requires_review_unless_it_is_a_logo() {
             &[],
             &[(&path, relationships), ("xl/d.xml", &drawing)],
         ));
-        assert_eq!(Vec::from_iter(all.iter().map(has_unread_text)), expect_unread, "{drawing}");
+        assert_eq!(
+            Vec::from_iter(all.iter().map(has_unread_text)),
+            expect_unread,
+            "{drawing}"
+        );
     }
 }

@@ -67,7 +67,10 @@ fn reads_visible_sheets_and_reports_hidden_sheets() {
     let first = sheet(&format!("Container|Goods\n{A}|Tiles"), &[]);
     let second = sheet(&format!("Consignee|Cntr No\n{PARTY_NAME}|{B}"), &[]);
     let both = containers(workbook_with_parts(&[first.clone(), second.clone()], &[], &[]));
-    assert_eq!((both.len(), parties(&both[1])), (2, vec![(PartyRole::Consignee, PARTY_NAME)]));
+    assert_eq!(
+        (both.len(), parties(&both[1])),
+        (2, vec![(PartyRole::Consignee, PARTY_NAME)])
+    );
 
     let list = read(
         &workbook_with_parts(&[first.clone(), second.clone()], &[1], &[]),
@@ -94,7 +97,10 @@ fn merged_cells_apply_to_each_row_and_a_merged_mass_counts_once() {
     for container in containers(xlsx(&text, &["A2:A3", "B2:B3", "C2:C3", "E2:E3"])) {
         assert_eq!(parties(&container), [(PartyRole::Consignee, PARTY_NAME)]);
         assert_eq!(
-            (container.manifest.goods[0].description.as_str(), gross_and_net_kg(&container)[0]),
+            (
+                container.manifest.goods[0].description.as_str(),
+                gross_and_net_kg(&container)[0]
+            ),
             ("Pumps", None)
         );
         assert_eq!(
@@ -196,7 +202,10 @@ fn uses_bill_as_reference_and_recognises_packing_list_headers() {
     .to_value();
     assert_eq!(
         parties(container),
-        [(PartyRole::Consignee, consignee.as_str()), (PartyRole::Notify, PARTY_NAME)]
+        [
+            (PartyRole::Consignee, consignee.as_str()),
+            (PartyRole::Notify, PARTY_NAME)
+        ]
     );
     assert_eq!(container.findings, []);
 }
@@ -236,8 +245,15 @@ fn totals_are_compared_with_the_rows_above() {
                         .iter()
                         .filter(|finding| finding.code == FindingCode::CountDiffers),
                 );
-                assert_eq!(found.len(), usize::from(mismatched_quantity.is_some()), "{totals}: {found:?}");
-                assert!(mismatched_quantity.is_none_or(|what| found[0].detail.contains(what)), "{found:?}");
+                assert_eq!(
+                    found.len(),
+                    usize::from(mismatched_quantity.is_some()),
+                    "{totals}: {found:?}"
+                );
+                assert!(
+                    mismatched_quantity.is_none_or(|what| found[0].detail.contains(what)),
+                    "{found:?}"
+                );
             }
         }
     }
@@ -392,7 +408,11 @@ fn mapping_resolves_custom_headers_and_template_round_trips() {
     let list = read_with(mapping).unwrap();
     let container = list.rows[0].container.as_ref().unwrap();
     assert_eq!(
-        (parties(container), gross_and_net_kg(container)[0], has_unread_text(container)),
+        (
+            parties(container),
+            gross_and_net_kg(container)[0],
+            has_unread_text(container)
+        ),
         (vec![(PartyRole::Notify, PARTY_NAME)], Some(24_500), false)
     );
     assert_eq!(
@@ -485,7 +505,10 @@ fn mass_defaults_to_kilograms_only_if_no_unit_is_given() {
         let text = format!("Container|Goods|{}", text.replace('#', &format!("{A}|Pumps")));
         let container = &containers(xlsx(&text, &[]))[0];
         assert_eq!(
-            (gross_and_net_kg(container)[0], container.manifest.goods[0].description.as_str()),
+            (
+                gross_and_net_kg(container)[0],
+                container.manifest.goods[0].description.as_str()
+            ),
             (kilograms, "Pumps"),
             "{text}"
         );

@@ -86,7 +86,8 @@ fn party_limits_are_reported_even_when_findings_overflow() {
         (buyers(PARTIES_MAX), true),
         (format!("<Buyer><Name>{}</Name></Buyer>", "é".repeat(300)), true),
     ] {
-        let parsed = containers(&VALID_XML.replace("</GoodsShipment>", &format!("{empty_items}{added_xml}</GoodsShipment>")));
+        let parsed =
+            containers(&VALID_XML.replace("</GoodsShipment>", &format!("{empty_items}{added_xml}</GoodsShipment>")));
         assert_eq!(
             (has_unread_text(&parsed[0]), parsed[0].manifest.check()),
             (expect_unread, Ok(()))

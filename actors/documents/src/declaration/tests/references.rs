@@ -70,7 +70,10 @@ fn personal_identifiers_become_parties_not_references() {
 
 fn assert_screened_in_every_element(text: &str, values: &[String]) {
     let ends_inside_comment = |before: &str| before.rfind("<!--") > before.rfind("-->");
-    for (end, _) in text.match_indices("</").filter(|(at, _)| !ends_inside_comment(&text[..*at])) {
+    for (end, _) in text
+        .match_indices("</")
+        .filter(|(at, _)| !ends_inside_comment(&text[..*at]))
+    {
         let (start, name) = (
             text[..end].rfind('>').unwrap() + 1,
             text[end..].split('>').next().unwrap(),

@@ -154,7 +154,8 @@ fn compress(state: &mut [Lanes; 8], words: &mut [Lanes; 16]) {
     }
     // Unrolled by hand: given a loop, the compiler would vectorise across the words of one message instead of across
     // lanes.
-    let add_to_state = |index: usize, value| map_lanes([&state[index], value], |[state, value]| state.wrapping_add(value));
+    let add_to_state =
+        |index: usize, value| map_lanes([&state[index], value], |[state, value]| state.wrapping_add(value));
     *state = [
         add_to_state(0, &a),
         add_to_state(1, &b),

@@ -33,7 +33,12 @@ impl Ledger {
                     self.sessions.end(&grant.name, None);
                 }
             }
-            Event::LoginLinkMade { link, name, ends: expires_at, .. } => {
+            Event::LoginLinkMade {
+                link,
+                name,
+                ends: expires_at,
+                ..
+            } => {
                 self.sessions.add_link(link, LoginLink { name, ends: expires_at }, at);
                 if let Actor::External { principal, .. } = &actor {
                     self.record_link_creator(link, principal);

@@ -9,7 +9,12 @@ impl Ledger {
     pub(super) fn evolve_drill(&mut self, position: LogPosition, actor: Actor, event: Event) {
         let LogPosition { entry, at, .. } = position;
         match event {
-            Event::DrillBegan { name, plan, ends: expires_at, .. } => {
+            Event::DrillBegan {
+                name,
+                plan,
+                ends: expires_at,
+                ..
+            } => {
                 if let Actor::External { principal, .. } = actor {
                     self.drills.begin(Drill {
                         name,
@@ -22,9 +27,21 @@ impl Ledger {
                 }
             }
             Event::DrillEnded { .. } => self.drills.begun = None,
-            Event::DrillApproved { name, plan, ends: expires_at } => {
+            Event::DrillApproved {
+                name,
+                plan,
+                ends: expires_at,
+            } => {
                 if let Actor::External { principal: by, .. } = actor {
-                    self.drills.approve(Approval { name, plan, by, ends: expires_at }, at);
+                    self.drills.approve(
+                        Approval {
+                            name,
+                            plan,
+                            by,
+                            ends: expires_at,
+                        },
+                        at,
+                    );
                 }
             }
             Event::DrillRulesSet { second_person, .. } => self.drills.second_person = second_person,

@@ -57,7 +57,9 @@ impl Ledger {
             .from_ended_visits
             .iter()
             .filter_map(|id| self.open_review(*id));
-        let expired = from_ended_visits.take_while(|open| has_expired(open, now)).take(EXPIRIES_MAX);
+        let expired = from_ended_visits
+            .take_while(|open| has_expired(open, now))
+            .take(EXPIRIES_MAX);
         plan.extend(expired.map(|open| AllocationCommand::Expire(open.review.id)));
         plan.into_iter().map(ClusterCommand::Allocation).collect()
     }
@@ -109,8 +111,7 @@ impl Ledger {
             .into_iter()
             .take(DRAW_POOL_SIZE)
             .filter(|(ended, _)| *ended == only_ended_visits);
-        pool
-            .map(|(_, id)| id)
+        pool.map(|(_, id)| id)
             .min_by_key(|id| Digest::of(&to_bytes(&(seed, *id))))
     }
 

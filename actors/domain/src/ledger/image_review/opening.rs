@@ -238,7 +238,8 @@ impl Ledger {
             }
             Origin::Lane(lane) => self.lane(*lane).map(|lane| &lane.spec.terminal),
         });
-        let review_to_open = ground.map(|ground| (no, equipment.clone(), review_task(terminal, image, ground, inherited)));
+        let review_to_open =
+            ground.map(|ground| (no, equipment.clone(), review_task(terminal, image, ground, inherited)));
         self.image_reviews.to_open.extend(review_to_open);
     }
 

@@ -219,7 +219,9 @@ impl Ledger {
         for (no, rule) in self.rules() {
             let ground = Ground::Rule(no);
             let matches = rule.is_active(self.now) && matches!(rule.spec.condition.evaluate(case), Evaluation::Match);
-            if has_ground(&ground) != matches && earlier_selection.is_none_or(|previous| !previous.grounds.contains(&ground)) {
+            if has_ground(&ground) != matches
+                && earlier_selection.is_none_or(|previous| !previous.grounds.contains(&ground))
+            {
                 return Err(format!("{no} gives another result for this manifest than the log has"));
             }
         }

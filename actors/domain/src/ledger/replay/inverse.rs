@@ -372,7 +372,11 @@ fn external_command(event: &Event) -> Option<ExternalBody> {
             let report = reading.report.clone();
             ExternalBody::ImageReview(match reading.round {
                 Round::Arbitration => ImageReviewCommand::Arbitrate { review, report },
-                Round::First | Round::Second => ImageReviewCommand::Read { review, report, lot: random_draw },
+                Round::First | Round::Second => ImageReviewCommand::Read {
+                    review,
+                    report,
+                    lot: random_draw,
+                },
             })
         }
         Event::RequestRejected { request, reason, .. } => ExternalBody::Targeting(TargetingCommand::Reject {
@@ -382,7 +386,10 @@ fn external_command(event: &Event) -> Option<ExternalBody> {
         Event::UserChanged { name, change } => {
             ExternalBody::User(Box::new(UserCommand::new(name.clone(), change.clone())))
         }
-        Event::RecoveryReported { lost, completes: completed_terminal } => ExternalBody::Recovery(RecoveryCommand::Report {
+        Event::RecoveryReported {
+            lost,
+            completes: completed_terminal,
+        } => ExternalBody::Recovery(RecoveryCommand::Report {
             terminal: completed_terminal.clone(),
             lost: lost.clone(),
             complete: true,

@@ -18,7 +18,9 @@ use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, FINDINGS_MAX};
 use crate::freight::routing::{ArrivalMode, Bill, BillNo, Direction};
-use crate::ledger::announcements::{AnnouncementChange, ignored_field_changes, document_reference, other_source_finding};
+use crate::ledger::announcements::{
+    AnnouncementChange, document_reference, ignored_field_changes, other_source_finding,
+};
 use crate::ledger::documents::{
     ManifestSlot, earlier_version_index, is_copy, is_for_another_voyage, is_from_message, is_revision_of,
     omits_dangerous_goods, rolled_manifest_index, with_amended_response,
@@ -194,7 +196,9 @@ impl Ledger {
             }
             Some(ManifestSlot::Ignored) | None => None,
         };
-        let mismatch = self.visit_mismatch(open, &announcement).filter(|_| rebooked_index.is_none());
+        let mismatch = self
+            .visit_mismatch(open, &announcement)
+            .filter(|_| rebooked_index.is_none());
         let mut findings =
             Vec::from_iter(other_source_finding(open, source).filter(|_| is_reannouncement || index.is_none()));
         findings.extend(self.findings_for_differences(Vec::from_iter(mismatch), false));

@@ -68,9 +68,11 @@ impl Ledger {
                 } else if report.kind == ReportKind::Refused {
                     let earlier_version =
                         earlier_version_index(&case, &report.content).map(|at| &case.individual_declarations()[at]);
-                    differences =
-                        self.comparison_context(&case)
-                            .compare_report(&report.content, earlier_version, "a refused document");
+                    differences = self.comparison_context(&case).compare_report(
+                        &report.content,
+                        earlier_version,
+                        "a refused document",
+                    );
                     differences.push(Discrepancy::observed(
                         Difference::Refused,
                         format!("a document was refused at {}: {}", self.command_no, report.remark),
@@ -171,7 +173,10 @@ impl Ledger {
         let ended_visit = self
             .ended_visits(&equipment)
             .find(|visit| self.is_exit_of(visit, &report));
-        if let Some(event) = self.lapse_if_left(&equipment, left_no_later_than).filter(|_| ended_visit.is_none()) {
+        if let Some(event) = self
+            .lapse_if_left(&equipment, left_no_later_than)
+            .filter(|_| ended_visit.is_none())
+        {
             self.log_before(request, event);
         }
         let open_visit = self
@@ -253,7 +258,8 @@ impl Ledger {
         let is_old = report
             .moved_at()
             .is_some_and(|at| case.announced_at.millis_since(at) > TIME_ZONE_MARGIN_MS);
-        let is_export_booking = case.routing().direction == Some(Direction::Export) && report.kind != ReportKind::Loading;
+        let is_export_booking =
+            case.routing().direction == Some(Direction::Export) && report.kind != ReportKind::Loading;
         is_plausibly_empty(&report.content)
             && !case.manifest.empty
             && (is_old || (is_export_booking && !case.was_physically_present()))
@@ -434,7 +440,8 @@ fn is_same_move(known: &RecordedReport, new: &Report, now: Option<Timestamp>) ->
     let old = &known.report;
     let seals = |report: &Report| Vec::from_iter(report.content.seals.iter().map(|seal| search_key(seal)));
     let (old_seals, new_seals) = (seals(old), seals(new));
-    let is_resealed = !old_seals.is_empty() && !new_seals.is_empty() && !new_seals.iter().any(|seal| old_seals.contains(seal));
+    let is_resealed =
+        !old_seals.is_empty() && !new_seals.is_empty() && !new_seals.iter().any(|seal| old_seals.contains(seal));
     let same_time = match old.moved_at().zip(new.moved_at()) {
         Some((old_time, new_time)) => old_time.0.abs_diff(new_time.0) <= SAME_MOVE_TOLERANCE_MS,
         None => now.is_some_and(|now| {

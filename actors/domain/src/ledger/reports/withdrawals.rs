@@ -90,7 +90,14 @@ impl Ledger {
                 unchanged: 0,
             },
         );
-        Decision::with_response(Event::CauseWithdrawn { cause, first: requester, reason }, answer)
+        Decision::with_response(
+            Event::CauseWithdrawn {
+                cause,
+                first: requester,
+                reason,
+            },
+            answer,
+        )
     }
 
     pub(super) fn request_withdrawal(&mut self, actor: &Actor, cause: Cause, reason: String, ends: Timestamp) {
@@ -178,7 +185,12 @@ impl Ledger {
                 let inspected =
                     case.passes.0 > 0 || !case.adjudications.is_empty() || targeting.examination_has_finds().is_some();
                 let held = targeting.examination_due || targeting.is_on_hold();
-                Some(self.stage_for_controls(&updated_case, selection.needs_lane(), targeting.review_due || inspected, held))
+                Some(self.stage_for_controls(
+                    &updated_case,
+                    selection.needs_lane(),
+                    targeting.review_due || inspected,
+                    held,
+                ))
             }
             _ => {
                 let (blockers, approved) = (
@@ -187,7 +199,8 @@ impl Ledger {
                 );
                 match blockers[..] {
                     [(Blocker::ImageReview, _)] if approved && case.stage == Stage::Held => Some(Stage::UnderReview),
-                    _ => (self.release_blockers(&updated_case) == [Blocker::Decision] && approved).then_some(Stage::Released),
+                    _ => (self.release_blockers(&updated_case) == [Blocker::Decision] && approved)
+                        .then_some(Stage::Released),
                 }
             }
         };
@@ -211,7 +224,9 @@ impl Ledger {
             match ground {
                 Ground::List(hit) if self.is_withdrawn(&Cause::List(hit.list.clone())) => {}
                 Ground::NotChecked(_) => {}
-                Ground::Everything | Ground::Budget | Ground::Random(_) | Ground::Risk(Channel::Scan) => needs_scan = true,
+                Ground::Everything | Ground::Budget | Ground::Random(_) | Ground::Risk(Channel::Scan) => {
+                    needs_scan = true
+                }
                 _ => return None,
             }
         }

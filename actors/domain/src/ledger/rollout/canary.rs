@@ -27,10 +27,9 @@ impl Ledger {
             return false;
         };
         let assessment = case.rollout.assessment.as_ref();
-        run.canary
-            .as_ref()
-            .is_some_and(|canary| canary.selects_on_lanes(run.started.entry, case, &self.measuring_lanes_if_ready(case)))
-            && assessment.is_none_or(|assessed| assessed.run != run.started.entry)
+        run.canary.as_ref().is_some_and(|canary| {
+            canary.selects_on_lanes(run.started.entry, case, &self.measuring_lanes_if_ready(case))
+        }) && assessment.is_none_or(|assessed| assessed.run != run.started.entry)
             && self
                 .required_rescan(case, active, &self.compute_verdict(case, active))
                 .is_none()

@@ -92,7 +92,10 @@ impl Ledger {
         [
             (required.evaluation && !evaluated, UnmetCriterion::Evaluation),
             (remaining_ms > 0, UnmetCriterion::ShadowTime(remaining_ms)),
-            (remaining_containers > 0, UnmetCriterion::ShadowContainers(remaining_containers)),
+            (
+                remaining_containers > 0,
+                UnmetCriterion::ShadowContainers(remaining_containers),
+            ),
             (required.second_approver && !approved, UnmetCriterion::SecondApprover),
             (checked < min_containers, UnmetCriterion::FairnessCheck(min_containers)),
             (

@@ -145,13 +145,18 @@ impl Ledger {
             .cases
             .get(no)
             .filter(|case| (case.awaits_rescan() || case.awaits_late_evidence()) && !self.has_record_in_inbox(no))?;
-        let ((policy_digest, active_policy), evidence_indices) = (self.policy()?, case.completed_evidence_set(is_eligible));
+        let ((policy_digest, active_policy), evidence_indices) =
+            (self.policy()?, case.completed_evidence_set(is_eligible));
         let evidence = case.evidence_at(&evidence_indices);
         let has_sensor = |sensor| evidence.iter().any(|item| item.modality == sensor);
         let mut policy = case.policy_for(active_policy).into_owned();
         let is_complete = if case.awaits_rescan() {
-            let extra_requirements =
-                Vec::from_iter(active_policy.required.iter().filter(|item| !policy.required.contains(item)));
+            let extra_requirements = Vec::from_iter(
+                active_policy
+                    .required
+                    .iter()
+                    .filter(|item| !policy.required.contains(item)),
+            );
             policy.required.extend(extra_requirements.into_iter().cloned());
             evidence.iter().any(|item| item.modality.is_measured())
                 && case.rescan_sensors(active_policy).into_iter().all(has_sensor)

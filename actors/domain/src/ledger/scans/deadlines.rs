@@ -178,7 +178,8 @@ impl Ledger {
             // Do not wait until the deadline while the container occupies a lane. A record that arrives late can still
             // complete the evidence after the conclusion.
             let until_deadline = is_required && case.stage.lane().is_none();
-            case.suspicion() <= max_suspicion_to_wait && waited_ms < self.record_timeout_ms(scanner, pass, until_deadline, now)
+            case.suspicion() <= max_suspicion_to_wait
+                && waited_ms < self.record_timeout_ms(scanner, pass, until_deadline, now)
         })
     }
 

@@ -279,8 +279,11 @@ impl Ledger {
             return;
         };
         let is_adverse = |case: &Inspection| case.image_reviews.iter().any(|review| review.is_adverse());
-        let is_suspicious =
-            previous_slot.tier > Tier::Release || self.cases.get(previous_slot.inspection).is_some_and(|case| is_adverse(case));
+        let is_suspicious = previous_slot.tier > Tier::Release
+            || self
+                .cases
+                .get(previous_slot.inspection)
+                .is_some_and(|case| is_adverse(case));
         if is_suspicious && previous_slot.equipment.findings().is_empty() {
             let message = format!(
                 "{principal} moved a suspicious scan from {} to {no}; check the photos",

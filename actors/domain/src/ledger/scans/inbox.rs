@@ -98,7 +98,10 @@ impl Inbox {
         revision: Digest,
         scanned_number: &EquipmentId,
     ) -> Option<(InspectionNo, &EquipmentId)> {
-        let part = self.parts.iter().find(|part| part.matches(id, revision, scanned_number))?;
+        let part = self
+            .parts
+            .iter()
+            .find(|part| part.matches(id, revision, scanned_number))?;
         Some((part.inspection?, &part.equipment))
     }
 
@@ -390,7 +393,8 @@ impl Ledger {
     pub(in crate::ledger) fn next_correction_event(&mut self) -> Option<Event> {
         while let Some((id, inspection, equipment)) = self.scans.traffic.inbox.misattached.front() {
             if let Ok(Decision {
-                event: detachment @ Some(_), ..
+                event: detachment @ Some(_),
+                ..
             }) = self.detach_scan(*inspection, equipment.clone(), *id)
             {
                 return detachment;

@@ -456,8 +456,7 @@ impl Ledger {
             ..scan.clone()
         };
         let mut joins = self.pending_joins(lane, scan).into_iter();
-        let Some(join) = joins.find(|join| join.inspection == no && normalised(&join.scan) == normalised(scan))
-        else {
+        let Some(join) = joins.find(|join| join.inspection == no && normalised(&join.scan) == normalised(scan)) else {
             let detail = format!("the traffic of {lane} does not assign this record to {no}");
             return refuse(RefusalReason::StalePlan, "scan", detail);
         };

@@ -201,7 +201,11 @@ impl Alarm {
             .iter()
             .flat_map(|item| &item.findings)
             .map(|sample_finding| &sample_finding.finding);
-        findings.extend(evidence_findings.filter(|item| item.code == FindingCode::NuclideFound).cloned());
+        findings.extend(
+            evidence_findings
+                .filter(|item| item.code == FindingCode::NuclideFound)
+                .cloned(),
+        );
         findings.truncate(FINDINGS_MAX - 1);
         Some(Self {
             source: case.no,

@@ -150,7 +150,8 @@ impl Registry {
     pub(super) fn slots_of(&self, id: Digest) -> impl Iterator<Item = (&EquipmentId, &Slot)> {
         let min_id = EquipmentId::new("0").expect("a digit is an id");
         let entries = self.slots.range((id, min_id)..);
-        entries.take_while(move |((scan_id, _), _)| *scan_id == id)
+        entries
+            .take_while(move |((scan_id, _), _)| *scan_id == id)
             .map(|((_, scanned_number), slot)| (scanned_number, slot))
     }
 

@@ -90,10 +90,12 @@ impl Ledger {
     /// Returns the container's open or recently ended visit that covers time `at`.
     pub fn visit_at(&self, equipment: &EquipmentId, at: Timestamp) -> Option<ScanTarget> {
         let open = self.open_inspection(equipment).filter(|case| !case.is_exercise());
-        let ended = self.departures_of(equipment).find(|(_, left_at, exit_was_reported)| match open {
-            Some(_) => *exit_was_reported && at <= *left_at,
-            None => at <= left_at.plus_millis(DEPARTURE_GRACE_MS),
-        });
+        let ended = self
+            .departures_of(equipment)
+            .find(|(_, left_at, exit_was_reported)| match open {
+                Some(_) => *exit_was_reported && at <= *left_at,
+                None => at <= left_at.plus_millis(DEPARTURE_GRACE_MS),
+            });
         let no = ended.map(|(no, ..)| no).or(open.map(|case| case.no))?;
         Some(ScanTarget::Visit(no, equipment.clone()))
     }
@@ -111,8 +113,10 @@ impl Ledger {
     /// Returns the visits that scan `id` is attached to but that match none of `numbers`, the container numbers in its
     /// latest revision.
     pub fn misattached_visits(&self, id: Digest, numbers: &[EquipmentId]) -> Vec<(InspectionNo, EquipmentId)> {
-        let (current, outdated): (Vec<_>, Vec<_>) =
-            self.scans.slots_of(id).partition(|(number, _)| numbers.contains(number));
+        let (current, outdated): (Vec<_>, Vec<_>) = self
+            .scans
+            .slots_of(id)
+            .partition(|(number, _)| numbers.contains(number));
         let outdated = outdated.into_iter().map(|(_, slot)| slot);
         // The lane may have matched (joined) a record without a container number to a visit. That match stands as long
         // as the latest revision still has no number.
@@ -162,14 +166,17 @@ impl Ledger {
             .map(|(other, scan_due_at)| (other, distance(other), scan_due_at))
             .filter(|(_, distance, scan_due_at)| distance.is_some() || scan_due_at.is_some())
             .collect();
-        candidates.sort_by_key(|(_, distance, scan_due_at)| (distance.unwrap_or(usize::MAX), scan_due_at.is_none(), *scan_due_at));
+        candidates.sort_by_key(|(_, distance, scan_due_at)| {
+            (distance.unwrap_or(usize::MAX), scan_due_at.is_none(), *scan_due_at)
+        });
         let mut listed = BTreeSet::from([case.no]);
-        let visits = candidates
-            .into_iter()
-            .filter_map(|(other, distance, _)| match self.visit_at(other, captured_at)? {
-                ScanTarget::Visit(no, equipment) if listed.insert(no) => Some((no, equipment, distance)),
-                _ => None,
-            });
+        let visits =
+            candidates
+                .into_iter()
+                .filter_map(|(other, distance, _)| match self.visit_at(other, captured_at)? {
+                    ScanTarget::Visit(no, equipment) if listed.insert(no) => Some((no, equipment, distance)),
+                    _ => None,
+                });
         let blocked = self
             .cases
             .iter_from(InspectionNo(0))
@@ -243,7 +250,8 @@ impl Ledger {
     pub(in crate::ledger) fn is_scan_only_visit(&self, case: &Inspection) -> bool {
         let targeting = &case.targeting;
         let has_no_officer_action = case.adjudications.is_empty() && targeting.examinations.is_empty();
-        let has_selection_or_hold = targeting.selection.is_some() || targeting.hold.is_some() || !case.visit.stops.is_empty();
+        let has_selection_or_hold =
+            targeting.selection.is_some() || targeting.hold.is_some() || !case.visit.stops.is_empty();
         case.is_unannounced() && has_no_officer_action && !has_selection_or_hold && !case.left_unreleased()
     }
 
@@ -286,14 +294,18 @@ impl Ledger {
 
     /// Like `lapse_at_exit`, for an exit no later than `latest_exit_at`. Returns `None` if the exit predates one of the
     /// scans.
-    pub(in crate::ledger) fn lapse_if_left(&self, equipment: &EquipmentId, latest_exit_at: Option<Timestamp>) -> Option<Event> {
+    pub(in crate::ledger) fn lapse_if_left(
+        &self,
+        equipment: &EquipmentId,
+        latest_exit_at: Option<Timestamp>,
+    ) -> Option<Event> {
         let case = self.open_inspection(equipment).filter(|case| self.may_lapse(case))?;
         let recorded = case.scans.iter().map(|attached| &*attached.scan);
         let mut capture_times = recorded
             .chain(self.scans.traffic.inbox.records_of(case.no))
             .map(|scan| scan.captured_at);
-        let exit_predates_scan =
-            latest_exit_at.is_some_and(|left_at| capture_times.any(|at| at.millis_since(left_at) > MAX_DEVICE_CLOCK_SKEW_MS));
+        let exit_predates_scan = latest_exit_at
+            .is_some_and(|left_at| capture_times.any(|at| at.millis_since(left_at) > MAX_DEVICE_CLOCK_SKEW_MS));
         (!exit_predates_scan).then(|| self.close_unannounced_event(case, Closure::Unannounced))
     }
 

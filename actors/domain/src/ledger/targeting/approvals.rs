@@ -187,7 +187,8 @@ impl Ledger {
             return wrong_stage("has no selection that could be waived");
         };
         let policy_scans_all = selection.grounds.contains(&Ground::Everything);
-        let has_waivable_scan = (selection.controls.scan && !policy_scans_all) || !selection.controls.sensors.is_empty();
+        let has_waivable_scan =
+            (selection.controls.scan && !policy_scans_all) || !selection.controls.sensors.is_empty();
         if !(targeting.review_due || targeting.examination_due || (has_waivable_scan && case.conclusion.is_none())) {
             return wrong_stage("has no outstanding control that could be waived");
         }

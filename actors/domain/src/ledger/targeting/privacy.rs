@@ -34,7 +34,9 @@ impl Ledger {
             }
             let sampling_secret = self.draw_key().map(|key| key.secret);
             let is_sharing_secret = self.shares().any(|(_, share)| share.terms.secret == *record);
-            if is_sharing_secret || sampling_secret == Some(*record) || self.watch_lists().any(|watch_list| watch_list.list.record == *record)
+            if is_sharing_secret
+                || sampling_secret == Some(*record)
+                || self.watch_lists().any(|watch_list| watch_list.list.record == *record)
             {
                 let detail = "a current watch list and the keys of the draw and of a share cannot be erased";
                 return refuse(RefusalReason::InvalidArgument, "records", detail);

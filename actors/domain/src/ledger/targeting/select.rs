@@ -360,7 +360,8 @@ impl Ledger {
             ..policy.clone()
         };
         let evidence = Vec::from_iter(case.manifest_evidence());
-        let verdict = FusionRule::AllEvidence.judge(&documents_only_policy, &case.as_fusion_case(&evidence, self.now, &[]));
+        let verdict =
+            FusionRule::AllEvidence.judge(&documents_only_policy, &case.as_fusion_case(&evidence, self.now, &[]));
         // A score below the examination threshold does not hold the container, because the review thresholds are
         // calibrated for evidence that includes a scan. Such a score only ranks the container for the scan budget.
         let has_blocking_finding = verdict
@@ -422,7 +423,12 @@ impl Ledger {
                 draft.add(Ground::Risk(channel), &Controls::for_channel(channel));
             }
         }
-        let Some(Draw { lot: sampling_number, tie: tie_breaker, .. }) = draft.selection.draw else {
+        let Some(Draw {
+            lot: sampling_number,
+            tie: tie_breaker,
+            ..
+        }) = draft.selection.draw
+        else {
             return Ok(());
         };
         let scan = Controls::for_channel(Channel::Scan);

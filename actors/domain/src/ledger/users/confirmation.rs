@@ -154,7 +154,9 @@ impl Ledger {
     pub(super) fn exempt_if_first_officer(&mut self, name: &Name) {
         self.detect_non_local_officers();
         let first_officers = &self.users.first_officers;
-        let is_first = !self.users.had_non_local_officers && first_officers.len() < EXEMPT_OFFICERS && !first_officers.contains(name);
+        let is_first = !self.users.had_non_local_officers
+            && first_officers.len() < EXEMPT_OFFICERS
+            && !first_officers.contains(name);
         if is_first && self.credential_of(name).is_some() && self.has_officer_role(name) {
             self.users.first_officers.push(name.clone());
             self.user_mut(name).sponsors.clear();

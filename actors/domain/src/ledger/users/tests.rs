@@ -218,7 +218,11 @@ impl Office {
             .contains(&name(requester).to_string());
         assert_eq!(
             self.submit(approver, lift),
-            if is_same_person { Err(OwnRuling) } else { Ok(Answer::Done) }
+            if is_same_person {
+                Err(OwnRuling)
+            } else {
+                Ok(Answer::Done)
+            }
         );
         !is_same_person
     }

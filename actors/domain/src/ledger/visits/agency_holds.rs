@@ -491,7 +491,8 @@ impl Ledger {
         registry.records.remove(key);
         registry.rebuild_bill_index();
         let affected = registry.by_container.iter().filter(|(_, keys)| keys.contains(key));
-        for (equipment, mut keys) in Vec::from_iter(affected.map(|(container, keys)| (container.clone(), keys.clone()))) {
+        for (equipment, mut keys) in Vec::from_iter(affected.map(|(container, keys)| (container.clone(), keys.clone())))
+        {
             registry
                 .pending_checks
                 .extend(self.cases.get_by_equipment(&equipment).map(|case| case.no));

@@ -128,7 +128,8 @@ impl Documents {
     /// references.
     fn is_same_visit(&self, other: &PackedManifest) -> bool {
         let is_same_call = self.routing.same_call(&other.routing);
-        is_same_call.unwrap_or_else(|| self.routing.shares_bill(&other.routing) || self.earlier_version_of(other).is_some())
+        is_same_call
+            .unwrap_or_else(|| self.routing.shares_bill(&other.routing) || self.earlier_version_of(other).is_some())
     }
 
     fn earlier_version_of(&self, other: &PackedManifest) -> Option<&PackedManifest> {
@@ -159,7 +160,8 @@ impl History {
         max_reports: usize,
     ) {
         let mut records = self.records.get_mut(equipment).into_iter().flatten();
-        if let Some(record) = records.find(|stored| stored.inspection == no && stored.end_reason != EndReason::Retracted)
+        if let Some(record) =
+            records.find(|stored| stored.inspection == no && stored.end_reason != EndReason::Retracted)
             && let Some(mut documents) = record
                 .documents()
                 .filter(|stored| stored.terminal_and_reports.1.len() < max_reports)

@@ -182,9 +182,10 @@ impl Ledger {
                 let first_vessel_due_at = known.inbound.as_ref().and_then(|first| first.arrives_at);
                 // If no arrival time is known for the first vessel, nothing shows that it is still to come. The
                 // container's ready time is then used instead.
-                let first_vessel_due_at = first_vessel_due_at.or((self.uses_v5_visit_rules() && declares_goods(manifest)).then_some(open.ready_at));
-                let first_vessel_has_called =
-                    first_vessel_due_at.is_some_and(|at| self.now.millis_since(at.max(open.announced_at)) > ROLLOVER_WINDOW_MS);
+                let first_vessel_due_at = first_vessel_due_at
+                    .or((self.uses_v5_visit_rules() && declares_goods(manifest)).then_some(open.ready_at));
+                let first_vessel_has_called = first_vessel_due_at
+                    .is_some_and(|at| self.now.millis_since(at.max(open.announced_at)) > ROLLOVER_WINDOW_MS);
                 (open.was_physically_present() || was_due_long_ago || first_vessel_has_called)
                     && is_other_call(open, &known, manifest, call, overdue || arrives_again)
             }
@@ -220,9 +221,14 @@ fn is_other_call(
         return is_for_another_voyage(open, manifest)
             || (known_call_ended && declares_goods(manifest) && !manifest.same_cargo(&open.manifest));
     }
-    let same_sender = declared.iter().any(|(document, _)| have_same_sender(document, manifest));
-    let other_vessel = calls.iter().all(|known_call| known_call.same_vessel(call) == Some(false));
-    calls.iter().all(|known_call| !known_call.is_compatible_with(call)) && (same_sender || other_vessel || known_call_ended)
+    let same_sender = declared
+        .iter()
+        .any(|(document, _)| have_same_sender(document, manifest));
+    let other_vessel = calls
+        .iter()
+        .all(|known_call| known_call.same_vessel(call) == Some(false));
+    calls.iter().all(|known_call| !known_call.is_compatible_with(call))
+        && (same_sender || other_vessel || known_call_ended)
 }
 
 /// Whether two documents have the same sender. Lists and plain announcements always come from the terminal, whereas

@@ -116,7 +116,8 @@ impl Ledger {
                 && self.response_to_difference(Difference::MissingGateIn) == Response::Stop
                 && (last_gate_in_at.is_some() || has_cargo_manifest())
         };
-        (last_gate_in_at.is_some_and(|at| case.announced_at <= at.plus_millis(GATE_IN_REPORTING_TTL_MS)) || is_required_by_policy())
+        (last_gate_in_at.is_some_and(|at| case.announced_at <= at.plus_millis(GATE_IN_REPORTING_TTL_MS))
+            || is_required_by_policy())
             && !case.was_handled()
             && is_export(case)
     }
@@ -311,7 +312,9 @@ fn routing_update(case: &Inspection, report: &RoutingReport) -> Option<Routing> 
             new.inbound = None;
         }
         let landed_unexpectedly = known.direction == Some(Direction::RemainingOnBoard) && new.arrived.is_some();
-        new.direction = new.direction.filter(|_| known.direction.is_none() || landed_unexpectedly);
+        new.direction = new
+            .direction
+            .filter(|_| known.direction.is_none() || landed_unexpectedly);
     }
     if report.is_plan || (new.is_outbound() && known.inbound.is_some()) {
         for (port, known) in [

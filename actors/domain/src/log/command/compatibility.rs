@@ -401,7 +401,8 @@ fn downgrade_manifest(version: Version, mut declaration: Option<&mut PackedManif
 /// Truncates goods descriptions before cluster version 3, where the limit is in bytes and older nodes would refuse
 /// longer text.
 fn truncate_descriptions(version: Version, declaration: Option<&mut PackedManifest>, findings: &mut Vec<Finding>) {
-    let Some(declaration) = declaration.filter(|manifest| version < Version::V3 && manifest.has_long_description()) else {
+    let Some(declaration) = declaration.filter(|manifest| version < Version::V3 && manifest.has_long_description())
+    else {
         return;
     };
     let mut manifest = Manifest::clone(declaration);

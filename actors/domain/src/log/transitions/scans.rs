@@ -61,7 +61,11 @@ impl Inspection {
             .map_or(self.next_scan_pass(), |existing| existing.pass);
         let manifest = result.with_manifest.then_some(analysis.manifest);
         let manifest_index = self.evidence.iter().rposition(|item| item.pass == PassNo(0));
-        let mut evidence = Vec::from_iter(manifest_index.filter(|_| result.with_manifest).map(|index| index as u32));
+        let mut evidence = Vec::from_iter(
+            manifest_index
+                .filter(|_| result.with_manifest)
+                .map(|index| index as u32),
+        );
         match existing
             .as_ref()
             .filter(|existing| self.has_same_analysis(existing, &analysis))

@@ -130,12 +130,14 @@ fn mentions_fumigation(clause: &str, names: &[&str]) -> bool {
     tokens.iter().enumerate().any(|(index, word)| {
         let is_stem = FUMIGATION_STEMS.iter().any(|stem| word.starts_with(stem));
         let words_after = names.iter().find_map(|name| strip_name(&tokens[index..], name));
-        words_after.or(is_stem.then(|| &tokens[index + 1..])).is_some_and(|words_after| {
-            let is_negated = tokens[..index]
-                .last()
-                .is_some_and(|before| words(NEGATIONS).any(|negation| negation == *before));
-            !is_negated && !matches!(words_after, ["free"] | ["not", "required", ..])
-        })
+        words_after
+            .or(is_stem.then(|| &tokens[index + 1..]))
+            .is_some_and(|words_after| {
+                let is_negated = tokens[..index]
+                    .last()
+                    .is_some_and(|before| words(NEGATIONS).any(|negation| negation == *before));
+                !is_negated && !matches!(words_after, ["free"] | ["not", "required", ..])
+            })
     })
 }
 

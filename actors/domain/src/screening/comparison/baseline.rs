@@ -163,7 +163,9 @@ impl VisitDocuments<'_> {
             .plans_and_reports()
             .chain(incoming)
             .filter_map(|item| self.whole_load_mass_g(item));
-        let reported_g = reported_g.last().filter(|mass| mass.abs_diff(released_g) > TARE_ERROR_G);
+        let reported_g = reported_g
+            .last()
+            .filter(|mass| mass.abs_diff(released_g) > TARE_ERROR_G);
         let declared_g = merge_as_one_load(self.declarations).declared_mass_g();
         let is_new = |mass: &u64| {
             let mut known = baseline.accepted_masses_g.iter().chain([&released_g]);

@@ -120,7 +120,11 @@ fn first_alarm(shift: i32, containers: u64, seed: u64) -> Option<DriftAlarm> {
     let mut rng = TestRng(seed);
     let mut charts = Charts::default();
     (0..containers).find_map(|_| {
-        let item = evidence(Some("portal"), -3_000 + shift + rng.normal(), DetectionCapability::Clear);
+        let item = evidence(
+            Some("portal"),
+            -3_000 + shift + rng.normal(),
+            DetectionCapability::Clear,
+        );
         observe(&mut charts, &[&item], &verdict(Tier::Release)).pop()
     })
 }
@@ -165,7 +169,11 @@ fn run_length_estimates_change_point() {
     let alarm = loop {
         count += 1;
         let shift = if count > 5_000 { -1_500 } else { 0 };
-        let item = evidence(Some("portal"), -3_000 + shift + rng.normal(), DetectionCapability::Clear);
+        let item = evidence(
+            Some("portal"),
+            -3_000 + shift + rng.normal(),
+            DetectionCapability::Clear,
+        );
         if let Some(alarm) = observe(&mut charts, &[&item], &verdict(Tier::Release)).pop() {
             break alarm;
         }

@@ -193,7 +193,10 @@ impl StopThresholds {
             .zip(thresholds)
             .fold((false, true), |(any_exam, all_decisive), (score, (exam, release))| {
                 let score = i64::from(*score);
-                (any_exam | (score >= *exam), all_decisive & ((score >= *exam) | (score <= release)))
+                (
+                    any_exam | (score >= *exam),
+                    all_decisive & ((score >= *exam) | (score <= release)),
+                )
             })
     }
 }

@@ -116,7 +116,8 @@ impl<'a> Sweep<'a> {
         let Some(modality) = self.cursors.get(index).map(|cursor| cursor.evidence.modality) else {
             return;
         };
-        let has_reported_modality = |cursor: &&mut SourceCursor<'_>| cursor.evidence.modality == modality && cursor.consumed > 0;
+        let has_reported_modality =
+            |cursor: &&mut SourceCursor<'_>| cursor.evidence.modality == modality && cursor.consumed > 0;
         let source_count = self.cursors.iter_mut().filter(has_reported_modality).count();
         for cursor in self.cursors.iter_mut().filter(has_reported_modality) {
             cursor.source_count = source_count;

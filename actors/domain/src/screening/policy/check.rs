@@ -179,7 +179,10 @@ impl Policy {
             if let Some(found) = first.filter(|entry| !(0..=COEFFICIENT_MAX_PERMILLE).contains(&entry.permille)) {
                 return invalid_field(
                     format!("coefficients.{modality}"),
-                    format!("{} is not between 0 and {COEFFICIENT_MAX_PERMILLE} permille", found.permille),
+                    format!(
+                        "{} is not between 0 and {COEFFICIENT_MAX_PERMILLE} permille",
+                        found.permille
+                    ),
                 );
             }
             if self

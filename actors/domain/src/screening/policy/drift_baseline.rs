@@ -291,14 +291,35 @@ mod tests {
             (|baseline| baseline.shift_permille = 0, "watch.shift_permille"),
             (|baseline| baseline.limit = 100, "watch.limit"),
             (|baseline| baseline.device_tier = Tier::Release, "watch.device_tier"),
-            (|baseline| baseline.weights[0].mean = 3_001, "watch.weights.radiation.mean"),
-            (|baseline| baseline.weights[0].low = i32::MIN, "watch.weights.radiation.low"),
-            (|baseline| baseline.weights[1].deviation = 0, "watch.weights.weighbridge.deviation"),
-            (|baseline| baseline.weights[1].fall_toll = 0, "watch.weights.weighbridge.fall_toll"),
-            (|baseline| baseline.weights.extend_from_within(..1), "watch.weights.radiation"),
-            (|baseline| baseline.shares[0].ppm = 1_000_000, "watch.shares.examined.ppm"),
+            (
+                |baseline| baseline.weights[0].mean = 3_001,
+                "watch.weights.radiation.mean",
+            ),
+            (
+                |baseline| baseline.weights[0].low = i32::MIN,
+                "watch.weights.radiation.low",
+            ),
+            (
+                |baseline| baseline.weights[1].deviation = 0,
+                "watch.weights.weighbridge.deviation",
+            ),
+            (
+                |baseline| baseline.weights[1].fall_toll = 0,
+                "watch.weights.weighbridge.fall_toll",
+            ),
+            (
+                |baseline| baseline.weights.extend_from_within(..1),
+                "watch.weights.radiation",
+            ),
+            (
+                |baseline| baseline.shares[0].ppm = 1_000_000,
+                "watch.shares.examined.ppm",
+            ),
             (|baseline| baseline.shares[0].toll = 8_000, "watch.shares.examined.toll"),
-            (|baseline| baseline.shares.extend_from_within(..), "watch.shares.examined"),
+            (
+                |baseline| baseline.shares.extend_from_within(..),
+                "watch.shares.examined",
+            ),
         ];
         for (mutate, expected) in cases {
             assert_eq!(check_after(mutate), Err(expected.to_owned()));

@@ -86,7 +86,8 @@ impl SelectionPolicy {
             let prior = PRIOR_EXAMINATIONS * prior_share_ppm;
             milli_decibans(count * million + prior) - milli_decibans(prior)
         };
-        let weight = (log_ratio_to_prior(found, base_rate_ppm) - log_ratio_to_prior(clean, million - base_rate_ppm)).clamp(-HISTORY_WEIGHT_MAX, HISTORY_WEIGHT_MAX);
+        let weight = (log_ratio_to_prior(found, base_rate_ppm) - log_ratio_to_prior(clean, million - base_rate_ppm))
+            .clamp(-HISTORY_WEIGHT_MAX, HISTORY_WEIGHT_MAX);
         i32::try_from(weight * i64::from(self.history_permille) / 1000).unwrap_or(0)
     }
 

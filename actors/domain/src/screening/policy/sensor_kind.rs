@@ -3,7 +3,9 @@
 use super::check::{CheckResult, invalid_field};
 use super::{FamilyRule, Policy};
 use crate::base::codec::canonical;
-use crate::sensing::evidence::{DetectionCapability, CustomName, Evidence, Modality, Score, ThreatFamily, WEIGHT_LIMIT};
+use crate::sensing::evidence::{
+    CustomName, DetectionCapability, Evidence, Modality, Score, ThreatFamily, WEIGHT_LIMIT,
+};
 use crate::sensing::reading::SCORE_INTERPRETER;
 
 /// The maximum number of custom sensor kinds per policy.
@@ -267,7 +269,10 @@ impl Policy {
         replace_custom_entries(&mut self.required, &other.required, |entry| entry.modality);
         replace_custom_entries(&mut self.maximum_ages, &other.maximum_ages, |entry| entry.modality);
         if let Some(drift_baseline) = &mut self.watch {
-            let baselines = other.watch.as_ref().map_or(&[][..], |drift_baseline| &drift_baseline.weights);
+            let baselines = other
+                .watch
+                .as_ref()
+                .map_or(&[][..], |drift_baseline| &drift_baseline.weights);
             replace_custom_entries(&mut drift_baseline.weights, baselines, |entry| entry.modality);
         }
         self

@@ -86,7 +86,8 @@ impl Ratios {
         let ratios = [&mut self.slight, &mut self.clear, &mut self.gross];
         for (ratio, odds_ratio_quarters) in ratios.into_iter().zip(ODDS_RATIOS_IN_QUARTERS) {
             let factor = million * if is_adverse { odds_ratio_quarters } else { 4 };
-            let next = (u128::from(*ratio) + u128::from(start_weight)) * factor / (4 * million + (odds_ratio_quarters - 4) * limit);
+            let next = (u128::from(*ratio) + u128::from(start_weight)) * factor
+                / (4 * million + (odds_ratio_quarters - 4) * limit);
             *ratio = u64::try_from(next).unwrap_or(u64::MAX);
         }
     }
@@ -169,7 +170,10 @@ mod tests {
             let mut breaches: Vec<_> = (0..101)
                 .map(|seed| first_breach(BAND, seed, |_| rate).unwrap())
                 .collect();
-            assert!(breaches.iter().all(|(_, breached_side)| *breached_side == side), "{rate}");
+            assert!(
+                breaches.iter().all(|(_, breached_side)| *breached_side == side),
+                "{rate}"
+            );
             breaches.sort_by_key(|(container_count, _)| *container_count);
             println!("rate {rate} ppm: rolled back after a median of {}", breaches[50].0);
             assert!(breaches[50].0 <= max_median, "{rate}: {:?}", breaches[50]);
@@ -184,7 +188,10 @@ mod tests {
             |container| if container <= 1_500 { 100_000 } else { 1_000_000 },
         )
         .unwrap();
-        assert!(side == Side::Above && (1_501..=1_520).contains(&container_count), "{container_count}");
+        assert!(
+            side == Side::Above && (1_501..=1_520).contains(&container_count),
+            "{container_count}"
+        );
     }
 
     #[test]

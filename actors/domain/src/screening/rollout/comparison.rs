@@ -84,7 +84,8 @@ impl Inspection {
             Reason::Found { code, .. } => code.is_about_delivery(),
             Reason::Score { .. } | Reason::PassesExhausted { .. } | Reason::NothingAgainst => false,
         });
-        unmet_requirements.map(Reason::tier).any(|tier| tier > candidate.tier) || self.lowers_nuclear_tier(policy, active, candidate)
+        unmet_requirements.map(Reason::tier).any(|tier| tier > candidate.tier)
+            || self.lowers_nuclear_tier(policy, active, candidate)
     }
 
     /// Returns whether `candidate` drops or downgrades a nuclear reason of `active`.

@@ -56,7 +56,8 @@ impl Budget {
             riskier_count += i64::from(*other > risk);
             tied_count += i64::from(*other == risk);
         }
-        u32::try_from(((scanned_share_ppm * total - riskier_count * SCAN_COST) / tied_count).clamp(0, SCAN_COST)).unwrap_or(0)
+        u32::try_from(((scanned_share_ppm * total - riskier_count * SCAN_COST) / tied_count).clamp(0, SCAN_COST))
+            .unwrap_or(0)
     }
 
     /// Records a new container and credits its share of the budget. Mandatory selections are excluded from the ranking.

@@ -193,7 +193,10 @@ impl<'a> Evaluator<'a> {
             Expr::Binary(op, left, right) => binary(*op, self.value(left, item)?, self.value(right, item)?)?,
             Expr::InInts(operand, list) => {
                 let operand = self.value(operand, item)?;
-                Value::Bool(list.binary_search_by(|element| Value::Int(*element).cmp(&operand)).is_ok())
+                Value::Bool(
+                    list.binary_search_by(|element| Value::Int(*element).cmp(&operand))
+                        .is_ok(),
+                )
             }
             Expr::InStrings(operand, list) => {
                 let operand = self.value(operand, item)?;
@@ -211,7 +214,8 @@ impl<'a> Evaluator<'a> {
                 let decisive = *quantifier == Quantifier::Exists;
                 let value = self.short_circuit(decisive, tests)?;
                 // A plan lists only dangerous goods, if any, so its goods list is incomplete.
-                let is_goods_list_partial = !self.manifest.empty && DocumentKind::of(self.manifest) == DocumentKind::Plan;
+                let is_goods_list_partial =
+                    !self.manifest.empty && DocumentKind::of(self.manifest) == DocumentKind::Plan;
                 if is_goods_list_partial && value != Value::Bool(decisive) {
                     return Err(Unknown::GoodsMissing);
                 }
@@ -253,7 +257,11 @@ impl<'a> Evaluator<'a> {
             (UnaryOp::InSeals, Value::String(text)) => {
                 let seals = &self.manifest.seals;
                 self.spend_steps(seals.len().saturating_mul(1 + text.len() / BYTES_PER_STEP))?;
-                let reported = Vec::from_iter(self.inspection.detailed_documents().flat_map(|document| &document.seals));
+                let reported = Vec::from_iter(
+                    self.inspection
+                        .detailed_documents()
+                        .flat_map(|document| &document.seals),
+                );
                 self.spend_steps(reported.len())?;
                 Value::Bool(seals.iter().chain(reported).any(|seal| seal.as_str() == text))
             }
@@ -263,7 +271,11 @@ impl<'a> Evaluator<'a> {
                     .routing
                     .bills
                     .binary_search_by(|bill| bill.number.as_str().cmp(&key));
-                let reported = Vec::from_iter(self.inspection.detailed_documents().flat_map(|document| &document.routing.bills));
+                let reported = Vec::from_iter(
+                    self.inspection
+                        .detailed_documents()
+                        .flat_map(|document| &document.routing.bills),
+                );
                 self.spend_steps(reported.len())?;
                 let is_reported = |wanted: BillNo| reported.iter().any(|bill| bill.number.is_compatible_with(&wanted));
                 Value::Bool(found.is_ok() || BillNo::new(&key).is_ok_and(is_reported))
@@ -294,7 +306,9 @@ impl<'a> Evaluator<'a> {
             Field::GrossKg => kg(self.gross_mass_g),
             Field::TareKg => kg(manifest.tare_mass_g),
             Field::Direction => self.routing.direction.and_then(|direction| text(direction.as_str())),
-            Field::Vessel => vessel_call.and_then(|call| owned_text(call.vessel_name.trim_ascii().to_ascii_uppercase())),
+            Field::Vessel => {
+                vessel_call.and_then(|call| owned_text(call.vessel_name.trim_ascii().to_ascii_uppercase()))
+            }
             Field::VesselId => vessel_call.and_then(|call| owned_text(search_key(&call.vessel_id))),
             Field::Voyage => vessel_call.and_then(|call| owned_text(search_key(&call.voyage))),
             Field::LoadingPort => owned_text(search_key(&self.routing.loading_port)),

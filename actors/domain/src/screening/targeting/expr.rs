@@ -220,7 +220,9 @@ impl Expr {
             Self::InStrings(operand, list) => expect_type(operand, Type::String, in_loop).and(check_list(list)),
             Self::And(operands) | Self::Or(operands) if operands.len() < 2 => Err(InvalidCondition::List),
             Self::And(operands) | Self::Or(operands) => {
-                operands.iter().try_for_each(|operand| expect_type(operand, Type::Bool, in_loop))?;
+                operands
+                    .iter()
+                    .try_for_each(|operand| expect_type(operand, Type::Bool, in_loop))?;
                 Ok(Type::Bool)
             }
             Self::Goods(..) if in_loop => Err(InvalidCondition::NestedLoop),

@@ -138,7 +138,10 @@ fn only_the_five_closest_numbers_are_stopped(version: Version) {
     scan(&mut port, 9, MISREAD, CONTRABAND);
     let is_stopped = |container: &str| release_blockers(&port, container).contains(&Blocker::SuspiciousScan);
     assert!(is_stopped(CONTAINER));
-    assert_eq!(similar_numbers.iter().filter(|container| is_stopped(container)).count(), 4);
+    assert_eq!(
+        similar_numbers.iter().filter(|container| is_stopped(container)).count(),
+        4
+    );
 }
 
 #[apply(from_v6!)]

@@ -431,11 +431,17 @@ fn closed_lane_records_scans_and_idle_timeout_restarts_on_reopening(version: Ver
     scan(&mut port, 1, CONTAINER, CONTRABAND);
     assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Held);
     port.wait(9 * HOUR_MS);
-    assert_eq!((first_scanner_state(&port), alarms(&mut port)), (ScannerState::Closed, vec![]));
+    assert_eq!(
+        (first_scanner_state(&port), alarms(&mut port)),
+        (ScannerState::Closed, vec![])
+    );
 
     set_lane_open(&mut port, AUTO_LANE, true);
     port.wait(HOUR_MS);
-    assert_eq!((first_scanner_state(&port), alarms(&mut port)), (ScannerState::Ok, vec![]));
+    assert_eq!(
+        (first_scanner_state(&port), alarms(&mut port)),
+        (ScannerState::Ok, vec![])
+    );
     port.wait(2 * HOUR_MS);
     assert_eq!(first_scanner_state(&port), ScannerState::Quiet);
     assert_eq!(alarms(&mut port), ["scanner:north-1"]);
@@ -446,15 +452,25 @@ fn closed_lane_records_scans_and_idle_timeout_restarts_on_reopening(version: Ver
 fn a_silent_gateway_and_an_unreadable_folder_raise_an_alarm_until_the_next_good_heartbeat(version: Version) {
     let mut port = port(version, None);
     port.wait(10 * MINUTE_MS);
-    assert_eq!(first_scanner_state(&port), ScannerState::Ok, "a 0.5.0 gateway sends no heartbeats");
+    assert_eq!(
+        first_scanner_state(&port),
+        ScannerState::Ok,
+        "a 0.5.0 gateway sends no heartbeats"
+    );
     let log_size_before = port.leaves.len();
     heartbeat(&mut port, true);
     assert_eq!(port.leaves.len(), log_size_before, "a heartbeat is not logged");
     let should_replicate =
         |port: &Port, readable| scanner(port, "north-1").should_replicate_heartbeat(port.ledger.now(), readable);
-    assert_eq!((should_replicate(&port, true), should_replicate(&port, false)), (false, true));
+    assert_eq!(
+        (should_replicate(&port, true), should_replicate(&port, false)),
+        (false, true)
+    );
     port.wait(MINUTE_MS / 2);
-    assert_eq!((first_scanner_state(&port), should_replicate(&port, true)), (ScannerState::Ok, true));
+    assert_eq!(
+        (first_scanner_state(&port), should_replicate(&port, true)),
+        (ScannerState::Ok, true)
+    );
 
     port.wait(MINUTE_MS);
     assert_eq!(first_scanner_state(&port), ScannerState::GatewaySilent);

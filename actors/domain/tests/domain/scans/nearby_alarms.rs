@@ -192,7 +192,12 @@ fn alarm_applies_only_on_same_lane_and_within_time_window(version: Version) {
             let now = port.ledger.now();
             for is_alarm in [alarm_comes_first, !alarm_comes_first] {
                 match is_alarm {
-                    true => drop(portal_record(&mut port, 1, after(now, alarm_after_image_s * SECOND_MS), true)),
+                    true => drop(portal_record(
+                        &mut port,
+                        1,
+                        after(now, alarm_after_image_s * SECOND_MS),
+                        true,
+                    )),
                     false => x_ray(&mut port, CONTAINER, now),
                 }
             }

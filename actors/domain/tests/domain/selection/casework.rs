@@ -128,12 +128,19 @@ fn case_can_be_reassigned_with_notes_and_encodings_are_stable(version: Version) 
     let add_note = |text, mark| TargetingCommand::AddNote { inspection, text, mark };
     port.targeting("ben", add_note(Some(NOTE), Some(mark))).unwrap();
     let note = port.case(CONTAINER).targeting.notes[0].entry;
-    port.targeting("ben", TargetingCommand::RetractNote { inspection, note }).unwrap();
-    let to = Some("ana".parse().unwrap());
-    port.targeting("sam", TargetingCommand::Reassign { inspection, to }).unwrap();
-    port.targeting("sam", TargetingCommand::SetSafetyInstruction("Keep 30 m away.".to_owned()))
+    port.targeting("ben", TargetingCommand::RetractNote { inspection, note })
         .unwrap();
-    let kinds = port.leaves[first_leaf..].iter().map(|leaf| leaf.event.kind().to_owned());
+    let to = Some("ana".parse().unwrap());
+    port.targeting("sam", TargetingCommand::Reassign { inspection, to })
+        .unwrap();
+    port.targeting(
+        "sam",
+        TargetingCommand::SetSafetyInstruction("Keep 30 m away.".to_owned()),
+    )
+    .unwrap();
+    let kinds = port.leaves[first_leaf..]
+        .iter()
+        .map(|leaf| leaf.event.kind().to_owned());
     port.compare_golden(
         Version::V3,
         "casework-commands.hex",
@@ -160,7 +167,10 @@ fn case_can_be_reassigned_with_notes_and_encodings_are_stable(version: Version) 
     assert_eq!(port.ledger.safety_instruction(), "Keep 30 m away.");
 
     for (command, reason) in [
-        (TargetingCommand::RetractNote { inspection, note }, RefusalReason::InvalidArgument),
+        (
+            TargetingCommand::RetractNote { inspection, note },
+            RefusalReason::InvalidArgument,
+        ),
         (add_note(None, None), RefusalReason::InvalidArgument),
         (
             add_note(None, Some(ImageMark { right: 10, ..mark })),
@@ -180,7 +190,10 @@ fn case_can_be_reassigned_with_notes_and_encodings_are_stable(version: Version) 
             ),
             RefusalReason::WrongStage,
         ),
-        (TargetingCommand::SetSafetyInstruction(" ".to_owned()), RefusalReason::InvalidArgument),
+        (
+            TargetingCommand::SetSafetyInstruction(" ".to_owned()),
+            RefusalReason::InvalidArgument,
+        ),
     ] {
         assert_eq!(port.targeting("ana", command.clone()), Err(reason), "{command:?}");
     }

@@ -81,7 +81,10 @@ fn daily_quota_is_charged_atomically_and_not_reset_by_rotation_or_new_grant(vers
     );
 
     change_sharing(port, grant("system/north", 12, Digest([9; 32]))).unwrap();
-    assert_eq!([3, 2].map(|size| charge_quota(port, 1, size)), [Err(RefusalReason::QuotaSpent), Ok(())]);
+    assert_eq!(
+        [3, 2].map(|size| charge_quota(port, 1, size)),
+        [Err(RefusalReason::QuotaSpent), Ok(())]
+    );
     let (share, now) = (port.ledger.share(&name("north")).unwrap(), port.ledger.now());
     assert_eq!((share.terms.key, share.total), (SECRET.0, 12));
     assert_eq!(
@@ -103,7 +106,10 @@ fn share_requires_its_list_and_secret_and_cannot_change_grantee(version: Version
     );
     let port = &mut port_with_list(version);
     change_sharing(port, first).unwrap();
-    assert_eq!(change_sharing(port, grant("system/other", 10, SECRET)), Err(RefusalReason::InvalidArgument));
+    assert_eq!(
+        change_sharing(port, grant("system/other", 10, SECRET)),
+        Err(RefusalReason::InvalidArgument)
+    );
     let reason = "ended".to_owned();
     let erase = TargetingCommand::Erase {
         records: vec![(None, SECRET)],

@@ -80,10 +80,13 @@ impl VersionTranslation {
             false => line.to_owned(),
         };
         replace_numbers(&line, |preceding_text, number| {
-            let is_version =
-                preceding_text.ends_with("version ") || (preceding_text.contains("version_activated") && preceding_text.ends_with(": "));
+            let is_version = preceding_text.ends_with("version ")
+                || (preceding_text.contains("version_activated") && preceding_text.ends_with(": "));
             // Inspection numbers and epochs are command numbers too.
-            if [" c", " e", "insp-"].iter().any(|prefix| preceding_text.ends_with(prefix)) {
+            if [" c", " e", "insp-"]
+                .iter()
+                .any(|prefix| preceding_text.ends_with(prefix))
+            {
                 (number <= latest.0).then(|| self.translate_command_number(number))
             } else if run_includes_upgrade && is_version && number >= u64::from(self.target.number()) {
                 Some((number - u64::from(self.version_offset())).to_string())
@@ -111,7 +114,8 @@ impl VersionTranslation {
 /// epoch.
 pub(crate) fn mask_positions(line: &str) -> String {
     replace_numbers(line, |preceding_text, _| {
-        let is_entry = preceding_text.ends_with("entry ") || (preceding_text.contains("restored by") && preceding_text.ends_with("from "));
+        let is_entry = preceding_text.ends_with("entry ")
+            || (preceding_text.contains("restored by") && preceding_text.ends_with("from "));
         let is_shard_epoch = preceding_text.strip_suffix(" e").is_some_and(|actor| {
             actor
                 .trim_end_matches(|c: char| c.is_ascii_digit())

@@ -121,7 +121,10 @@ fn documents_of_ended_visit_are_evicted_after_30_days(version: Version) {
     ] {
         send(&mut port, container, manifest(voyage));
         port.depart(container).unwrap();
-        assert_eq!(to_bytes(&port.ledger).windows(6).any(|part| part == b"BFIRST"), is_first_bill_retained);
+        assert_eq!(
+            to_bytes(&port.ledger).windows(6).any(|part| part == b"BFIRST"),
+            is_first_bill_retained
+        );
         port.wait(16 * DAY_MS);
     }
 }

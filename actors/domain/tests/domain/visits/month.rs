@@ -167,7 +167,10 @@ impl ReportGenerator {
             self.deliver_exit(hour, 0, (GateOut, move_report()));
             self.deliver_document(
                 hour + 2,
-                outbound(&outbound_voyage, goods_document("wco-dm/3.6", &outbound_voyage, COFFEE, tonnes, "NL")),
+                outbound(
+                    &outbound_voyage,
+                    goods_document("wco-dm/3.6", &outbound_voyage, COFFEE, tonnes, "NL"),
+                ),
             );
             let (gate_in, manifest_delay) = (
                 self.with_terminal_noise(hour + 20, tonnes, outbound(&outbound_voyage, gate_in())),
@@ -179,7 +182,10 @@ impl ReportGenerator {
         } else {
             let [plan_hour, manifest_hour, late_hour] = [30, 30, 100].map(|within| hour + self.random_below(within));
             if trip == Trip::Empty || self.random_below(5) > 0 {
-                self.deliver_document(plan_hour, with_mass(tonnes, inbound(&inbound_voyage, stowage_plan(&inbound_voyage, 0))));
+                self.deliver_document(
+                    plan_hour,
+                    with_mass(tonnes, inbound(&inbound_voyage, stowage_plan(&inbound_voyage, 0))),
+                );
             }
             if trip != Trip::Empty {
                 self.deliver_document(manifest_hour, declared.clone());
@@ -207,7 +213,10 @@ impl ReportGenerator {
             );
         } else if trip == Trip::Transhipment {
             let outbound_manifest_hour = hour + 45 + self.random_below(100);
-            self.deliver_document(outbound_manifest_hour, outbound(&outbound_voyage, cargo(&outbound_voyage)));
+            self.deliver_document(
+                outbound_manifest_hour,
+                outbound(&outbound_voyage, cargo(&outbound_voyage)),
+            );
         }
         let exit = match trip {
             Trip::Export | Trip::Transhipment => (Loading, outbound(&outbound_voyage, move_report())),

@@ -252,7 +252,8 @@ impl Reader<'_> {
             ..VesselCall::default()
         };
         // A declarant's spelling of a vessel's name is screened, but is not enough to identify the vessel's port call.
-        let identifies_call = !voyage.is_empty() || (!document.layout.is_declaration() && call != VesselCall::default());
+        let identifies_call =
+            !voyage.is_empty() || (!document.layout.is_declaration() && call != VesselCall::default());
         (identifies_call.then_some(call), document.arrival(notes))
     }
 

@@ -55,7 +55,11 @@ fn dangerous_goods_sgp_segments_do_not_change_the_mass() {
             format!("SGP+MSKU1234565+40'DGS+IMD+3+1170'{partial_mass}"),
             format!("DGS+IMD+3+1170'{partial_mass}"),
         ] {
-            assert_eq!(manifest(&read_item(&groups)).declared_mass_g(), Some(12_000_000), "{groups}");
+            assert_eq!(
+                manifest(&read_item(&groups)).declared_mass_g(),
+                Some(12_000_000),
+                "{groups}"
+            );
         }
         assert!(finding_codes(&read_item(&full_mass.repeat(2)).findings).contains(&"COUNT_DIFFERS SGP".to_owned()));
     }

@@ -147,7 +147,8 @@ fn identifier_injected_into_published_file_is_screened_or_rejected() {
                     let joins_previous_container = segment.starts_with("LOC+147")
                         && !injected.starts_with("LOC+147")
                         && message.message_type == MessageType::Baplie;
-                    let affected_listing = listing_index.map(|index| index.saturating_sub(usize::from(joins_previous_container)));
+                    let affected_listing =
+                        listing_index.map(|index| index.saturating_sub(usize::from(joins_previous_container)));
                     let is_affected =
                         |position: usize| affected_listing.is_none() || segments[position - 1].2 == affected_listing;
                     // A container that is listed twice is one item.

@@ -174,9 +174,16 @@ fn movement_uses_the_most_specific_location() {
             ("LOC+165+BRSSZ'", "LOC+175+NLRTM'", true),
             ("", "LOC+165+DELTA:TER:ZZZ'LOC+9+BRSSZ'", true),
         ] {
-            let parsed = read_at_rotterdam(kind, &format!("BGM+{bgm_code}+R+9'{header}EQD+CN+A1'{container_segments}"));
+            let parsed = read_at_rotterdam(
+                kind,
+                &format!("BGM+{bgm_code}+R+9'{header}EQD+CN+A1'{container_segments}"),
+            );
             let expected = Vec::from_iter((!is_here).then(|| SkipReason::Elsewhere("BRSSZ".to_owned())));
-            assert_eq!(skip_reasons(&parsed), expected, "{bgm_code} {header} {container_segments}");
+            assert_eq!(
+                skip_reasons(&parsed),
+                expected,
+                "{bgm_code} {header} {container_segments}"
+            );
         }
     }
 }

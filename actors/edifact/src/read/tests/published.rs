@@ -143,7 +143,11 @@ fn published_files_have_expected_routing_and_no_unread_text() {
         assert_eq!(routing::summary(&interchange.messages[0].items[0]), expected, "{path}");
         for message in &interchange.messages {
             let item_findings = message.items.iter().flat_map(|item| &item.findings);
-            let mut all = interchange.findings.iter().chain(&message.findings).chain(item_findings);
+            let mut all = interchange
+                .findings
+                .iter()
+                .chain(&message.findings)
+                .chain(item_findings);
             assert_eq!(
                 all.find(|finding| finding.code == FindingCode::TextUnread),
                 None,

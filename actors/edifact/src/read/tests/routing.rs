@@ -144,7 +144,12 @@ fn vessel_call_uses_only_times_at_this_port() {
             format!("LOC+5+GBFXT'LOC+61+NLRTM'{early_departure}{arrival}"),
             [Some(5), None],
         ),
-        ("COPRAR", 45, format!("LOC+9+NLRTM'{arrival}{late_departure}"), [Some(5), Some(9)]),
+        (
+            "COPRAR",
+            45,
+            format!("LOC+9+NLRTM'{arrival}{late_departure}"),
+            [Some(5), Some(9)],
+        ),
     ] {
         let parsed = read_at_rotterdam(
             &format!("{kind}:D:95B:UN"),

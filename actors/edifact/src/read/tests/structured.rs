@@ -29,7 +29,8 @@ fn read_with_layout(layout: &str, bytes: impl AsRef<[u8]>) -> Result<Message, St
     let parsed = read_structured(bytes.as_ref(), layout.as_ref(), None, &ReadOptions::default(), || {
         [7; 16]
     });
-    parsed.map(|mut parsed| parsed.messages.remove(0))
+    parsed
+        .map(|mut parsed| parsed.messages.remove(0))
         .map_err(|error| error.to_string())
 }
 
@@ -67,7 +68,8 @@ fn samples_parse_to_expected_values() {
             let parsed = read_with_layout("", load_test_file(&format!("{folder}/{file}")).unwrap()).unwrap();
             assert!(!has_unread_text(&parsed) && parsed.skipped.is_empty(), "{parsed:?}");
             let parsed_manifest = manifest(
-                parsed.items
+                parsed
+                    .items
                     .iter()
                     .find(|item| item.equipment.as_str() == container)
                     .unwrap(),
@@ -130,7 +132,10 @@ fn only_cargo_that_stays_on_board_is_skipped() {
     let Some(parsed) = read_at_port("BBBGI", "barbados-1") else {
         return;
     };
-    assert_eq!((parsed.items.len(), parsed.skipped[0].written.as_str()), (6, "EXLU1000058"));
+    assert_eq!(
+        (parsed.items.len(), parsed.skipped[0].written.as_str()),
+        (6, "EXLU1000058")
+    );
     assert_eq!(manifest(&parsed.items[3]).routing.consolidated_bills().count(), 1);
     assert_eq!(
         manifest(&parsed.items[4]).routing.direction,

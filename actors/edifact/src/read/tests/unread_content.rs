@@ -134,7 +134,9 @@ fn unread_text_is_reported_only_on_affected_containers() {
 
 #[test]
 fn plan_keeps_cargo_descriptions_and_traders_but_omits_routine_parties() {
-    let cell = |text, id, fullness_code| format!("LOC+147+1'FTX+AAA+++{text}'EQD+CN+{id}+45G1+++{fullness_code}'NAD+CA+EXL:172:20'");
+    let cell = |text, id, fullness_code| {
+        format!("LOC+147+1'FTX+AAA+++{text}'EQD+CN+{id}+45G1+++{fullness_code}'NAD+CA+EXL:172:20'")
+    };
     let cells = [
         cell("USED CARS", "A1", 5),
         cell("EMPTY", "B2", 4),
@@ -164,7 +166,10 @@ fn plan_keeps_cargo_descriptions_and_traders_but_omits_routine_parties() {
         "BGM+34+G+9'GID+1'FTX+AAA+++TEA'SGP+B2'EQD+CN+A1'NAD+CZ+++ONE'EQD+CN+B2'",
     );
     assert_eq!(
-        (parties(&gate_report.items[0]), manifest(&gate_report.items[0]).goods.len()),
+        (
+            parties(&gate_report.items[0]),
+            manifest(&gate_report.items[0]).goods.len()
+        ),
         (vec!["Consignor ONE".to_owned()], 0)
     );
     assert_eq!(manifest(&gate_report.items[1]).goods[0].description, "TEA");

@@ -46,7 +46,8 @@ fn a_vessel_report_of_an_unknown_kind_or_from_another_port_is_refused() {
         let error = try_read(enveloped(COARRI, &format!("{head}EQD+CN+A1'"))).unwrap_err();
         assert!(error.to_string().contains(expected_error), "{error}");
     }
-    let read_loading_report = |ports: &str| read_at_rotterdam(COARRI, &format!("BGM+270+R+9'{VESSEL_SEGMENT}{ports}EQD+CN+A1'"));
+    let read_loading_report =
+        |ports: &str| read_at_rotterdam(COARRI, &format!("BGM+270+R+9'{VESSEL_SEGMENT}{ports}EQD+CN+A1'"));
     let foreign = read_loading_report("LOC+9+CNSHA'LOC+11+NLRTM'");
     assert_eq!(foreign.skipped[0].reason, SkipReason::Elsewhere("CNSHA".to_owned()));
     assert!(read_loading_report("LOC+11+NLRTM'").items.is_empty());
@@ -60,8 +61,18 @@ fn arrival_time_is_used_only_for_inbound_calls_at_this_port() {
     for (message_type, document_code, transport, expected) in [
         ("CUSCAR", 85, format!("LOC+60+NLRTM'{ETA}"), Some(NOON_MS)),
         ("CUSCAR", 85, ETA.to_owned(), Some(NOON_MS)),
-        ("CUSCAR", 85, format!("LOC+60+NLRTM'{ETA}{ATA}"), Some(NOON_MS + 3_600_000)),
-        ("CUSCAR", 85, format!("LOC+9+BRSSZ'{ATA}LOC+60+NLRTM'{ETA}"), Some(NOON_MS)),
+        (
+            "CUSCAR",
+            85,
+            format!("LOC+60+NLRTM'{ETA}{ATA}"),
+            Some(NOON_MS + 3_600_000),
+        ),
+        (
+            "CUSCAR",
+            85,
+            format!("LOC+9+BRSSZ'{ATA}LOC+60+NLRTM'{ETA}"),
+            Some(NOON_MS),
+        ),
         ("CUSCAR", 85, format!("LOC+60+DEHAM'{ETA}"), None),
         ("CUSCAR", 85, format!("{ETA}LOC+60+DEHAM'"), None),
         ("CUSCAR", 85, format!("LOC+9+NLRTM'{ETA}"), None),
@@ -100,11 +111,18 @@ fn a_manifest_skips_a_container_only_if_all_its_cargo_is_for_other_ports() {
         ("LOC+9+NLRTM'", &["LOC+11+USNYC'"], true),
     ] {
         let bills = consignments.iter().map(|ports| format!("CNI+1'{ports}GID+1'SGP+A1'"));
-        let body = format!("BGM+85+M+9'{VESSEL_SEGMENT}{header}EQD+CN+A1'{}", String::from_iter(bills));
+        let body = format!(
+            "BGM+85+M+9'{VESSEL_SEGMENT}{header}EQD+CN+A1'{}",
+            String::from_iter(bills)
+        );
         let manifest = read_at_rotterdam("CUSCAR:D:95B:UN", &body);
         let skipped: Vec<SkipReason> = manifest.skipped.into_iter().map(|entry| entry.reason).collect();
         let expected = Vec::from_iter((!is_kept).then(|| SkipReason::OtherPort("DEHAM".to_owned())));
-        assert_eq!((manifest.items.len(), skipped), (usize::from(is_kept), expected), "{body}");
+        assert_eq!(
+            (manifest.items.len(), skipped),
+            (usize::from(is_kept), expected),
+            "{body}"
+        );
         assert_eq!(message("CUSCAR:D:95B:UN", &body).items.len(), 1, "no ports: {body}");
     }
 }

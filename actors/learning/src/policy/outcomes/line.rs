@@ -156,7 +156,11 @@ fn parse_evidence(path: &str, entry: EvidenceEntry, at: Timestamp) -> Result<Evi
         .modality
         .parse()
         .map_err(|error: portcullis_domain::id::InvalidId| field_error(field("modality"), error.to_string()))?;
-    let abilities = [DetectionCapability::Clear, DetectionCapability::Degraded, DetectionCapability::Shielded];
+    let abilities = [
+        DetectionCapability::Clear,
+        DetectionCapability::Degraded,
+        DetectionCapability::Shielded,
+    ];
     let ability = abilities
         .into_iter()
         .find(|ability| ability.as_str() == entry.ability)

@@ -250,7 +250,11 @@ impl Outcomes {
             .into_iter()
             .map(|outcome| {
                 let weight = 1.0 / outcome.sampling_probability / mean_weight;
-                let content = outcome.threats.iter().min_by_key(|family| example_count(family)).copied();
+                let content = outcome
+                    .threats
+                    .iter()
+                    .min_by_key(|family| example_count(family))
+                    .copied();
                 match content {
                     None => compliant.add(false, weight),
                     Some(family) => *threats.entry(family.as_str()).or_default() += 1,

@@ -145,9 +145,13 @@ impl Clock {
     /// Infers the date of the file's first line.
     fn first_date(&self, zone: &TimeZone, modified_ms: i64) -> Option<Date> {
         let (first, latest) = (self.first?, self.latest?);
-        let latest_plausible = zone.to_datetime(Timestamp::from_millisecond(modified_ms.saturating_add(CLOCK_LEAD_MAX_MS)).ok()?);
+        let latest_plausible =
+            zone.to_datetime(Timestamp::from_millisecond(modified_ms.saturating_add(CLOCK_LEAD_MAX_MS)).ok()?);
         let Some(name_date) = self.date_in_name else {
-            return add_days(latest_plausible.date(), -latest.day - i64::from(latest.raw.time > latest_plausible.time()));
+            return add_days(
+                latest_plausible.date(),
+                -latest.day - i64::from(latest.raw.time > latest_plausible.time()),
+            );
         };
         // A file may start with the last lines of the previous day. Assume so if those lines would otherwise be in the
         // future, or if most of the file would fall after the date in its name.

@@ -107,9 +107,13 @@ impl PassCounts {
     }
 
     pub(super) fn to_n42(&self, start_ms: u64) -> String {
-        let count_in_sample =
-            |count: u32, sample_index| count / SAMPLES_PER_NEUTRON_LINE + u32::from(sample_index < count % SAMPLES_PER_NEUTRON_LINE);
-        let spread_over_samples = |line: Counts| (0..SAMPLES_PER_NEUTRON_LINE).map(move |sample_index| line.map(|count| count_in_sample(count, sample_index)));
+        let count_in_sample = |count: u32, sample_index| {
+            count / SAMPLES_PER_NEUTRON_LINE + u32::from(sample_index < count % SAMPLES_PER_NEUTRON_LINE)
+        };
+        let spread_over_samples = |line: Counts| {
+            (0..SAMPLES_PER_NEUTRON_LINE)
+                .map(move |sample_index| line.map(|count| count_in_sample(count, sample_index)))
+        };
         let neutron = Vec::from_iter(self.neutron.iter().copied().flat_map(spread_over_samples));
         let banks = [
             DetectorBank {

@@ -122,7 +122,10 @@ fn preserves_counts_and_distinguishes_neutron_source_from_rounded_background() {
             .map(|detector| detector.counts)
             .sum();
         assert_eq!(total, 8 * (1400 + per_second));
-        assert_eq!(codes(pass), Vec::from_iter(has_alarm.then_some(FindingCode::NeutronAlarm)));
+        assert_eq!(
+            codes(pass),
+            Vec::from_iter(has_alarm.then_some(FindingCode::NeutronAlarm))
+        );
         assert_eq!(pass.record.alarms == ["the portal's neutron alarm"], has_alarm);
     }
 }
@@ -196,9 +199,14 @@ fn a_table_is_read_in_any_encoding_and_with_any_separator() {
     ];
     for bytes in variants {
         let rows = read(bytes, WEIGHBRIDGE_MAPPING);
-        let found = rows
-            .iter()
-            .map(|row| format!("{} {:?} {}", row.line, row.record.containers, measurement_or_problems(&row.record)));
+        let found = rows.iter().map(|row| {
+            format!(
+                "{} {:?} {}",
+                row.line,
+                row.record.containers,
+                measurement_or_problems(&row.record)
+            )
+        });
         assert_eq!(
             Vec::from_iter(found),
             [r#"4 ["MSKU1234565"] {"gross_kg":31000}"#, r#"7 [] {"gross_kg":24500}"#]
@@ -226,7 +234,10 @@ fn mass_is_parsed_or_rejected_without_affecting_next_row() {
             format!("time;box;Größe (kg)\n{NOON};;{cell}\n{NOON};;30000\n"),
             &format!("{WEIGHBRIDGE_MAPPING}{setting}"),
         );
-        assert!(measurement_or_problems(&rows[0].record).contains(expected), "{cell}: {rows:?}");
+        assert!(
+            measurement_or_problems(&rows[0].record).contains(expected),
+            "{cell}: {rows:?}"
+        );
         assert_eq!(measurement_or_problems(&rows[1].record), r#"{"gross_kg":30000}"#);
     }
 }

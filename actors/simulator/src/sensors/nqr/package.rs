@@ -80,7 +80,11 @@ impl Package {
                 .flat_map(|(substance, kg)| substance.random_batch_lines(*kg, &mut rng))
                 .collect(),
             kelvin,
-            relative_q_factor: if self.in_metal { 0.4 * unshielded_relative_q } else { unshielded_relative_q },
+            relative_q_factor: if self.in_metal {
+                0.4 * unshielded_relative_q
+            } else {
+                unshielded_relative_q
+            },
         };
         let reading = |(setting, t1_s): &(CarrierSettings, f64)| {
             let train_s = f64::from(setting.echoes * setting.spacing_us) * 1e-6;

@@ -77,7 +77,10 @@ impl<'a> BlockScan<'a> {
         };
         let half_sample_travel_mm = f64::from(visit.truck.speed_mm_s) / 2.0;
         let front_mm = visit.truck.bumper_position_mm(sample.0);
-        let (first_column, end_column) = (column_of(front_mm - half_sample_travel_mm), column_of(front_mm + half_sample_travel_mm));
+        let (first_column, end_column) = (
+            column_of(front_mm - half_sample_travel_mm),
+            column_of(front_mm + half_sample_travel_mm),
+        );
         let width = end_column.checked_sub(first_column).filter(|width| *width > 0)?;
         Some(ImageStrip {
             first_column,

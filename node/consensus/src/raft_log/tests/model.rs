@@ -222,7 +222,11 @@ impl Harness {
                 self.log = open(&self.disk).unwrap();
                 let found = read_contents(&mut self.log).await;
                 let matching_state = self.states.iter().position(|state| *state == found);
-                assert!(matching_state.is_some(), "found {found:#?}\nwhich is none of {:#?}", self.states);
+                assert!(
+                    matching_state.is_some(),
+                    "found {found:#?}\nwhich is none of {:#?}",
+                    self.states
+                );
                 self.states = vec![found];
                 self.dropped_states = 0;
                 self.term += 1;

@@ -144,7 +144,11 @@ fn restore_resubmits_lost_passes_from_active_and_retired_logs() {
         let records = fixture.deliver();
         if is_retired {
             let tomorrow = Instant::now() + Duration::from_secs(24 * 3600);
-            fixture.folder.logs.retire(&mut fixture.folder.journal, tomorrow).unwrap();
+            fixture
+                .folder
+                .logs
+                .retire(&mut fixture.folder.journal, tomorrow)
+                .unwrap();
             fixture.restart();
             assert!(fixture.poll().is_empty() && fixture.folder.logs.record_fingerprints().is_empty());
         }
@@ -245,13 +249,15 @@ fn backlog_is_age_of_oldest_undelivered_record_or_last_listing() {
     let now_ms = groups[0].record.captured_at_ms.unwrap() + 100_000;
     let seconds = |fixture: &Fixture| fixture.folder.backlog(now, now_ms).unwrap().as_secs();
     assert_eq!(seconds(&fixture), 100);
-    fixture.folder
+    fixture
+        .folder
         .pending
         .get_mut(&groups[0].fingerprints())
         .unwrap()
         .partial_uploads = 1;
     assert_eq!(seconds(&fixture), 40);
-    fixture.folder
+    fixture
+        .folder
         .mark_delivered(groups[1].fingerprints(), &fixture.registration)
         .unwrap();
     assert_eq!(seconds(&fixture), 3);

@@ -44,7 +44,11 @@ pub(super) async fn upload(
         .map_err(&mut record_warning)
         .unwrap_or_default()
     {
-        let content = Bytes::from(read_or_empty(&file.path).map_err(&mut record_warning).unwrap_or_default());
+        let content = Bytes::from(
+            read_or_empty(&file.path)
+                .map_err(&mut record_warning)
+                .unwrap_or_default(),
+        );
         for (number, piece) in Vec::from_iter(pieces(&content).enumerate()) {
             let piece_prefix = format!("{}{}/{}-{number}-", prefix(backup), file.name, file.node.0);
             let key = format!("{piece_prefix}{}-{}", piece.len(), Digest::of(piece));

@@ -28,9 +28,8 @@ fn next_match(blocks: &HashMap<u64, usize>, old: &[u8], new: &[u8]) -> Option<(u
         {
             return Some((old_offset, new_offset));
         }
-        hash =
-            roll(hash, new.get(new_offset + BLOCK_BYTES)?)
-                .wrapping_sub(OUTGOING_BYTE_WEIGHT.wrapping_mul(u64::from(new[new_offset])));
+        hash = roll(hash, new.get(new_offset + BLOCK_BYTES)?)
+            .wrapping_sub(OUTGOING_BYTE_WEIGHT.wrapping_mul(u64::from(new[new_offset])));
         new_offset += 1;
     }
     None
@@ -58,7 +57,11 @@ pub(super) fn between(old: &[u8], mut new: &[u8]) -> Vec<u8> {
         // Extend the match backwards and forwards for as long as the bytes are equal.
         let matched_before = common_prefix_len(old[..old_offset].iter().rev(), new[..new_offset].iter().rev());
         let matched_after = common_prefix_len(old[old_offset..].iter(), new[new_offset..].iter());
-        for number in [new_offset - matched_before, old_offset - matched_before, matched_before + matched_after] {
+        for number in [
+            new_offset - matched_before,
+            old_offset - matched_before,
+            matched_before + matched_after,
+        ] {
             delta.put_u64(number as u64);
         }
         delta.put_slice(&new[..new_offset - matched_before]);

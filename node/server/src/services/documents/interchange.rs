@@ -307,7 +307,9 @@ impl MessageContext<'_> {
                 &format!("gate-ins are recorded from cluster version {VISITS_VERSION} on"),
             ),
             Action::StatusChanged(manifest) => builder.status_change(manifest),
-            Action::GateOut(gate_move) => builder.exit(ReportKind::GateOut, self.submission.terminal.to_string(), gate_move),
+            Action::GateOut(gate_move) => {
+                builder.exit(ReportKind::GateOut, self.submission.terminal.to_string(), gate_move)
+            }
             Action::Loaded(gate_move) => builder.exit(ReportKind::Loading, self.vessel.clone(), gate_move),
             Action::Cancel => builder.cancel(item.bills),
         }

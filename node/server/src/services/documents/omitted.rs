@@ -88,7 +88,8 @@ pub(super) fn cancel_omitted(messages: &mut [Message], document: Digest, ledger:
             .map(|target| announced.take(target))
             .unwrap_or_default()
         {
-            let is_still_listed = is_replacement(message) && still_listed.contains(&(superseded_reference.clone(), equipment.to_string()));
+            let is_still_listed = is_replacement(message)
+                && still_listed.contains(&(superseded_reference.clone(), equipment.to_string()));
             if !is_still_listed && !listed.contains(equipment.as_str()) {
                 let (reference, id) = (superseded_reference.as_str().into(), equipment.clone());
                 let cancel = DocumentCommand::Cancel { equipment, reference };

@@ -139,7 +139,9 @@ pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Do
     }
     if let Some(requested_container) = &submission.only {
         for message in &mut document.messages {
-            message.items.retain(|item| item.result.equipment_id == requested_container.as_str());
+            message
+                .items
+                .retain(|item| item.result.equipment_id == requested_container.as_str());
             message.supersedes = None;
         }
         if container_count(&document) == 0 {

@@ -70,7 +70,8 @@ pub(super) fn analyst_terminals(ledger: &Ledger, caller: &Caller) -> Vec<Termina
     let grants = ledger.grants().map(|(grant, _)| grant);
     let analyst_grants =
         grants.filter(|grant| grant.role == Role::ImageAnalyst && Some(&grant.name) == caller.authenticated_name());
-    analyst_grants.map(|grant| grant.terminal.clone())
+    analyst_grants
+        .map(|grant| grant.terminal.clone())
         .collect::<Option<_>>()
         .unwrap_or_default()
 }
@@ -100,7 +101,10 @@ pub(in crate::services) fn allocated_inspection(
         let current_evidence = ledger
             .inspection(open.inspection)
             .map(|case| case.review_evidence(&open.review));
-        let current_digests = current_evidence.into_iter().flatten().map(|record| record.evidence.digest);
+        let current_digests = current_evidence
+            .into_iter()
+            .flatten()
+            .map(|record| record.evidence.digest);
         let original_digests = open.review.task.views.iter().map(|(_, digest)| *digest);
         original_digests.chain(current_digests).any(|digest| digest == image)
     };

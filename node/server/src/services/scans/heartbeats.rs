@@ -47,8 +47,8 @@ impl ScannerGatewayService for GrpcServices {
         // After a restore, the gateway must resend the records that the cluster lost. Its reported backlog omits them
         // until it has noticed the restore, so ignore the backlog until then.
         let recovery_awaits_gateway = ledger.awaits_gateway(&id);
-        let has_caught_up =
-            recovery_awaits_gateway && request.caught_up_cluster_id == ledger.cluster().map(|cluster_id| cluster_id.to_string());
+        let has_caught_up = recovery_awaits_gateway
+            && request.caught_up_cluster_id == ledger.cluster().map(|cluster_id| cluster_id.to_string());
         let backlog = request
             .backlog_ms
             .filter(|_| has_caught_up || !recovery_awaits_gateway)

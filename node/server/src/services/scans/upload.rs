@@ -95,7 +95,10 @@ fn build_record(request: &pb::UploadScanRequest, time_zone: &str) -> Result<pb::
     };
     let mut submitted = pb::ScanRecord {
         scanner: request.scanner.clone(),
-        captured_at_ms: record.captured_at_ms.or(request.captured_at_ms).ok_or_else(missing_time_error)?,
+        captured_at_ms: record
+            .captured_at_ms
+            .or(request.captured_at_ms)
+            .ok_or_else(missing_time_error)?,
         containers: record.containers,
         plates: record.plates,
         staff: record.staff,

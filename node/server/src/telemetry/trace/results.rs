@@ -89,7 +89,8 @@ impl InspectionTracer {
         let (mut previous_end, mut latest_end) = (0, 0);
         for (index, (entry, leaf)) in entries.iter().enumerate().skip(1) {
             apply_entry(&mut case, *entry, leaf.clone());
-            let is_traced = latest_end > 0 || self.has_trace(&case) || (is_screened(&case) && stops_container(&leaf.event));
+            let is_traced =
+                latest_end > 0 || self.has_trace(&case) || (is_screened(&case) && stops_container(&leaf.event));
             if is_traced && result_inspection(&leaf.event).is_some() {
                 (previous_end, latest_end) = (latest_end, index + 1);
             }

@@ -64,7 +64,11 @@ pub(super) fn format_requirements(required: v1::RolloutRequirements) -> String {
             format!("a fairness check on {} containers", required.fairness_containers),
         ),
     ];
-    join_or_none(requirements.into_iter().filter_map(|(is_required, label)| is_required.then_some(label)))
+    join_or_none(
+        requirements
+            .into_iter()
+            .filter_map(|(is_required, label)| is_required.then_some(label)),
+    )
 }
 
 fn format_period(ms: u64) -> String {
@@ -127,13 +131,17 @@ fn render_summary(rollout: &v1::Rollout, layout: Layout) -> String {
         v1::RolloutState::Activated => "activated",
         v1::RolloutState::Superseded => "ended by the activation of another policy",
     };
-    let count_with_percent = |count: u64| match (count * 1000 + rollout.containers / 2).checked_div(rollout.containers) {
+    let count_with_percent = |count: u64| match (count * 1000 + rollout.containers / 2).checked_div(rollout.containers)
+    {
         Some(permille) => format!("{count} ({}.{} %)", permille / 10, permille % 10),
         None => count.to_string(),
     };
     let name = format!("{} ({})", rollout.policy_name, short_digest(&rollout.policy_sha256));
     let mut facts = vec![
-        ("Candidate", format!("{name} {}", describe_mode(rollout.canary.as_ref()))),
+        (
+            "Candidate",
+            format!("{name} {}", describe_mode(rollout.canary.as_ref())),
+        ),
         ("State", state.to_owned()),
         ("Started", or_dash(rollout.started.as_ref().map(describe_change))),
     ];

@@ -46,7 +46,8 @@ fn only_ducts_with_slabs_are_marked_in_every_configuration() {
             let region = ImageRegion::parse(&mark.unwrap()).unwrap();
             assert_eq!(region.appearance, Appearance::InReeferUnit);
             assert!(
-                region.from_front_mm.abs_diff(10 * from_front_cm) <= 60 && region.height_mm.abs_diff(10 * height_cm) <= 150,
+                region.from_front_mm.abs_diff(10 * from_front_cm) <= 60
+                    && region.height_mm.abs_diff(10 * height_cm) <= 150,
                 "{region:?}"
             );
         }
@@ -58,6 +59,10 @@ fn declared_reefer_without_visible_duct_is_reported() {
     let skipped_search_detail = |drawing: Drawing| {
         FinishedPass::new(&drawing.strips(None), "22R1").finding_detail(FindingCode::InputNotWeighed)
     };
-    assert!(skipped_search_detail(Drawing::truck().with_goods(0.1)).unwrap().contains("not searched"));
+    assert!(
+        skipped_search_detail(Drawing::truck().with_goods(0.1))
+            .unwrap()
+            .contains("not searched")
+    );
     assert_eq!(skipped_search_detail(reefer()), None);
 }

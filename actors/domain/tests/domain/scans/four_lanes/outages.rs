@@ -242,7 +242,9 @@ fn valid_image_automatically_replaces_defective_image_that_was_not_suspicious() 
         (Some(CONTRABAND), Clear),
     ];
     for (image_weight, verdict) in cases {
-        for (is_revision, is_reviewed_before_replacement) in [(false, false), (false, true), (true, false), (true, true)] {
+        for (is_revision, is_reviewed_before_replacement) in
+            [(false, false), (false, true), (true, false), (true, true)]
+        {
             for_each_transport(&[Transport::Files, Transport::Mixed], |site| {
                 site.declare_default_cargo(CONTAINER);
                 site.drive_with(
@@ -274,7 +276,10 @@ fn valid_image_automatically_replaces_defective_image_that_was_not_suspicious() 
                 let defective_review = site.case(CONTAINER).image_reviews[0].id;
                 for _ in usize::from(is_reviewed_before_replacement)..2 {
                     assert!(!site.may_leave(CONTAINER), "both images must be reviewed");
-                    image_review::read_next_image(site, |review| if review == defective_review { verdict } else { Clear });
+                    image_review::read_next_image(
+                        site,
+                        |review| if review == defective_review { verdict } else { Clear },
+                    );
                 }
                 assert_eq!(
                     site.may_leave(CONTAINER),

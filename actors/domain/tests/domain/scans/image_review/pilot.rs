@@ -93,7 +93,10 @@ fn a_flagged_container_leaves_without_an_alarm_and_stays_in_the_queue(version: V
     gate_out(&mut port, CONTAINER);
     let log_size_before = port.leaves.len();
     gate_out(&mut port, CONTAINER);
-    assert_eq!((port.leaves.len(), port.stage(CONTAINER)), (log_size_before, Stage::Held));
+    assert_eq!(
+        (port.leaves.len(), port.stage(CONTAINER)),
+        (log_size_before, Stage::Held)
+    );
     assert_eq!(alarms(&mut port), ["image-review:unstaffed"]);
     read_image(&mut port, Clear);
     release_by(&mut port, "ana", CONTAINER, false).unwrap();
@@ -189,7 +192,10 @@ fn enabling_enforcement_refers_observed_containers_to_an_officer(version: Versio
         read_image(&mut port, Clear);
     }
     switch_to_enforcing(&mut port, SCANNING_LANE, "another lane").unwrap();
-    assert_eq!(switch_to_enforcing(&mut port, LANE, ""), Err(RefusalReason::InvalidArgument));
+    assert_eq!(
+        switch_to_enforcing(&mut port, LANE, ""),
+        Err(RefusalReason::InvalidArgument)
+    );
     assert_eq!(port.ledger.inspections_to_review_if_enforcing(LANE).len(), 2);
 
     switch_to_enforcing(&mut port, LANE, "week 4").unwrap();
@@ -227,7 +233,10 @@ fn reference_results_are_recorded_atomically_without_changing_cases(version: Ver
         &[(ended, CONTAINER), (open.no, CONTAINER)],
         &[(InspectionNo(u64::MAX), CONTAINER)],
     ] {
-        assert_eq!(record_reference_results(&mut port, invalid), Err(RefusalReason::InvalidArgument));
+        assert_eq!(
+            record_reference_results(&mut port, invalid),
+            Err(RefusalReason::InvalidArgument)
+        );
     }
     record_reference_results(&mut port, &[(ended, CONTAINER), (open.no, OTHER_CONTAINER)]).unwrap();
     assert_eq!(port.leaves.len(), log_size_before + 2);

@@ -15,7 +15,12 @@ fn apply_step(port: &mut Port, scan_seed: u8, (kind, uses_other_container, rando
     let verdict = [Clear, Clear, Clear, Suspicious, Unreadable][usize::from(random_byte % 5)];
     match kind {
         0..=2 => declare(port, container, "M"),
-        3..=5 => scan(port, scan_seed, container, if random_byte < 24 { CONTRABAND } else { CLEAN }),
+        3..=5 => scan(
+            port,
+            scan_seed,
+            container,
+            if random_byte < 24 { CONTRABAND } else { CLEAN },
+        ),
         6..=11 => {
             sign_on(port, analyst);
             allocate(port);

@@ -124,7 +124,11 @@ fn resubmit(port: &mut Port, captured_at: Timestamp, weight: i32) {
 fn each_recovery_waits_until_scanner_catches_up_or_is_removed() {
     let mut port = port_with_declared_container();
     let before_restore = restore(&mut port);
-    for (until, readable) in [(None, true), (Some(before_restore), true), (Some(port.ledger.now()), false)] {
+    for (until, readable) in [
+        (None, true),
+        (Some(before_restore), true),
+        (Some(port.ledger.now()), false),
+    ] {
         heartbeat(&mut port, until, readable);
         assert_eq!(entry_states(&port), [Resolved, Open]);
     }
@@ -194,7 +198,11 @@ fn confirming_recovery_accepts_exit_without_alarm_review_or_effect_on_next_visit
         let before_restore = restore(&mut port);
         for is_exit in [exit_first, !exit_first] {
             match is_exit {
-                true => gate_out(&mut port, "person/eva", has_move_time.then_some(before_restore.plus_millis(1000))),
+                true => gate_out(
+                    &mut port,
+                    "person/eva",
+                    has_move_time.then_some(before_restore.plus_millis(1000)),
+                ),
                 false => resubmit(&mut port, before_restore, CLEAN),
             }
         }

@@ -367,7 +367,10 @@ fn a_scan_that_is_reassigned_from_an_ended_visit_is_read_again(version: Version)
     close(&mut port, MISREAD).unwrap();
     record_scan_on(&mut port, correct_inspection, CONTAINER, &misread, CLEAN);
     run_pipeline(&mut port, CONTAINER);
-    assert_eq!(review_grounds(&port, CONTAINER), [ReviewGround::Reassigned(misread_inspection)]);
+    assert_eq!(
+        review_grounds(&port, CONTAINER),
+        [ReviewGround::Reassigned(misread_inspection)]
+    );
     assert!(!may_leave(&port, CONTAINER));
     port.assert_consistent();
 }

@@ -288,7 +288,10 @@ impl Cargo {
         for listing in self.listings {
             match listing.goods_index.filter(|item| *item < goods_count) {
                 Some(item) => listings_by_item.entry(item).or_default().push(listing),
-                None => listed_by_container.entry(listing.container).or_default().push(listing.line),
+                None => listed_by_container
+                    .entry(listing.container)
+                    .or_default()
+                    .push(listing.line),
             }
         }
         let mut goods_by_container: BTreeMap<usize, Vec<GoodsLine>> = BTreeMap::new();

@@ -229,5 +229,8 @@ fn is_date_or_decimal(text: &str) -> bool {
             .collect()
     };
     matches!(digit_group_lengths(['.', ',']).as_deref(), Some([_, 1..=3]))
-        || matches!(digit_group_lengths(['-', '/']).as_deref(), Some([4, 2, 2] | [1..=2, 1..=2, 2 | 4]))
+        || matches!(
+            digit_group_lengths(['-', '/']).as_deref(),
+            Some([4, 2, 2] | [1..=2, 1..=2, 2 | 4])
+        )
 }

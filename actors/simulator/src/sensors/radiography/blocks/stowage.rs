@@ -414,7 +414,8 @@ fn integrate_mass_g(segment: &Segment, max_height_mm: f64) -> f64 {
     const STEP_MM: f64 = 20.0;
     let steps = |length: f64| (libm::ceil(length / STEP_MM) as usize).max(1);
     let (columns, rows) = (steps(segment.to_mm - segment.from_mm), steps(max_height_mm));
-    let cell_area_cm2 = (segment.to_mm - segment.from_mm) / columns as f64 / 10.0 * (max_height_mm / rows as f64 / 10.0);
+    let cell_area_cm2 =
+        (segment.to_mm - segment.from_mm) / columns as f64 / 10.0 * (max_height_mm / rows as f64 / 10.0);
     let mut sum = 0.0;
     for column in 0..columns {
         let x = segment.from_mm + (column as f64 + 0.5) / columns as f64 * (segment.to_mm - segment.from_mm);

@@ -53,7 +53,10 @@ pub(super) fn stow(rng: &mut SeededRng, container: &Container) -> Vec<Solid> {
         filled.to
     };
     let mut solids = Vec::new();
-    for x in [Span::from(filled.from..bay_boundary), Span::from(bay_boundary..filled.to)] {
+    for x in [
+        Span::from(filled.from..bay_boundary),
+        Span::from(bay_boundary..filled.to),
+    ] {
         let Some((stow, _, (min_density, max_density))) =
             rng.pick(&STOWAGES, |stowage| stowage.1).filter(|_| x.length() > 500.0)
         else {

@@ -164,7 +164,8 @@ impl GreyMapper {
     fn write_column<'a>(&mut self, rng: &mut SeededRng, transmission: &[f32], greys: impl Iterator<Item = &'a mut u8>) {
         let pulse = (1.0 + 0.004 * rng.normal()) as f32;
         fill_normal(rng, &mut self.gaussian_noise);
-        for (((grey, transmission), normal), (dark, gain)) in greys.zip(transmission).zip(&self.gaussian_noise).zip(&self.rows)
+        for (((grey, transmission), normal), (dark, gain)) in
+            greys.zip(transmission).zip(&self.gaussian_noise).zip(&self.rows)
         {
             let deviation = (self.photon_sd.powi(2) * transmission + self.electronic_sd.powi(2)).sqrt();
             let signal = (pulse * gain * transmission + dark + deviation * normal).max(0.0);

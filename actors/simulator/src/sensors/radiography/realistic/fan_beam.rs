@@ -118,7 +118,8 @@ impl FanBeam {
             ),
         };
         let scale = self.distance / self.row_mm;
-        let (near_rows_per_mm, far_rows_per_mm) = (scale / (self.distance + depth.from), scale / (self.distance + depth.to));
+        let (near_rows_per_mm, far_rows_per_mm) =
+            (scale / (self.distance + depth.from), scale / (self.distance + depth.to));
         // An edge spreads over more rows the further it is offset from the source. Use the same offset for both faces
         // of a thin sheet; otherwise its projected band would darken towards one end.
         let is_sheet = across.length() < MAX_SHEET_THICKNESS_MM;

@@ -286,7 +286,8 @@ impl Solid {
             let x = slice.middle();
             holes.clear();
             holes.extend(
-                overlapping_cavities.iter()
+                overlapping_cavities
+                    .iter()
                     .filter(|cavity| cavity.x.contains(x))
                     .map(|cavity| cavity.cross_section(x)),
             );

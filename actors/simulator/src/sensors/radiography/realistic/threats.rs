@@ -181,7 +181,10 @@ fn holdalls(rng: &mut SeededRng, kg: f64, make_part: impl MakePart) -> Vec<Solid
         ];
         let size = [rng.range(420.0, 680.0), rng.range(240.0, 340.0), 320.0];
         let slope = 0.2 * rng.normal().clamp(-2.0, 2.0);
-        make_part(middle, size).shaped(Shape::Cushion).sloped(slope, slope).rounded()
+        make_part(middle, size)
+            .shaped(Shape::Cushion)
+            .sloped(slope, slope)
+            .rounded()
     };
     (0..bags).flat_map(bag).collect()
 }

@@ -71,7 +71,8 @@ fn add_chassis_frame(rng: &mut SeededRng, chassis: Span, solids: &mut Vec<Solid>
     let mut one_side_parts = vec![steel(STEEL_DENSITY, chassis, top - 14.0..top, flange)];
     for (x, from, to) in [(front, shallow, shallow), (neck, shallow, deep), (rear, deep, deep)] {
         let (bottom, slope) = (f64::midpoint(from, to), (to - from) / x.length());
-        one_side_parts.push(steel(STEEL_DENSITY, x, bottom..top, Span::around(480.0, web_thickness)).sloped(slope, 0.0));
+        one_side_parts
+            .push(steel(STEEL_DENSITY, x, bottom..top, Span::around(480.0, web_thickness)).sloped(slope, 0.0));
         one_side_parts.push(steel(STEEL_DENSITY, x, Span::starting_at(bottom, 16.0), flange).sloped(slope, slope));
     }
     for bay in rear.split_every(rng.range(700.0, 1_100.0)) {
@@ -202,7 +203,11 @@ pub(super) fn cab(rng: &mut SeededRng, truck: &Truck) -> Vec<Solid> {
         // The exhaust stack.
         steel(0.6, length + 90.0..length + 260.0, -450.0..roof - 200.0, 800.0..970.0).shaped(Shape::Drum),
     ];
-    let mut solids: Vec<Solid> = one_side_parts.into_iter().flat_map(Solid::on_both_sides).chain(middle).collect();
+    let mut solids: Vec<Solid> = one_side_parts
+        .into_iter()
+        .flat_map(Solid::on_both_sides)
+        .chain(middle)
+        .collect();
     solids.iter_mut().for_each(|solid| solid.x = solid.x.shifted(bumper));
     solids
 }

@@ -160,7 +160,10 @@ fn lossless_restore_still_requires_new_listing() {
     let mut fixture = Fixture::new("", 0);
     fixture.poll();
     fixture.registration.cluster_id = "restored".to_owned();
-    assert_eq!(fixture.folder.journal.bind_to_cluster(&fixture.registration).unwrap(), 0);
+    assert_eq!(
+        fixture.folder.journal.bind_to_cluster(&fixture.registration).unwrap(),
+        0
+    );
     assert_eq!(fixture.folder.backlog(Instant::now(), 0), None);
     fixture.poll();
     assert!(fixture.folder.backlog(Instant::now(), 0).is_some());
