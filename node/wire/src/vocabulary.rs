@@ -15,29 +15,29 @@ use crate::invalid::{self, InvalidField};
 
 /// Generates an enum's decoder and encoder from one variant list, so that they stay in sync.
 macro_rules! enum_conversions {
-    ($($decode:ident $encode:ident $name:ident { $($variant:ident),* $(,)? })*) => {$(
+    ($($decode:ident $encode:ident $name:ident <=> $proto:ident { $($variant:ident),* $(,)? })*) => {$(
         #[doc = concat!("Decodes a `", stringify!($name), "`. Errors are reported for `field`.")]
         ///
         /// # Errors
         /// Fails if the value is unspecified or unknown.
         pub fn $decode(field: &str, value: i32) -> Result<$name, InvalidField> {
             invalid::known_enum(field, value, |encoded| match encoded {
-                pb::$name::Unspecified => None,
-                $(pb::$name::$variant => Some($name::$variant),)*
+                pb::$proto::Unspecified => None,
+                $(pb::$proto::$variant => Some($name::$variant),)*
             })
         }
 
         #[doc = concat!("Encodes a `", stringify!($name), "`.")]
-        pub fn $encode(value: $name) -> pb::$name {
-            match value { $($name::$variant => pb::$name::$variant,)* }
+        pub fn $encode(value: $name) -> pb::$proto {
+            match value { $($name::$variant => pb::$proto::$variant,)* }
         }
     )*};
 }
 
 enum_conversions! {
-    decode_ability encode_ability DetectionCapability { Clear, Degraded, Shielded }
-    decode_tier encode_tier Tier { Release, Review, Exam }
-    decode_ruling encode_ruling Ruling { Release, Hold, Seize }
+    decode_ability encode_ability DetectionCapability <=> Ability { Clear, Degraded, Shielded }
+    decode_tier encode_tier Tier <=> Tier { Release, Review, Exam }
+    decode_ruling encode_ruling Ruling <=> Ruling { Release, Hold, Seize }
 }
 
 /// Decodes a built-in threat family. Errors are reported for `field`.
