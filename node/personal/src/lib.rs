@@ -1,9 +1,9 @@
 //! One node's replica of the personal data store: names, notes, photos, watch lists and the secret key used to select
 //! containers at random.
 //!
-//! A [`Record`] is identified by its cryptographic commitment (the hash of its salt and content), and the decision log
-//! stores only that commitment. [`Change`]s from the log link records to inspections and erase them. After an erasure
-//! and a [checkpoint](Store::checkpoint), no byte of the record remains in any file.
+//! A [`Record`] is identified by its cryptographic commitment (the hash of its content and any salt), and the decision
+//! log stores only that commitment. [`Change`]s from the log link records to inspections and erase them. After an
+//! erasure and a [checkpoint](Store::checkpoint), no byte of the record remains in any file.
 //!
 //! Start at `Store` in `store.rs`. Replication is in `portcullis-server`; `docs/adr/personal-data.md` explains the
 //! design.

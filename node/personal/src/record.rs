@@ -1,4 +1,5 @@
 //! Records: salted content, identified by its cryptographic commitment, the SHA-256 of the salt and the content.
+//! Original documents have no salt.
 
 use std::fmt;
 

@@ -191,7 +191,7 @@ fn object_key(fate: Fate, digest: Digest) -> Path {
     Path::from(format!("{fate}/{digest}"))
 }
 
-/// Opens a directory, or a cloud store if the binary was built with the `open_cloud_store` feature.
+/// Opens a directory, or a cloud store if the binary was built with the `cloud` feature.
 ///
 /// # Errors
 /// Fails if the URL or the store's settings are invalid or unsupported, or the directory does not exist.

@@ -87,8 +87,8 @@ pub enum Change {
     Linked(InspectionNo, Digest),
     /// Two linked records belong together, such as the identification number and the name of one party.
     Paired(Digest, Digest),
-    /// A record belongs to a long-lived owner instead of an inspection: a watch list, a rule, a hold or the random
-    /// selection of containers. It supersedes that owner's earlier record.
+    /// A record belongs to an owner other than an inspection, such as a watch list, a rule or a hold. It supersedes
+    /// that owner's earlier record.
     Standing {
         /// The record.
         id: Digest,

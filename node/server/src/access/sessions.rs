@@ -52,8 +52,9 @@ impl Sessions {
 
     /// Validates a token, and returns the session's owner and digest.
     ///
-    /// # Errors Fails with `Unauthenticated` if the connection is neither encrypted nor local, or the session is
-    /// unknown or has ended.
+    /// # Errors
+    /// Fails with `Unauthenticated` if the connection is neither encrypted nor local, or the session is unknown or has
+    /// ended.
     pub(super) fn authenticate(&self, peer: &Peer, token: SessionToken<'_>) -> Result<(Name, Digest), Status> {
         let refuse = |reason: &str, message: &str| status::denied(Code::Unauthenticated, reason, message);
         if !peer.is_secure() {
