@@ -195,9 +195,9 @@ impl AlgorithmClient for Inference {
     }
 }
 
-/// Returns the models that `node` may need. These are the active policy's models if the node runs lanes, and always
-/// those of the candidate policy that is being trialled. Even a node with zero capacity, which runs no lanes, evaluates
-/// the candidate if it is the leader.
+/// Returns the models that `node` may need. A standby needs none. Any other node needs the models of the candidate
+/// policy that is being trialled, and those of the active policy if it runs lanes. Even a node with zero capacity,
+/// which runs no lanes, evaluates the candidate if it is the leader.
 fn models_for(ledger: &Ledger, node: NodeId) -> BTreeSet<Model> {
     if ledger.is_standby(node) {
         return BTreeSet::new();

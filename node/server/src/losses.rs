@@ -17,7 +17,8 @@ use crate::platform::Platform;
 
 /// Losses per command. This many losses of maximum length fit in one decision log entry.
 const BATCH_SIZE: usize = 100;
-/// The ledger holds at most `ENTRIES_MAX` losses. Half of that is reserved for the losses that gateways report.
+/// Reports can add at most `ENTRIES_MAX` losses to a recovery. This limit leaves half of that for the losses that
+/// gateways report.
 const MAX_STORED_LOSSES: usize = ENTRIES_MAX / 2;
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 

@@ -1,5 +1,5 @@
 //! The replicated, erasable personal data store. Commands and the log hold only cryptographic commitments to its
-//! records: salted hashes, which also serve as record ids.
+//! records: hashes, which also serve as record ids.
 //!
 //! A record is durable on a quorum before a command refers to it. Each node follows the log to link records to
 //! inspections and to erase them (`follow`), and fetches missing records (`refill`). `replica_status` reports the
@@ -92,7 +92,7 @@ struct Shared {
     applied_log_size: watch::Sender<u64>,
     /// The highest value of `applied_log_size` that a query has waited for.
     awaited_log_size: watch::Sender<u64>,
-    /// The number of log batches applied by this process that contained an erasure.
+    /// Incremented for each log batch that contains an erasure, and for each scrub that drops damaged records.
     erasure_count: watch::Sender<u64>,
     /// The value of `erasure_count` at the start of the last completed purge of erased data from the files.
     purged_erasure_count: watch::Sender<Option<u64>>,

@@ -1,6 +1,6 @@
 //! Fallback behaviour while the personal data store is unavailable. A write that stops a container from leaving, such
-//! as a hold, still takes effect, but without its free text. Any other write is refused, and an alarm lists the
-//! affected open containers.
+//! as a hold, still takes effect. Its free text is withheld or stored later. Any other write is refused, and an alarm
+//! lists the affected open containers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -1,6 +1,6 @@
 //! Replica status of the personal data store: which records each member lacks, which are lost, and which operations
 //! must wait because of that. Every record that the log refers to must be on two nodes, and a node that reports its
-//! store as complete must have them all.
+//! store as complete must have them all (invariant P21).
 
 use std::time::Duration;
 

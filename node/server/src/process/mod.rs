@@ -163,8 +163,8 @@ impl Process {
             cluster = bootstrap_request => Ok(ExitReason::Told(cluster)),
             () = self.promotion.promotion_requested(is_standby) => Ok(ExitReason::Promoting),
             () = self.declared_down() => {
-                // The ledger now refuses commands from this process. Give the actors time to receive those refusals for
-                // their in-flight commands.
+                // The ledger now refuses commands from this process's actors. Give the actors time to receive those
+                // refusals for their in-flight commands.
                 tokio::time::sleep(FENCED_DRAIN_DELAY).await;
                 Ok(ExitReason::DeclaredDown)
             }

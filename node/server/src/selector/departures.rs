@@ -1,8 +1,8 @@
 //! Rescreens containers after departure, and screens reports that arrive after a visit has ended.
 //!
 //! A container can leave after a list is imported but before it is screened against the new version. A new watch-list
-//! hit, or a bill of lading that is on hold, then raises an `AlarmKey::Late` alarm. This task runs separately from
-//! selection, so it can wait for lists to be indexed.
+//! hit, or a bill of lading that is on hold, then raises an alarm. This task runs separately from selection, so it can
+//! wait for lists to be indexed.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
