@@ -180,7 +180,7 @@ impl ReadingService for GrpcServices {
                 (node_status.answered, node_status.checked, node_status.missing) =
                     (true, copies.checked, copies.missing);
                 response.missing += copies.missing;
-                // Readings that are stored on only one node.
+                // Readings that have a single copy because only one node stores readings.
                 response.alone += copies.alone;
                 response.lost += copies.lost;
             }

@@ -1,5 +1,5 @@
 //! The visit service. A visit is one stay of a container in the port. Covers arrivals, permits to move, closing a
-//! visit, vessel calls, bills of lading, and a terminal's confirmation that status messages were delivered.
+//! visit, vessel calls, bills of lading, and confirmations that status messages were sent to a terminal.
 
 use portcullis_actors::block_in_place;
 use portcullis_domain::calls::{Call, vessel_calls};
@@ -259,7 +259,7 @@ impl VisitService for GrpcServices {
                 }
                 // The container has just moved to another terminal.
                 Some(_) => {}
-                // The container has left the port.
+                // The visit has ended: the container has departed, or the visit was closed or withdrawn.
                 None => response.left.push(result),
             }
         }

@@ -156,7 +156,7 @@ fn convert_message(
     Message {
         header,
         supersedes: supersedes_earlier.then_some(context.earlier_reference),
-        // Text that is checked against watch lists but is not part of any manifest.
+        // Text that the parser left out of the manifests. It is still checked against watch lists.
         routine_texts: message.asides,
         items,
     }

@@ -43,7 +43,8 @@ pub(super) struct Message {
     /// The reference of an earlier message. Its containers are cancelled unless this message lists them.
     pub(super) supersedes: Option<String>,
     pub(super) items: Vec<Item>,
-    /// Text that is checked against watch lists but is not part of a manifest, such as handling instructions.
+    /// Text that the parser left out of the manifests, such as handling instructions. It is still checked against watch
+    /// lists.
     pub(super) routine_texts: Vec<ScreeningText>,
 }
 

@@ -1,4 +1,5 @@
-//! Reports fully or partly refused documents to customs, so that no submitted information is dropped unnoticed.
+//! Reports fully or partly refused documents to customs, so that no submitted information is dropped unnoticed
+//! (invariant P22).
 
 use std::collections::BTreeSet;
 

@@ -167,7 +167,7 @@ impl Scans {
 
         let (mut parts, mut personal) = (Vec::new(), Some(personal));
         for (position, number) in (0..).zip(&container_ids) {
-            // `named` is the container number as the scanner read it.
+            // `named` is the container number as the scanner read it, or a placeholder.
             (scan.position, scan.named) = (position, number.clone());
             let target =
                 |ledger: &Ledger| ledger.scan_target((scan.id, scan.revision), position, number, scan.captured_at);

@@ -162,7 +162,7 @@ impl Scans {
         block_in_place(|| {
             for (measured, derivation) in originals.measure_each_file(&subject).into_iter().flatten() {
                 let device = sensor_device(scanner, measured.evidence.modality);
-                // From cluster version 6, a recipe for recomputing the readings is stored instead of the readings.
+                // From cluster version 6, a recipe for recomputing the readings can be stored instead of the readings.
                 let derivation = derivation.filter(|_| ledger.is_rule_active(Rule::ScannersBelongToLanes));
                 for captured_at in BTreeSet::from([scan.captured_at, submitted_capture_time]) {
                     let origin = ReadingOrigin {
