@@ -1,5 +1,5 @@
-//! Records how a detector's evidence develops while a container passes it. Each change in the interpretation becomes a
-//! step, and the findings of all samples are collected.
+//! Records how a detector's evidence develops while a container passes it. Changes in the weights or the data quality
+//! become steps, and the findings of all samples are collected.
 
 use portcullis_domain::evidence::{
     DetectionCapability, EVIDENCE_FINDINGS_MAX, STEPS_MAX, SampleFinding, Step, Weights,
@@ -48,7 +48,7 @@ impl Trajectory {
     }
 
     /// Records a finding first observed at `sample`, deduplicated by code and field. If the size limits leave no room,
-    /// less important findings are evicted, newest first. For example, an alarm evicts data quality notes. The new
+    /// the least important findings are evicted, newest first. For example, an alarm evicts data quality notes. The new
     /// finding is dropped if there is nothing less important to evict.
     pub fn add_finding(&mut self, sample: SampleNo, finding: Finding) {
         self.is_unusable |= finding.code == FindingCode::ImageUnusable && finding.field == IMAGE_FILE;

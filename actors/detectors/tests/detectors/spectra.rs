@@ -15,7 +15,7 @@ const PORTAL_NAI: &str = "NaI_2x4x16-NaI";
 const LABR3: &str = "LaBr3_RadSeeker-CL-LaBr";
 const CZT: &str = "CZT_CZT_H3D_M400";
 const HPGE: &str = "HPGe_Detective-EX";
-/// The weight of evidence from which the default policy holds a container for inspection, in milli-decibans.
+/// The weight of evidence from which the shipped policy holds a container for inspection, in milli-decibans.
 const HOLD_THRESHOLD: i32 = 5_700;
 /// Minimum weight of an unexplained alarm.
 const UNEXPLAINED_WEIGHT: i32 = 13_000;

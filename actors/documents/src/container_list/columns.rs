@@ -49,7 +49,8 @@ pub(super) enum Column {
     Country(Option<PartyRole>),
     /// Ignored, because the content cannot affect screening.
     Irrelevant,
-    /// A column of numbers or codes that are irrelevant to screening. Any words in it are reported as unread.
+    /// A column of numbers or codes that are irrelevant to screening. Words in it that may name a party or goods are
+    /// reported as unread.
     IgnoredCodes,
     /// Not recognised. The content is reported as unread.
     Unknown,

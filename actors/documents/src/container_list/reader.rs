@@ -59,7 +59,7 @@ pub(super) struct Reader<'a> {
     /// Indices into `entries`, by container number and then by document reference.
     entry_indices: BTreeMap<EquipmentId, BTreeMap<Option<String>, usize>>,
     /// Notes about specific containers, deferred because the container may be listed later. A note with the meaning
-    /// `Column::Remarks` is screened. The text of other notes is reported as unread.
+    /// `Column::Remarks` is screened. Other notes supply references or are reported as unread.
     container_notes: Vec<(EquipmentId, Field<'a>)>,
     text_bytes: usize,
     /// Total size of all references and extra goods items.

@@ -150,7 +150,8 @@ impl Totals {
                 } else {
                     rounding
                 };
-                // If the total is right, subtracting it from the running sum gives the sum at the start of a section.
+                // If the total is right, subtracting it from the running sum gives the sum at the start of a section. A
+                // subtotal may also start at the current container.
                 let implied_start = self.sums[index] - number * unit;
                 let nearest = self.section_starts.get(
                     self.section_starts

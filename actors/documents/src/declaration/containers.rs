@@ -15,8 +15,8 @@ use portcullis_domain::text::Text;
 use super::{Declaration, DeclaredContainer, Equipment, ScopedDetails};
 use crate::unread;
 
-/// Length of the declarant tag, in hex digits. The tag is a short hash appended to a declaration's reference. It is
-/// long enough to distinguish declarants that share a container, but too short to identify a trader.
+/// Length of the declarant tag, in hex digits. The tag is a short hash appended to the trader's reference. It is long
+/// enough to distinguish declarants that share a container, but too short to identify a trader.
 const TAG_DIGITS: usize = 2;
 /// Roles that may have issued the declaration's reference, in order of precedence.
 const ISSUER_ROLES: [PartyRole; 4] = [

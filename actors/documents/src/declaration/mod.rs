@@ -116,8 +116,8 @@ pub struct Goods {
     pub further: Vec<GoodsItem>,
     /// The containers listed for this item. Empty if the consignment's containers apply.
     pub equipment: Vec<EquipmentId>,
-    /// True if the item lists a container with an unreadable id. The goods are in that unknown container, so they must
-    /// not be assigned to containers that the item does not list.
+    /// True if the item lists a container with an unreadable id. The goods may all be in that unknown container, so
+    /// they must not be assigned to containers that the item does not list.
     pub elsewhere: bool,
 }
 

@@ -11,7 +11,7 @@ const VALUE_SUFFIXES: [&str; 5] = ["Measure", "Amount", "Quantity", "RateNumeric
 /// Suffixes of codes, positions and references. Such elements are irrelevant unless they hold a phrase or are repeated.
 const CODE_SUFFIXES: [&str; 4] = ["Code", "Numeric", "Indicator", "ID"];
 /// Name suffixes of groups that describe a place, a vehicle or a telephone number. Text nested in such a group is
-/// irrelevant too.
+/// irrelevant too, but parties and quantities are not.
 const IRRELEVANT_GROUPS: [&str; 5] = ["Location", "Office", "TradeTerms", "TransportMeans", "Communication"];
 /// Elements that describe the message or the packing.
 const IRRELEVANT_ELEMENTS: [&str; 6] = [

@@ -55,8 +55,8 @@ impl<'a> Reader<'a> {
             reference_columns.into_iter().find_map(reference_in)
         });
         let reference = reference.map(|text| truncate(&text, TEXT_MAX).to_owned());
-        // A row with a mass but no goods or parties only states part of the container's load. Such rows merge into one
-        // entry, even if their bills differ.
+        // A row with a mass but no goods or parties only states part of the container's load. If the container's only
+        // entry has no goods either, the row merges into it, even if their bills differ.
         let has_goods_or_party = |field: &Field<'_>| {
             matches!(
                 field.meaning.column,
