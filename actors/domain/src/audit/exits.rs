@@ -1,7 +1,6 @@
 //! Checks that only cleared containers leave the port, and that only observe-only lanes record observations.
 //!
-//! An observe-only lane scans containers without enforcing the result. It records an observation instead of a
-//! conclusion, and the container may leave.
+//! An observe-only lane can record an advisory observation instead of a conclusion. The observed container may leave.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -154,7 +154,7 @@ impl Visit {
             .iter()
             .filter(|reading| reading.report.verdict == ImageVerdict::Clear)
             .count();
-        // `second_due` marks a reading that was randomly selected to be checked by a second analyst.
+        // `second_due` marks a reading that a second analyst must check.
         let required_readings = if readings.len() > 1 || readings.iter().any(|reading| reading.second_due) {
             2
         } else {

@@ -1,7 +1,8 @@
 //! Audits selections and customs holds. A *selection* assigns a container its *controls*: a scan, a document check or a
 //! physical examination. It may include a *draw*, the verifiable random number used for random sampling.
 //!
-//! Only a waiver may remove a control, and no container may be released or leave while a control is outstanding.
+//! A control may be removed only by a waiver or by withdrawing its cause. No container may be released or leave while a
+//! control is outstanding.
 
 #[cfg(test)]
 mod tests;
@@ -141,8 +142,8 @@ impl SelectionAudit {
                     .entry(*inspection)
                     .and_modify(|visit| visit.examination_due = false);
             }
-            // A container scanned on an observe-only lane may leave, so its controls must be complete, as for a
-            // release.
+            // A container with an advisory result from an observe-only lane may leave, so its controls must be
+            // complete, as for a release.
             Event::Observed {
                 inspection, equipment, ..
             } => {

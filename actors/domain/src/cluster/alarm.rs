@@ -65,7 +65,7 @@ pub enum AlarmKey {
     /// A canary policy (one on trial for a share of containers) was rolled back, or the requirements for activating a
     /// policy were lowered.
     Rollout(RolloutAlarm),
-    /// A lane was made observe-only, so that its results are not enforced, while the port was in service.
+    /// A lane was made observe-only while the port was in service.
     Observing(LaneId),
     /// A node cannot use an external algorithm that a policy names.
     Algorithm(NodeId),

@@ -84,7 +84,7 @@ canonical!(struct Entry { lost, by });
 pub enum Check {
     /// This scanner's gateway may have scans that the cluster lacks.
     Scanner(DeviceId),
-    /// No analyst has reviewed an image in this cluster, but one may have given a verdict in the former cluster.
+    /// An image still awaits its verdict in this cluster, but may have had one in the former cluster.
     Verdict {
         /// The visit.
         inspection: InspectionNo,
@@ -131,8 +131,8 @@ canonical!(struct Checks { by_number, numbers, caught_up } besides { visits_to_c
 pub enum EntryState {
     /// The entry blocks confirmation unless both officers accept it.
     Open,
-    /// The loss is made good: the container or bill is stopped again in this cluster, or the awaited gateway has
-    /// reported.
+    /// The entry needs no more attention. For example, the container or bill is stopped again in this cluster, or the
+    /// awaited gateway has reported.
     Resolved,
     /// Both officers accepted the entry unresolved.
     Accepted,

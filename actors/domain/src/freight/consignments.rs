@@ -105,8 +105,9 @@ pub(crate) fn merge_as_one_load(declarations: &[PackedManifest]) -> PackedManife
     merged
 }
 
-/// Returns the mass in grams that the documents of one leg (inbound or outbound) declare. A master bill and the house
-/// bills under it count once, with the larger of their totals. House bills under any other master bill are added.
+/// Returns the mass in grams that the documents of one leg (inbound or outbound) declare. The declared master bills and
+/// the house bills under them count once, with the larger of the two totals. House bills under any other master bill
+/// are added.
 fn mass_of_leg<'a>(documents: impl Iterator<Item = &'a PackedManifest>) -> Option<u64> {
     let (houses, masters): (Vec<_>, Vec<_>) = documents.partition(|document| has_house_bill(document));
     let declared_masters = masters.iter().flat_map(|document| &document.routing.bills);

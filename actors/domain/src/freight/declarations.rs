@@ -4,7 +4,8 @@
 //! identified by its reference. A declaration may also be resent, often with fewer details, because the sending system
 //! has only partial data.
 //!
-//! A *plan* is a stowage plan, a discharge or loading list, or an arrival report. It has fewer details than a manifest.
+//! A *plan* is a stowage plan, a discharge or loading list, an arrival report, or a list row without goods. It has
+//! fewer details than a manifest.
 
 use std::collections::BTreeSet;
 

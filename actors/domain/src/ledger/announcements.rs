@@ -34,8 +34,8 @@ use crate::screening::policy::Tier;
 
 /// Maximum number of declarations per container. Also limits how often its manifest is reassessed.
 const DECLARATIONS_MAX: usize = 64;
-/// Maximum number of findings that announcements can add to an inspection: `FINDINGS_MAX` for those that come with
-/// documents, and as many again for those that the ledger generates.
+/// Maximum number of findings that announcements can add to an inspection. It leaves room for one document's
+/// `FINDINGS_MAX`, and for as many that the ledger generates.
 const ANNOUNCEMENT_FINDINGS_MAX: usize = 2 * FINDINGS_MAX;
 
 impl Ledger {
@@ -346,8 +346,8 @@ impl Ledger {
             unchanged,
         } = change;
         let redeclared = declaration.is_some() || replaces.is_some();
-        // Findings about text that could not be read, and so was not screened, must not be lost. They go before the
-        // document's other findings, which may be truncated.
+        // Findings about text that the parser did not read, which is unscreened, must not be lost. They go before
+        // the document's other findings, which may be truncated.
         let mut unread_findings = self.unread_text_findings(case, declaration.as_ref(), &document_findings);
         unread_findings.retain(|item| !case.findings.contains(item));
         if !redeclared && amendment == Amendment::default() && unread_findings.is_empty() {
@@ -521,9 +521,9 @@ impl Ledger {
         }
     }
 
-    /// Looks for a contradiction after the declared load has changed. Compares the load with the stowage plan, the
-    /// carrier's manifest with the customs declarations, and `new` with earlier documents. `merged` combines all
-    /// `declarations`.
+    /// Looks for a contradiction after the declared load has changed. Compares the load with the plan (such as a
+    /// stowage plan), the carrier's manifest with the customs declarations, and `new` with earlier documents. `merged`
+    /// combines all `declarations`.
     fn cross_check(
         &self,
         case: &Inspection,
@@ -651,8 +651,8 @@ pub(super) struct AnnouncementChange {
     pub(super) unchanged: Vec<AnnouncedField>,
 }
 
-/// Returns whether the announcement can still be changed or withdrawn, which is the case until a lane or an officer has
-/// handled the container.
+/// Returns whether the announcement can still be changed or withdrawn, which is the case while the container waits for
+/// a call-up, or if it was decided without a lane or an officer.
 pub(super) fn is_changeable(case: &Inspection) -> bool {
     case.is_waiting() || case.is_decided_without_lane_or_officer()
 }

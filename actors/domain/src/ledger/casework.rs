@@ -168,8 +168,8 @@ impl Ledger {
             stopped.filter(|case| self.is_rule_active(Rule::RadiationRaisesAlarm) && !case.is_exercise())
             && let Some(alarm) = case.radiation_alarm()
         {
-            // A notice links the container to a portal alarm that has no valid container number. A candidate notice was
-            // matched by number, and any other notice only by the time of passing.
+            // A notice links the container to a portal alarm or scan that has no valid container number. A candidate
+            // notice was matched by number, and any other notice only by the time of passing.
             let detail = match case
                 .scans
                 .iter()

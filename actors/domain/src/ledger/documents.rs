@@ -3,8 +3,8 @@
 //! Every change is handled as an amendment or a withdrawal. A sender therefore cannot use a document to remove a
 //! container's hold, repeat its random sampling, or cancel a check that it was selected for.
 //!
-//! A *plan* is a stowage plan, a discharge or loading list, or an arrival report. Each `Rule` is a feature gate that a
-//! cluster version enables.
+//! A *plan* is a stowage plan, a discharge or loading list, an arrival report, or a list row without goods. Each `Rule`
+//! is a feature gate that a cluster version enables.
 
 use super::announcements::{
     AnnouncementChange, check_exercise, document_reference, filter_unread_text_findings, ignored_field_changes,
