@@ -117,7 +117,7 @@ impl Ledger {
             let is_routine = |blocker: Blocker| {
                 blocker.is_workflow_step() || matches!(blocker, Blocker::ImageReview | Blocker::Rescan)
             };
-            // A new reason to stop the container cancels its permit to move to another terminal.
+            // A new blocker cancels the container's permit to move, unless the blocker is routine.
             permit_superseded = previous_blockers.is_some_and(|previous_blockers| {
                 case.blocker_counts()
                     .any(|blocker_count| !is_routine(blocker_count.0) && !previous_blockers.contains(&blocker_count))

@@ -82,7 +82,8 @@ impl Departures {
 
 /// Returns whether a container may leave. A seized container leaves with customs, which frees its number for another
 /// visit. A finished exercise (a simulated inspection) may always end, because it has no physical container. A
-/// container that was scanned on an observe-only lane is released by the port's existing process, outside Portcullis.
+/// container with an advisory result from an observe-only lane (`Observed`) is released by the port's existing process,
+/// outside Portcullis.
 pub(super) fn is_exit_allowed(ledger: &Ledger, case: &Inspection) -> bool {
     is_cleared(ledger, case) && (!ledger.is_frozen() || case.is_exercise() || ledger.left_before_restore(case))
 }
@@ -243,9 +244,9 @@ impl Ledger {
         Ok(Decision { event, response })
     }
 
-    /// Handles a report that a container was restowed, which means put back on board its vessel. A restow does not end
-    /// the visit, but the container will sail, so this raises an alarm if it must not leave. The response does not
-    /// reveal the alarm.
+    /// Handles a report that a container was restowed (put back on board its vessel) or remains on board. A restow does
+    /// not end the visit, but the container will sail, so this raises an alarm if it must not leave. The response does
+    /// not reveal the alarm.
     pub(super) fn record_restow(&self, by: &Principal, equipment: EquipmentId) -> Result<Decision, Refusal> {
         let blocked_reason = match self.open_inspection(&equipment).filter(|case| !case.is_exercise()) {
             Some(case) if is_exit_allowed(self, case) && !self.awaits_removal_order(case) => None,

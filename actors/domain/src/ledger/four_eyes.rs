@@ -4,7 +4,7 @@
 //! records the *origins* of each login: the link creator or account that could have performed it. Two names with a
 //! shared origin count as one person. Their agreement raises the same alarm as a ruling by a single officer, and
 //! neither can close that alarm. Origins outlive a logout. An unconfirmed account also has its *sponsors* as origins,
-//! which are the administrators who set it up and so could be using it; see `users/confirmation.rs`.
+//! such as the administrators who set it up or reset it and so could be using it; see `users/confirmation.rs`.
 
 use imbl::OrdMap;
 

@@ -166,7 +166,8 @@ impl Ledger {
             .release_blockers(case)
             .into_iter()
             .filter(|blocker| match blocker.on_release() {
-                // The release itself resolves these blockers, although `TakesTwo` needs a second officer.
+                // The release itself resolves these blockers, although `TakesTwo` needs a second officer, except in an
+                // emergency.
                 OnRelease::Closes | OnRelease::TakesTwo => false,
                 OnRelease::EmergencyOnly => !emergency,
                 OnRelease::Refused => true,

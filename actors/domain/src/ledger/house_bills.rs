@@ -1,6 +1,6 @@
 //! Defers the choice of checks (the selection) for a consolidated container, which holds several consignments, until
-//! the house bill of lading for each has arrived. The wait also ends when the cluster's leader marks the bills as
-//! overdue. This applies under every policy.
+//! their house bills of lading add up to the master bill. The wait also ends when the cluster's leader marks the bills
+//! as overdue. This applies under every policy.
 
 use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode};

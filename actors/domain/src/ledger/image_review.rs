@@ -1,7 +1,7 @@
 //! Image review: the analysts' duty roster and their verdicts.
 //!
 //! A *reading* is one person's verdict on an image. A review has a first reading, may need a second, and goes to
-//! arbitration if the two disagree.
+//! arbitration if only one of the two clears the image.
 
 mod allocation;
 mod evolve;

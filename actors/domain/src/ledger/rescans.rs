@@ -17,8 +17,8 @@ impl Ledger {
     /// Returns `None` if the container was already rescanned, the policy requires no rescan, or no open lane at its
     /// terminal has the required sensor.
     pub fn required_rescan(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Option<RescanPolicy> {
-        // A rescan is impossible in two cases. A canary policy assesses a container only after its final pass, and an
-        // observe-only lane cannot redirect containers.
+        // No rescan follows a canary assessment or an advisory result. A canary policy assesses a container only after
+        // its final pass, and an observe-only lane cannot redirect containers.
         let is_final_pass = case.rollout.assessment.is_some() || self.is_conclusion_advisory(case);
         let was_scanned = || matches!(case.stage, Stage::InPass { .. }) || self.may_rescan_after_scans(case);
         if is_final_pass || case.second_look.is_some() || !was_scanned() {

@@ -374,8 +374,8 @@ impl Ledger {
                 stage_after_scan(case, suspicion)
             }
         });
-        // When a scan opens a visit, the terminal is not told to block the container. Stopping such a container while
-        // it waits therefore also counts as revoking its permission to leave.
+        // When a scan opens a visit, the terminal is not notified. Stopping such a container while it waits therefore
+        // also counts as a revocation.
         let is_waiting_and_identified = |case: &Inspection| case.is_waiting() && !case.is_unidentified();
         let result = ScanResult {
             policy: policy_digest,

@@ -175,8 +175,8 @@ impl Ledger {
                 return Some(ReviewGround::Score);
             }
         }
-        // This scan was resubmitted after a restore from backup. The former cluster may have sampled it and received a
-        // verdict that is now lost, so always review the image.
+        // If the scan may have been resubmitted after a restore from backup, the former cluster may have sampled it and
+        // received a verdict that is now lost, so always review the image.
         if review_policy.share_ppm > 0 && case.is_some_and(|case| self.is_resubmitted(case, image.source)) {
             return Some(ReviewGround::Random);
         }

@@ -1,6 +1,6 @@
-//! After a restore from backup, the recovery list has an entry for everything that may have been lost. *Checks* are the
-//! entries that the ledger adds by itself. This module adds them for scanner gateways, which must resend their scans,
-//! and for image verdicts that may have been lost.
+//! After a restore from backup, the recovery list names things that may have been lost. *Checks* are entries about
+//! scanners, image verdicts and exits, which the ledger adds by itself. This module adds them for scanner gateways,
+//! which must resend their scans, and for image verdicts that may have been lost.
 
 use std::sync::Arc;
 

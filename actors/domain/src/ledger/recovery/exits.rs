@@ -1,8 +1,8 @@
 //! Handles containers that left after the backup, under a release that the restore lost. Confirming the recovery closes
 //! all their visits.
 //!
-//! Each such exit gets a *check*, which is an entry in the list that officers confirm. To *settle* an exit is to close
-//! its visit at that confirmation.
+//! If nothing makes the container suspect, its exit gets a *check*, which is an entry in the list that officers
+//! confirm. To *settle* an exit is to close its visit at that confirmation.
 
 use std::collections::BTreeSet;
 
@@ -173,9 +173,10 @@ impl Ledger {
         }
     }
 
-    /// Returns whether the container could have left only after this image was cleared. Trucks leave before the verdict
-    /// in two cases: the policy's `drive_on` setting allows it, or the lane is observe-only. An ended visit does not
-    /// record whether one of these cases applied. If one could have, this returns false, so that the image is reviewed.
+    /// Returns whether the container could have left only after this image was cleared. Trucks can leave before the
+    /// verdict under the policy's `drive_on` setting, during a `DriveOn` review, or on an observe-only lane. An ended
+    /// visit does not record whether one of these cases applied. If one could have, this returns false, so that the
+    /// image is reviewed.
     fn exit_implies_verdict(&self, open: &OpenReview) -> bool {
         let case = self.cases.get(open.inspection);
         let may_drive_on = open.review.task.ground == ReviewGround::DriveOn

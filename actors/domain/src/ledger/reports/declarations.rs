@@ -2,7 +2,7 @@
 //! as reports.
 //!
 //! The declarations together form the container's manifest. Reports are only kept alongside them and compared with
-//! them. A *plan* is a stowage plan, a discharge or loading list, or an arrival report.
+//! them. A *plan* is a stowage plan, a discharge or loading list, an arrival report, or a list row without goods.
 
 use std::collections::BTreeSet;
 
@@ -290,8 +290,8 @@ impl Ledger {
             .find(|(_, item)| is_from_message(item, message_reference));
         let cancelled = BTreeSet::from_iter(bills);
         let is_cancelled = |bill: &Bill| bills.iter().any(|item| item.is_compatible_with(&bill.number));
-        // Cancelling a master bill also cancels its house bills. If all master bills are cancelled, the whole message
-        // is.
+        // If all of this container's master bills are cancelled, cancel everything that the message declared for it,
+        // including the house bills.
         let found = found.filter(|(_, old)| {
             let mut masters = old.routing.bills.iter().filter(|bill| !bill.house).peekable();
             masters.peek().is_none() || !masters.all(is_cancelled)

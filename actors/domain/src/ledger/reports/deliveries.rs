@@ -43,8 +43,8 @@ impl Ledger {
         pending.is_none_or(|queue| queue.front().is_some_and(|first| first.entry.0 < log_size))
     }
 
-    /// Confirms that the terminal has received the holds in the first `log_size` log entries. `None` retires the
-    /// terminal's gateway, so that its deliveries are no longer tracked.
+    /// Confirms that the terminal has received the holds and revoked releases in the first `log_size` log entries.
+    /// `None` retires the terminal's gateway, so that its deliveries are no longer tracked.
     pub(in crate::ledger) fn confirm_delivery(
         &self,
         terminal: TerminalId,

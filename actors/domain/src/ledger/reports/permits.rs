@@ -1,8 +1,8 @@
 //! Standing permits between two terminals, and the automatic cancellation of permits when a new reason to stop the
 //! container arises.
 //!
-//! A permit lets one container move to another terminal without a release. A standing permit issues such permits
-//! automatically.
+//! A permit lets one container move to another terminal or a scanner site without a release. A standing permit issues
+//! such permits automatically.
 
 use imbl::{OrdMap, OrdSet};
 

@@ -18,7 +18,7 @@ use crate::screening::visit::StopTarget;
 /// Maximum length of a carrier or terminal code, such as a SCAC or a UN/LOCODE.
 const CODE_LEN_MAX: usize = 5;
 /// A new leader does not know how far its predecessor got with screening. It therefore rescreens the departures within
-/// this margin of each watch-list import, and within this margin before it became leader.
+/// this margin of each recent watch-list import, and within this margin before it became leader.
 const RESCREEN_MARGIN_MS: u64 = 3600 * 1000;
 /// Older watch-list imports do not trigger rescreening.
 const IMPORT_AGE_MAX_MS: u64 = 7 * 24 * 3600 * 1000;

@@ -1,6 +1,6 @@
-//! Withdraws a mistaken *cause* for stopping containers. A cause is a watch list, or a find in one container that stops
-//! the others on its bill of lading. A single four-eyes approval removes the cause from every container that it
-//! stopped.
+//! Withdraws a mistaken *cause* for stopping containers. A cause is a watch list, or a find or seizure in one container
+//! that stops the others on its bill of lading. A single four-eyes approval removes the cause from every container that
+//! it stopped.
 
 use std::sync::Arc;
 
