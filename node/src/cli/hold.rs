@@ -174,7 +174,8 @@ async fn place(
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = build_context(options, None)?;
-    // An ID has findings if it is not a valid ISO 6346 container number. It may then be a bill number or a typo.
+    // An ID has findings if it is not a valid container, swap body or semi-trailer number. It may then be a bill number
+    // or a typo.
     let nonstandard_id = key.container.as_ref().filter(|item| !item.findings().is_empty());
     let can_read_bills =
         (nonstandard_id.is_some() || key.container.is_none()) && may_call(cluster, "VisitService/GetBill").await?;

@@ -122,8 +122,8 @@ fn render_list(inspections: &[v1::Inspection], layout: Layout) -> String {
         // CSV column names are a released interface.
         columns[RECOMMENDATION_COLUMN] = Column::main("TIER");
     }
-    // A channel is the control that a container was selected for. A port that scans every container assigns no
-    // channels, so omit the column.
+    // A channel is the strictest control that a container was selected for. A port that scans every container assigns
+    // no channels, so omit the column.
     if !layout.is_csv()
         && inspections
             .iter()

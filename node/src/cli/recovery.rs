@@ -194,7 +194,7 @@ fn collect_stopped_containers(
         );
         return Err(Failure::new(Exit::Usage, message).with_hint("nothing was reported; split the list"));
     }
-    // An ID has findings if it is not a valid ISO 6346 container number.
+    // An ID has findings if it is not a valid container, swap body or semi-trailer number.
     for invalid_id in containers.iter().filter(|id| !id.findings().is_empty()) {
         print_stderr(format!(
             "{invalid_id} is not a valid container number; check it for a typing error."

@@ -101,7 +101,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Selecti
     }
 }
 
-/// Returns the display name of a channel, which is the customs control that a container was selected for.
+/// Returns the display name of a channel, which is the strictest customs control that a container was selected for.
 pub(super) fn channel_label(channel: i32) -> String {
     match v1::Channel::try_from(channel) {
         Ok(v1::Channel::Release) => "release on documents".to_owned(),

@@ -13,7 +13,7 @@ pub(super) struct EventTracker {
     /// Container numbers, by inspection.
     announced: BTreeMap<u64, String>,
     concluded: BTreeSet<u64>,
-    /// Inspections decided from their documents alone. They are never scanned, so they have no conclusion (the
+    /// Inspections decided from their documents alone. They have not been scanned, so they have no conclusion (the
     /// recommendation that results from a scan).
     decided_on_documents: BTreeSet<u64>,
     double_concluded: u64,

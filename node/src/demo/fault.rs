@@ -77,9 +77,9 @@ pub(super) async fn inject(
         FaultKind::PauseLaneHost if drill.is_ok() => {}
         FaultKind::PauseLaneHost => process.pause(),
     }
-    // A killed leader can no longer commit, so any entry beyond the survivors' current logs comes from the new leader
-    // and shows recovery. A node that hosted a lane may still have commands in flight. For such a node, `observe`
-    // starts counting only once the cluster has detected the failure.
+    // A killed leader can no longer commit, so any entry beyond the survivors' current logs comes from the new leader.
+    // A node that hosted a lane may still have commands in flight. For such a node, `observe` starts counting only once
+    // the cluster has detected the failure.
     let recovery_from_entry = match spec.kind {
         FaultKind::KillLeader => Some(max_survivor_log_size(
             nodes.status().await.as_ref().unwrap_or(status),

@@ -164,7 +164,7 @@ pub(super) struct VesselReporter {
 
 impl VesselReporter {
     /// Spawns the background task. Containers in `early_arrivals` are reported as discharged from the first vessel,
-    /// whenever the plan has them arrive.
+    /// regardless of their planned arrival.
     pub(super) fn start(port: Arc<SimulatedPort>, documents: Vec<String>, early_arrivals: BTreeSet<String>) -> Self {
         let (discharged, mut queue) = mpsc::unbounded_channel::<(CallIndex, String)>();
         tokio::spawn(async move {

@@ -95,8 +95,8 @@ pub(super) fn check_disk_failures(records: &[FaultRecord]) -> Option<Check> {
     })
 }
 
-/// Checks that no personal data was lost. Returns `None` if no node reports a personal data store. `lost_before` is the
-/// number of records already lost when the drill started.
+/// Checks that no personal data was lost (invariant P21). Returns `None` if no node reports a personal data store.
+/// `lost_before` is the number of records already lost when the drill started.
 pub(super) fn check_personal_data(lost_before: u64, after: &v1::GetPersonalDataCopiesResponse) -> Option<Check> {
     let responding = after.nodes.iter().filter(|node| node.answered);
     // `after.lost` alone may be too low, because a record counts as lost only once a node has asked all its peers for

@@ -1,5 +1,5 @@
-//! Renders a case's channel (the control that it was selected for, such as a scan or an examination), hold, examination
-//! result and parties.
+//! Renders a case's channel (the strictest control that it was selected for, such as a scan or an examination), hold,
+//! examination result and parties.
 
 use portcullis_proto::v1;
 use portcullis_proto::v1::inspection::ExaminationResult;

@@ -253,8 +253,8 @@ fn to_failure(error: CommissionError) -> Failure {
             )
         }
         CommissionError::RateTooFine { scans, .. } => {
-            // The requested rate is less than one scan of the data set. Suggest the rate of one scan, rounded up to 0.1
-            // %.
+            // The requested rate would hold less than one of the compliant scans. Suggest the rate that holds one,
+            // rounded up to a multiple of 0.1 %.
             let min_percent = (1_000.0 / scans as f64).ceil() / 10.0;
             failure
                 .with_field("--hold-rate")

@@ -111,7 +111,7 @@ impl<'a> TargetNode<'a> {
         loop {
             let request = request_with_timeout(v1::ListMissingPersonalDataRequest { after }, cluster.timeout());
             let page = client.list_missing_personal_data(request).await?.into_inner();
-            // Each record is identified by its cryptographic commitment, a salted hash of its content.
+            // Each record is identified by its commitment, the hash of its stored bytes.
             if page.commitments.is_empty() {
                 return Ok(Self {
                     cluster,

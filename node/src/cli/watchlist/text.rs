@@ -12,7 +12,7 @@ pub(super) struct HitView<'a> {
     /// Empty if the hit's personal data cannot be read.
     pub(super) name: &'a str,
     pub(super) kind: String,
-    /// The sanctions programmes under which the entry is listed.
+    /// The sanctions programmes under which the entry is listed, or the reason for listing it.
     pub(super) programmes: &'a [String],
     pub(super) matched: &'a str,
     pub(super) score: u32,
