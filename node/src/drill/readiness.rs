@@ -1,4 +1,4 @@
-//! Checks during a drill that a node that the leader has declared down stops reporting itself as ready.
+//! Checks during a drill that a node that the leader has declared down stops reporting itself as ready (invariant P18).
 
 use std::collections::BTreeMap;
 use std::time::Duration;

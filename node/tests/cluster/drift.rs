@@ -1,5 +1,5 @@
 //! Tests sensor drift detection in a running cluster. A control chart tracks each monitored device. When a chart raises
-//! an alarm, the alarm is logged, and every node holds the affected containers until an operator resets the chart.
+//! an alarm, the alarm is logged, and every node holds the affected containers until the chart is reset.
 
 use std::time::Duration;
 

@@ -104,8 +104,8 @@ async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
         "NOT_PERMITTED",
     );
 
-    // Neither cluster may store the other's identifiers. The first identifier in each array is the cluster's own, and
-    // shows that the file search works.
+    // The owner must not store the queried identifiers, and the port must not learn list entries that it did not query.
+    // The first identifier in each array is the cluster's own, and shows that the file search works.
     let secrets = [
         LISTED_UNANNOUNCED,
         CLEAN,

@@ -34,7 +34,7 @@ const OFFICERS: [&str; 2] = ["person-officer-1", "person-officer-2"];
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Options {
-    /// Latency of the link between the sites.
+    /// One-way latency of the link between the sites.
     pub(crate) delay: Duration,
     /// Bandwidth of the link in Mbit/s, or `None` for no limit.
     pub(crate) bandwidth: Option<f64>,
