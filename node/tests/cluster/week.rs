@@ -236,7 +236,7 @@ async fn loading_ends_a_visit(week: &WeekFixture) {
     week.send(&T2, &FULMAR.export_manifest("M6", &[machines])).await;
     week.send(&T2, &gate_move(34, "G5", EXPORT)).await;
     week.wait_for_status(&T2, &[EXPORT], RELEASED).await;
-    // T2 has now reported a gate-in, so its later exports are not released until their gate-in is reported.
+    // T2 has now reported a gate-in, so its later laden exports are not released until their gate-in is reported.
     let pumps = Cargo::new("EXL1001", &[NEXT_EXPORT], "PUMPS").with_ports("NLRTM", "USNYC");
     week.send(&T2, &FULMAR.export_manifest("M9", &[pumps])).await;
     week.wait_until_blocked(NEXT_EXPORT, "arrival").await;

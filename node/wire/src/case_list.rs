@@ -34,7 +34,7 @@ pub fn encode_waiting_case(
             ..encode_with_policy(ledger, now, case, InspectionView::Basic, audience)
         }),
         decide_by_ms: deadline.map_or(0, |at| at.0),
-        // The score breakdown of the threat family that is furthest above its threshold, or closest to it.
+        // The score breakdown of the threat family that is furthest above its review threshold, or closest to it.
         worst: explanation
             .as_ref()
             .and_then(|explanation| Some(encode_family_explanation(explanation.sums.first()?))),

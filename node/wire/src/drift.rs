@@ -42,8 +42,8 @@ pub fn decode_drift_baseline(baseline: pb::PolicyWatch) -> Result<DriftBaseline,
                     high: entry.high_milli_decibans,
                     mean: entry.mean_milli_decibans,
                     deviation: entry.deviation_milli_decibans,
-                    // A drift chart is a cumulative sum (CUSUM). A toll is the allowance subtracted from it per
-                    // container.
+                    // A drift chart is a cumulative sum (CUSUM). These two tolls are allowances that are subtracted for
+                    // each observation.
                     rise_toll: entry.rise_toll_micro_nats,
                     fall_toll: entry.fall_toll_micro_nats,
                 })
@@ -54,7 +54,7 @@ pub fn decode_drift_baseline(baseline: pb::PolicyWatch) -> Result<DriftBaseline,
             Ok(ShareBaseline {
                 share: decode_share("share", entry.share)?,
                 ppm: entry.ppm,
-                // The amount that a container in this category adds to the sum.
+                // A container in this category adds `hit` to the sum. Any other container subtracts `toll`.
                 hit: entry.hit_micro_nats,
                 toll: entry.toll_micro_nats,
             })
@@ -97,9 +97,9 @@ fn decode_share(field: &str, value: i32) -> Result<Share, InvalidField> {
         pb::DriftShare::Unspecified => None,
         pb::DriftShare::Held => Some(Share::Held),
         pb::DriftShare::Examined => Some(Share::Examined),
-        // A required sensor was inconclusive.
+        // Required evidence was missing, inconclusive or stale.
         pb::DriftShare::Unseen => Some(Share::Unseen),
-        // Inconclusive, and the remaining evidence indicates a threat.
+        // Like `Unseen`, and the remaining evidence indicates a threat.
         pb::DriftShare::Hiding => Some(Share::Hiding),
     })
 }

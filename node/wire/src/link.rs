@@ -329,7 +329,7 @@ fn decode_envelope(envelope: pb::LinkEnvelope) -> Result<Envelope, InvalidField>
         message: match invalid::required("message", envelope.message)? {
             // One sensor's evidence so far, sent by a lane to the fusion actor that combines all evidence.
             Kind::Feature(feature) => Message::Feature(decode_feature(feature).within("feature")?),
-            // The fusion actor's reply: whether there is enough evidence to stop the scan.
+            // Sent by the fusion actor once there is enough evidence to stop the scan.
             Kind::Steer(steer) => Message::Steer(Steer {
                 inspection: InspectionNo(steer.inspection),
                 pass: PassNo(steer.pass),

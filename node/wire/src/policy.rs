@@ -193,11 +193,11 @@ fn decode_rescan_policy(rescan: pb::PolicyLookAgain) -> Result<RescanPolicy, Inv
     Ok(RescanPolicy {
         // The sensor that performs the rescan.
         with: decode_modality("with", rescan.with)?,
-        // The score at which a rescan is triggered.
+        // The lowest score that makes a rescan worthwhile.
         from: rescan.from_milli_decibans,
         // How much the review thresholds are lowered after a rescan.
         lowers: rescan.lowers_milli_decibans,
-        // The required sensor that the rescan can replace if that sensor was inconclusive.
+        // The required sensor that the rescan can replace if its evidence is missing or inconclusive.
         makes_up_for: decode_modality("makes_up_for", rescan.makes_up_for)?,
         wait_s: rescan.wait_s,
     })
@@ -216,7 +216,7 @@ fn decode_requirement(requirement: pb::PolicyRequirement) -> Result<Requirement,
             Wire::CommodityCodePrefix(prefix) => Scope::Commodity(prefix),
         },
         degraded_is_enough: requirement.degraded_is_enough,
-        // The recommendation if the required evidence is missing.
+        // The minimum tier if the requirement is not met.
         otherwise: decode_tier("otherwise", requirement.otherwise)?,
     })
 }

@@ -1,5 +1,5 @@
 //! Converts between stored reading blobs and protobuf messages. A blob holds all readings that one sensor took during
-//! one scan of a container, and is addressed by its SHA-256 digest.
+//! one pass of a container through a lane, and is addressed by its SHA-256 digest.
 
 use portcullis_domain::codec::{Canonical as _, CodecError, Reader};
 use portcullis_proto::v1 as pb;

@@ -47,7 +47,8 @@ pub fn decode_cancel_vessel_call(request: pb::CancelVesselCallRequest) -> Result
     )
 }
 
-/// Decodes a request to add a standing permit, which allows all routine moves from one terminal to another.
+/// Decodes a request to add a standing permit, which lets routine transhipments and exports move from one terminal to
+/// another.
 ///
 /// # Errors
 /// Returns the first invalid field.

@@ -216,7 +216,7 @@ pub(crate) fn encode_scan(scan: &Scan) -> pb::Scan {
         signed_by_gateway: scan.origin.is_signed_by_gateway(),
         uploaded_by: scan.uploader().unwrap_or_default().to_owned(),
         captured_at_ms: scan.captured_at.0,
-        // The container number as the scanner read it.
+        // The container number as the scanner read it, or a placeholder.
         named: scan.named.to_string(),
         containers: scan.containers.into(),
         files: scan.files.iter().map(encode_file).collect(),

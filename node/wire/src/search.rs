@@ -62,7 +62,7 @@ pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) 
         vessel: decode_term("vessel", request.vessel)?,
         voyage: decode_term("voyage", request.voyage)?,
         seal: decode_term("seal", request.seal)?,
-        // Match only declared seals, not those applied after an examination.
+        // The search handler enables this for customs, who may also search for seals that examiners applied.
         examiners_seals: false,
         reference: decode_term("reference", request.reference)?,
         find: decode_words("find", &request.find)?,

@@ -70,7 +70,7 @@ pub fn encode_gate_out_row(equipment: &EquipmentId, preview: ExitPreview) -> pb:
         gate_out: Some(pb::GateOut {
             equipment_id: equipment.to_string(),
             inspection: preview.inspection.map(|no| no.0),
-            // Whether an earlier exit of this container is on record.
+            // Whether an exit is already recorded for this visit or a recent one.
             left_before: preview.left_before,
         }),
         may_leave: preview.may_leave,

@@ -97,9 +97,9 @@ impl WatchFilter {
         self.matches_summary(&event.kind, &subjects, event.may_leave.is_some(), equipment_of)
     }
 
-    /// Returns whether an event could match in the form that a terminal receives, even if the original does not. Events
-    /// are rewritten for terminals in two ways. A move between terminals becomes a clearance change for the old and the
-    /// new terminal. Any event that ends a permit to move reaches the permit's destination as `permit_cancelled`.
+    /// Returns whether an event could match in the form that a terminal receives, even if the original does not. A move
+    /// between terminals sets the clearance for the old and the new terminal. Any event that ends a permit to move
+    /// reaches the permit's destination as `permit_cancelled`.
     pub fn may_match_at_terminal(&self, event: &Event) -> bool {
         match event {
             Event::Amended { amendment, .. } | Event::Moved { amendment, .. } if amendment.terminal.is_some() => true,

@@ -49,7 +49,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             findings: encode_findings(event_findings),
             reopened: *reopened,
         }),
-        // A released container was announced again with different goods.
+        // A later announcement or document needs an officer's review, so the container's release is revoked.
         Event::Disputed {
             inspection,
             equipment,
