@@ -2,7 +2,7 @@
 //!
 //! A declaration is treated like any other evidence. A model outputs a log-likelihood ratio: how much more often such
 //! goods were declared for containers with the threat than without. Names of people and companies are not used, because
-//! the decision log holds them only in encrypted form, and a weight must be reproducible from the log.
+//! the decision log holds only their salted hashes, and a weight must be reproducible from the log.
 //!
 //! An unknown input is never scored as if it had a value, such as zero. An input is skipped, with a finding, if it is
 //! missing, outside the training data, or in a currency without an exchange rate. If a model has no inputs left, the

@@ -204,7 +204,7 @@ pub(super) fn parse_counts(
     if parsed.len == 1 {
         return Ok(GrossCounts::from_total(parsed.total));
     }
-    // A neutron detector that reports several values has one for each of its counter tubes, not for each energy window.
+    // Unless they refer to energy windows, the values of a neutron detector are those of its counter tubes.
     if kind == DetectorKind::Neutron && windows.is_none() {
         dedup::report_duplicate(notes, "CountData", || {
             format!("{} per-tube values were summed", parsed.len)

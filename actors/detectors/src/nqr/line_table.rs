@@ -66,8 +66,9 @@ impl LineTable {
     /// Returns the built-in table extended with the rows of a CSV or xlsx file. Rows can add substances and lines, but
     /// cannot change existing ones.
     ///
-    /// # Errors Fails if the file is not a valid line table. If cells are invalid, the error gives the position of the
-    /// first such cell in the file.
+    /// # Errors
+    /// Fails if the file is not a valid line table. If cells are invalid, the error gives the position of the first
+    /// such cell in the file.
     pub fn built_in_extended_with(file: &[u8]) -> Result<Self, LineTableError> {
         Self::built_in().clone().with_rows(file)
     }

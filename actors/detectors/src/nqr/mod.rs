@@ -9,11 +9,11 @@
 //! and echo decay. The model assumes that 30 % of hidden threats are undetectable: packed in metal, liquid, an unlisted
 //! substance, or buried too deep.
 //!
-//! # Method Each line is searched for across its temperature-dependent frequency window. The likelihood ratio is
-//! averaged over the frequencies rather than maximised, so a wide search does not inflate the evidence. Frequencies
-//! with interference get a neutral ratio of 1. Substances with no line near the carrier (the excitation frequency) also
-//! get a ratio of 1. One carrier covers only a few substances. Evidence from several carriers in one pass is summed per
-//! substance.
+//! # Method
+//! Each line is searched for across its temperature-dependent frequency window. The likelihood ratio is averaged over
+//! the frequencies rather than maximised, so a wide search does not inflate the evidence. Frequencies with interference
+//! get a neutral ratio of 1. Substances with no line near the carrier (the excitation frequency) also get a ratio of 1.
+//! One carrier covers only a few substances. Evidence from several carriers in one pass is summed per substance.
 //!
 //! # Limitations
 //! Metal blocks the signal, and is detected as a drop in the coil's quality factor. Below [`QUALITY_SHIELDED`] a

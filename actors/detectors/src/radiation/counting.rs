@@ -75,7 +75,7 @@ impl CountAnalysis {
                 (measured, estimated) => measured.or(estimated),
             };
             // Replay the earlier samples only if the estimate changed. The estimate comes from the first or the last
-            // samples, whichever have the lower rate, so it stops changing if those are the first samples.
+            // samples, whichever have the lower rate. It is stable while the first samples have the lower rate.
             if background != self.background {
                 self.stats = CountStats::new(background.as_ref(), self.planned_samples, self.scored);
                 let (_, earlier) = samples.split_last().unwrap_or((&counts, &[]));

@@ -13,9 +13,10 @@
 //!
 //! Nuclear material may be shielded beyond detection. Otherwise its strength has a log-uniform prior.
 //!
-//! # Method The time at which a source passes is unknown, so the likelihood ratio is *averaged*, rather than maximised,
-//! over all windows of 1, 4 and 16 samples. Without a source its expectation is then 1, regardless of the length of the
-//! pass. Windows whose samples have not arrived yet have a neutral ratio of 1.
+//! # Method
+//! The time at which a source passes is unknown, so the likelihood ratio is *averaged*, rather than maximised, over all
+//! windows of 1, 4 and 16 samples. Without a source its expectation is then 1, regardless of the length of the pass.
+//! Windows whose samples have not arrived yet have a neutral ratio of 1.
 //!
 //! # Alarms
 //! A gamma alarm is raised by the standard five-sigma rule, an excess in one panel, a peak within the vehicle's shadow,
@@ -23,11 +24,11 @@
 //! the declared goods explain its intensity, extent and energy. Without an unexplained alarm, the gamma weight is too
 //! low to hold a container.
 //!
-//! # Weight limits Gross gamma counts cannot distinguish nuclear material from natural radioactivity (the counts from
-//! shielded uranium lie between those from shielded and unshielded potassium), so their weight is capped at
-//! [`GAMMA_CAP`]. Neutrons can have a higher weight, because benign neutron sources are rare. The absence of a signal
-//! is weak evidence, because shielding is easy. Low counts are never taken as a sign of shielding, since heavy
-//! compliant cargo also causes them.
+//! # Weight limits
+//! Gross gamma counts cannot distinguish nuclear material from natural radioactivity (the counts from shielded uranium
+//! lie between those from shielded and unshielded potassium), so their weight is capped at [`GAMMA_CAP`]. Neutrons can
+//! have a higher weight, because benign neutron sources are rare. The absence of a signal is weak evidence, because
+//! shielding is easy. Low counts are never taken as a sign of shielding, since heavy compliant cargo also causes them.
 
 mod background;
 mod counting;
