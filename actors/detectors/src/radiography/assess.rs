@@ -1,7 +1,8 @@
 //! Computes weights of evidence and findings for a located load, combining rules, a trained model and vendor reports.
 //!
-//! A trained model either scores the image as a whole, or is a site model: one that was trained on a site's own scans
-//! and searches the image for objects. Marks are the image regions that are highlighted for an officer.
+//! A trained model either scores the image as a whole, or is a site model: one that searches the image for objects. A
+//! site model is trained on a site's own scans or on simulated ones. Marks are the image regions that are highlighted
+//! for an officer.
 
 pub(super) mod analysis;
 mod assessment;
@@ -59,7 +60,7 @@ impl RadiographyInterpreter {
     fn merge_vendor_reports(&self, image: Option<ImageAssessment>) -> Interpretation {
         let vendor = VendorAssessment::from_reports(&self.reports);
         let mut findings = vendor.findings;
-        // `Shielded` means inconclusive. It is the worst and greatest value, so `max` picks the worse of two views.
+        // `Shielded` means inconclusive. It is the worst and greatest value, so `max` picks the worse capability.
         let (image_weights, mut ability) = match image {
             Some(image) => {
                 let result = (image.weights, image.ability.max(vendor.ability));

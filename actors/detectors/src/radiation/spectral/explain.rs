@@ -1,9 +1,9 @@
 //! Turns spectral fits into a source class, identified nuclides and a weight for nuclear material.
 //!
 //! The weight depends only on the identified nuclides. Half of all illicit nuclear material is assumed to be
-//! undetectable, so a clean spectrum is only weak evidence against it. If the best fit leaves more scatter than
-//! counting noise explains, all log-likelihood differences are divided by its misfit, the deviance per degree of
-//! freedom (quasi-likelihood: Burnham and Anderson, Model Selection and Multimodel Inference, 2002, ch. 2.5).
+//! undetectable, so a clean spectrum is only weak evidence against it. If the residuals of the best fit are larger than
+//! expected, all log-likelihood differences are divided by its misfit, the deviance per degree of freedom
+//! (quasi-likelihood: Burnham and Anderson, Model Selection and Multimodel Inference, 2002, ch. 2.5).
 
 use std::f64::consts::LN_10;
 

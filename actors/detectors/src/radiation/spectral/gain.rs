@@ -3,7 +3,7 @@
 //!
 //! The K-40 line in the background gives the calibration error at the time of the background measurement. To correct
 //! for further drift, the background and templates are shifted to match the pass. The counts measured during the pass
-//! are never shifted.
+//! are not resampled for this correction.
 
 use super::background::SpectralBackground;
 use super::explain::{Explanation, Search};

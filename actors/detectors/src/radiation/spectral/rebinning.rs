@@ -36,7 +36,7 @@ impl Rebinning {
     /// Fails if there are no channels, the edges are not finite and ascending, or they cover no bin of the grid. The
     /// finding names the field.
     pub fn new(grid: &Grid, edges_kev: &[f64]) -> Result<Self, Finding> {
-        // `CalibrationOdd` is the finding code for an unusable energy calibration.
+        // `CalibrationOdd` is the finding code for an unusable or suspect energy calibration.
         let invalid = |detail: String| Finding::new(FindingCode::CalibrationOdd, "calibration", detail);
         let (lowest, highest) = match edges_kev {
             [lowest, .., highest] => (*lowest, *highest),

@@ -8,7 +8,7 @@ use super::nuclides::Nuclide;
 use super::templates::Peaks;
 use crate::linear_algebra::weighted_dot;
 
-/// The background scale is the factor by which the fit multiplies the measured background. If the scale is already near
+/// The background scale is the factor by which the fit multiplies the expected background. If the scale is already near
 /// 1, screening uses this narrow prior standard deviation, which limits how far the scale can rise.
 const SCALE_RISE_DEVIATION: f64 = 0.03;
 /// The number of iterations in a `RigidFit`.

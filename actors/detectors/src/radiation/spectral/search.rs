@@ -205,8 +205,8 @@ impl Observation<'_> {
         self.refit(fit, sources)
     }
 
-    /// Returns the log-likelihood minus two kinds of penalty: each template's rarity penalty, and `penalty` for each
-    /// nuclide after the first.
+    /// Returns the log-likelihood minus penalties for rare templates and for additional sources. `penalty` is the usual
+    /// cost of each nuclide after the first.
     pub(super) fn penalised_score(&self, fit: &Fit, penalty: f64) -> f64 {
         let is_mineral = |nuclide: &Nuclide| MINERAL_NUCLIDES.contains(&nuclide.name);
         let mut seen: Vec<&Nuclide> = Vec::new();

@@ -95,8 +95,8 @@ impl Shielding {
     }
 }
 
-/// The shape of one nuclide's spectrum behind one shielding. A nuclide that occurs in several forms, such as ore and
-/// metal, has separate templates for each form.
+/// The shape of one nuclide's spectrum behind one shielding. A nuclide that occurs in several forms, such as uranium of
+/// different enrichments, has separate templates for each form.
 #[derive(Debug, Clone)]
 pub struct Template {
     /// The nuclide.

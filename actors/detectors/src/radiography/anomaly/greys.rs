@@ -29,7 +29,7 @@ pub(in crate::radiography) enum GreyDepth {
 }
 
 impl GreyDepth {
-    /// Infers the grey depth from the image, because the scanner does not report it. Quantisation shows up as equal
+    /// Infers the grey depth from the image, because image strips do not state it. Quantisation shows up as equal
     /// neighbours where noise would make them differ.
     pub(crate) fn detect(grid: &Grid, load: &Load) -> Self {
         // Check the pixel values first, because a cluttered load has few equal neighbours.

@@ -52,7 +52,7 @@ const CARGO_OVERLAP: [(f32, f32); 3] = [(0.8, 0.05), (0.86, 0.15), (0.9, 1.0)];
 const ROW_EXCESS_RANGE: (f32, f32) = (-0.3, 0.6);
 /// An object that is less tall than this may be a valve or bracket, so its score is scaled down in proportion.
 const MAX_FITTING_HEIGHT_MM: f64 = 270.0;
-/// Maps a score to a natural-log likelihood ratio. Chosen so that the default policy holds a container for inspection
+/// Maps a score to a natural-log likelihood ratio. Chosen so that the shipped policy holds a container for inspection
 /// from a score of about 55.
 const LOG_RATIO_BY_SCORE: [(f32, f32); 3] = [(35.0, 0.0), (55.0, 2.8), (200.0, 5.3)];
 

@@ -1,5 +1,5 @@
-//! Applies a site model (a model trained on one site's own scans) to an image. Produces a weight of evidence for each
-//! threat family, findings, and marks, which are the image regions highlighted for an officer.
+//! Applies a site model (a model trained on one site's own scans, or on simulated ones) to an image. Produces a weight
+//! of evidence for each threat family, findings, and marks, which are the image regions highlighted for an officer.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -163,9 +163,10 @@ pub(super) fn find_objects(
     })
 }
 
-/// Raises the model's weight to the rule-based weight if the rules found an anomaly where the model placed a mark. Such
-/// agreement is meaningful, because rules and model have different false positives. It is needed because a model
-/// trained on simulated scans underrates soft objects in real scans. The returned finding replaces the model's.
+/// Raises the model's weights for narcotics and explosives to the rule-based ones if the rules found an anomaly where
+/// the model placed a mark. Such agreement is meaningful, because rules and model have different false positives. It is
+/// needed because a model trained on simulated scans underrates soft objects in real scans. The returned finding
+/// replaces the model's.
 pub(super) fn corroborate_with_rules(
     analysis: &ImageAnalysis<'_>,
     weights: &mut ImageWeights,

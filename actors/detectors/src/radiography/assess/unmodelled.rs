@@ -15,7 +15,7 @@ use crate::radiography::{MAX_USABLE_DARK_FRACTION, SizeType, View};
 
 /// A load is suspicious if it has at least this many prominent blobs (compact objects denser than the goods).
 const MIN_SUSPICIOUS_BLOBS: usize = 3;
-/// The likelihood ratio of a load with suspiciously many blobs. Chosen so that the default policy holds the container
+/// The likelihood ratio of a load with suspiciously many blobs. Chosen so that the shipped policy holds the container
 /// for inspection.
 const MULTIPLE_BLOBS_RATIO: f64 = 20.0;
 /// The minimum score of a prominent blob in a raw image.
