@@ -31,8 +31,8 @@ const ROOF_AND_FLOOR_SIGMA: f64 = 0.8;
 const INSULATED_ROOF_AND_FLOOR_MASS: f64 = 7.4;
 /// The imaged and declared lengths may differ by this factor, because column spacing depends on vehicle speed.
 const MAX_LENGTH_RATIO: f64 = 1.25;
-/// If the imaged and declared lengths differ by more than this factor, the image is rescaled to the declared length.
-/// Smaller differences come from the doors and from rounding to cells.
+/// If the imaged and declared lengths differ by a factor between this one and `MAX_LENGTH_RATIO`, measurements are
+/// scaled to the declared length. Smaller differences come from the doors and from rounding to cells.
 const LENGTH_TOLERANCE: f64 = 1.04;
 /// The areal mass of a container filled with solid steel, in g/cm².
 const MAX_AREAL_MASS: f64 = 235.0 * 7.86;

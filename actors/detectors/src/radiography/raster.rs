@@ -1,8 +1,8 @@
 //! Bins the strips (groups of pixel columns) that an X-ray scanner sends into cells of about 3 cm. This resolves all
-//! objects of interest, and bounds the size regardless of pixel pitch. Each pixel is calibrated against the scanner's
-//! readings with the beam off (dark reference) and with nothing in the beam (air reference, or open beam). The
-//! resulting transmission value is called a level. Levels are corrected for dead rows and beam drift, and then
-//! converted to areal mass.
+//! objects of interest, and bounds the size regardless of pixel pitch. A strip may include readings with the beam off
+//! (dark reference) and with nothing in the beam (air reference, or open beam), against which its pixels are
+//! calibrated. A pixel's transmission value is called a level. Levels are corrected for dead rows and beam drift, and
+//! then converted to areal mass.
 
 use std::borrow::Cow;
 use std::ops::{Range, RangeInclusive};

@@ -12,8 +12,8 @@
 //! # Data quality
 //! A spectrum without a calibrant (a reference ion of known mobility) is unusable, because its drift times cannot be
 //! converted to mobilities. A peak is discounted if the preceding blank (a clean swab) shows the same substance. The
-//! result is degraded if the instrument sends alarms without spectra, whichever substances they name, or if it analyses
-//! only one ion polarity.
+//! result is degraded if the instrument sends only alarms, whichever substances they name, or if it analyses only one
+//! ion polarity.
 //!
 //! Mobilities come from the device's own calibration, with published values as a fallback. A peak near a published
 //! value has little weight and does not raise `SUBSTANCE_FOUND`.

@@ -21,7 +21,7 @@ const PIVOT: f32 = 0.25;
 const SHEET_DEPTHS: Range<usize> = 25..65;
 /// The depths searched for the fan motor.
 const MOTOR_DEPTHS: Range<usize> = 14..42;
-/// The depths searched for the bulkhead if no fan motor was found.
+/// The depths searched for the bulkhead if no fan motor is clearly visible.
 const BULKHEAD_DEPTHS: Range<usize> = 36..64;
 /// The minimum and maximum ratio of the bulkhead's depth to the motor's.
 const DEPTH_RATIO: (f32, f32) = (1.45, 2.3);

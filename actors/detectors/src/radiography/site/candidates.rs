@@ -1,5 +1,4 @@
-//! Extracts the features from which a model trained on a site's own scans decides whether an image window shows a
-//! hidden object.
+//! Extracts the features from which a site model (see `site`) decides whether an image window shows a hidden object.
 //!
 //! All features are left-right symmetric, so a mirrored scan gives the same evidence and training needs no flip
 //! augmentation.
