@@ -112,8 +112,8 @@ impl Ledger {
             }
         }
 
-        // Rescans are planned as a separate, earlier group only if some lanes cannot perform them. Otherwise they are
-        // `Regular`, and compete with the other containers by deadline.
+        // Rescans that the policy requires are planned as a separate, earlier group only if some lanes cannot perform
+        // them. Otherwise they are `Regular`, and compete with the other containers by deadline.
         let has_advisory = lanes.iter().any(|lane| is_advisory(lane.lane));
         let all_enforcing = lanes.iter().all(|lane| !self.is_observe_only(lane.lane));
         let kind_of = |case: &Inspection| match case.awaits_rescan() {

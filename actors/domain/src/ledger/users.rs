@@ -1,7 +1,8 @@
 //! Local accounts: invitations, enrolment, single-use codes and removal.
 //!
-//! A new account is not independent of the administrators who set it up (its *sponsors*) until another officer
-//! *confirms* it; see the `confirmation` module. A `step` in a login is the time step of a TOTP code.
+//! A new account normally counts as the same person as the administrators who set it up (its *sponsors*), until an
+//! independent officer or root *confirms* it; see the `confirmation` module. A `step` in a login is the time step of a
+//! TOTP code.
 
 mod confirmation;
 #[cfg(test)]

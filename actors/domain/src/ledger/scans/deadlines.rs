@@ -63,8 +63,8 @@ impl Ledger {
         sensors
     }
 
-    /// Whether a waiting container should be concluded without required evidence, which sends it to an officer: missing
-    /// evidence never leads to a release (invariant P7).
+    /// Whether a waiting container should be concluded without required evidence, which sends it to an officer. Such a
+    /// container is not released automatically while that evidence is missing (invariant P7).
     ///
     /// Returns true in two situations. In the first, the deadline has passed, and each missing sensor either belongs to
     /// the lane that scanned the container or is down on all of the terminal's lanes. In the second, an officer has

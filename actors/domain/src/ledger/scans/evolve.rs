@@ -130,7 +130,7 @@ impl Ledger {
                             self.scans.record_delivery(scan, position.at);
                         }
                         self.scans.update_statistics(scan, &analysis.evidence, position.at);
-                        // If a radiation portal's record is clean and has no container number, its visit expires
+                        // If a radiation portal's record is clean and has no container number, its visit may expire
                         // without an officer's review. The record may later be resubmitted with a number. Do not index
                         // it as an original, or the resubmission would look like a copy.
                         let is_unidentified = self.cases.get(no).is_some_and(|case| case.is_unidentified());

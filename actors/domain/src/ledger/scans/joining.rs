@@ -39,8 +39,8 @@ const REPEAT_TRIGGER_MS: u64 = 20_000;
 /// Matching considers the order of the records before and after the record being joined. This is how far it looks in
 /// each direction, in multiples of the scanner's matching window (`window_ms`).
 const CONTEXT_WINDOWS: u64 = 6;
-/// The maximum number of records, and of sightings, within the span set by [`CONTEXT_WINDOWS`]. A higher count implies
-/// wrong capture times, so nothing is joined.
+/// The maximum number of records, and of sightings, that matching considers for one join. A higher count implies wrong
+/// capture times, so nothing is joined.
 const CONTEXT_RECORDS_MAX: usize = 200;
 /// A join waits this long for a gateway that is silent or behind.
 const GATEWAY_WAIT_MS: u64 = 4 * 60 * 1000;

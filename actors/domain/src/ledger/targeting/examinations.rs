@@ -90,8 +90,8 @@ impl Ledger {
         })
     }
 
-    /// Checks that an examination can be recorded: the container must be held or seized, have been scanned on an
-    /// observe-only lane, or have departed.
+    /// Checks that an examination can be recorded: the container must be `Held`, `Seized` or `Observed`, or have
+    /// departed.
     fn check_examinable(&self, no: InspectionNo, summary: &InspectionSummary) -> Result<(), Refusal> {
         let detail = match self.cases.get(no) {
             None if summary.withdrawn => "was withdrawn, so there was no container to examine".to_owned(),

@@ -1,5 +1,5 @@
 //! The registry of agency holds (`Stop`) on containers and bills of lading. Also tracks *finds*: contraband found in an
-//! examination. A find blocks the other containers on the same bill.
+//! examination, or a seizure. A find blocks the other containers on the same bill.
 //!
 //! A command first updates the registry in this module. Before the next command, the ledger logs an entry for each
 //! affected container, so that an inspection can be rebuilt from its own entries alone.

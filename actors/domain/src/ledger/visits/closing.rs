@@ -45,9 +45,8 @@ impl Ledger {
         }
     }
 
-    /// Returns the reason why a visit cannot be closed, if any. The container's next visit inherits its outstanding
-    /// checks, watch list hits and holds. It does not inherit the blockers checked here, so closing the visit would
-    /// drop them.
+    /// Returns the reason why a visit cannot be closed, if any. The container's next visit inherits its controls, watch
+    /// list hits and holds. It does not inherit the blockers checked here, so closing the visit would drop them.
     fn obstacle_to_closing(&self, case: &Inspection) -> Option<String> {
         if case.stage.lane().is_some() {
             return Some("It is called up or in a lane; retry when that has ended.".to_owned());

@@ -57,7 +57,7 @@ struct Documents {
     declarations: Vec<PackedManifest>,
     /// The visit's terminal and reports. Empty before cluster version 5.
     terminal_and_reports: (Option<TerminalId>, Vec<RecordedReport>),
-    /// The cargo data that the visit's release was based on. `None` before cluster version 6.
+    /// The cargo data that later documents are compared with. `None` before cluster version 6.
     baseline: Option<Baseline>,
 }
 

@@ -29,13 +29,14 @@ const GATE_IN_REPORTING_TTL_MS: u64 = 7 * 24 * 3600 * 1000;
 /// The routing and movement information in a request.
 pub(super) struct RoutingReport {
     pub(super) routing: Routing,
-    /// Whether the source is a stowage plan or movement report, which cannot correct a manifest or declaration.
+    /// Whether the source is a plan (such as a stowage plan or loading list) or a movement report, which cannot correct
+    /// a manifest or declaration.
     pub(super) is_plan: bool,
     /// The mass of a laden container according to a plan or movement report, in grams.
     pub(super) planned_mass_g: Option<u64>,
     pub(super) terminal: Option<TerminalId>,
     pub(super) ready_at: Option<Timestamp>,
-    /// Whether the same cargo was rebooked on another vessel.
+    /// Whether the same cargo was rebooked on another voyage.
     pub(super) is_rollover: bool,
     /// Whether the source is a document, which can arrive hours after the move that it reports.
     pub(super) may_be_late: bool,
@@ -131,8 +132,8 @@ impl Ledger {
     /// Returns a `Moved` event with the new information in `report`, if there is any.
     pub(super) fn moved_event(&self, case: &Inspection, report: &RoutingReport) -> Option<Event> {
         let other_terminal = report.terminal.as_ref().filter(|terminal| **terminal != case.terminal);
-        // A first arrival at a terminal other than the announced one needs no permit, because only a caller with a role
-        // at both terminals can report it.
+        // From cluster version 5, a first arrival at a terminal other than the announced one needs no permit, because
+        // only a caller with a role at both terminals can report it.
         let may_arrive_at = |to| {
             self.is_permitted_destination(case, to) || (self.uses_v5_visit_rules() && !case.was_physically_present())
         };

@@ -121,7 +121,7 @@ pub enum ActorBody {
         /// The record's evidence, compared with the visit's declarations.
         analysis: Analysis,
     },
-    /// Lane: opens a visit for a container that was scanned but has no open visit. Needs cluster version 6.
+    /// Lane: opens a visit for a container that was seen on the lane but has no open visit. Needs cluster version 6.
     OpenVisit {
         /// The container number, or a placeholder if it is unknown.
         equipment: EquipmentId,
