@@ -441,8 +441,7 @@ events! {
             /// Whether this releases the container, because nothing else blocks its release.
             released: bool,
         },
-        /// A container was stopped because an examination found something in another container on the same bill of
-        /// lading.
+        /// A container was stopped because of a find or seizure in another container on the same bill of lading.
         151 => RelatedFindNoted as "related_find" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
@@ -1404,7 +1403,7 @@ events! {
             /// The time of the last restored entry.
             until: Timestamp,
         },
-        /// A report listed changes that the former cluster made after the backup, and that the restore therefore lost.
+        /// A report listed state of the former cluster, such as holds, that the restore may have lost.
         164 => RecoveryReported as "recovery_reported" about [] {
             /// The lost items that were not already listed.
             lost: Vec<Lost>,

@@ -13,7 +13,7 @@ pub enum RequestKey {
     Action(Action),
     /// The lifting of an agency hold or of a hold on a bill of lading.
     LiftStop(StopKey),
-    /// The withdrawal of a mistaken examination find or a faulty watch list.
+    /// The withdrawal of a mistaken find or seizure, or of a faulty watch list.
     Withdrawal(Cause),
     /// Ending the freeze on container releases that follows a restore from a backup.
     Recovery,

@@ -3,8 +3,8 @@
 //!
 //! A *conflict* is a difference between current documents, and is detected regardless of their arrival order, so that
 //! it cannot slip past the release checks (invariant P19). A *change* is a difference between a document and the
-//! [`Baseline`], the cargo data that a release was based on. Each conflict or change is reported only once, so
-//! repeating a difference that an officer has accepted does not stop the container again.
+//! [`Baseline`], the cargo as first declared or as it stood at a later decision. Each conflict or change is reported
+//! only once, so repeating a difference that an officer has accepted does not stop the container again.
 //!
 //! A *plan* is an operational document, such as a stowage plan or a discharge list, as opposed to a declaration of the
 //! goods.

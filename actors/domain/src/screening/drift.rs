@@ -80,7 +80,7 @@ impl Cusum {
 /// The CUSUM chart of one monitored quantity.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Chart {
-    /// The device's lane, for a device chart.
+    /// For a device chart, the lane of the last observed container.
     pub lane: Option<LaneId>,
     /// The modality, for a device or algorithm chart.
     pub modality: Option<Modality>,
@@ -101,7 +101,7 @@ pub struct DriftAlarm {
     pub chart: ChartKey,
     /// The direction of the drift.
     pub trend: Trend,
-    /// The device's lane, for a device chart.
+    /// For a device chart, the lane of the last observed container.
     pub lane: Option<LaneId>,
     /// The modality, for a device or algorithm chart.
     pub modality: Option<Modality>,

@@ -1,5 +1,6 @@
 //! The release gate: the conditions (blockers) that prevent a container from leaving, and who can resolve each. A
-//! container is released only if no blocker is open, apart from those that an emergency release may override.
+//! container is released only if no blocker is open, apart from those that an emergency release may override (invariant
+//! P19).
 //!
 //! A new kind of control adds a [`Blocker`] and its condition in `Inspection::is_blocked_by`.
 
@@ -316,7 +317,7 @@ impl Inspection {
     /// Returns the open blockers of an unreleased container. The ledger tracks which blockers a release has resolved.
     pub(crate) fn blockers(&self, pending: PendingSelection) -> Vec<Blocker> {
         match self.stage {
-            // This system never releases a container that was scanned on an observe-only lane. It leaves through the
+            // A verdict from an observe-only lane does not release the container. The container leaves through the
             // port's existing process, unless there is a find.
             Stage::Observed if self.is_blocked_by(Blocker::Find, pending) => vec![Blocker::Find],
             Stage::Released | Stage::Observed | Stage::Departed | Stage::Withdrawn | Stage::Closed => Vec::new(),

@@ -54,7 +54,7 @@ pub enum Stage {
     Released,
     /// An officer must review the evidence.
     UnderReview,
-    /// Held, either because the conclusion calls for an examination or because an officer ordered it.
+    /// Held, for example because the conclusion calls for an examination or because an officer ordered it.
     Held,
     /// Seized by customs.
     Seized,

@@ -20,14 +20,15 @@ pub struct LaneWork {
     /// seize the container.
     pub(crate) rescan_order: Option<(EntryNo, Timestamp)>,
     pub(crate) completion: Option<Arc<EvidenceCompletion>>,
-    /// Set when a new scan record invalidates a pending ruling. Only another ruling can then release the container.
+    /// Set when a new scan record invalidates a pending ruling. Only another ruling can then release the container
+    /// (invariant P15).
     pub(crate) needs_ruling: bool,
 }
 
 canonical!(struct LaneWork { advised_lane, rescan_order, completion, needs_ruling });
 
 /// The result of scoring late evidence or a rescan. The original conclusion is unchanged, because an inspection is
-/// concluded at most once.
+/// concluded at most once (invariant P2).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct EvidenceCompletion {
     /// Positions in [`Inspection::evidence`].

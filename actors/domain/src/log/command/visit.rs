@@ -93,7 +93,7 @@ pub enum VisitCommand {
         /// The stated reason.
         reason: String,
     },
-    /// Requests that a mistaken examination find or a faulty watch list be withdrawn, so that it no longer blocks
+    /// Requests that a mistaken find or seizure, or a faulty watch list, be withdrawn, so that it no longer blocks
     /// containers, or approves a colleague's request.
     WithdrawCause {
         /// The find or watch list to withdraw.

@@ -1,5 +1,5 @@
-//! The effect on an inspection of reports about its container, and of withdrawing a `Cause`: an examination find, a
-//! scan or a watch list that was blocking the container.
+//! The effect on an inspection of reports about its container, and of withdrawing a `Cause`: a find or seizure, a scan
+//! or a watch list that was blocking the container.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! A policy's drift baseline: the expected statistics of the port, against which the ledger detects drift.
 //!
 //! Drift is detected by CUSUM charts (see [`crate::drift`]), which sum one log-likelihood ratio per container. Their
-//! parameters are integers in micro-nats (millionths of a natural logarithm). Logarithms and exponentials are computed
+//! parameters are integers in micro-nats (millionths of a natural-log unit). Logarithms and exponentials are computed
 //! only once, when the policy is trained.
 
 use std::fmt;
