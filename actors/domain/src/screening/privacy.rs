@@ -1,5 +1,5 @@
-//! Retention of personal data. The data itself is in the personal data store, and the log has only commitments (salted
-//! hashes) that refer to it.
+//! Retention of personal data. The data itself is in the personal data store, and the log has only hashes that refer to
+//! it.
 
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, InspectionNo};

@@ -1,5 +1,4 @@
-//! Reports about a container other than its declarations, and queries over all of a visit's documents. Reports are
-//! stored so that nothing a sender submits is discarded.
+//! Reports about a container other than its declarations, and queries over all of a visit's documents (invariant P22).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -194,8 +194,8 @@ pub(super) fn rank_reasons(verdict: &mut Verdict) {
     verdict.tier = verdict.reasons[0].tier();
 }
 
-/// Returns whether scan evidence replaces the same sensor's evidence from a scheduled pass through a lane. The scan
-/// must be clearer, and nothing that the pass detected may be lost.
+/// Returns whether scan evidence replaces the same sensor's evidence from a pass through a lane. The scan must be
+/// clearer, and nothing that the pass detected may be lost.
 pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
     let (Some(new), Some(old)) = (scan.final_step(), pass.final_step()) else {
         return false;

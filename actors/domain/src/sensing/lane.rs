@@ -176,7 +176,7 @@ pub struct Lane {
     /// The container being scanned.
     pub current: Option<InspectionNo>,
     /// The log entry of the lane's last change. A message that calls up a container carries this entry number. A
-    /// barrier order instead carries the entry number of the container's conclusion.
+    /// barrier order instead carries the entry number of the decision about the container.
     pub entry: EntryNo,
 }
 

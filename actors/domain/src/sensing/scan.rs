@@ -406,7 +406,8 @@ impl Scan {
             .fold(edit_distance(&self.named, other), usize::min)
     }
 
-    /// Returns whether the record had no container number and was matched to a container by time and order on its lane.
+    /// Returns whether the record had no container number and its lane matched it to a container, by licence plate or
+    /// by time and order.
     pub fn is_joined(&self) -> bool {
         self.origin.lane().is_some() && self.named == joined_placeholder_number(self.id, self.position)
     }
@@ -440,8 +441,9 @@ pub fn placeholder_number(scan: Digest, position: u8) -> EquipmentId {
     EquipmentId::new(&text).expect("17 letters and digits")
 }
 
-/// Returns the [`Scan::named`] value for a record that was matched to its container by time and order. It is a
-/// placeholder with a position that no submitted record can have, so [`Scan::is_joined`] can recognise it.
+/// Returns the [`Scan::named`] value for a record that had no container number and that its lane matched to a
+/// container. It is a placeholder with a position that no submitted record can have, so [`Scan::is_joined`] can
+/// recognise it.
 pub(crate) fn joined_placeholder_number(scan: Digest, position: u8) -> EquipmentId {
     placeholder_number(scan, position.wrapping_add(CONTAINERS_MAX as u8))
 }

@@ -76,8 +76,8 @@ impl Comparison {
 
 impl Inspection {
     /// Returns whether the active policy's verdict overrides the canary's: either for a nuclear reason, or because
-    /// evidence that the active policy requires is missing, inconclusive, stale, drifting or not authentic. Such a
-    /// container must never be released.
+    /// evidence that the active policy requires is missing, inconclusive, stale, drifting or not authentic. A canary
+    /// must never release such a container (invariant P7).
     pub(crate) fn active_overrides_canary(&self, policy: &Policy, active: &Verdict, candidate: &Verdict) -> bool {
         let unmet_requirements = active.reasons.iter().filter(|reason| match reason {
             Reason::Missing { .. } | Reason::NotSeen { .. } | Reason::Stale { .. } | Reason::Drifting { .. } => true,

@@ -108,7 +108,7 @@ impl Inspection {
     }
 
     /// Returns `policy` with its required evidence adjusted to the controls and sensors that this container was
-    /// selected for. The container cannot be released without that evidence.
+    /// selected for. The container is not released automatically without that evidence (invariant P7).
     pub fn policy_for<'a>(&self, policy: &'a Policy) -> Cow<'a, Policy> {
         let controls = match self.required_controls() {
             Some(RequiredControls { controls, .. }) if !controls.scan || !controls.sensors.is_empty() => controls,

@@ -1,8 +1,8 @@
 //! Evaluates a targeting rule's condition to true, false or unknown, within a step budget.
 //!
-//! A missing field never gets a default value. It is unknown, which propagates like an error in the Common Expression
-//! Language (CEL): through every operator, except that `&&`, `||`, `exists` and `all` ignore it if another operand
-//! decides the result.
+//! A missing field never gets a default value (invariant P14). It is unknown, which propagates like an error in the
+//! Common Expression Language (CEL): through every operator, except that `&&`, `||`, `exists` and `all` ignore it if
+//! another operand decides the result.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

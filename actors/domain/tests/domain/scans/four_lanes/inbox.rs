@@ -142,7 +142,7 @@ fn suspicious_pending_record_raises_alarm_if_visit_has_ended() {
         }
         .unwrap();
         site.drain_inboxes();
-        // The `late` alarm reports a suspicion that arose after the container had left.
+        // The `late` alarm reports a suspicion that arose after the visit had ended.
         assert_eq!(alarms(&mut site), [format!("late:{CONTAINER}")]);
         site.assert_consistent();
     }
