@@ -25,9 +25,9 @@ pub(super) struct Tally {
     pub(super) examination_minutes: u64,
     /// Share of examinations in the random sample that had a find.
     pub(super) random_hits: Rate,
-    /// Among containers released without a find, the share that had been held other than by random sampling.
+    /// Among containers released without a find, the share that were reviewed or held other than by random sampling.
     pub(super) false_hold_rate: Rate,
-    /// Among decided containers that were held other than by random sampling, the share released without a find.
+    /// Among decided containers reviewed or held other than by random sampling, the share released without a find.
     pub(super) holds_without_find: Rate,
     /// Among scanned containers released without a find, the share whose evidence called for a review or examination.
     pub(super) false_alarms: Rate,

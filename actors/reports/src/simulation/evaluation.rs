@@ -35,7 +35,7 @@ const METRICS: [Metric; 8] = [
     ("rates", "scan_rate", |_, pooled| pooled.scanned.value()),
     ("rates", "hit_rate", |_, pooled| pooled.hits.value()),
     ("rates", "false_hold_rate", |_, pooled| pooled.false_holds.value()),
-    // `holding` lists how long each stopped container was held, in seconds.
+    // `holding` lists the seconds from stop to release of each container that was stopped and then released.
     ("times", "holding_mean", |_, pooled| {
         pooled.holding.iter().map(|seconds| f64::from(*seconds)).sum::<f64>() / pooled.holding.len() as f64
     }),

@@ -21,8 +21,8 @@ pub use evaluation::{Settings, evaluate};
 pub use port::{LeafSink, SimulationError, SimulationOutcome, write_log};
 pub use traffic::{BIASED_ORIGIN, GroundTruth, simulate};
 
-/// Parameters for simulating a port with eight lanes. Lanes 5 to 8 have a nuclear quadrupole resonance (NQR) sensor. 10
-/// % of containers are scanned, and 2 % are examined at random. Risk varies by origin, goods and trader size. Unless
+/// Parameters for simulating a port with eight lanes. Lanes 5 to 8 have a nuclear quadrupole resonance (NQR) sensor.
+/// 10 % of containers are scanned, and 2 % are examined at random. Risk varies by origin, goods and trader size. Unless
 /// `bias` is set, those attributes affect nothing but the risk.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Scenario {

@@ -11,8 +11,8 @@ use super::{Geometry, OutlineCache, Pitch, Scan, ScanError};
 
 /// The `(length, height)` initially assumed for the image in order to locate the container.
 const ASSUMED_VEHICLE_SIZE_UM: (u32, u32) = (17_000_000, 4_400_000);
-/// A container counts as 20-foot if its door frame takes up at least this share of its length. A door frame of about 15
-/// cm is 2.5 % of a 20-foot container and 1.25 % of a 40-foot container.
+/// A container counts as 20-foot if its door frame takes up at least this share of its length. A door frame of about
+/// 15 cm is 2.5 % of a 20-foot container and 1.25 % of a 40-foot container.
 const DOOR_SHARE_20FT_MIN: f64 = 0.018;
 /// An end frame that takes up a larger share of the length is a refrigeration unit, not a door.
 const DOOR_SHARE_MAX: f64 = 0.042;
