@@ -76,7 +76,8 @@ impl HostInner {
 impl Host {
     /// Registers this process with the cluster, then keeps running the actors that the ledger places on it.
     ///
-    /// # Errors Fails if the reconciler, which is the supervisor of all other actors, cannot start.
+    /// # Errors
+    /// Fails if the reconciler, which is the supervisor of all other actors, cannot start.
     pub fn start(config: HostConfig, services: HostServices) -> BoxFuture<'static, Result<Self, StartError>> {
         Box::pin(async move {
             let config = Arc::new(config);

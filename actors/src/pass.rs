@@ -58,8 +58,9 @@ pub(crate) struct ActivePass {
 }
 
 impl ActivePass {
-    /// Returns whether this is a repeat pass: a scan of a container that is already decided or not announced. Such a
-    /// pass reaches the ledger only when its evidence is recorded.
+    /// Returns whether this is a repeat pass: a scan of a container that is already decided or not announced. A partial
+    /// pass, which covers only some required sensors, counts too. Such a pass reaches the ledger only when its evidence
+    /// is recorded.
     pub(crate) fn is_repeat(&self) -> bool {
         // Regular passes are numbered from 1, and repeat passes in a separate range from `FIRST_SCAN_PASS`.
         self.pass >= FIRST_SCAN_PASS

@@ -202,7 +202,7 @@ impl PlacementActor {
                 planned_move.node,
                 planned_move.boot,
             );
-            // Rebalancing must not abort a scan that has started since this plan was made, so it uses `HandOver`
+            // Rebalancing must not abort a pass that has started since this plan was made, so it uses `HandOver`
             // instead of `Place`.
             let command = if is_rebalance {
                 ClusterCommand::HandOver {

@@ -39,7 +39,7 @@ pub(crate) enum SchedulerMessage {
 pub(crate) enum SchedulerCommandTag {
     Enqueue(InspectionNo),
     Assign(InspectionNo, LaneId),
-    /// Directs a container to a lane that does not summon containers itself. This is called lane advice.
+    /// Gives or withdraws lane advice, which directs a container to a lane that does not summon containers itself.
     Advise,
 }
 

@@ -97,8 +97,8 @@ impl PrePassBuffer {
 
 /// One sensor's participation in one pass: collects its readings and interprets them incrementally.
 ///
-/// Missing or invalid readings do not fail the session. They add findings and lower the evidence's [`DetectionCapability`], the
-/// rating of how well the sensor could see (clear, degraded or shielded).
+/// Missing or invalid readings do not fail the session. They add findings and lower the evidence's
+/// [`DetectionCapability`], the rating of how well the sensor could see (clear, degraded or shielded).
 pub(crate) struct SensorSession {
     pub(crate) modality: Modality,
     device: DeviceId,

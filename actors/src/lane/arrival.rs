@@ -73,8 +73,8 @@ impl LaneActor {
     pub(super) fn reconcile_arrival(&mut self, ledger: &Ledger, lane: &Lane) {
         let Some(arrival) = &self.arrival else { return };
         if ledger.is_barrier_driven_by_scanners(lane) {
-            // This lane has only standalone scanners, which deliver files and need no start signal. Clear the barrier
-            // order so that a repeated arrival report reissues it.
+            // This lane's only sensors are standalone scanners, which deliver files and need no start signal. Clear the
+            // barrier order so that a repeated arrival report reissues it.
             (self.arrival, self.barrier_order) = (None, None);
             return;
         }

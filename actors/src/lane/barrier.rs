@@ -1,9 +1,9 @@
 //! Barrier control.
 //!
 //! A barrier order tells the barrier to open or to stay closed. The lane issues one when a container's verdict (its
-//! conclusion) is committed, when an already decided or unannounced container has been scanned (a repeat pass), and
-//! when a container is sent to another lane for a rescan. If the container's clearance changes before the next
-//! container arrives, for example because an analyst clears its image, the lane issues another order.
+//! conclusion) is committed, after a repeat pass (such as a scan of an already decided container), and when a container
+//! is sent to another lane for a rescan. If the container's clearance changes before the next container arrives, for
+//! example because an analyst clears its image, the lane issues another order.
 
 use portcullis_domain::id::{EntryNo, InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};

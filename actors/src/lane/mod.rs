@@ -113,7 +113,7 @@ pub(crate) struct LaneActor {
     /// The highest boot and sequence number seen, here or in the ledger, per device and public key. Used to reject
     /// replayed readings.
     replay_marks: BTreeMap<(DeviceId, [u8; 32]), DeviceMark>,
-    /// Readings that each sensor sent between passes, such as background measurements, kept for the next pass.
+    /// Each sensor's preparatory readings, such as background measurements, kept for the next pass.
     pre_pass_buffers: BTreeMap<DeviceId, PrePassBuffer>,
     call_up: Option<CallUpState>,
     arrival: Option<Arrival>,

@@ -375,8 +375,8 @@ impl LaneActor {
         }
     }
 
-    /// Stops the sensors and reports the abort to the ledger, which requeues the container. A repeat pass (a scan of a
-    /// decided or unannounced container) is unknown to the ledger while it runs, so its abort is recorded as a pass
+    /// Stops the sensors and reports the abort to the ledger, which requeues the container. A repeat pass (such as a
+    /// scan of an already decided container) is unknown to the ledger while it runs, so its abort is recorded as a pass
     /// without evidence.
     pub(super) fn abort_pass(&mut self, cause: AbortCause) {
         let Some(pass) = &mut self.pass else { return };

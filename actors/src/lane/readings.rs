@@ -150,7 +150,7 @@ impl LaneActor {
         sensor_count: u32,
         last: bool,
     ) -> Option<Feature> {
-        // A repeat pass (a scan of a decided or unannounced container) is never stopped early, so fusion needs no
+        // A repeat pass (such as a scan of an already decided container) is never stopped early, so fusion needs no
         // interim results.
         let session = self
             .pass

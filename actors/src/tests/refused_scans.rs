@@ -81,7 +81,7 @@ fn content(modality: Modality) -> ReadingContent {
     }
 }
 
-/// Returns the sensor's next reading with a defect. `earlier_reading` is a reading that was accepted in an earlier pass.
+/// Returns the sensor's next reading with a defect. `earlier_reading` was accepted in an earlier pass.
 fn defective_reading(
     device: &mut TestDevice,
     inspection: portcullis_domain::id::InspectionNo,

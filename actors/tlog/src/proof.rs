@@ -32,8 +32,8 @@ pub fn inclusion_ranges(index: u64, size: u64) -> Vec<Range<u64>> {
     ranges
 }
 
-/// Returns the subtrees in the consistency proof between two tree sizes. The result is empty unless `0 < old_size <
-/// new_size`.
+/// Returns the subtrees in the consistency proof between two tree sizes. The result is empty unless
+/// `0 < old_size < new_size`.
 pub fn consistency_ranges(old_size: u64, new_size: u64) -> Vec<Range<u64>> {
     let (mut tree, mut ranges) = (0..new_size, Vec::new());
     if old_size == 0 || old_size >= new_size {

@@ -114,9 +114,9 @@ impl WordSignature {
     /// Returns `false` only if the words certainly differ by more than `max_edits`, which must be 1 or 2.
     #[inline]
     pub(crate) fn may_be_close(self, other: Self, max_edits: u32) -> bool {
-        // Each letter unique to `a` costs one edit, in addition to the insertions that make `a` as long as `b`. `x & (x
-        // - 1)` removes one letter from the set for each edit that remains. If any letter is left over, the words are
-        // too far apart.
+        // Each letter unique to `a` costs one edit, in addition to the insertions that make `a` as long as `b`.
+        // `x & (x - 1)` removes one letter from the set for each edit that remains. If any letter is left over, the
+        // words are too far apart.
         let excess_letters = |a: Self, b: Self| {
             let remaining_edits = max_edits.saturating_sub(b.length.saturating_sub(a.length).into());
             let unique_letters = a.letter_set & !b.letter_set;
