@@ -27,7 +27,7 @@ pub(super) struct SelectionEntry {
     /// The risk at or above which an examination is mandatory.
     #[serde(skip_serializing_if = "Option::is_none")]
     examine_from: Option<i32>,
-    /// The percentage of examinations that find something.
+    /// The assumed percentage of examinations that find something. A trader's record is compared with it.
     find_rate: Option<f64>,
     /// The scale factor for the weight of a trader's history, in thousandths.
     history: Option<u32>,

@@ -100,7 +100,7 @@ pub struct Tally {
     pub selections: u64,
     /// Selections with a random draw.
     pub draws: u64,
-    /// Conclusions, including those of observe-only lanes, which neither release nor hold a container.
+    /// Conclusions, including the advisory ones of observe-only lanes.
     pub conclusions: u64,
     /// Conclusions that recommend a review or an examination.
     pub held: u64,

@@ -105,8 +105,8 @@ impl Cluster {
         self.call(&v1::GetStatusRequest {}).await
     }
 
-    /// Prints a warning for each observe-only lane, whose results are not enforced. Used by commands that connect a
-    /// container terminal's system to the cluster. Best effort: errors are ignored.
+    /// Prints a warning for each observe-only lane. Used by commands that connect a container terminal's system to the
+    /// cluster. Best effort: errors are ignored.
     pub async fn warn_if_observe_only(&self) {
         if let Ok(status) = Box::pin(self.status()).await {
             for lane in status.observe_only_lanes {

@@ -26,8 +26,8 @@ use crate::response;
 pub(crate) const PATH: &str = "/events";
 /// The gRPC method behind the event stream.
 pub(crate) const WATCH_METHOD: &str = "/portcullis.v1.InspectionService/Watch";
-/// `Watch` sends a bookmark (a message with only the stream's position) every second. On an idle stream, one bookmark
-/// in this many is forwarded as a keep-alive.
+/// `Watch` sends a bookmark (the stream's position, without an event) every second. On an idle stream, one bookmark in
+/// this many is forwarded as a keep-alive.
 const BOOKMARKS_PER_KEEP_ALIVE: u32 = 5;
 /// A browser's `EventSource` is disconnected if the node is unready at this many consecutive bookmarks. That takes
 /// longer than a leader election.

@@ -204,7 +204,7 @@ pub(super) fn replication_status_to_proto(status: ReadingReplicationStatus) -> p
         checked: status.checked,
         deleted: status.deleted,
         missing: status.missing,
-        // The number of readings whose only copy is on this node.
+        // The number of readings whose only copy is on this node, because no other node stores readings.
         alone: status.alone,
         lost: status.lost,
         lost_page: Vec::new(),
