@@ -106,8 +106,8 @@ fn check_barrier_orders(evidence: &Evidence, log: &DecodedLog, violations: &mut 
     }
 }
 
-/// A scan without a container number is joined to a container by time and order on its lane. Checks that a wrong join
-/// is undone once the right container has been reported.
+/// A scan without a container number is joined to the container that seems to have been passing its lane. Checks that a
+/// wrong join is undone once the right container has been reported.
 fn check_scan_joins(evidence: &Evidence, log: &DecodedLog, violations: &mut Violations) {
     let (mut unidentified_records, mut identified) = (BTreeMap::new(), BTreeSet::new());
     for operation in &evidence.history.operations {

@@ -43,7 +43,7 @@ pub(super) fn check(log: &DecodedLog, replayed: &LogReplay) -> Violations {
                 // A hold placed before the announcement causes immediate selection.
                 let on_hold = hold.is_some() || *stage == Stage::Held || selection.grounds.contains(&Ground::Hold);
                 // A hold carried over from an earlier visit also causes immediate selection. If the controls carried
-                // over with it already include a scan, the grounds contain only `Ground::Carried` for it, not
+                // over with it already include a scan, the grounds may contain `Ground::Carried` without
                 // `Ground::Hold`.
                 let is_carried = |ground: &Ground| matches!(ground, Ground::Carried(_));
                 let carried = *stage != Stage::Released && selection.grounds.iter().any(is_carried);

@@ -231,8 +231,8 @@ impl ScanTask {
             _ => {}
         }
         let sent = self.to_lane.send(FromDevice::Reading(signed)).await;
-        // Record the fault only after the first faulty sample has been queued, so that it reaches the lane before
-        // `PassEnded`. If the pass ends before that sample, the fault has not affected it.
+        // Record the fault only after the first faulty sample has been queued ahead of `PassEnded`. If the pass ends
+        // before that sample, the fault has not affected it.
         if sent && !is_background && sample == SampleNo(1) {
             self.record_fault(0);
         }

@@ -11,7 +11,7 @@ use super::{PolicyFileError, parse_modality};
 pub(super) struct RescanEntry {
     /// The modality used for the rescan.
     with: String,
-    /// The threshold for a rescan: the posterior odds that any threat family must reach, in milli-decibans.
+    /// A rescan is worthwhile once one threat family's posterior odds reach this threshold, in milli-decibans.
     from: i32,
     /// The reduction of the review thresholds after a rescan, in milli-decibans.
     lowers: i32,
