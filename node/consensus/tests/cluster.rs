@@ -620,7 +620,7 @@ async fn leadership_transfer_fails_no_request() {
         })
         .await;
         let to = (leader + 1) % 3;
-        // The transfer must succeed. An error would mean that the nodes fell back to an election after a timeout.
+        // The transfer must succeed. The test does not rely on an election timeout to change the leader.
         let transferred = cluster.node(leader).transfer_leader(to as u64 + 1, DEADLINE).await;
         transferred.unwrap();
         leader = to;

@@ -121,7 +121,7 @@ fn render_alarm(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> 
             p {
                 (remedy(alarm))
                 @if matches!(kind, "radiation" | "exit" | "late" | "alone" | "transit" | "manifest" | "storage" | "scan") { " " a href=(format!("/log?find={subject_id}")) { (say!("open-the-case")) " " (container_number(subject_id)) } }
-                // Link to the search page, because the container has usually left the port by the time this alarm is
+                // Link to the search page, because the container's visit has usually ended by the time this alarm is
                 // read.
                 @if kind == "collector" { " " a href=(format!("/search?in=container&q={subject_id}")) { (say!("open-the-case")) " " (container_number(subject_id)) } }
             }

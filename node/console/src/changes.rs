@@ -29,8 +29,8 @@ const ROUTINE_EVENT_KINDS: [&str; 8] = [
 /// Maximum number of goods items listed per change.
 const MAX_ITEMS_SHOWN: usize = 3;
 
-/// Returns the revision of an inspection, or an empty body if it is not open. Lists the container's inspections instead
-/// of loading the case, so that the access log does not record each poll as a read of the case.
+/// Returns the revision of an inspection, or an empty body if it is not open. Lists the container's inspections in the
+/// basic view instead of loading the case, so that the access log does not record each poll as a read of the case.
 pub(crate) async fn live_revision(
     api: ApiClient,
     Path(inspection): Path<u64>,

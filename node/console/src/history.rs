@@ -27,7 +27,7 @@ pub(crate) fn action_reason(event: &pb::Event) -> Option<&str> {
         Details::RemovalAuthorized(details) => Some(&details.reason),
         Details::MovePermitted(details) => Some(&details.reason),
         Details::PermitCancelled(details) => Some(&details.reason),
-        // An officer closed the visit only if neither of these two flags is set.
+        // Skip a visit that was closed because the container arrived again or had already left.
         Details::VisitClosed(details) => details
             .closure
             .as_ref()

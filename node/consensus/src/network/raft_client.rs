@@ -222,7 +222,7 @@ impl NetStreamAppend<TypeConfig> for Peer {
     }
 }
 
-/// Shortens `first` to `MAX_PROBE_BYTES` if it is the only request of its stream.
+/// Shortens `first` to `MAX_PROBE_BYTES` if it is the only request of its stream. Keeps at least one entry.
 ///
 /// openraft finds the end of a follower's log by bisection. Each probe is a stream with a single request that holds a
 /// full batch of entries. The follower rejects or already has most of those entries, so sending the first few is

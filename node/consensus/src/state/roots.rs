@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 
 use portcullis_domain::id::Digest;
 
-/// The number of pairs to keep. Replicas that are more Raft entries apart than this can only be compared once the
-/// slower one has caught up.
+/// The number of pairs to keep. Replicas that are more than this many pairs apart can only be compared once the slower
+/// one has caught up.
 const MAX_PAIRS: usize = 8192;
 
 /// The result of comparing a log root with this replica's root at the same size.

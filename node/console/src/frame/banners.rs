@@ -12,7 +12,7 @@ use crate::language::{say, translate_code};
 pub(super) fn status_banners(frame: &Frame) -> Markup {
     let status = &frame.status;
     let nodes_down = status.nodes.iter().filter(|node| !node.up).count();
-    // The freeze on releases after a recovery has its own banner, so its alarm is left out.
+    // The freeze on releases after a restore has its own banner, so its alarm is left out.
     let is_shown = |candidate: &&pb::Alarm| candidate.acknowledged.is_none() && candidate.name != "recovery:frozen";
     let unacknowledged: Vec<_> = frame.alarms.iter().filter(is_shown).collect();
     html! {
