@@ -72,8 +72,8 @@ fn counts(call: &pb::VesselCallSummary) -> [(String, String); 9] {
         (progress_label(pb::CallProgress::Selected), call.selected),
         (progress_label(pb::CallProgress::Held), call.held),
         (progress_label(pb::CallProgress::Released), call.released),
-        // Shortlanded containers are missing from the discharge report. Overlanded ones were discharged without having
-        // been announced or declared.
+        // Shortlanded containers are missing from the discharge report. Overlanded ones were discharged, but were not
+        // announced beforehand or have no declared goods.
         (say!("vessels-shortlanded"), call.shortlanded),
         (say!("vessels-overlanded"), call.overlanded),
     ]

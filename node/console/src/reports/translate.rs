@@ -96,8 +96,8 @@ pub(super) fn row_title(section: &pb::ReportSection, row: &pb::ReportRow) -> Loc
 
 /// Translates a cell's text. Names, reasons and commands are left unchanged.
 pub(super) fn cell_text(row: &pb::ReportRow, column: &pb::ReportColumn, text: &str) -> LocalizedText {
-    // The cells matched here hold user data, which is not translated. If there is no data, the node writes a fixed
-    // placeholder such as "nobody" instead, and only that is translated.
+    // Cells that hold user data are not translated. Such a cell may instead hold a fixed placeholder from the node,
+    // such as "nobody", which is translated.
     let placeholder = match (column.id.as_str(), row.id.as_str()) {
         ("terminal" | "owner" | "reason" | "condition" | "command" | "log_event", _)
         | ("record", "cluster" | "training_data" | "zones") => NOT_RECORDED,

@@ -97,8 +97,9 @@ pub(super) fn response_form(
     }
 }
 
-/// Renders a form for each pending request on a case. The requester can retract the request, and other officers can
-/// reject it. There is no approve button here, because approval goes through the case's decision form.
+/// Renders a form for each pending request that the case's decision form handles. The requester can retract the
+/// request, and other officers can reject it. There is no approve button here, because approval goes through the case's
+/// decision form.
 pub(crate) fn rejection_forms(frame: &Frame, inspection: u64, pending: &[pb::PendingApproval]) -> Markup {
     let pending = Vec::from_iter(
         pending

@@ -23,7 +23,7 @@ const MAX_EXAMPLES: usize = 10;
 pub(super) struct Backtest {
     counts: BTreeMap<pb::InspectionOutcome, pb::RuleCount>,
     examples: Vec<pb::SearchResult>,
-    /// Why the rule had no result for some inspections, such as a missing field.
+    /// Why the rule had no result for an inspection. If there are several such inspections, this is about the newest.
     unknown_reason: String,
     /// True if the time limit was reached before the older inspections were tested.
     partial: bool,

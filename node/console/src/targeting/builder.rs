@@ -124,8 +124,8 @@ fn invalid(field: &str, text: &str) -> FormError {
     FormError::Input(say!("builder-invalid", field = field, text = text))
 }
 
-/// Returns the spellings needed to match `word` in any case. CEL's `lowerAscii` leaves non-ASCII letters unchanged, so
-/// a word with such letters needs its lower-case, title-case, upper-case and original forms.
+/// Returns the spellings of `word` to match. CEL's `lowerAscii` leaves non-ASCII letters unchanged, so a word with such
+/// letters needs its lower-case, title-case, upper-case and original forms.
 fn spellings(word: &str) -> Vec<String> {
     let lower = word.to_lowercase();
     let upper: String = word

@@ -1,5 +1,5 @@
-//! The holds page, which also shows the pending approvals and the scan budget. A hold on a container that has not been
-//! announced yet is called a tip-off.
+//! The holds page, where users place holds, for example after a tip-off. It also shows the pending approvals and the
+//! scan budget.
 
 use axum::extract::{Form, Query};
 use axum::response::Response;

@@ -116,7 +116,8 @@ impl ViewerImage {
         }
     }
 
-    /// Renders the static image with its marks. If `noscript_only` is set, only browsers without JavaScript load the image.
+    /// Renders the static image with its marks. If `noscript_only` is set, only browsers without JavaScript load the
+    /// image.
     pub(super) fn static_image(&self, noscript_only: bool) -> Markup {
         let [width, height] = self.geometry.size;
         let alt_text = match self.view {

@@ -16,8 +16,8 @@ const PREFIX: &str = ".taken-";
 /// How long hidden files are retained. Much longer than a stalled connection can last.
 pub(super) const RETENTION: Duration = Duration::from_secs(86_400);
 
-/// Hides a file of which `length` bytes have been submitted. If the file grows, it reappears in the inbox as `name`,
-/// which must be unique.
+/// Hides a file of which `length` bytes have been read. If the file grows, it reappears in the inbox as `name`, which
+/// must be unique.
 pub(super) fn hide(path: &Path, length: u64, name: &str) -> Result<(), Failure> {
     let hidden = path.with_file_name(format!("{PREFIX}{length}-{name}"));
     io_context(path, "rename the file", fs::rename(path, hidden))

@@ -458,8 +458,8 @@ fn departed_containers(response: &v1::SubmitDocumentResponse) -> Vec<String> {
     departed.map(|result| result.equipment_id.clone()).collect()
 }
 
-/// Archives a copy of the file. If `reasons` is not empty, the file was rejected, and the reasons are stored beside it.
-/// An accepted file is archived only if a retention period for processed files is configured.
+/// Archives a copy of the file. If `reasons` is not empty, all or part of the file was rejected, and the reasons are
+/// stored beside it. Any other file is archived only if a retention period for processed files is configured.
 fn archive(
     gateway: &Gateway<'_>,
     partner_dir: &Path,

@@ -47,7 +47,7 @@ const PRUNE_INTERVAL: Duration = Duration::from_secs(3_600);
 const HISTORY_RETENTION_MS: u64 = 30 * 86_400_000;
 /// The subdirectory of a partner's state directory that holds copies of accepted files.
 const PROCESSED_DIR: &str = "processed";
-/// The subdirectory of a partner's state directory that holds copies of rejected files.
+/// The subdirectory of a partner's state directory that holds copies of fully or partly rejected files.
 const REJECTED_DIR: &str = "rejected";
 const FOLLOW_COMMAND: &str = "portcullis edi follow --partners FILE";
 

@@ -95,7 +95,7 @@ pub(super) fn captured_at_ms(group: &ScanGroup) -> u64 {
     at.unwrap_or(0).max(100_000_000_000)
 }
 
-/// Returns whether the scan has a radiation portal record but no measurement of background radiation.
+/// Returns whether the scan has a radiation portal record but no background radiation measurement of its own.
 fn lacks_background(group: &ScanGroup) -> bool {
     let pass = || Recording::read(&portal_record(group)?).ok();
     group.files.iter().all(|(_, kind, _)| *kind != FileKind::Background)

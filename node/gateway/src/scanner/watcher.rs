@@ -143,8 +143,8 @@ impl Folder {
 
     /// Returns the delivery lag: every record that was in the folder this long ago has been at least partly submitted.
     fn backlog(&self, now: Instant, now_ms: u64) -> Option<Duration> {
-        // The counters differ if the cluster was restored since the last listing. The lag is then unknown, because the
-        // lost records only become pending with the next listing.
+        // The counters differ if the cluster was restored or replaced since the last listing. The lag is then unknown,
+        // because the lost records only become pending with the next listing.
         if self.logs.rollbacks != self.journal.rollbacks {
             return None;
         }
