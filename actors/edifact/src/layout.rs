@@ -68,8 +68,8 @@ pub(crate) struct Definition {
     pub(crate) key: Vec<Vec<Path>>,
     pub(crate) mass_unit: MassUnit,
     pub(crate) decimal_comma: bool,
-    /// Names of elements whose content is only checked against watch lists. It is neither mapped to a field nor
-    /// reported as unused.
+    /// Names of elements whose content is not reported as unused. Their prose is checked against watch lists, and their
+    /// identifiers are kept as references.
     pub(crate) routine: Vec<String>,
     codes: BTreeMap<CodeMeaning, Vec<String>>,
     pub(crate) document: Section,

@@ -59,7 +59,7 @@ pub(super) struct Equipment {
     verified_gross_g: Option<u64>,
     gross_with_tare_g: Option<u64>,
     pub(super) cargo_g: Option<u64>,
-    /// The net mass of the cargo. Used only to detect whether `cargo_g` includes the tare.
+    /// The net mass of the cargo. It replaces `cargo_g` if it shows that `cargo_g` includes the tare.
     net_g: Option<u64>,
     pub(super) tare_g: Option<u64>,
     seals: Vec<Text>,

@@ -144,7 +144,8 @@ fn cargo_can_move_to_feeder_vessel_after_documents_are_cancelled_in_either_order
     }
 }
 
-/// A shortlanded container was announced but not discharged. An overlanded container was discharged but not announced.
+/// A shortlanded container was announced but not discharged. An overlanded container was discharged without an earlier
+/// announcement, or without a declaration of its goods.
 #[apply(from_v5!)]
 fn a_discharge_shows_shortlanded_and_overlanded_containers(version: Version) {
     let flags = |port: &Port| {

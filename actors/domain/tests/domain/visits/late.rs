@@ -283,7 +283,7 @@ fn an_export_is_selected_on_arrival_at_a_terminal_that_reports_gate_ins(version:
     port.assert_consistent();
 }
 
-/// A restow report says that a container was moved within its vessel or remains on board.
+/// A restow report says that a container was put back on its vessel or remains on board.
 #[apply(from_v4!)]
 fn a_restow_raises_an_alarm_only_for_a_container_that_must_not_leave(version: Version) {
     let mut port = port_without_scan_budget(version);

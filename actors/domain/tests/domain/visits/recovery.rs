@@ -40,7 +40,7 @@ fn report_lost(port: &mut Port, lost: &[Lost]) {
     port.external("edi", ExternalBody::Recovery(command)).unwrap();
 }
 
-/// Places holds for the given recovery entries, or for all unresolved entries if the list is empty.
+/// Places holds for the given recovery entries. An empty list lets the ledger choose the entries that need a hold.
 fn reinstate_holds(port: &mut Port, entries: &[u16]) -> CommandResult {
     port.external(
         "ana",

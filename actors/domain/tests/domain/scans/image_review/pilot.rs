@@ -1,7 +1,7 @@
 //! Tests for the pilot described in `docs/pilot.md`: one observe-only scanner, with every image reviewed by an analyst.
 //!
-//! An observe-only lane issues no releases. A container that passes it without suspicion becomes `Observed` and may
-//! leave.
+//! An observe-only lane issues no releases. A container that passes it without suspicion becomes `Observed`, which is
+//! neither a release nor a hold.
 
 use portcullis_domain::command::RolloutCommand;
 use portcullis_domain::id::LaneId;

@@ -52,7 +52,7 @@ fn catch_up(port: &mut Port) {
     heartbeat(port, Some(port.ledger.now()), true);
 }
 
-/// Places holds for the given recovery entries, or for all unresolved entries if the list is empty.
+/// Places holds for the given recovery entries. An empty list lets the ledger choose the entries that need a hold.
 fn place_holds(port: &mut Port, entries: &[u16]) {
     port.external(
         "ana",
