@@ -43,9 +43,9 @@ struct Results {
     /// For each projected object: its shape, the weight of evidence, and whether the first reported anomaly overlaps
     /// it.
     threats: Vec<(Shape, i32, bool)>,
-    /// For each scan, whether a goods mismatch was reported when its true HS heading was declared.
+    /// For each scan with an HS heading that the model knows, whether declaring that heading caused a goods mismatch.
     true_heading_mismatches: Vec<bool>,
-    /// For each scan, whether a goods mismatch was reported when a wrong HS heading was declared.
+    /// Like `true_heading_mismatches`, but with a wrong HS heading declared.
     swapped_heading_mismatches: Vec<bool>,
     labels_csv_rows: String,
 }

@@ -105,8 +105,8 @@ impl Notes {
                     self.add_for_screening(Some(PartyRole::Other), party, tag);
                 }
             } else if usage != ComponentUsage::Text && tag != "LOC" {
-                // Vehicle names, placeholders for dates and apparent code list names are never reported as unread, so
-                // check them against watch lists instead.
+                // Vehicle names, placeholders for dates and apparent code list names may produce no finding, so check
+                // them against watch lists.
                 let is_unreported = matches!((tag, position), ("TDT", (7, 0 | 3)) | ("DTM", _))
                     || (fields::is_code_word(segment, position, name) && !fields::is_smdg_code(segment, element));
                 if is_unreported && unread::is_prose(name) {

@@ -123,8 +123,9 @@ pub(super) fn train(
         )));
     }
 
-    // If all scans are 8-bit exports, a pretrained classifier is blended in. Use only the base model's part for such
-    // exports, which was trained on simulated data. A model trained at this site may already have seen these scans.
+    // If all scans are 8-bit exports, a pretrained classifier may be blended in. Use only the base model's part for
+    // such exports, which was trained on simulated data. A model trained at this site may already have seen these
+    // scans.
     let pretrained = match &run.models.images {
         ImageScoring::Learned(base)
             if training_scans

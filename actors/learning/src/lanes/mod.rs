@@ -29,8 +29,8 @@ pub use scenario::Scenario;
 const TERMINAL: &str = "T1";
 /// Threats per thousand containers for each family. High enough that a few hundred containers cover every family.
 const OVERSAMPLED_THREAT_PERMILLE: [u32; 6] = [70, 40, 40, 60, 60, 70];
-/// Containers with narcotics per thousand, in runs without other threats. Some countries of origin have four times this
-/// rate, so it must be low enough that they still send some compliant containers.
+/// The oversampled base rate of narcotics per thousand containers, in runs without other threats. Some countries of
+/// origin have four times this rate, so it must be low enough that they still send some compliant containers.
 const NARCOTICS_PERMILLE: u32 = 180;
 
 /// Parameters for sampling containers from the simulated port.

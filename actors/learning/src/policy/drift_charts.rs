@@ -1,11 +1,11 @@
 //! Fits the baselines of the CUSUM (cumulative sum) control charts with which a policy detects drift. Uses the same
 //! held-out samples as the estimate of the policy's error rates.
 //!
-//! A weight chart monitors one sensor. For each piece of evidence, it sums the weights of all threat families and clips
-//! the sum to three robust standard deviations from the median. The chart needs the mean and standard deviation of the
-//! clipped sums, and a CUSUM allowance, which the policy calls `toll`. The allowance is `ln E[e^(s*x)]`, where x is the
-//! standardised sum and s is the shift to detect. It is computed from the empirical distribution of the sums, so the
-//! false alarm rate is met whatever the shape of that distribution.
+//! A weight chart monitors one sensor, or the manifests. For each piece of evidence, it sums the weights of all threat
+//! families and clips the sum to three robust standard deviations from the median. The chart needs the mean and
+//! standard deviation of the clipped sums, and a CUSUM allowance, which the policy calls `toll`. The allowance is
+//! `ln E[e^(s*x)]`, where x is the standardised sum and s is the shift to detect. It is computed from the empirical
+//! distribution of the sums, so the false alarm rate is met whatever the shape of that distribution.
 //!
 //! The mean has a standard error of 1 / sqrt(n) standard deviations. Two standard errors times the shift are added to
 //! the allowance, so that sampling error is not mistaken for drift. For the same reason, a rate chart, which monitors
