@@ -203,8 +203,8 @@ impl Facts {
             source: case.source.clone(),
             stage: match case.visit.closure.as_deref() {
                 // Two kinds of visit that a scan opened without an announcement do not count as containers: those whose
-                // scan was later reassigned because the number was misread (`Identified`), and those that were closed
-                // without ever being identified.
+                // scan was later reassigned to another container (`Identified`), and those that were closed without
+                // ever being identified.
                 Some(Closure::Identified) => Stage::Withdrawn,
                 Some(Closure::Unannounced) if case.is_unidentified() => Stage::Withdrawn,
                 _ => case.stage,

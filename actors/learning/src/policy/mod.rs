@@ -4,8 +4,8 @@
 //! fits these to labelled containers, and [`learn_from_scenario`] to samples from a [`World`].
 //!
 //! The samples are split into three disjoint parts. The first fits the coefficients. The second tunes the thresholds,
-//! stopping rule and calibration table. The third estimates the error rates and the drift baselines. All scores and
-//! verdicts come from the domain crate's production rules.
+//! stopping rule and calibration table. The third estimates the drift baselines and the error rates that the policy
+//! claims. All scores and verdicts come from the domain crate's production rules.
 
 mod calibration;
 mod coefficients;

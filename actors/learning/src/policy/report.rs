@@ -16,7 +16,7 @@ pub struct LearnReport {
     /// The hex SHA-256 of the policy's canonical bytes, which identifies it in the ledger.
     pub digest: String,
     /// The sizes of the three sample sets. The first fits the coefficients, the second tunes the thresholds and the
-    /// calibration table, and the third estimates the error rates.
+    /// calibration table, and the third estimates the error rates in `claims`.
     pub samples: [u64; 3],
     /// Each modality's coefficient, in thousandths.
     pub permille: BTreeMap<&'static str, i32>,

@@ -16,8 +16,8 @@ pub(super) struct ScoredSample {
     pub(super) weight: f64,
     /// Scores at the end of the full pass.
     pub(super) scores: Weights,
-    /// The tier (release, review or examination) that applies however the thresholds are tuned. It results from missing
-    /// required evidence, from findings, and from families whose rules are not being tuned.
+    /// The lowest tier (release, review or examination) that the container can get, however the thresholds are tuned.
+    /// It results from missing required evidence, from findings, and from families whose rules are not being tuned.
     pub(super) min_tier: Tier,
 }
 

@@ -201,8 +201,8 @@ impl RecordingSet {
 ///
 /// A portal record with `background` in its name is a measurement of background radiation. It is assigned to the pass
 /// that matches the rest of its name: `a_background.n42` belongs to `a.n42`. If a directory has exactly one background
-/// that matches no pass, that background is the default for the passes there. Unassigned backgrounds are added to
-/// `unused`.
+/// that matches no pass and names no container, that background is the default for the passes there. Unassigned
+/// backgrounds are added to `unused`.
 fn default_labels(listing: &Listing, unused: &mut Vec<String>) -> Vec<Label> {
     fn directory_and_name(file: &str) -> (&str, &str) {
         file.rsplit_once('/').unwrap_or(("", file))

@@ -84,8 +84,8 @@ fn log_odds(share: f64) -> i32 {
     libm::round(10_000.0 * libm::log10(share / (1.0 - share))) as i32
 }
 
-/// Returns the sets of fields whose values form category keys: every single field, plus pairs of fields whose
-/// combination is informative.
+/// Returns the sets of fields whose values form category keys: every single field, plus pairs of fields that say more
+/// together than separately.
 fn key_fields() -> Vec<Vec<Field>> {
     let mut keys: Vec<Vec<Field>> = Field::ALL.iter().map(|field| vec![*field]).collect();
     keys.extend([

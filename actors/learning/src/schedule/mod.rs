@@ -24,8 +24,8 @@ pub struct DispatchReport {
     pub late: Option<f64>,
     /// Minutes per day that lanes were idle while a compatible container was waiting, summed over all lanes.
     pub idle_minutes_a_day: f64,
-    /// Mean number of times that a container was called to a lane again, because the lane it was first called to
-    /// failed. The new lane may be the same one.
+    /// Mean number of times that a container was called to a lane again, because its lane failed. The new lane may be
+    /// the same one.
     pub moves: f64,
 }
 

@@ -19,7 +19,7 @@ const PRIOR_DEVIATION: f64 = 14.0;
 const PRIOR_WEIGHT_IN_SCANS: f64 = 10.0;
 /// Typical natural-log likelihood ratio per unit of score.
 const PRIOR_SLOPE: f64 = 3.0;
-/// At most this fraction of correctly declared scans may be reported as a mismatch.
+/// At most this fraction of the correctly declared calibration scans may be reported as a mismatch.
 const MISMATCH_FALSE_POSITIVE_RATE_MAX: f64 = 0.05;
 /// A mismatch is reported only if its likelihood ratio is at least this high.
 const MISMATCH_LIKELIHOOD_RATIO_MIN: f64 = 2.0;

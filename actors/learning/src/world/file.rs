@@ -45,7 +45,7 @@ pub(super) struct Sensor {
     pub(super) drift_per_hour: f64,
 }
 
-/// The correlation `rho` between the scores of two sensors.
+/// The correlation `rho` between the random errors of two sensors.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Dependence {

@@ -102,7 +102,7 @@ impl EmptyScan {
         strips
     }
 
-    /// Returns 1 if `model` would hold the container on these strips, and 0 otherwise.
+    /// Returns 1 if `model` gives these strips a narcotics weight of at least `HOLD_THRESHOLD`, and 0 otherwise.
     fn hold_count(&self, strips: &[ImageStrip], model: &ImageScoring) -> usize {
         let result = run_interpreter(strips)
             .with_scoring(model.clone())

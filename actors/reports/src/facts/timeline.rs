@@ -14,7 +14,7 @@ pub struct Timeline {
     /// The best known arrival time: the announced ready time, but no earlier than the announcement.
     pub ready_at: Timestamp,
     /// `(original ready time, time of the last change)`, if `ready_at` was changed by an amendment, a rebooking to
-    /// another vessel or an early arrival.
+    /// another vessel call or an early arrival.
     pub rescheduled: Option<(Timestamp, Timestamp)>,
     /// When the container was first queued for a lane or claimed by a lane.
     pub queued_at: Option<Timestamp>,

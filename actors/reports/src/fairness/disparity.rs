@@ -62,7 +62,8 @@ pub(super) struct Analysis(pub(super) BTreeMap<Group, GroupStats>);
 pub(super) struct GroupStats {
     /// The group's rate compared with that of all other containers, for each treatment in [`Treatment::ALL`].
     pub(super) contrasts: [Contrast; 4],
-    /// For each treatment, the number of subperiods in which the ratio was beyond the tolerance.
+    /// For each treatment, the number of subperiods in which the ratio was beyond the tolerance, to the group's
+    /// disadvantage.
     adverse_subperiods: [u64; 4],
     /// Find rate among the group's scanned or examined containers.
     pub(super) calibration: Contrast,
