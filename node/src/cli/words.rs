@@ -26,7 +26,7 @@ enum_label_functions! {
     family ThreatFamily "THREAT_FAMILY_",
     modality Modality "MODALITY_",
     // How well a source could see the load.
-    ability DetectionCapability "ABILITY_",
+    ability Ability "ABILITY_",
     tier Tier "TIER_",
     stage Stage "STAGE_",
     ruling Ruling "RULING_",

@@ -84,8 +84,8 @@ async fn with_a_scan_budget_the_rest_is_released_on_documents_and_every_threat_i
     assert_eq!(sum(&mut selection["channels"].as_object().unwrap().values()), 200);
     // The sampling key is random, so the number of scans varies. It may deviate from the budget by at most 12
     // containers, which is 6 percentage points.
-    let scanned_percent = selection["budget_used_percent"].as_f64().unwrap();
-    assert!((24.0..=36.0).contains(&scanned_percent), "{report}");
+    let budget_used_percent = selection["budget_used_percent"].as_f64().unwrap();
+    assert!((24.0..=36.0).contains(&budget_used_percent), "{report}");
 
     assert_eq!(count("/selection/examinations"), count("/decisions/exam"), "{report}");
     // `/truth/threats` counts the containers with a threat as `[released, reviewed, examined]`.

@@ -48,7 +48,7 @@ pub fn decode_adjudicate(
             inspection,
             ruling,
             reason,
-            // The version of the case that the officer saw. The ruling is refused if the case has changed since.
+            // The version of the case that the officer saw. Unless it is 0, a ruling on an outdated version is refused.
             facts: CommandNo(request.facts),
             // An emergency override of the rule that a second officer must agree.
             alone: request.alone,

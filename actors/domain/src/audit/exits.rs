@@ -157,7 +157,7 @@ impl ExitAudit {
             {
                 self.cleared.remove(inspection);
             }
-            // A find, such as contraband, revokes a release that followed an examination without finds.
+            // A find, such as contraband, revokes the clearance if the previous examination record had no finds.
             Event::ExaminationRecorded {
                 inspection,
                 examination,

@@ -45,7 +45,7 @@ pub enum AuditInvariant {
     /// sampling or lift its hold.
     SelectionStands,
     /// Invariant P19: no container is released while a release condition is unmet. This includes the freeze after a
-    /// restore (invariant P23).
+    /// restore.
     ReleaseGate,
 }
 

@@ -154,7 +154,7 @@ pub struct ImageReading {
     pub held_ms: u64,
     /// Whether the container's goods were still undeclared.
     pub undeclared: bool,
-    /// Whether this is a first reading that was randomly selected for a second reading.
+    /// Whether this first reading needs a second one: it was randomly selected, or a restore may have lost a verdict.
     pub second_due: bool,
 }
 

@@ -195,14 +195,8 @@ mod tests {
     #[test]
     #[ignore = "slow: statistics"]
     fn all_detectors_produce_evidence_and_weights_correct_for_oversampling() {
-        let block_cargo_scenario = SampleSpec::new(6, 3).with_cargo(CargoModel::Blocks);
-        let samples = containers(
-            SensorSet::Full,
-            block_cargo_scenario,
-            &LearnedModels::none(),
-            &|_, _| (),
-        )
-        .unwrap();
+        let block_cargo_sample = SampleSpec::new(6, 3).with_cargo(CargoModel::Blocks);
+        let samples = containers(SensorSet::Full, block_cargo_sample, &LearnedModels::none(), &|_, _| ()).unwrap();
         for item in &samples {
             let modalities: Vec<Modality> = item.evidence.iter().map(|evidence| evidence.modality).collect();
             let first_pass = Modality::ALL
@@ -215,13 +209,7 @@ mod tests {
             }
         }
         // Results must not depend on thread scheduling.
-        let rerun = containers(
-            SensorSet::Full,
-            block_cargo_scenario,
-            &LearnedModels::none(),
-            &|_, _| (),
-        )
-        .unwrap();
+        let rerun = containers(SensorSet::Full, block_cargo_sample, &LearnedModels::none(), &|_, _| ()).unwrap();
         for (item, other) in samples.iter().zip(&rerun) {
             assert_eq!(item.evidence, other.evidence);
         }

@@ -1,5 +1,5 @@
 //! Screens a document's routine text, such as handling instructions. Such text is stored only if it has a watch-list
-//! hit.
+//! hit, except for names and references.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,5 +1,5 @@
 //! A terminal with four lanes, each with an X-ray scanner, a radiation portal and a weighbridge. Decisions must not
-//! depend on how the devices deliver their data (invariant P24). The same tests therefore run with live devices, which
+//! depend on how the devices deliver their data. The same tests therefore run with live devices, which
 //! connect over gRPC, with devices that write files, and with both kinds on one lane.
 
 mod inbox;

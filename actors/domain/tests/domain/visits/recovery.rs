@@ -1,4 +1,4 @@
-//! Tests that a restored cluster blocks all releases until two officers confirm the recovery (invariant P23).
+//! Tests that a restored cluster blocks all releases until two officers confirm the recovery.
 //!
 //! This period is the freeze. During it, the ledger keeps a numbered checklist of recovery entries, one for each thing
 //! that may have been lost since the backup. The officers must resolve or accept every entry.

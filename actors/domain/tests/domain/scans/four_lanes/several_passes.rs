@@ -1,5 +1,5 @@
 //! Tests for containers scanned on two lanes. The result must be the same whether each lane's devices are live
-//! (connected over gRPC) or write files (invariant P24).
+//! (connected over gRPC) or write files.
 
 use super::*;
 

@@ -1,6 +1,6 @@
 //! Tests how recovery from a backup handles scanner gateways, lost verdicts and exits after the backup.
 //!
-//! A restored cluster freezes all releases until two officers confirm the recovery (invariant P23). It keeps a numbered
+//! A restored cluster freezes all releases until two officers confirm the recovery. It keeps a numbered
 //! checklist of recovery entries, one for each thing that may have been lost.
 
 use portcullis_domain::command::{DocumentCommand, RecoveryCommand, ReportCommand};
