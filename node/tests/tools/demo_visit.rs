@@ -48,6 +48,35 @@ async fn wait_for_value(demo: &Demo, user: &str, line: &str, pointer: &str) -> V
     .await
 }
 
+/// Waits until `search` finds a case, and returns its number. The demo announces its containers concurrently, so the
+/// case may be anywhere in the queue. The deadline therefore restarts whenever another container is decided.
+async fn wait_for_case(demo: &Demo, search: &str) -> Value {
+    let is_decided = |case: &&Value| matches!(case["stage"].as_str(), Some("released" | "under_review" | "held"));
+    let mut decided_before = 0;
+    loop {
+        let (number, decided) = eventually(search, async || {
+            let found: Value = serde_json::from_str(&run(demo, "", search).await.stdout).unwrap_or_default();
+            let number = found.pointer("/results/0/inspection/number").cloned();
+            let listing = run(demo, "", "inspection ls").await.ok_json();
+            let decided = listing["inspections"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .filter(is_decided)
+                .count();
+            match number.is_some() || decided > decided_before {
+                true => Ok((number, decided)),
+                false => Err(format!("no further container was decided: {listing}")),
+            }
+        })
+        .await;
+        match number {
+            Some(number) => return number,
+            None => decided_before = decided,
+        }
+    }
+}
+
 async fn connect(demo: &Demo, user: &str) -> Channel {
     let file = demo.dir.join(format!("certificates/person-{user}.pem"));
     let Credentials::Certificate(identity) = Credentials::read(&file).unwrap() else {
@@ -194,7 +223,7 @@ async fn demo_supports_user_scans_image_review_and_a_detector_drill() {
         "{hit}"
     );
 
-    let radioactive = wait_for_value(&demo, "", "search Co-60 --outcome held", "/results/0/inspection/number").await;
+    let radioactive = wait_for_case(&demo, "search Co-60 --outcome held").await;
     let shown = run(&demo, "", &format!("show {radioactive} -o table")).await.stdout;
     assert!(
         shown.contains("Closed by: two officers") && shown.lines().count() < 45,
