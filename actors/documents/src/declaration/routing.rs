@@ -121,6 +121,10 @@ fn parse_timestamp(text: &str) -> Option<Timestamp> {
         "{:0<14}",
         Some(digits).filter(|digits| matches!(digits.len(), 8 | 12 | 14))?
     );
+    // chrono would accept a leap second in any minute.
+    if digits.ends_with("60") {
+        return None;
+    }
     let local_time = NaiveDateTime::parse_from_str(&digits, "%Y%m%d%H%M%S").ok()?;
     let offset_minutes = match (zone.len(), zone.parse::<i64>()) {
         _ if matches!(zone, "" | "Z") => 0,
@@ -150,6 +154,7 @@ mod tests {
             "20260431",
             "20260100",
             "202601012400",
+            "20260131235960",
             "20260101+99",
             "20260101-0175",
         ] {
