@@ -225,7 +225,7 @@ impl ClusterService for GrpcServices {
     }
 }
 
-fn encode_commit_stages(stages: &CommitStages) -> pb::CommitStages {
+fn encode_stages(stages: &CommitStages) -> pb::CommitStages {
     let time = |stage: StageTime| {
         Some(pb::StageTime {
             count: stage.count,
@@ -274,7 +274,7 @@ impl LocalNode {
             program_version: env!("CARGO_PKG_VERSION").to_owned(),
             uptime_ms: u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX),
             has_quorum: *core.heartbeats.quorum().borrow(),
-            commit_stages: Some(encode_commit_stages(&core.consensus.commit_stages())),
+            commit_stages: Some(encode_stages(&core.consensus.commit_stages())),
             indexed: status.indexed,
             missing_bundle: status.missing_bundle,
         }

@@ -91,7 +91,7 @@ impl ReadingRoomService for GrpcServices {
         let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
         let context = rpc.resolve_context(&mut request.context)?;
-        let report = self.decode_report_and_store_note(request.report).await?;
+        let report = self.prepare_report(request.report).await?;
         Box::pin(self.check_image_exists(EntryNo(request.review), &report, &rpc)).await?;
         let command = ImageReviewCommand::Read {
             review: EntryNo(request.review),
@@ -113,10 +113,7 @@ impl ReadingRoomService for GrpcServices {
         let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
         let context = rpc.resolve_context(&mut request.context)?;
-        let (review, report) = (
-            EntryNo(request.review),
-            self.decode_report_and_store_note(request.report).await?,
-        );
+        let (review, report) = (EntryNo(request.review), self.prepare_report(request.report).await?);
         Box::pin(self.check_image_exists(review, &report, &rpc)).await?;
         // Catch up first: authorizing the caller's terminal requires the review to be in the local ledger.
         self.core.read_ledger(pb::Consistency::Lease.into(), &rpc).await?;
@@ -251,7 +248,7 @@ impl GrpcServices {
     }
 
     /// Decodes a report, and puts its texts into the personal data store.
-    async fn decode_report_and_store_note(&self, report: Option<pb::ImageReport>) -> Result<ImageReport, Status> {
+    async fn prepare_report(&self, report: Option<pb::ImageReport>) -> Result<ImageReport, Status> {
         let (mut report, note) = decode_image_report(report).map_err(|invalid| status::invalid(&invalid))?;
         if let Some(note) = note {
             report.note = Some(self.core.personal.put(Kind::Note, note.into()).await?);
