@@ -27,7 +27,7 @@ async fn bench(arguments: &[&str]) -> Value {
         .env("TMPDIR", dir.path());
     let settings = match arguments[0] {
         // These benchmarks start at most one node, so election timeouts do not matter.
-        "audit" | "report" | "search" | "visits" => &[],
+        "audit" | "report" | "schedule" | "search" | "visits" => &[],
         // This cluster has a single voter.
         "standby" => &[],
         "failover" | "restart" => Timeouts::Short.settings(),
@@ -550,11 +550,7 @@ async fn visits_are_measured_with_restart_backups_and_restore() {
 #[tokio::test]
 #[ignore = "slow: demo"]
 async fn scheduler_misses_at_most_half_as_many_deadlines_as_round_robin_when_a_lane_fails() {
-    // This is a deterministic computation that waits for nothing. A timeout would only measure the machine's load.
-    let arguments = ["bench", "schedule", "-o", "json"];
-    let output = portcullis_process().args(arguments).output().await.unwrap();
-    assert!(output.status.success(), "{output:?}");
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let report = bench(&["schedule"]).await;
     let row = &report["results"][0];
     assert!(number_field(row, "missed_by_round_robin") > 300.0, "{row}");
     assert!(number_field(row, "ratio") <= 0.5, "{row}");
