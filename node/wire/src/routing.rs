@@ -124,6 +124,14 @@ pub fn encode_direction(direction: Direction) -> pb::Direction {
     }
 }
 
+pub(crate) fn decode_arrival(field: &str, mode: i32) -> Result<ArrivalMode, InvalidField> {
+    invalid::known_enum(field, mode, |mode| match mode {
+        pb::ArrivalMode::Unspecified => None,
+        pb::ArrivalMode::Discharge => Some(ArrivalMode::Discharge),
+        pb::ArrivalMode::GateIn => Some(ArrivalMode::GateIn),
+    })
+}
+
 pub(crate) fn encode_arrival(mode: Option<ArrivalMode>) -> pb::ArrivalMode {
     match mode {
         None => pb::ArrivalMode::Unspecified,

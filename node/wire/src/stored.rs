@@ -3,11 +3,11 @@
 use portcullis_domain::evidence::{Evidence, ReadingRange, SampleFinding, Score, Step};
 use portcullis_domain::id::{SampleNo, Timestamp};
 use portcullis_domain::manifest::Manifest;
-use portcullis_domain::routing::ArrivalMode;
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::decode_manifest;
 use crate::invalid::{self, InvalidField};
+use crate::routing::decode_arrival;
 use crate::vocabulary::{decode_ability, decode_any_modality, decode_finding, decode_weights};
 
 /// Decodes a manifest without its parties, because responses contain only hashes of their names.
@@ -22,11 +22,10 @@ pub fn decode_stored_manifest(mut manifest: pb::Manifest) -> Result<Manifest, In
         .as_mut()
         .map(|routing| std::mem::take(&mut routing.arrived));
     let mut decoded = decode_manifest(manifest, &[0; 16])?;
-    decoded.routing.arrived = match arrived.map(pb::ArrivalMode::try_from) {
-        Some(Ok(pb::ArrivalMode::Discharge)) => Some(ArrivalMode::Discharge),
-        Some(Ok(pb::ArrivalMode::GateIn)) => Some(ArrivalMode::GateIn),
-        _ => None,
-    };
+    decoded.routing.arrived = arrived
+        .filter(|mode| *mode != 0)
+        .map(|mode| decode_arrival("routing.arrived", mode))
+        .transpose()?;
     Ok(decoded)
 }
 
@@ -79,6 +78,8 @@ pub fn decode_stored_evidence(evidence: pb::Evidence) -> Result<Evidence, Invali
 
 #[cfg(test)]
 mod tests {
+    use portcullis_domain::routing::ArrivalMode;
+
     use super::*;
     use crate::announcement::encode_manifest;
 
@@ -92,5 +93,13 @@ mod tests {
                 manifest
             );
         }
+    }
+
+    #[test]
+    fn unknown_arrival_mode_is_rejected() {
+        let mut manifest = encode_manifest(&Manifest::default(), false);
+        manifest.routing.get_or_insert_default().arrived = 99;
+        let error = decode_stored_manifest(manifest).unwrap_err().to_string();
+        assert!(error.contains("routing.arrived") && error.contains("99"), "{error}");
     }
 }

@@ -6,7 +6,6 @@ use portcullis_domain::event::Event;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::{Inspection, Ruling};
 use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal, TEXT_MAX};
-use portcullis_domain::routing::ArrivalMode;
 use portcullis_domain::visit::{
     Cause, Closure, Collector, IdentityCheck, NqrStatus, PERMIT_VALID_MS, Permit, RelatedFind,
 };
@@ -16,7 +15,7 @@ use crate::announcement::{decode_equipment, derive_salt, encode_party};
 use crate::audience::Audience;
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
-use crate::routing::{encode_arrival, encode_routing};
+use crate::routing::{decode_arrival, encode_arrival, encode_routing};
 use crate::stop::encode_stop;
 
 const BASIC_VIEW_BILLS_MAX: usize = 10;
@@ -30,11 +29,7 @@ pub fn decode_record_arrival(request: pb::RecordArrivalRequest) -> Result<Extern
     Ok(context.command(ExternalBody::Visit(VisitCommand::RecordArrival {
         equipment: decode_equipment("equipment_id", &request.equipment_id)?,
         terminal: invalid::parse("terminal", &request.terminal)?,
-        mode: invalid::known_enum("mode", request.mode, |mode| match mode {
-            pb::ArrivalMode::Unspecified => None,
-            pb::ArrivalMode::Discharge => Some(ArrivalMode::Discharge),
-            pb::ArrivalMode::GateIn => Some(ArrivalMode::GateIn),
-        })?,
+        mode: decode_arrival("mode", request.mode)?,
     })))
 }
 
