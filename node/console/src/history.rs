@@ -27,11 +27,11 @@ pub(crate) fn action_reason(event: &pb::Event) -> Option<&str> {
         Details::RemovalAuthorized(details) => Some(&details.reason),
         Details::MovePermitted(details) => Some(&details.reason),
         Details::PermitCancelled(details) => Some(&details.reason),
-        // Skip a visit that was closed because the container arrived again or had already left.
+        // Each flag marks an automatic closure.
         Details::VisitClosed(details) => details
             .closure
             .as_ref()
-            .filter(|details| !details.later_visit && !details.left_early)
+            .filter(|details| !(details.later_visit || details.left_early || details.unannounced || details.identified))
             .map(|details| details.reason.as_str()),
         _ => None,
     }
@@ -221,5 +221,26 @@ mod tests {
         let offsets =
             ["tip-off", "2026-01-05 07:14:18 UTC", ">ana<", "Seize", "&lt;b&gt;12 kg"].map(|part| rendered.find(part));
         assert!(offsets[0].is_some() && offsets.is_sorted(), "{rendered}");
+    }
+
+    #[test]
+    fn only_a_closure_without_flags_is_an_officers_action() {
+        for flag in 0..=4 {
+            let closure = Some(pb::Closure {
+                reason: "scrapped".to_owned(),
+                later_visit: flag == 1,
+                left_early: flag == 2,
+                unannounced: flag == 3,
+                identified: flag == 4,
+            });
+            let event = pb::Event {
+                details: Some(Details::VisitClosed(pb::event::VisitClosed {
+                    closure,
+                    ..Default::default()
+                })),
+                ..pb::Event::default()
+            };
+            assert_eq!(action_reason(&event), (flag == 0).then_some("scrapped"), "{flag}");
+        }
     }
 }

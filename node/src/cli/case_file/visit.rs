@@ -139,6 +139,8 @@ fn describe_closure(closure: &v1::Closure, inspection: &v1::Inspection) -> Strin
     };
     match (closure.later_visit, closure.reason.as_str()) {
         _ if closure.left_early => "at its release or in a recovery, because the container had left already".to_owned(),
+        _ if closure.unannounced => format!("{state}, because no document announced the container"),
+        _ if closure.identified => format!("{state}, because its scan was assigned to another container"),
         (true, _) => format!("{state}, because the container arrived again"),
         (false, "") => format!("{state}, by an officer"),
         (false, reason) => format!("{state}, by an officer: {reason}"),
@@ -178,5 +180,21 @@ mod tests {
         }
         assert!(!output.contains("direction"), "{output}");
         assert_eq!(words::inspection_status(&inspection), "closed, not released");
+    }
+
+    #[test]
+    fn automatic_closure_states_its_cause_instead_of_an_officer() {
+        for (unannounced, cause) in [
+            (true, "because no document announced the container"),
+            (false, "because its scan was assigned to another container"),
+        ] {
+            let closure = v1::Closure {
+                unannounced,
+                identified: !unannounced,
+                ..Default::default()
+            };
+            let description = describe_closure(&closure, &v1::Inspection::default());
+            assert!(description.ends_with(cause), "{description}");
+        }
     }
 }
