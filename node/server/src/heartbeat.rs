@@ -482,7 +482,7 @@ impl Heartbeats {
     }
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl HeartbeatService for Heartbeats {
     async fn beat(&self, request: Request<pb::BeatRequest>) -> Result<Response<pb::BeatResponse>, Status> {
         let caller = Caller::from_request(&request);

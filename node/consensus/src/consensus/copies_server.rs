@@ -16,7 +16,7 @@ pub(super) const MAX_CONCURRENT_UPLOADS: usize = 16;
 /// Limit for one call: the maximum size of the readings from one pass of a container through a lane, plus a margin.
 const MAX_UPLOAD_BYTES: usize = 256 << 20;
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl ReadingCopies for PeerService {
     /// Stores copies of the uploaded readings on this node.
     async fn keep(&self, request: Request<Streaming<pb::ReadingPiece>>) -> Result<Response<pb::KeepResponse>, Status> {

@@ -91,7 +91,7 @@ fn stopped(error: impl std::fmt::Display) -> Status {
     Status::unavailable(format!("consensus on this node has stopped: {error}"))
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl RaftService for PeerService {
     type AppendStream = ReplyStream<pb::AppendResponse>;
     type ProposeStream = ReceiverStream<Result<pb::ProposeResult, Status>>;

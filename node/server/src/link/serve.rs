@@ -47,7 +47,7 @@ impl LinkServer {
     }
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl LinkService for LinkServer {
     type LinkStream = Pin<Box<dyn Stream<Item = Result<pb::LinkFrame, Status>> + Send>>;
 

@@ -34,7 +34,7 @@ impl ReplicaService {
     }
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl PersonalRecords for ReplicaService {
     type GetStream = BoxStream<'static, Result<pb::PersonalPiece, Status>>;
 

@@ -14,7 +14,7 @@ use crate::access::methods::{self, Callers};
 use crate::access::{Authentication, Caller, missing_role_message};
 use crate::login::Provider;
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl AccessService for GrpcServices {
     async fn grant_role(
         &self,

@@ -32,7 +32,7 @@ impl Core {
     }
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl AlarmService for GrpcServices {
     async fn list_alarms(
         &self,

@@ -18,7 +18,7 @@ const MAX_SCANNED_ENTRIES: u64 = 65_536;
 /// The approximate size limit of one response.
 const MAX_RESPONSE_BYTES: usize = 2 << 20;
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl AuditService for GrpcServices {
     async fn begin_audit_export(
         &self,

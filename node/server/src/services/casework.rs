@@ -18,7 +18,7 @@ use super::examinations::find_inspection;
 use super::{GrpcServices, LedgerRead, RpcContext};
 use crate::personal::Kind;
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl CaseworkService for GrpcServices {
     async fn add_note(&self, request: Request<pb::AddNoteRequest>) -> Result<Response<pb::AddNoteResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);

@@ -22,7 +22,7 @@ use super::{Core, GrpcServices, RpcContext};
 use crate::link::HostSlot;
 use crate::telemetry::{metric, recent};
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl ClusterService for GrpcServices {
     /// Writes a snapshot of this node's state to disk, so that its data directory can be backed up while it runs.
     async fn write_state(

@@ -81,7 +81,7 @@ impl DocumentIntake {
     }
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl DocumentService for GrpcServices {
     async fn submit_document(
         &self,
@@ -91,7 +91,7 @@ impl DocumentService for GrpcServices {
         submit(
             &self.core,
             &self.documents,
-            self.watch_lists.clone(),
+            WatchListIndexes::clone(&self.watch_lists),
             rpc,
             request.into_inner(),
         )

@@ -58,7 +58,7 @@ impl Drills {
     }
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl DrillService for GrpcServices {
     async fn begin_drill(
         &self,

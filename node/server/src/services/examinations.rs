@@ -36,7 +36,7 @@ use crate::personal::{Kind, Lookup};
 
 const OFFICERS: &[Role] = &[Role::Officer, Role::SeniorOfficer];
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl ExaminationService for GrpcServices {
     async fn refer_inspection(
         &self,

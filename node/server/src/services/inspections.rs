@@ -24,7 +24,7 @@ use crate::closed::{self, InspectionEvents, LoadEventsError};
 /// Maximum size of the inspections in one response. gRPC clients accept 4 MiB by default.
 const PAGE_BYTES: usize = 3 << 20;
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl InspectionService for GrpcServices {
     type WatchStream = Pin<Box<dyn Stream<Item = Result<pb::WatchResponse, Status>> + Send>>;
     type SubmitStream = super::submit::ResponseStream;

@@ -25,7 +25,7 @@ impl GrpcServices {
     }
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl JobService for GrpcServices {
     async fn request_backup(
         &self,

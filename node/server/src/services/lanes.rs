@@ -27,7 +27,7 @@ impl Core {
     }
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl LaneService for GrpcServices {
     type AttachStream = Pin<Box<dyn Stream<Item = Result<pb::LaneMessage, Status>> + Send>>;
 

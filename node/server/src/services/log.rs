@@ -27,7 +27,7 @@ const ENTRIES_MAX: usize = 16_384;
 /// The size limit of a `GetEntries` response. The entry that exceeds it is still included.
 const MAX_RESPONSE_BYTES: usize = 2 << 20;
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl LogService for GrpcServices {
     async fn get_head(&self, request: Request<pb::GetHeadRequest>) -> Result<Response<pb::GetHeadResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);

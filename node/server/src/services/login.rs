@@ -27,7 +27,7 @@ const END_SESSIONS_ROLES: &[Role] = &[Role::Administrator];
 /// The roles that may list other users' sessions.
 const LIST_SESSIONS_ROLES: &[Role] = &[Role::Administrator, Role::Auditor];
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl LoginService for GrpcServices {
     async fn get_login(&self, request: Request<pb::GetLoginRequest>) -> Result<Response<pb::GetLoginResponse>, Status> {
         let caller = Caller::from_request(&request);

@@ -36,7 +36,7 @@ enum LeaderRoute {
     Remote(Channel),
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl MembershipService for GrpcServices {
     async fn join(&self, request: Request<internal::JoinRequest>) -> Result<Response<internal::JoinResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);

@@ -13,6 +13,7 @@ mod checkpoints;
 mod closed;
 mod cluster;
 mod compliance;
+mod component;
 mod copies;
 mod documents;
 mod drills;
@@ -64,6 +65,7 @@ use portcullis_identity::Identity;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
+use self::component::Component;
 pub use self::readings::AS_STORED_HEADER;
 pub(crate) use self::readings::ReadingExpander;
 use self::request::{
@@ -90,26 +92,26 @@ use crate::telemetry::trace::InspectionTracer;
 /// The gRPC adapter of a node: implements every public service. Clones share the components.
 #[derive(Clone)]
 pub struct GrpcServices {
-    core: Arc<Core>,
-    access_log: Arc<access_log::AccessRecorder>,
-    authenticator: Arc<users::Authenticator>,
-    checkpoints: Arc<checkpoints::Checkpoints>,
-    devices: Arc<attach::Devices>,
-    documents: Arc<documents::DocumentIntake>,
-    drills: Arc<drills::Drills>,
+    core: Component<Core>,
+    access_log: Component<access_log::AccessRecorder>,
+    authenticator: Component<users::Authenticator>,
+    checkpoints: Component<checkpoints::Checkpoints>,
+    devices: Component<attach::Devices>,
+    documents: Component<documents::DocumentIntake>,
+    drills: Component<drills::Drills>,
     /// The versions of watch lists that are published to partner agencies.
-    editions: sharing::EditionCache,
-    lane_stats: LastHourStats,
-    watch_lists: crate::selector::WatchListIndexes,
-    members: Arc<membership::MembershipManager>,
-    metrics: Arc<metrics::MetricSources>,
-    node: Arc<cluster::LocalNode>,
-    queries: Arc<search::IndexQueries>,
-    readings: Arc<readings::Readings>,
-    scans: Arc<scans::Scans>,
-    sessions: Arc<login::Sessions>,
-    watchers: Arc<watch::Watchers>,
-    webhooks: crate::webhooks::Webhooks,
+    editions: Component<sharing::EditionCache>,
+    lane_stats: Component<LastHourStats>,
+    watch_lists: Component<crate::selector::WatchListIndexes>,
+    members: Component<membership::MembershipManager>,
+    metrics: Component<metrics::MetricSources>,
+    node: Component<cluster::LocalNode>,
+    queries: Component<search::IndexQueries>,
+    readings: Component<readings::Readings>,
+    scans: Component<scans::Scans>,
+    sessions: Component<login::Sessions>,
+    watchers: Component<watch::Watchers>,
+    webhooks: Component<crate::webhooks::Webhooks>,
 }
 
 /// The node components that the services depend on.
@@ -257,13 +259,13 @@ impl GrpcServices {
             reader_permits: Arc::new(Semaphore::new(readings::MAX_READERS)),
         });
         Self {
-            access_log: Arc::new(access_log::AccessRecorder {
+            access_log: Component::new(access_log::AccessRecorder {
                 core: core(),
                 store: deps.looks,
             }),
-            authenticator: Arc::new(users::Authenticator::new(core(), deps.logins.clone())),
-            checkpoints: checkpoints::Checkpoints::start(core()),
-            devices: Arc::new(attach::Devices {
+            authenticator: Component::new(users::Authenticator::new(core(), deps.logins.clone())),
+            checkpoints: Component::new(checkpoints::Checkpoints::start(core())),
+            devices: Component::new(attach::Devices {
                 core: core(),
                 boot: deps.boot,
                 host: deps.host.clone(),
@@ -273,21 +275,21 @@ impl GrpcServices {
                 attached_count: deps.attached,
                 next_ping_nonce: AtomicU64::new(1),
             }),
-            documents: Arc::new(documents::DocumentIntake::new()),
-            drills: Arc::new(drills::Drills {
+            documents: Component::new(documents::DocumentIntake::new()),
+            drills: Component::new(drills::Drills {
                 core: core(),
                 faults: deps.faults,
                 has_certificate: deps.identity.is_some(),
             }),
-            editions: sharing::EditionCache::default(),
-            lane_stats: deps.last_hour,
-            watch_lists,
-            members: Arc::new(membership::MembershipManager {
+            editions: Component::new(sharing::EditionCache::default()),
+            lane_stats: Component::new(deps.last_hour),
+            watch_lists: Component::new(watch_lists),
+            members: Component::new(membership::MembershipManager {
                 core: core(),
                 address: deps.address.clone(),
                 cluster_id_tx: deps.tell,
             }),
-            metrics: Arc::new(metrics::MetricSources {
+            metrics: Component::new(metrics::MetricSources {
                 core: core(),
                 call_durations: deps.calls,
                 port: deps.counted,
@@ -298,25 +300,25 @@ impl GrpcServices {
                 disk: deps.disk,
                 started,
             }),
-            node: Arc::new(cluster::LocalNode {
+            node: Component::new(cluster::LocalNode {
                 core: core(),
                 address: deps.address,
                 host: deps.host,
                 started,
             }),
-            queries: Arc::new(search::IndexQueries { core: core(), index }),
-            scans: scans::Scans::start(core(), Arc::clone(&readings), deps.inference),
-            readings,
-            sessions: Arc::new(login::Sessions {
+            queries: Component::new(search::IndexQueries { core: core(), index }),
+            scans: Component::new(scans::Scans::start(core(), Arc::clone(&readings), deps.inference)),
+            readings: Component::new(readings),
+            sessions: Component::new(login::Sessions {
                 core: core(),
                 logins: deps.logins,
             }),
-            webhooks,
-            watchers: Arc::new(watch::Watchers {
+            webhooks: Component::new(webhooks),
+            watchers: Component::new(watch::Watchers {
                 core: core(),
                 slots: Arc::new(Semaphore::new(config.limits.watchers)),
             }),
-            core: core(),
+            core: Component::new(core()),
         }
     }
 

@@ -27,7 +27,7 @@ const MAX_MATCHES_PER_ROW: usize = 200;
 /// Number of recently concluded cases examined when counting shipments.
 const SHIPMENT_CASES_MAX: usize = 1000;
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl PilotService for GrpcServices {
     async fn record_reference_results(
         &self,

@@ -26,7 +26,7 @@ fn model_name(model: &Model) -> String {
     LearnedModel::read(model.bytes()).map_or_else(|_| String::new(), |parsed| parsed.name().to_owned())
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl PolicyService for GrpcServices {
     async fn activate_policy(
         &self,

@@ -37,7 +37,7 @@ const MAX_CANDIDATES: usize = 1_000;
 /// Maximum number of scans tried when generating one exercise.
 const MAX_ATTEMPTS: usize = 24;
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl PracticeService for GrpcServices {
     type GetPracticeImageStream = ReceiverStream<Result<pb::GetPracticeImageResponse, Status>>;
 

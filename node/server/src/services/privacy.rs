@@ -35,7 +35,7 @@ const TRADER_LIMITS: (u32, u32) = (20, 100);
 /// The default and maximum number of visits per trader.
 const VISIT_LIMITS: (u32, u32) = (10, 200);
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl PrivacyService for GrpcServices {
     async fn get_parties(
         &self,

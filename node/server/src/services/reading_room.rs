@@ -28,7 +28,7 @@ use crate::access::methods::CUSTOMS_ROLES;
 use crate::image_allocator::allocate;
 use crate::personal::Kind;
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl ReadingRoomService for GrpcServices {
     async fn start_duty(
         &self,

@@ -75,7 +75,7 @@ impl Readings {
     }
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl ReadingService for GrpcServices {
     type GetReadingStream = ReceiverStream<Result<pb::GetReadingResponse, Status>>;
 

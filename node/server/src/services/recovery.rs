@@ -12,7 +12,7 @@ use tonic::{Request, Response, Status};
 use super::targeting::invalid;
 use super::{GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext};
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl RecoveryService for GrpcServices {
     async fn get_recovery(
         &self,

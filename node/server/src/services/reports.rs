@@ -32,7 +32,7 @@ const SUPERVISORS: &[Role] = &[SeniorOfficer, Auditor];
 /// run, in which it was evaluated without affecting containers.
 const MAX_CANDIDATES: usize = 4;
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl ReportService for GrpcServices {
     async fn get_report(
         &self,

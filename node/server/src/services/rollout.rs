@@ -21,7 +21,7 @@ impl GrpcServices {
     }
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl RolloutService for GrpcServices {
     async fn propose_policy(
         &self,

@@ -88,7 +88,7 @@ fn check_terminal(ledger: &Ledger, rpc: &RpcContext, roles: &[Role], terminal: &
     }
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl ScanService for GrpcServices {
     async fn submit_scan(
         &self,

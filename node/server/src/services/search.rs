@@ -18,7 +18,7 @@ use super::inspections::count_within_response_limit;
 use super::{Core, GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext};
 use crate::search::{QueryError, SearchIndex};
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl SearchService for GrpcServices {
     async fn search_inspections(
         &self,

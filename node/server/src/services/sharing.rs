@@ -37,7 +37,7 @@ struct AuthorizedShare {
     key: EditionKey,
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl SharingService for GrpcServices {
     async fn grant_share(
         &self,

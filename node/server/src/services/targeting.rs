@@ -11,7 +11,7 @@ use super::{GrpcServices, RpcContext};
 /// Maximum number of rules or holds per response.
 pub(super) const PAGE_SIZE: usize = 100;
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl TargetingService for GrpcServices {
     async fn test_rule(&self, request: Request<pb::TestRuleRequest>) -> Result<Response<pb::TestRuleResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);

@@ -20,7 +20,7 @@ const LIST_BYTES_MAX: usize = 2 << 20;
 const LIST_ROWS_MAX: usize = 1000;
 const CONCURRENT_WRITES: usize = 64;
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl UploadService for GrpcServices {
     async fn preview_document(
         &self,

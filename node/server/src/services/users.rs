@@ -27,7 +27,7 @@ use crate::access::Peer;
 /// The lifetime that NIST SP 800-63B, 4.2, allows for a recovery code sent by email.
 const INVITATION_TTL: Duration = Duration::from_secs(24 * 3600);
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl UserService for GrpcServices {
     async fn list_users(
         &self,

@@ -31,7 +31,7 @@ use crate::access::methods::CUSTOMS_ROLES;
 const CALLS_MAX: usize = 1000;
 const MAX_CALLS_IN_ERROR: usize = 5;
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl VisitService for GrpcServices {
     async fn record_arrival(
         &self,

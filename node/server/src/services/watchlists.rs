@@ -25,7 +25,7 @@ use crate::selector::{ListState, MatchedEntry};
 /// Maximum number of names and identifiers per check, and of hits returned for each.
 const MAX_CHECK_ITEMS: usize = 100;
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl WatchlistService for GrpcServices {
     async fn import_watchlist(
         &self,

@@ -90,7 +90,7 @@ impl GrpcServices {
     }
 }
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl WebhookService for GrpcServices {
     async fn add_webhook(
         &self,

@@ -18,7 +18,7 @@ use crate::services::{GrpcServices, LedgerRead, RpcContext};
 /// A gateway counts as silent after this long without a replicated heartbeat. Long enough for a failover or a restart of the gateway.
 const HEARTBEAT_VALIDITY: Duration = Duration::from_secs(60);
 
-#[tonic::async_trait]
+#[portcullis_macros::grpc_service]
 impl ScannerGatewayService for GrpcServices {
     async fn send_heartbeat(
         &self,

@@ -19,7 +19,7 @@ use crate::services::GrpcServices;
 impl GrpcServices {
     /// Returns the blob store for this node's actors.
     pub(crate) fn blobs(&self) -> Arc<dyn ReadingStore> {
-        self.scans.clone()
+        Arc::<Scans>::clone(&self.scans)
     }
 }
 
