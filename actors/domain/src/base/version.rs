@@ -74,7 +74,8 @@ versions! {
     3 V3 "0.3.0" "Policies have tagged sections, and all recorded evidence is weighed.",
     4 V4 "0.4.0" "Every container release is checked against the same release conditions.",
     5 V5 "0.5.0" "Scans and reports are stored as separate records.",
-    6 V6 "0.6.0" "Installed scanners belong to lanes. Open to change until 0.6.0 is released.",
+    6 V6 "0.6.0" "Installed scanners belong to lanes.",
+    7 V7 "0.7.0" "Rules read typed facts instead of sentences. Open to change until 0.7.0 is released.",
 }
 
 rules! {
@@ -138,6 +139,8 @@ rules! {
     V6 DischargesMoveVisits "A container that nobody has seen yet moves to the terminal that discharges it.",
     V6 ExaminationsStand "After an examination and a release, a further scan revokes the release only for a new reason.",
     V6 BarriersFollowClearance "A lane's barrier gets a new order when the clearance of its last container changes.",
+    V7 DetailsAreTyped "Findings, alarms and refusals are stored as a message id with typed arguments, and rules read only those.",
+    V7 ScanIdsAreKeyed "Scan ids and revisions are keyed hashes, so they cannot confirm a guess at erased data.",
 }
 
 impl Version {
