@@ -23,6 +23,7 @@
 //! | `operations` | Read-only views of the ledger that nodes act on | [`calls`], [`health_alarms`], [`overdue`], [`replica_placement`] |
 //! | `audit` | Invariant checks on the decision log | [`audit`] |
 //! | `explanation` | Explanations of conclusions for officers | [`explanation`] |
+//! | `compat` | Former names of public methods | |
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
 #[macro_use]
@@ -32,6 +33,7 @@ pub mod audit;
 mod auth;
 mod base;
 mod cluster;
+mod compat;
 pub mod explanation;
 mod freight;
 pub mod ledger;

@@ -136,10 +136,3 @@ pub fn is_active(mutant: Mutant) -> bool {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{MutantInfo as Planted, activate as plant, is_active as planted};
-
-#[doc(hidden)]
-impl Mutant {
-    pub fn named(name: &str) -> Option<Self> {
-        Self::from_name(name)
-    }
-}

@@ -206,19 +206,3 @@ pub fn authorizes_release(leaf: &Leaf, inspection: InspectionNo, container: &Equ
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{AuditInvariant as Promise, AuditViolation as Breach, authorizes_release as releases};
-
-#[doc(hidden)]
-impl Audit {
-    pub fn of_case(inspection: InspectionNo) -> Self {
-        Self::for_case(inspection)
-    }
-    pub fn follow(&mut self, entry: u64, leaf: &Leaf) {
-        self.check_entry(entry, leaf)
-    }
-    pub fn follow_proved(&mut self, entry: u64, leaf: &DrawVerifiedLeaf) {
-        self.check_verified_entry(entry, leaf)
-    }
-    pub fn breaches(&self) -> &[AuditViolation] {
-        self.violations()
-    }
-}

@@ -209,21 +209,6 @@ impl fmt::Display for Grant {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Role {
-    pub fn since(self) -> Version {
-        self.min_version()
-    }
-}
-
-#[doc(hidden)]
-impl Grant {
-    pub fn administers(&self) -> bool {
-        self.is_port_wide_admin()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -168,13 +168,3 @@ fn remove_if<T: Clone>(map: &mut OrdMap<Digest, T>, predicate: impl Fn(&T) -> bo
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::MAX_SESSIONS_PER_PERSON as EACH_MAX;
-
-#[doc(hidden)]
-impl Session {
-    pub fn holds(&self, now: Timestamp) -> bool {
-        self.is_valid(now)
-    }
-    pub fn wants_record(&self, now: Timestamp) -> bool {
-        self.needs_refresh(now)
-    }
-}

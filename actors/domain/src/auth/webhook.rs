@@ -201,10 +201,3 @@ impl Webhooks {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::EntryOrigin as Origin;
-
-#[doc(hidden)]
-impl Webhook {
-    pub fn overlap(&self, now: Timestamp) -> Option<(Digest, Timestamp)> {
-        self.unexpired_previous_secret(now)
-    }
-}

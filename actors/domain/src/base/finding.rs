@@ -470,27 +470,6 @@ fn truncate_text(mut text: String) -> String {
     text
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl FindingCode {
-    pub fn since(self) -> Version {
-        self.min_version()
-    }
-    pub fn is_left_out_of(self, version: Version) -> bool {
-        self.is_omitted_at(version)
-    }
-    pub fn in_words_of(self, version: Version) -> Self {
-        self.downgrade_to(version)
-    }
-}
-
-#[doc(hidden)]
-impl Exercise {
-    pub fn of(findings: &[Finding]) -> Option<Self> {
-        Self::from_findings(findings)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -122,13 +122,6 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, TextDecodeError> {
 #[doc(hidden)]
 pub use self::{DetectedEncoding as Marked, TextDecodeError as NotText};
 
-#[doc(hidden)]
-impl DetectedEncoding {
-    pub fn of(bytes: &[u8]) -> Self {
-        Self::detect(bytes)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

@@ -206,13 +206,6 @@ pub fn outdated_binary_refusal(active: u32) -> Refusal {
 #[doc(hidden)]
 pub use self::outdated_binary_refusal as outdated;
 
-#[doc(hidden)]
-impl Version {
-    pub fn of(number: u32) -> Option<Self> {
-        Self::from_number(number)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

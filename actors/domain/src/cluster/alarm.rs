@@ -674,21 +674,6 @@ impl Alarms {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl AlarmKey {
-    pub fn since(&self) -> Version {
-        self.min_version()
-    }
-}
-
-#[doc(hidden)]
-impl Alarms {
-    pub fn stands(&self, key: &AlarmKey) -> bool {
-        self.is_raised(key)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -124,10 +124,3 @@ impl DrillVerdict {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{APPROVAL_TTL_MS as APPROVED_MS, DURATION_MAX_MS as LASTS_MAX_MS};
-
-#[doc(hidden)]
-impl Drills {
-    pub fn approvals(&self, now: Timestamp) -> impl Iterator<Item = &Approval> {
-        self.unexpired_approvals(now)
-    }
-}

@@ -168,14 +168,6 @@ impl StoreFault {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl StoreKind {
-    pub fn of_directory(name: &str) -> Option<Self> {
-        Self::from_directory(name)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -410,14 +410,6 @@ pub(super) fn decisive_sources(terms: &[ScoreTerm], score: i32, threshold: i32) 
     names
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl SourceSummary {
-    pub fn says(&self) -> String {
-        self.summary()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -315,11 +315,3 @@ fn ground_kinds(case: &Inspection) -> Vec<&'static str> {
     }
     kinds
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Headline {
-    pub fn of_verdict(tier: Tier, cause: Cause) -> Self {
-        Self::from_verdict(tier, cause)
-    }
-}

@@ -96,14 +96,6 @@ fn parse_pixels(text: &str) -> Option<[u32; 4]> {
     Some([column, row, right.checked_sub(column)?, bottom.checked_sub(row)?])
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl ImageRegion {
-    pub fn of(detail: &str) -> Option<Self> {
-        Self::parse(detail)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

@@ -143,23 +143,6 @@ impl<'a> MessageReference<'a> {
 #[doc(hidden)]
 pub use self::LIST_FORMAT_PREFIX as LIST_FORMAT;
 
-#[doc(hidden)]
-impl DocumentKind {
-    pub fn of_format(format: &str) -> Self {
-        Self::from_format(format)
-    }
-}
-
-#[doc(hidden)]
-impl<'a> MessageReference<'a> {
-    pub fn write(numbers: &[&str], issuer: &str, voyage: Option<&str>) -> String {
-        Self::format(numbers, issuer, voyage)
-    }
-    pub fn read(reference: &'a str) -> Option<Self> {
-        Self::parse(reference)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

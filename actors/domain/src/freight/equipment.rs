@@ -267,14 +267,6 @@ fn character_value(byte: u8) -> u32 {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Iso6346 {
-    pub fn of(id: &str) -> Self {
-        Self::parse(id)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

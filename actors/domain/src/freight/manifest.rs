@@ -365,18 +365,3 @@ impl Announcement {
 }
 
 canonical!(struct Announcement { equipment, terminal, ready_at, due_at, priority, manifest, findings });
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl PartyRole {
-    pub fn in_words_of(self, version: Version) -> Self {
-        self.for_version(version)
-    }
-}
-
-#[doc(hidden)]
-impl<'a> PartyDetails<'a> {
-    pub fn of(value: &'a str) -> Self {
-        Self::parse(value)
-    }
-}

@@ -437,14 +437,6 @@ fn fill_if_empty(text: &mut Text, other: &Text) {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl BillNo {
-    pub fn may_be(&self, other: &Self) -> bool {
-        self.is_compatible_with(other)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -245,14 +245,6 @@ impl Ledger {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn administrators(&self) -> usize {
-        self.administrator_count()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

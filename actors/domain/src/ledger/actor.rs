@@ -672,11 +672,3 @@ fn require_stage(case: &Inspection, condition: bool, expected: &str) -> Result<(
         format!("{} is {}; it would have to be {expected}", case.no, case.stage),
     ))
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn verdict_of(&self, case: &Inspection, policy: &Policy) -> Verdict {
-        self.compute_verdict(case, policy)
-    }
-}

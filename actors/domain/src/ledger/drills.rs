@@ -186,17 +186,6 @@ fn check_plan(name: &str, plan: &str) -> Result<(), Refusal> {
     Ok(())
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn keeps_from_drills(&self, now: Timestamp) -> Option<String> {
-        self.drill_blocker(now)
-    }
-    pub fn approver(&self, leader: &Principal, plan: &str, now: Timestamp) -> Result<Option<Principal>, String> {
-        self.drill_approver(leader, plan, now)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -282,17 +282,3 @@ impl Ledger {
 fn has_unused_permit(case: &Inspection) -> bool {
     case.visit.permit.is_some() && !case.visit.is_in_transit()
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn freezes(&self, stage: Stage) -> bool {
-        self.is_blocked_by_freeze(stage)
-    }
-    pub fn shown_stage(&self, stage: Stage) -> Stage {
-        self.stage_for_clients(stage)
-    }
-    pub fn shown<'a>(&self, case: &'a Inspection) -> Cow<'a, Inspection> {
-        self.inspection_for_clients(case)
-    }
-}

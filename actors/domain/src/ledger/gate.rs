@@ -289,11 +289,3 @@ impl Ledger {
         self.raise_or_renew_alarm(key, position.entry, position.at, detail);
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn release_gate(&self, case: &Inspection) -> Vec<Blocker> {
-        self.release_blockers(case)
-    }
-}

@@ -386,11 +386,3 @@ fn compare_with_logged(decision: Result<Decision, Refusal>, logged: &Event) -> R
         _ => format!("the rules give a {} entry here", derived.kind()),
     })
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Replay {
-    pub fn follow(&mut self, leaf: DrawVerifiedLeaf, hash: Digest) -> Result<(), String> {
-        self.verify_and_apply(leaf, hash)
-    }
-}

@@ -46,11 +46,3 @@ impl Ledger {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn copies(&self) -> usize {
-        self.replication_factor()
-    }
-}

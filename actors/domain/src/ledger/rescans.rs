@@ -93,14 +93,3 @@ impl Ledger {
         })
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn second_look_due(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Option<RescanPolicy> {
-        self.required_rescan(case, policy, verdict)
-    }
-    pub fn gave_up_second_look(&self, case: &Inspection, now: Timestamp) -> bool {
-        self.should_abandon_rescan(case, now)
-    }
-}

@@ -103,14 +103,6 @@ impl Ledger {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn swept(&self, fate: Fate) -> EntryNo {
-        self.deletion_cursor(fate)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

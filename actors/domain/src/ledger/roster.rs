@@ -44,17 +44,3 @@ impl Ledger {
         NodeId(max_enrolled.max(max_seen).max(highest_known_id.0).saturating_add(1))
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn carries_nothing(&self, node: NodeId) -> bool {
-        self.is_excluded_from_placement(node)
-    }
-    pub fn gives_away(&self, node: NodeId) -> bool {
-        self.should_hand_over_actors(node)
-    }
-    pub fn node_of(&self, incarnation: Incarnation) -> Option<(NodeId, &Enrolment)> {
-        self.node_by_incarnation(incarnation)
-    }
-}

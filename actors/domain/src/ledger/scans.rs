@@ -561,11 +561,3 @@ pub(super) fn stage_after_scan(case: &Inspection, suspicion: Tier) -> Stage {
         Tier::Release => case.stage,
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn takes_repeat_pass(&self, case: &Inspection) -> bool {
-        self.accepts_repeat_pass(case)
-    }
-}

@@ -315,35 +315,3 @@ impl Ledger {
         self.device_marks.get(device).copied()
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn former(&self) -> Option<ClusterId> {
-        self.former_cluster()
-    }
-    pub fn detached(&self) -> Self {
-        self.clone_for_restore()
-    }
-    pub fn number(&self) -> CommandNo {
-        self.last_command_no()
-    }
-    pub fn fenced(&self) -> u64 {
-        self.fenced_command_count()
-    }
-    pub fn policy_of(&self, digest: &Digest) -> Option<&Arc<Policy>> {
-        self.policy_by_digest(digest)
-    }
-    pub fn charts(&self) -> &Charts {
-        self.drift_charts()
-    }
-    pub fn answered_count(&self) -> (usize, usize) {
-        self.response_and_tombstone_counts()
-    }
-    pub fn personal(&self, no: InspectionNo) -> &[Party] {
-        self.legacy_parties(no)
-    }
-    pub fn lane_switched(&self, id: LaneId) -> Option<EntryNo> {
-        self.lane_switch_entry(id)
-    }
-}

@@ -186,11 +186,3 @@ impl Ledger {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn selection_days(&self) -> [DailyCounts; 2] {
-        self.daily_selection_stats()
-    }
-}

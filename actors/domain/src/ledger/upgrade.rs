@@ -153,23 +153,6 @@ impl Ledger {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn holds(&self, rule: Rule) -> bool {
-        self.is_rule_active(rule)
-    }
-    pub fn behind(&self, version: Version, others: impl IntoIterator<Item = NodeId>) -> Vec<UpgradeBlocker> {
-        self.upgrade_blockers(version, others)
-    }
-    pub fn admits(&self, command: &CommandBody) -> Result<(), Refusal> {
-        self.check_command_supported(command)
-    }
-    pub fn admits_version(&self, version: Version) -> Result<(), Refusal> {
-        self.check_version_active(version)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

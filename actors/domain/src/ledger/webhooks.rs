@@ -209,11 +209,3 @@ impl Ledger {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn known_webhook(&self, name: &WebhookName) -> Result<&Webhook, Refusal> {
-        self.require_webhook(name)
-    }
-}

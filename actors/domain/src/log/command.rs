@@ -71,10 +71,3 @@ canonical!(enum CommandBody { 1 => External(command), 2 => Actor(command), 3 => 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::InspectionSummary as Summary;
-
-#[doc(hidden)]
-impl Command {
-    pub fn stamp(bytes: &mut [u8], at: Timestamp) {
-        Self::set_encoded_timestamp(bytes, at)
-    }
-}

@@ -210,16 +210,6 @@ pub use self::{
     decode_reading_event as mentioned, eligible_nodes as keepers, rank_nodes as ranked,
 };
 
-#[doc(hidden)]
-impl Layout {
-    pub fn only(self, keep: impl Fn(NodeId) -> bool) -> Self {
-        self.filter_nodes(keep)
-    }
-    pub fn ranked(&self, inspection: InspectionNo) -> Vec<NodeId> {
-        self.preference_list(inspection)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -286,10 +286,3 @@ impl Inspection {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::CarbonDioxideResult as CarbonDioxide;
-
-#[doc(hidden)]
-impl Inspection {
-    pub fn air(&self, policy: &Policy, now: Timestamp) -> AirAssessment<'_> {
-        self.assess_air(policy, now)
-    }
-}

@@ -375,43 +375,5 @@ fn increments(baseline: &DriftBaseline, reference: &WeightBaseline, weight: i32)
 #[doc(hidden)]
 pub use self::{ActiveDriftAlarm as Standing, Cusum as Sum, DriftObservation as Observed, charted_weight as weight};
 
-#[doc(hidden)]
-impl Charts {
-    pub fn observe_with(
-        &mut self,
-        baseline: &DriftBaseline,
-        kinds: &[SensorKind],
-        observation: &DriftObservation<'_>,
-    ) -> Vec<DriftAlarm> {
-        self.observe_with_sensor_kinds(baseline, kinds, observation)
-    }
-    pub fn stand(&mut self, alarm: DriftAlarm, entry: EntryNo, at: Timestamp) {
-        self.activate_alarm(alarm, entry, at)
-    }
-    pub fn keep_devices(&mut self, keep: impl FnMut(&DeviceId) -> bool) {
-        self.retain_devices(keep)
-    }
-    pub fn adrift(&self) -> Vec<ChartKey> {
-        self.drifting()
-    }
-    pub fn standing(&self, key: &ChartKey) -> Option<&ActiveDriftAlarm> {
-        self.active_alarm(key)
-    }
-}
-
-#[doc(hidden)]
-impl DriftBaseline {
-    pub fn tier(&self, chart: &ChartKey) -> Tier {
-        self.min_tier_for(chart)
-    }
-}
-
-#[doc(hidden)]
-impl Share {
-    pub fn counts(self, evidence: &[&Evidence], verdict: &Verdict) -> bool {
-        self.includes(evidence, verdict)
-    }
-}
-
 #[cfg(test)]
 mod tests;

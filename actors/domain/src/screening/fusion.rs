@@ -521,20 +521,3 @@ pub use self::{
     FusionCase as Case, MAX_DEVICE_CLOCK_SKEW_MS as CLOCKS_APART_MS, applicable_requirements as required_of,
     step_weights as weights,
 };
-
-#[doc(hidden)]
-impl Contribution {
-    pub fn adds_to(&self, family: ThreatFamily) -> i32 {
-        self.amount_for(family)
-    }
-}
-
-#[doc(hidden)]
-impl Verdict {
-    pub fn unseen(&self) -> bool {
-        self.lacks_required_evidence()
-    }
-    pub fn agrees_with(&self, other: &Self) -> bool {
-        self.eq_ignoring_age(other)
-    }
-}

@@ -502,18 +502,3 @@ impl Inspection {
             .any(|finding| finding.code == FindingCode::LeftUnreleased)
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Blocker {
-    pub fn emergency_overrides(self) -> bool {
-        self.is_overridable_in_emergency()
-    }
-}
-
-#[doc(hidden)]
-impl Inspection {
-    pub fn lacks_goods(&self) -> bool {
-        self.lacks_goods_declaration()
-    }
-}

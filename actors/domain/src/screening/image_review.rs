@@ -285,10 +285,3 @@ impl DutyEnd {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::ASSIGNED_REVIEWS_MAX as HELD_MAX;
-
-#[doc(hidden)]
-impl ImageReview {
-    pub fn awaits(&self) -> Option<Round> {
-        self.pending_round()
-    }
-}

@@ -468,25 +468,6 @@ pub use self::{
     WEIGHT_SUM_LIMIT as SUM_LIMIT, WeightBaseline as WeightReference,
 };
 
-#[doc(hidden)]
-impl Policy {
-    pub fn since(&self) -> Version {
-        self.min_version()
-    }
-    pub fn permille(&self, modality: Modality) -> i32 {
-        self.coefficient_permille(modality)
-    }
-    pub fn tier_of(&self, code: FindingCode) -> Option<Tier> {
-        self.tier_for_finding(code)
-    }
-    pub fn in_order(self) -> Self {
-        self.normalized()
-    }
-    pub fn first() -> Self {
-        Self::initial()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -222,22 +222,6 @@ pub use self::{
     SweepCursors as Swept,
 };
 
-#[doc(hidden)]
-impl Retention {
-    pub fn by_age(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
-        self.age_rule(fate, now)
-    }
-    pub fn by_space(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
-        self.low_space_rule(fate, now)
-    }
-    pub fn is_short(&self, free: u64, total: u64) -> bool {
-        self.is_low_on_space(free, total)
-    }
-    pub fn fault(&self) -> Option<(&'static str, String)> {
-        self.invalid_field()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -235,24 +235,3 @@ impl Inspection {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{CanaryAssessment as Assessment, MAX_RETAINED_DISAGREEMENTS as DISAGREEMENTS_KEPT};
-
-#[doc(hidden)]
-impl Canary {
-    pub fn takes(&self, run: EntryNo, case: &Inspection) -> bool {
-        self.selects(run, case)
-    }
-}
-
-#[doc(hidden)]
-impl Requirements {
-    pub fn lowers(&self, before: &Self) -> bool {
-        self.is_weaker_than(before)
-    }
-}
-
-#[doc(hidden)]
-impl Inspection {
-    pub fn as_judged_by(&self, policy: Digest) -> Cow<'_, Self> {
-        self.with_evidence_for_policy(policy)
-    }
-}

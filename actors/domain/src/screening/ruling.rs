@@ -117,13 +117,3 @@ pub use self::{
     FourEyesRule as TwoOfficers, MAX_RESERVATION_MS as RESERVED_MAX_MS, PENDING_RULING_TTL_MS as WAITS_MS,
     RulingState as Attention,
 };
-
-#[doc(hidden)]
-impl Awaited {
-    pub fn ends(&self) -> Timestamp {
-        self.expires_at()
-    }
-    pub fn has(&self, officer: &Principal) -> bool {
-        self.has_ruling_by(officer)
-    }
-}

@@ -675,13 +675,3 @@ impl Inspection {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::ScanFlaw as Flaw;
-
-#[doc(hidden)]
-impl Inspection {
-    pub fn rests_on(&self, scan: &RecordedScan) -> bool {
-        self.conclusion_uses_scan(scan)
-    }
-    pub fn sensors_lacking(&self, policy: &Policy) -> Vec<Modality> {
-        self.missing_sensors(policy)
-    }
-}

@@ -194,9 +194,3 @@ fn reasons(case: &Inspection) -> impl Iterator<Item = Reason> {
         reasons.filter(move |reason| !(verdict.stopped && matches!(reason, Reason::Missing { .. })))
     })
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Query {
-    pub const CONTAINER_MIN: usize = Self::MIN_CONTAINER_FRAGMENT_LEN;
-}

@@ -306,23 +306,3 @@ pub use self::{
     BudgetCategory as Basis, DailyCounts as Day, RISK_WINDOW_LEN as WINDOW, SelectionInputs as Inputs,
     TraderHistory as History,
 };
-
-#[doc(hidden)]
-impl Controls {
-    pub fn of(channel: Channel) -> Self {
-        Self::for_channel(channel)
-    }
-}
-
-#[doc(hidden)]
-impl Selection {
-    pub fn drawn(&self) -> Option<Channel> {
-        self.drawn_channel()
-    }
-    pub fn basis(&self) -> Option<BudgetCategory> {
-        self.budget_category()
-    }
-    pub fn unchecked(&self) -> impl Iterator<Item = &ListName> {
-        self.unchecked_partners()
-    }
-}

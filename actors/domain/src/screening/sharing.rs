@@ -143,10 +143,3 @@ impl Change {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{ShareTerms as Terms, SharedList as Share};
-
-#[doc(hidden)]
-impl SharedList {
-    pub fn remaining(&self, now: Timestamp) -> u32 {
-        self.remaining_quota(now)
-    }
-}

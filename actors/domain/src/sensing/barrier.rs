@@ -51,14 +51,6 @@ impl BarrierGuard {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl BarrierGuard {
-    pub fn judge(&mut self, epoch: Epoch, entry: EntryNo, is_at_barrier: bool) -> Result<(), OrderRefusal> {
-        self.validate_order(epoch, entry, is_at_barrier)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -348,33 +348,3 @@ impl Evidence {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{DetectionCapability as Ability, SampleFinding as Noted};
-
-#[doc(hidden)]
-impl ThreatFamily {
-    pub fn custom(self) -> Option<CustomName> {
-        self.custom_name()
-    }
-    pub fn named(name: CustomName) -> Self {
-        Self::from_name(name)
-    }
-}
-
-#[doc(hidden)]
-impl Weights {
-    pub fn of(self, family: ThreatFamily) -> i32 {
-        self.for_family(family)
-    }
-    pub fn with(self, family: ThreatFamily, milli_decibans: i32) -> Self {
-        self.with_weight(family, milli_decibans)
-    }
-}
-
-#[doc(hidden)]
-impl Evidence {
-    pub fn total(&self) -> Option<&Step> {
-        self.final_step()
-    }
-    pub fn at(&self, sample: SampleNo) -> Option<&Step> {
-        self.step_at(sample)
-    }
-}

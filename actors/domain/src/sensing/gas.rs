@@ -202,11 +202,3 @@ impl GasReading {
         Ok(())
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Gas {
-    pub fn has_minimum(self) -> bool {
-        self.limit_is_minimum()
-    }
-}

@@ -188,16 +188,3 @@ impl Lane {
 }
 
 canonical!(struct Lane { spec, open, next, current, entry });
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl DeviceKind {
-    pub const WORDS: [&'static str; Modality::ALL.len()] = Self::KEYWORDS;
-}
-
-#[doc(hidden)]
-impl LaneSpec {
-    pub fn measures_as(&self, other: &Self) -> bool {
-        self.is_pass_compatible_with(other)
-    }
-}

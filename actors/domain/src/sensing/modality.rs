@@ -128,20 +128,6 @@ impl FromStr for Modality {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Modality {
-    pub fn custom(self) -> Option<CustomName> {
-        self.custom_name()
-    }
-    pub fn scans_the_length(self) -> bool {
-        self.needs_full_pass()
-    }
-    pub fn since(self) -> Version {
-        self.min_version()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

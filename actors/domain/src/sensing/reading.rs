@@ -395,13 +395,6 @@ pub use self::{
     SendingDevice as Sender,
 };
 
-#[doc(hidden)]
-impl ReadingContent {
-    pub fn is_of(&self, modality: Modality) -> bool {
-        self.is_valid_for(modality)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

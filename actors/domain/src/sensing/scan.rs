@@ -474,19 +474,6 @@ pub(crate) fn edit_distance(left: &EquipmentId, right: &EquipmentId) -> usize {
 #[doc(hidden)]
 pub use self::{ImageSetup as Setup, placeholder_number as placeholder};
 
-#[doc(hidden)]
-impl Scan {
-    pub fn readings(&self) -> impl Iterator<Item = Digest> {
-        self.reading_digests()
-    }
-    pub fn personal(&self) -> impl Iterator<Item = Digest> {
-        self.personal_data_digests()
-    }
-    pub fn unreadable(&self) -> Option<&Finding> {
-        self.unreadable_finding()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

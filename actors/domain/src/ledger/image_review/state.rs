@@ -222,11 +222,3 @@ impl Ledger {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn duties(&self) -> impl Iterator<Item = (&Principal, &Duty)> {
-        self.analysts_on_duty()
-    }
-}

@@ -279,11 +279,3 @@ fn drifting_charts(verdict: &Verdict) -> Vec<ChartKey> {
     charts.sort_unstable();
     charts
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl CaseReplay {
-    pub fn follow(&mut self, entry: EntryNo, leaf: DrawVerifiedLeaf) -> Result<(), String> {
-        self.verify_and_apply(entry, leaf)
-    }
-}

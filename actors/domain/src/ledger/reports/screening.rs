@@ -134,14 +134,6 @@ impl Finding {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl PartyRole {
-    pub fn of_routine_text(role: Option<Self>, value: &str) -> Option<Self> {
-        Self::for_routine_text(role, value)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

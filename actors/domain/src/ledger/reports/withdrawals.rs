@@ -252,11 +252,3 @@ fn is_stopped_by(case: &Inspection, cause: &Cause) -> bool {
         Cause::List(name) => case.open_hits().any(|hit| hit.list == *name),
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn stopped_by(&self, cause: &Cause) -> impl Iterator<Item = &Arc<Inspection>> {
-        self.inspections_stopped_by(cause)
-    }
-}

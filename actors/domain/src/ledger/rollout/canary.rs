@@ -158,11 +158,3 @@ fn check_reinterpreted(case: &Inspection, item: &Evidence, earlier_items: &[Evid
         Ok(())
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn awaits_assessment(&self, case: &Inspection) -> bool {
-        self.awaits_canary_assessment(case)
-    }
-}

@@ -234,11 +234,3 @@ fn check_evaluation(evaluation: &Evaluation) -> Result<(), Refusal> {
     let field = format!("evaluation.{field}");
     Err(Refusal::new(RefusalReason::InvalidArgument, field, detail))
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn unmet_checkpoints(&self, policy: &Digest, by: Option<&Principal>, now: Timestamp) -> Vec<UnmetCriterion> {
-        self.unmet_promotion_criteria(policy, by, now)
-    }
-}

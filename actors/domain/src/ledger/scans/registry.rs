@@ -344,21 +344,3 @@ impl Ledger {
         lane.map_or(Ok(()), |lane| self.check_lane_accepts_scanner(lane, spec))
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Scanner {
-    pub fn is_quiet(&self, now: Timestamp) -> bool {
-        self.is_inactive(now)
-    }
-    pub fn volume(&self, from: Timestamp, until: Timestamp) -> u64 {
-        self.scan_count(from, until)
-    }
-}
-
-#[doc(hidden)]
-impl Ledger {
-    pub fn known_scanner(&self, id: &DeviceId) -> Result<&Scanner, Refusal> {
-        self.require_scanner(id)
-    }
-}

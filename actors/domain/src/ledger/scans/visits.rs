@@ -318,14 +318,3 @@ impl Ledger {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn sharing_scan(&self, id: Digest, no: InspectionNo) -> Option<&Arc<Inspection>> {
-        self.other_inspection_in_scan(id, no)
-    }
-    pub fn misattached(&self, id: Digest, named: &[EquipmentId]) -> Vec<(InspectionNo, EquipmentId)> {
-        self.misattached_visits(id, named)
-    }
-}

@@ -504,11 +504,3 @@ impl Ledger {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Ledger {
-    pub fn stops(&self) -> impl Iterator<Item = &AgencyHoldRecord> {
-        self.agency_holds()
-    }
-}

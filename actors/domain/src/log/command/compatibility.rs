@@ -416,17 +416,6 @@ fn truncate_descriptions(version: Version, declaration: Option<&mut PackedManife
     findings.push(Finding::new(FindingCode::ValueUnreadable, "description", detail));
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl CommandBody {
-    pub fn needs(&self) -> Version {
-        self.required_version()
-    }
-    pub fn word_findings_for(&mut self, version: Version) {
-        self.downgrade_to(version)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -150,11 +150,3 @@ impl Event {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Event {
-    pub fn clearance(&self) -> Option<bool> {
-        self.clearance_change()
-    }
-}

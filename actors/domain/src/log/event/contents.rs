@@ -80,11 +80,3 @@ impl Event {
         Ok(CONFIGURATION_TAGS.contains(&u8::take(reader)?))
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Event {
-    pub fn closes(&self) -> Option<InspectionNo> {
-        self.closed_inspection()
-    }
-}

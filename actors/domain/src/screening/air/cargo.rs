@@ -92,11 +92,3 @@ fn emits_carbon_dioxide(item: &GoodsItem) -> bool {
     words(EMITTING_CODES).any(|prefix| item.commodity_code.starts_with(prefix))
         || (item.commodity_code.is_empty() && words(&text).any(is_listed))
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl CarbonDioxideResult {
-    pub fn of(gases: &[GasReading], manifest: &Manifest) -> Self {
-        Self::assess(gases, manifest)
-    }
-}

@@ -237,14 +237,6 @@ impl ShareBaseline {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl DriftBaseline {
-    pub fn weight(&self, modality: Modality) -> Option<&WeightBaseline> {
-        self.weight_baseline(modality)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

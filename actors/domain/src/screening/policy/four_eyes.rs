@@ -22,9 +22,3 @@ impl FourEyesRule {
         ruling: Ruling::Release,
     };
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl FourEyesRule {
-    pub const LETTING_GO: Self = Self::RELEASE_DESPITE_EXAM;
-}

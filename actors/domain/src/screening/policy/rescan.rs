@@ -28,11 +28,3 @@ impl RescanPolicy {
         evidence.any(|item| item.modality == self.with && item.final_step().is_some())
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl RescanPolicy {
-    pub fn is_among(&self, evidence: &[&Evidence]) -> bool {
-        self.has_rescan_in(evidence)
-    }
-}

@@ -352,14 +352,3 @@ impl Policy {
             .chain(baselines.map(|entry| ("watch.weights", entry.modality)))
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Policy {
-    pub fn accepts(&self, evidence: &Evidence) -> bool {
-        self.accepts_evidence(evidence)
-    }
-    pub fn with_custom_of(self, other: &Self) -> Self {
-        self.with_custom_settings_from(other)
-    }
-}

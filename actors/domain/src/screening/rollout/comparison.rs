@@ -220,25 +220,3 @@ impl Tally {
         self.count(|active, candidate| active != candidate)
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Comparison {
-    pub fn of(
-        case: &Inspection,
-        entry: EntryNo,
-        at: Timestamp,
-        policy: &Policy,
-        active: &Verdict,
-        candidate: Option<&Verdict>,
-    ) -> Self {
-        Self::from_verdicts(case, entry, at, policy, active, candidate)
-    }
-}
-
-#[doc(hidden)]
-impl Tally {
-    pub fn disagreed(&self) -> u64 {
-        self.disagreement_count()
-    }
-}

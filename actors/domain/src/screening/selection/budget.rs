@@ -133,24 +133,6 @@ impl DailyCounts {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Budget {
-    pub fn count(&mut self, policy: &SelectionPolicy, risk: i32, category: Option<BudgetCategory>) {
-        self.record_container(policy, risk, category)
-    }
-}
-
-#[doc(hidden)]
-impl DailyCounts {
-    pub fn of(at: Timestamp) -> Self {
-        Self::for_day(at)
-    }
-    pub fn is_exceeded(&self) -> bool {
-        self.is_over_budget()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::super::draw::sampled_channel;

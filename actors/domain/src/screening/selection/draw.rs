@@ -121,13 +121,6 @@ pub fn sampled_channel(policy: &SelectionPolicy, random_value: u32) -> Option<Ch
 #[doc(hidden)]
 pub use self::sampled_channel as sample;
 
-#[doc(hidden)]
-impl Draw {
-    pub fn verified(key: PublicKey, equipment: &EquipmentId, visit: InspectionNo, proof: Proof) -> Option<Self> {
-        Self::from_proof(key, equipment, visit, proof)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -233,25 +233,3 @@ fn requirement(policy: &Policy, modality: Modality) -> Requirement {
         otherwise: configured.map_or(Tier::Review, |required| required.otherwise),
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Targeting {
-    pub fn found(&self) -> Option<bool> {
-        self.examination_has_finds()
-    }
-}
-
-#[doc(hidden)]
-impl Inspection {
-    pub fn is_on_documents(&self) -> bool {
-        self.is_decided_without_lane_or_officer()
-    }
-}
-
-#[doc(hidden)]
-impl Verdict {
-    pub fn without_outstanding(&self) -> Self {
-        self.without_outstanding_controls()
-    }
-}

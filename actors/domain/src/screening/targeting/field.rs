@@ -126,11 +126,3 @@ pub const VISIBLE_FINDINGS: &[FindingCode] = &[
     FindingCode::RouteChanged,
     FindingCode::DocumentRefused,
 ];
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Field {
-    pub fn is_of_item(self) -> bool {
-        self.is_item_field()
-    }
-}

@@ -171,14 +171,6 @@ impl CurrentPass<'_> {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl SendingDevice<'_> {
-    pub fn check_new(&self, header: &ReadingHeader) -> Result<(), ReadingRejection> {
-        self.check_not_replayed(header)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
