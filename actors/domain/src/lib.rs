@@ -12,7 +12,7 @@
 //!
 //! | Directory | Subject | Public modules |
 //! |---|---|---|
-//! | `base` | Identifiers, the canonical encoding, hashing, cluster versions, refusals and findings | [`backoff`], [`codec`], [`finding`], [`id`], [`merkle`], [`text`], [`text_file`], [`version`] |
+//! | `base` | Identifiers, the canonical encoding, hashing, cluster versions, refusals and findings | [`backoff`], [`codec`], [`mod@detail`], [`finding`], [`id`], [`merkle`], [`text`], [`text_file`], [`version`] |
 //! | `freight` | Containers and their documents | [`document`], [`equipment`], [`exchange`], [`manifest`], [`packed`], [`routing`] |
 //! | `sensing` | Lanes and their devices, raw readings, and the evidence derived from them | [`barrier`], [`evidence`], [`gas`], [`lane`], [`model`], [`reading`], [`scan`] |
 //! | `screening` | Policies, selection, fusion, drift, scheduling, inspections, rulings and retention | [`air`], [`approval`], [`drift`], [`examination`], [`fusion`], [`gate`], [`image_review`], [`inspection`], [`instruction`], [`policy`], [`privacy`], [`report`], [`retention`], [`rollout`], [`ruling`], [`scans`], [`schedule`], [`search`], [`rescan`], [`selection`], [`sharing`], [`targeting`], [`visit`] |
@@ -28,10 +28,11 @@
 
 #[macro_use]
 mod mutation;
+#[macro_use]
+mod base;
 
 pub mod audit;
 mod auth;
-mod base;
 mod cluster;
 mod compat;
 pub mod explanation;
@@ -45,7 +46,7 @@ mod screening;
 mod sensing;
 
 pub use auth::{access, account, session, user, webhook};
-pub use base::{backoff, codec, finding, id, merkle, text, text_file, version};
+pub use base::{backoff, codec, detail, finding, id, merkle, text, text_file, version};
 pub use cluster::{alarm, drill, job, message, placement, readiness, recovery, roster, store_fault};
 pub use freight::{document, equipment, exchange, manifest, manifest::packed, routing, shipment};
 pub use log::{command, event, outcome, rebuilding};

@@ -1,6 +1,7 @@
 //! Checks of the repository itself: manifests, module structure and documentation.
 #![allow(clippy::unwrap_used, reason = "tests may panic")]
 
+mod catalogues;
 mod conversions;
 mod dependencies;
 mod docs;

@@ -19,6 +19,7 @@ pub mod case_list;
 pub mod casework;
 pub mod cluster;
 pub mod context;
+pub mod detail;
 pub mod device;
 pub mod document;
 pub mod drift;

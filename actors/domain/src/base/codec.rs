@@ -48,6 +48,8 @@ pub enum CodecError {
 pub struct Reader<'a> {
     rest: &'a [u8],
     max_text_len: usize,
+    /// If set, typed details are decoded as their legacy sentences, and counted here.
+    pub(crate) downgraded_details: Option<usize>,
 }
 
 impl<'a> Reader<'a> {
@@ -56,6 +58,7 @@ impl<'a> Reader<'a> {
         Self {
             rest: bytes,
             max_text_len: 0,
+            downgraded_details: None,
         }
     }
 
@@ -350,8 +353,14 @@ impl<T: Canonical + Clone> Canonical for imbl::Vector<T> {
 }
 
 /// Implements [`Canonical`] for a struct (fields in the order given), a tuple struct of one field, or an enum (tag and
-/// fields).
+/// fields). `text & facts` encodes a sentence and its optional typed form as one [`Detail`](crate::detail::Detail).
 macro_rules! canonical {
+    (@put $out:ident $field:ident) => { $crate::codec::Canonical::put($field, $out) };
+    (@put $out:ident $text:ident $facts:ident) => { $crate::detail::encoding::put_fields($text, $facts, $out) };
+    (@take $from:ident $field:ident) => { let $field = $crate::codec::Canonical::take($from)?; };
+    (@take $from:ident $text:ident $facts:ident) => {
+        let ($text, $facts) = <$crate::detail::Detail as $crate::codec::Canonical>::take($from)?.into_fields();
+    };
     (struct $name:ident { $($field:ident),* $(,)? }) => {
         impl $crate::codec::Canonical for $name {
             fn put(&self, out: &mut Vec<u8>) {
@@ -365,6 +374,18 @@ macro_rules! canonical {
             fn skip(from: &mut $crate::codec::Reader<'_>) -> Result<(), $crate::codec::CodecError> {
                 $($crate::codec::skip_field(from, |this: &Self| &this.$field)?;)*
                 Ok(())
+            }
+        }
+    };
+    (struct $name:ident { $($field:ident $(& $facts:ident)?),* $(,)? }) => {
+        impl $crate::codec::Canonical for $name {
+            fn put(&self, out: &mut Vec<u8>) {
+                let Self { $($field $(, $facts)?),* } = self;
+                $($crate::codec::canonical!(@put out $field $($facts)?);)*
+            }
+            fn take(from: &mut $crate::codec::Reader<'_>) -> Result<Self, $crate::codec::CodecError> {
+                $($crate::codec::canonical!(@take from $field $($facts)?);)*
+                Ok(Self { $($field $(, $facts)?),* })
             }
         }
     };
@@ -392,13 +413,13 @@ macro_rules! canonical {
             }
         }
     };
-    (enum $name:ident { $($tag:literal => $variant:ident $({ $($field:ident),* $(,)? })? $(( $inner:ident ))?),* $(,)? }) => {
+    (enum $name:ident { $($tag:literal => $variant:ident $({ $($field:ident $(& $facts:ident)?),* $(,)? })? $(( $inner:ident ))?),* $(,)? }) => {
         impl $crate::codec::Canonical for $name {
             fn put(&self, out: &mut Vec<u8>) {
                 match self {
-                    $(Self::$variant $({ $($field),* })? $(( $inner ))? => {
+                    $(Self::$variant $({ $($field $(, $facts)?),* })? $(( $inner ))? => {
                         out.push($tag);
-                        $($($crate::codec::Canonical::put($field, out);)*)?
+                        $($($crate::codec::canonical!(@put out $field $($facts)?);)*)?
                         $($crate::codec::Canonical::put($inner, out);)?
                     })*
                 }
@@ -406,9 +427,9 @@ macro_rules! canonical {
             fn take(from: &mut $crate::codec::Reader<'_>) -> Result<Self, $crate::codec::CodecError> {
                 match <u8 as $crate::codec::Canonical>::take(from)? {
                     $($tag => {
-                        $($(let $field = $crate::codec::Canonical::take(from)?;)*)?
+                        $($($crate::codec::canonical!(@take from $field $($facts)?);)*)?
                         $(let $inner = $crate::codec::Canonical::take(from)?;)?
-                        Ok(Self::$variant $({ $($field),* })? $(( $inner ))?)
+                        Ok(Self::$variant $({ $($field $(, $facts)?),* })? $(( $inner ))?)
                     })*
                     tag => Err($crate::codec::CodecError::UnknownTag { what: stringify!($name), tag }),
                 }

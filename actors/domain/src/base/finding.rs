@@ -2,9 +2,13 @@
 //! overlooked.
 
 use std::borrow::Cow;
+use std::cmp::Ordering;
 use std::fmt;
+use std::hash::{Hash, Hasher};
 
-use crate::base::codec::canonical;
+use crate::base::codec::{Canonical, CodecError, Reader, canonical, to_bytes};
+use crate::base::detail::{Detail, encoding, legacy};
+use crate::base::text::truncate;
 use crate::base::version::Version;
 
 /// Declares `FindingCode` from a table of tag bytes, variants, text forms and descriptions.
@@ -360,27 +364,106 @@ impl std::str::FromStr for FindingCode {
 
 /// Maximum length of a finding's detail, in bytes. Findings are short notes, so longer text is truncated.
 pub const DETAIL_MAX: usize = 256;
+/// Maximum encoded size of a finding's typed detail, in bytes. A larger one is stored as truncated text.
+const FACTS_MAX_BYTES: usize = 1024;
 
 /// An automatic observation about a document, reading or container.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+///
+/// A finding stored before cluster version 7 equals its typed form, so an upgrade does not make known findings new.
+#[derive(Debug, Clone)]
 pub struct Finding {
     /// The kind of finding.
     pub code: FindingCode,
     /// The element or field concerned.
     pub field: String,
-    /// A human-readable description.
+    /// A human-readable description, for display only.
     pub detail: String,
+    /// The typed form of `detail`, which is stored in its place. `None` before cluster version 7, and for a sender's
+    /// own words.
+    pub facts: Option<Detail>,
 }
 
-canonical!(struct Finding { code, field, detail });
+impl Canonical for Finding {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.code.put(out);
+        self.field.put(out);
+        encoding::put_fields(&self.detail, &self.facts, out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let (code, field) = Canonical::take(from)?;
+        let (mut detail, facts) = encoding::take_with_text_limit(from, DETAIL_MAX)?.into_fields();
+        if facts.is_some() {
+            detail = truncate(detail, DETAIL_MAX);
+        }
+        Ok(Self {
+            code,
+            field,
+            detail,
+            facts,
+        })
+    }
+}
+
+impl Ord for Finding {
+    fn cmp(&self, other: &Self) -> Ordering {
+        let by_subject = (self.code, &self.field).cmp(&(other.code, &other.field));
+        by_subject.then_with(|| self.legacy_text().cmp(&other.legacy_text()))
+    }
+}
+
+impl PartialOrd for Finding {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for Finding {
+    fn eq(&self, other: &Self) -> bool {
+        self.cmp(other).is_eq()
+    }
+}
+
+impl Eq for Finding {}
+
+impl Hash for Finding {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (self.code, &self.field, self.legacy_text()).hash(state);
+    }
+}
 
 impl Finding {
-    /// Creates a finding, truncating overlong text at a character boundary.
+    /// Creates a finding with a verbatim text, truncating overlong text at a character boundary.
     pub fn new(code: FindingCode, field: impl Into<String>, detail: impl Into<String>) -> Self {
+        Self::typed(code, field, Detail::verbatim(detail))
+    }
+
+    /// Creates a finding whose text comes from the catalogue.
+    pub fn typed(code: FindingCode, field: impl Into<String>, mut detail: Detail) -> Self {
+        detail.shorten_texts(DETAIL_MAX);
+        if to_bytes(&detail).len() > FACTS_MAX_BYTES {
+            detail = Detail::verbatim(legacy::text(&detail));
+        }
+        let (detail, facts) = detail.into_fields();
         Self {
             code,
-            field: truncate_text(field.into()),
-            detail: truncate_text(detail.into()),
+            field: truncate(field.into(), DETAIL_MAX),
+            detail: truncate(detail, DETAIL_MAX),
+            facts,
+        }
+    }
+
+    /// Returns the detail, for use as an argument of another one. An overlong detail is returned as truncated text.
+    pub fn to_detail(&self) -> Detail {
+        let fits = |facts: &&Detail| legacy::text(facts).len() <= DETAIL_MAX;
+        Detail::from_fields(&self.legacy_text(), self.facts.as_ref().filter(fits))
+    }
+
+    /// Returns the form of the detail that is the same in every cluster version and for every English wording.
+    fn legacy_text(&self) -> Cow<'_, str> {
+        match &self.facts {
+            Some(facts) => truncate(legacy::text(facts), DETAIL_MAX).into(),
+            None => self.detail.as_str().into(),
         }
     }
 
@@ -436,10 +519,13 @@ impl Exercise {
     }
 }
 
-/// Downgrades findings to the codes of cluster version 1.
+/// Downgrades findings to the codes and texts of cluster version 1.
 #[expect(clippy::owned_cow, reason = "`Canonical` is implemented for `Vec`, not for slices")]
 pub(crate) fn downgrade_to_v1(findings: &Vec<Finding>) -> Cow<'_, Vec<Finding>> {
     let mut findings = Cow::Borrowed(findings);
+    if findings.iter().any(|finding| finding.facts.is_some()) {
+        legacy::downgrade(findings.to_mut());
+    }
     if findings.iter().any(|finding| finding.code.min_version() > Version::V1) {
         // Drop `GoodsVague` instead of downgrading it. It does not come from the sender: the node adds it from its own
         // word list, and only since cluster version 4.
@@ -457,17 +543,6 @@ impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}: {}", self.code, self.field, self.detail)
     }
-}
-
-fn truncate_text(mut text: String) -> String {
-    if text.len() > DETAIL_MAX {
-        let end = (0..=DETAIL_MAX)
-            .rev()
-            .find(|at| text.is_char_boundary(*at))
-            .unwrap_or(0);
-        text.truncate(end);
-    }
-    text
 }
 
 #[cfg(test)]

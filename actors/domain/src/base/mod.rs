@@ -2,6 +2,8 @@
 
 pub mod backoff;
 pub mod codec;
+#[macro_use]
+pub mod detail;
 pub mod finding;
 pub(crate) mod hashing;
 pub mod id;

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use crate::base::codec::canonical;
+use crate::base::detail::Detail;
 
 macro_rules! reasons {
     ($($tag:literal $variant:ident $text:literal $doc:literal),* $(,)?) => {
@@ -111,18 +112,32 @@ pub struct Refusal {
     pub field: String,
     /// A human-readable description of the problem and its remedy.
     pub detail: String,
+    /// The typed form of `detail`, from cluster version 7.
+    pub facts: Option<Detail>,
 }
 
-canonical!(struct Refusal { reason, field, detail });
+canonical!(struct Refusal { reason, field, detail & facts });
 
 impl Refusal {
-    /// Creates a refusal.
+    /// Creates a refusal with a verbatim text.
     pub fn new(reason: RefusalReason, field: impl Into<String>, detail: impl Into<String>) -> Self {
+        Self::typed(reason, field, Detail::verbatim(detail))
+    }
+
+    /// Creates a refusal whose text comes from the catalogue.
+    pub fn typed(reason: RefusalReason, field: impl Into<String>, detail: Detail) -> Self {
+        let (detail, facts) = detail.into_fields();
         Self {
             reason,
             field: field.into(),
-            detail: detail.into(),
+            detail,
+            facts,
         }
+    }
+
+    /// Returns the detail, for use as an argument of another one.
+    pub fn to_detail(&self) -> Detail {
+        Detail::from_fields(&self.detail, self.facts.as_ref())
     }
 }
 

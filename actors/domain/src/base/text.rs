@@ -16,3 +16,10 @@ impl Canonical for Text {
         from.take_str().map(drop)
     }
 }
+
+/// Cuts `text` to at most `max` bytes, at a character boundary.
+pub(crate) fn truncate(mut text: String, max: usize) -> String {
+    let end = (0..=max.min(text.len())).rev().find(|at| text.is_char_boundary(*at));
+    text.truncate(end.unwrap_or(0));
+    text
+}

@@ -12,6 +12,7 @@ use std::str::FromStr;
 use imbl::OrdMap;
 
 use crate::base::codec::canonical;
+use crate::base::detail::Detail;
 use crate::base::id::WitnessName;
 use crate::base::id::{
     DeviceId, EntryNo, InvalidId, LaneId, ListName, NodeId, Principal, TerminalId, Timestamp, WebhookName,
@@ -25,9 +26,6 @@ use crate::screening::chart_key::ChartKey;
 pub const ALARMS_MAX: usize = 10_000;
 /// Maximum time for which an alarm can be shelved, in milliseconds (one week).
 pub const SHELVED_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
-/// Maximum length of the list of earlier causes in an alarm's detail. The oldest causes are retained, so that a flood
-/// of new causes cannot hide them.
-const EARLIER_CAUSES_MAX_BYTES: usize = 1000;
 
 /// The kind and subject of an alarm. There is at most one alarm per key.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -494,8 +492,10 @@ pub struct Alarm {
     pub entry: EntryNo,
     /// The time at which the alarm was raised.
     pub raised_at: Timestamp,
-    /// A human-readable description of the cause.
+    /// A human-readable description of the cause, for display only.
     pub detail: String,
+    /// The typed form of `detail`, from cluster version 7.
+    pub facts: Option<Detail>,
     /// The number of times the cause has occurred while unresolved, including the first.
     pub times: u32,
     /// The time at which the condition returned to normal, if it has.
@@ -506,7 +506,7 @@ pub struct Alarm {
     pub shelved: Option<(Timestamp, Response)>,
 }
 
-canonical!(struct Alarm { entry, raised_at, detail, times, returned_at, acknowledged, shelved });
+canonical!(struct Alarm { entry, raised_at, detail & facts, times, returned_at, acknowledged, shelved });
 
 impl Alarm {
     /// Returns whether the alarm is shelved at `now`.
@@ -555,7 +555,8 @@ impl Alarms {
     }
 
     /// Raises an alarm. If its cause had cleared and now recurs, the alarm must be acknowledged again.
-    pub(crate) fn raise(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, detail: String) {
+    pub(crate) fn raise(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, cause: Detail) {
+        let (detail, facts) = cause.into_fields();
         let full = self.is_full();
         match self.0.get_mut(&key) {
             Some(existing) if existing.returned_at.is_none() => {}
@@ -563,7 +564,7 @@ impl Alarms {
                 existing.times = existing.times.saturating_add(1);
                 existing.returned_at = None;
                 existing.acknowledged = None;
-                existing.detail = detail;
+                (existing.detail, existing.facts) = (detail, facts);
             }
             None if full => {}
             None => {
@@ -571,6 +572,7 @@ impl Alarms {
                     entry,
                     raised_at: at,
                     detail,
+                    facts,
                     times: 1,
                     returned_at: None,
                     acknowledged: None,
@@ -583,28 +585,23 @@ impl Alarms {
 
     /// Like [`Self::raise`], but a further incident or a new cause resets an existing alarm to unacknowledged and
     /// unshelved.
-    pub(crate) fn renew(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, mut detail: String) {
-        let is_new_cause = |existing: &&Alarm| {
-            key.is_incident() || (key.can_have_multiple_causes() && !existing.detail.contains(&detail))
-        };
+    pub(crate) fn renew(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, mut cause: Detail) {
+        let is_new_cause =
+            |existing: &&Alarm| key.is_incident() || (key.can_have_multiple_causes() && !existing.has_cause(&cause));
         let Some(existing) = self.0.get(&key).filter(is_new_cause) else {
-            return self.raise(key, entry, at, detail);
+            return self.raise(key, entry, at, cause);
         };
-        let earlier_detail = &existing.detail;
-        if earlier_detail.contains(&detail) {
-            detail.clone_from(earlier_detail);
+        if existing.has_cause(&cause) {
+            cause = existing.to_detail();
         } else if key.is_incident() || existing.returned_at.is_none() {
-            let mut starts = earlier_detail.char_indices().map(|(start, _)| start);
-            let start = starts
-                .find(|start| earlier_detail.len() - start <= EARLIER_CAUSES_MAX_BYTES)
-                .unwrap_or(0);
-            let omission_marker = if start > 0 { "(more in the log) ..." } else { "" };
-            detail = format!("{detail}. Earlier: {omission_marker}{}", &earlier_detail[start..]);
+            cause = existing.detail_with(&cause);
         }
+        let (detail, facts) = cause.into_fields();
         let alarm = Alarm {
             entry,
             raised_at: at,
             detail,
+            facts,
             times: existing.times.saturating_add(1),
             returned_at: None,
             acknowledged: None,
@@ -690,7 +687,7 @@ mod tests {
 
     fn alarms_with_one_raised() -> Alarms {
         let mut alarms = Alarms::default();
-        alarms.raise(KEY, EntryNo(4), Timestamp(10), "gone".to_owned());
+        alarms.raise(KEY, EntryNo(4), Timestamp(10), Detail::verbatim("gone"));
         alarms
     }
 
@@ -712,10 +709,10 @@ mod tests {
     #[test]
     fn recurring_cause_raises_alarm_again_and_is_counted() {
         let mut alarms = alarms_with_one_raised();
-        alarms.raise(KEY, EntryNo(5), Timestamp(11), "still gone".to_owned());
+        alarms.raise(KEY, EntryNo(5), Timestamp(11), Detail::verbatim("still gone"));
         assert_eq!(alarms.get(&KEY).unwrap().times, 1);
         alarms.clear(&KEY, Timestamp(12));
-        alarms.raise(KEY, EntryNo(6), Timestamp(13), "gone again".to_owned());
+        alarms.raise(KEY, EntryNo(6), Timestamp(13), Detail::verbatim("gone again"));
         let alarm = alarms.get(&KEY).unwrap();
         assert_eq!((alarm.times, alarm.raised_at), (2, Timestamp(10)));
         assert!(alarms.is_raised(&KEY));
@@ -735,7 +732,12 @@ mod tests {
     fn detail_is_bounded_and_retains_first_and_last_cause() {
         let mut alarms = Alarms::default();
         for n in 0..500 {
-            alarms.renew(AlarmKey::Draw, EntryNo(n), Timestamp(n), format!("Schlüssel <{n}>"));
+            alarms.renew(
+                AlarmKey::Draw,
+                EntryNo(n),
+                Timestamp(n),
+                Detail::verbatim(format!("Schlüssel <{n}>")),
+            );
         }
         let Alarm { detail, times, .. } = alarms.get(&AlarmKey::Draw).unwrap();
         assert!(

@@ -1,6 +1,7 @@
 //! Nodes, actor placement, messages, readiness, alarms and drills.
 
 pub mod alarm;
+pub(crate) mod alarm_causes;
 pub mod drill;
 pub mod job;
 pub mod message;

@@ -750,7 +750,7 @@ events! {
             /// The alarm.
             alarm: AlarmKey,
             /// A human-readable description.
-            detail: String,
+            detail & facts: String,
         },
         /// The cause of an alarm is gone.
         53 => AlarmCleared as "alarm_cleared" about [alarm] {

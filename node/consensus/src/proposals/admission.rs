@@ -16,30 +16,27 @@ pub(crate) struct Admission {
 
 impl Admission {
     /// Removes the commands that the active cluster version does not allow. Commands are first downgraded to that
-    /// version's encoding where possible. `with_ledger` runs a closure on the latest ledger state, and is only called
-    /// if a command needs more than version 1.
+    /// version's encoding where possible. `with_ledger` runs a closure on the latest ledger state.
     pub(crate) fn filter_commands(
         commands: &mut Vec<Command>,
         with_ledger: impl FnOnce(&mut dyn FnMut(&Ledger)),
     ) -> Self {
         let mut refused = Vec::new();
-        if commands
-            .iter()
-            .any(|command| command.body.required_version() > Version::V1)
-        {
-            with_ledger(&mut |ledger| {
-                let version = Version::from_number(ledger.version()).unwrap_or(Version::V1);
-                commands
-                    .iter_mut()
-                    .for_each(|command| command.body.downgrade_to(version));
-                refused = commands
-                    .iter()
-                    .map(|command| ledger.check_command_supported(&command.body).err())
-                    .collect();
-            });
-            let mut refusals = refused.iter();
-            commands.retain(|_| matches!(refusals.next(), Some(None)));
-        }
+        with_ledger(&mut |ledger| {
+            let version = Version::from_number(ledger.version()).unwrap_or(Version::V1);
+            if version == Version::NEWEST {
+                return;
+            }
+            commands
+                .iter_mut()
+                .for_each(|command| command.body.downgrade_to(version));
+            refused = commands
+                .iter()
+                .map(|command| ledger.check_command_supported(&command.body).err())
+                .collect();
+        });
+        let mut refusals = refused.iter();
+        commands.retain(|_| refusals.next().is_none_or(Option::is_none));
         Self { refused }
     }
 

@@ -7,10 +7,12 @@ use std::sync::Arc;
 
 use crate::auth::webhook::Progress;
 use crate::base::codec::canonical;
+use crate::base::detail::Detail;
 use crate::base::id::{
     BootId, ClusterId, CommandNo, Digest, EntryNo, Epoch, Incarnation, InspectionNo, NodeId, PassNo, WebhookName,
 };
 use crate::cluster::alarm::AlarmKey;
+use crate::cluster::alarm_causes::shorten_cause;
 use crate::cluster::placement::ActorKey;
 use crate::screening::policy::Policy;
 use crate::screening::privacy::Record;
@@ -105,6 +107,8 @@ pub enum ClusterCommand {
         alarm: AlarmKey,
         /// A human-readable description.
         detail: String,
+        /// The typed form of `detail`, from cluster version 7.
+        facts: Option<Detail>,
     },
     /// Clears an alarm whose cause has gone.
     ClearAlarm {
@@ -271,7 +275,7 @@ canonical!(enum ClusterCommand {
     1 => Found { cluster, policy }, 2 => NodeUp { node, boot, expect, capacity, version }, 3 => NodeDown { node, boot },
     4 => Place { key, expect, node, boot }, 5 => HandOver { key, expect, node, boot }, 6 => ActivateVersion { version },
     7 => Enrol { node, incarnation, address }, 8 => Restore { cluster, former, size, root },
-    9 => RaiseAlarm { alarm, detail }, 10 => ClearAlarm { alarm },
+    9 => RaiseAlarm { alarm, detail & facts }, 10 => ClearAlarm { alarm },
     11 => DeleteReadings { fate, rule, from, until, inspections, archived }, 12 => SetZone { node, zone },
     13 => Select { inspection, expect, inputs },
     14 => SetDrawKey { public, secret, replaces },
@@ -286,3 +290,11 @@ canonical!(enum ClusterCommand {
     29 => NoteBill { inspection, bill }, 35 => RestoreFrozen { cluster, until }, 36 => Allocation(command),
     37 => ScannerHeartbeat { scanner, valid_ms, folder_readable, delivered_until }
 });
+
+impl ClusterCommand {
+    /// Creates a [`Self::RaiseAlarm`] command, shortening an overlong cause.
+    pub fn raise_alarm(alarm: AlarmKey, cause: Detail) -> Self {
+        let (detail, facts) = shorten_cause(cause).into_fields();
+        Self::RaiseAlarm { alarm, detail, facts }
+    }
+}

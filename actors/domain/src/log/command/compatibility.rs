@@ -5,6 +5,7 @@ use super::{
     TargetingCommand, VisitCommand,
 };
 use crate::auth::session::Login;
+use crate::base::detail::legacy;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::SampleNo;
 use crate::base::version::Version;
@@ -16,7 +17,8 @@ use crate::sensing::evidence::{Evidence, Modality, SampleFinding};
 use crate::sensing::reading::SCORE_INTERPRETER;
 
 impl CommandBody {
-    /// Returns the cluster version that a binary must support to decode this command.
+    /// Returns the cluster version that a binary must support to decode this command. Typed details do not count,
+    /// because [`Self::downgrade_to`] can always replace them.
     ///
     /// A node halts at a logged command that it cannot decode, so the command must not be written while such a node
     /// could be a member; see [`Ledger::check_command_supported`](crate::ledger::Ledger::check_command_supported).
@@ -317,6 +319,13 @@ impl CommandBody {
     /// Downgrades the command's findings, manifest and evidence so that binaries limited to `version` can decode them.
     /// This lets a cluster record the command during an upgrade.
     pub fn downgrade_to(&mut self, version: Version) {
+        self.downgrade_content_to(version);
+        if version < Version::V7 {
+            legacy::downgrade(self);
+        }
+    }
+
+    fn downgrade_content_to(&mut self, version: Version) {
         let downgrade = |finding: &mut Finding| finding.code = finding.code.downgrade_to(version);
         let sources = match self {
             Self::External(ExternalCommand {

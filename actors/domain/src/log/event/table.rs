@@ -12,6 +12,7 @@
 /// - `Area` selects the functions that apply the event to the ledger and convert it to protobuf. The enum itself is
 ///   flat.
 /// - The encoding is the tag byte, then the fields in order.
+/// - `text & facts: String` declares a sentence and a second field for its typed form, which is stored instead.
 /// - The name is a literal, or a block that computes it from the fields.
 /// - `about` lists the fields that name the event's subjects: see `subjects.rs`.
 /// - `personal` is optional, and lists the fields that refer to the personal data store: see `personal.rs`.
@@ -19,23 +20,27 @@ macro_rules! events {
     ($($area:ident {$(
         $(#[$doc:meta])*
         $tag:literal => $variant:ident as $name:tt about [$($subject:ident),*] $(personal [$($personal:ident),+])?
-        $({ $($(#[$field_doc:meta])* $field:ident: $type:ty,)* })?
+        $({ $($(#[$field_doc:meta])* $field:ident $(& $facts:ident)?: $type:ty,)* })?
         $(($inner:ident: $inner_type:ty))?,
     )+})+) => {
         /// An event of the decision log.
         #[derive(Debug, Clone, PartialEq, Eq)]
         pub enum Event {
-            $($($(#[$doc])* $variant $({ $($(#[$field_doc])* $field: $type,)* })? $(($inner_type))?,)+)+
+            $($($(#[$doc])* $variant $({ $(
+                $(#[$field_doc])* $field: $type,
+                $(#[doc = concat!("The typed form of `", stringify!($field), "`, from cluster version 7.")]
+                $facts: Option<$crate::detail::Detail>,)?
+            )* })? $(($inner_type))?,)+)+
         }
 
-        canonical!(enum Event { $($($tag => $variant $({ $($field),* })? $(($inner))?,)+)+ });
+        canonical!(enum Event { $($($tag => $variant $({ $($field $(& $facts)?),* })? $(($inner))?,)+)+ });
 
         #[allow(unused_variables, reason = "every arm binds all fields of its variant")]
         impl Event {
             /// Returns the event's name as used in the API and logs.
             pub fn kind(&self) -> &'static str {
                 match self {
-                    $($(Self::$variant $({ $($field),* })? $(($inner))? => $name,)+)+
+                    $($(Self::$variant $({ $($field $(, $facts)?),* })? $(($inner))? => $name,)+)+
                 }
             }
 
@@ -43,7 +48,7 @@ macro_rules! events {
             pub fn subjects(&self) -> Subjects {
                 let mut subjects = Subjects::default();
                 match self {
-                    $($(Self::$variant $({ $($field),* })? $(($inner))? => {
+                    $($(Self::$variant $({ $($field $(, $facts)?),* })? $(($inner))? => {
                         $(Subject::add_to($subject, &mut subjects);)*
                     })+)+
                 }
@@ -56,7 +61,7 @@ macro_rules! events {
             pub fn personal_records(&self) -> Vec<Record> {
                 let mut records = Vec::new();
                 match self {
-                    $($(Self::$variant $({ $($field),* })? $(($inner))? => {$(
+                    $($(Self::$variant $({ $($field $(, $facts)?),* })? $(($inner))? => {$(
                         let inspection = self.subjects().inspections.first().copied();
                         $(PersonalRecords::add_records($personal, inspection, &mut records);)+
                     )?})+)+

@@ -1,0 +1,1 @@
+# Details about officers' decisions, policies, access and the cluster.

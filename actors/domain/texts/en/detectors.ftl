@@ -1,0 +1,1 @@
+# Details about sensor readings and scans.

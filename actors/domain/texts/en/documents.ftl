@@ -1,0 +1,1 @@
+# Details about manifests, declarations and lists.

@@ -1,0 +1,1 @@
+# Details about the conditions that nodes monitor.

@@ -1,0 +1,3 @@
+# Details about visits, exits, scans and the release gate.
+alarm-causes = { $latest }. Earlier: { $omitted }{ $earlier }
+alarm-causes-omitted = (more in the log) ...
