@@ -234,17 +234,3 @@ impl Host {
         })
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Host {
-    pub fn node_seen(&self, node: NodeId, boot: BootId) {
-        self.record_heartbeat(node, boot)
-    }
-    pub fn boot_lost(&self) -> impl Future<Output = ()> + Send + 'static {
-        self.restart_required()
-    }
-    pub fn running(&self) -> Vec<(ActorKey, Epoch)> {
-        self.running_actors()
-    }
-}

@@ -44,6 +44,7 @@ mod algorithms;
 mod analysis_jobs;
 mod block_in_place;
 mod command_stream;
+mod compat;
 mod config;
 mod device;
 mod directory;
@@ -85,16 +86,5 @@ pub use services::{
     Proposer, Quorum, ReadingDecoder, ReadingStore,
 };
 
-// Former names, kept for compatibility.
 #[doc(hidden)]
-pub use self::{
-    config::ProcessIdentity as Identity, device::ConnectionClosed as PortClosed,
-    device::DeviceConnection as DevicePort, directory::DeliveryError as Refused,
-};
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{
-    AlgorithmClient as Algorithms, AttachRequest as Attachment, HostServices as Ports, ModelCache as Models,
-    NodeLink as Link, ReadingStore as Blobs, run_external_algorithms as evaluate,
-};
+pub use compat::*;

@@ -83,24 +83,6 @@ impl Liveness {
         self.silence(node, boot, now) >= self.suspect_after
     }
 
-    /// Former name of [`Self::record_heartbeat`].
-    #[doc(hidden)]
-    pub fn heard(&mut self, node: NodeId, boot: BootId, now: Instant) {
-        self.record_heartbeat(node, boot, now);
-    }
-
-    /// Former name of [`Self::reset_timeouts`].
-    #[doc(hidden)]
-    pub fn listen_from(&mut self, now: Instant) {
-        self.reset_timeouts(now);
-    }
-
-    /// Former name of [`Self::tick`].
-    #[doc(hidden)]
-    pub fn look(&mut self, now: Instant, up: impl Iterator<Item = (NodeId, BootId)>) {
-        self.tick(now, up);
-    }
-
     fn silence(&self, node: NodeId, boot: BootId, now: Instant) -> Duration {
         let process = (node, boot);
         let candidates = [self.last_heartbeat.get(&process), self.up_since.get(&process)];

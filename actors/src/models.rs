@@ -54,11 +54,3 @@ pub(crate) fn load_models(ledger: &Ledger, policy: &Policy) -> LearnedModels {
         }
     })
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl ModelCache {
-    pub fn of(&self, ledger: &Ledger) -> Arc<LearnedModels> {
-        self.for_active_policy(ledger)
-    }
-}

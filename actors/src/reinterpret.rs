@@ -243,20 +243,3 @@ fn copy_provenance(evidence: &mut Evidence, recorded: &Evidence) {
         .truncate(EVIDENCE_FINDINGS_MAX - delivery_findings.len());
     evidence.findings.extend(delivery_findings);
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Reinterpreter {
-    pub fn inputs<'a>(&self, case: &'a Inspection) -> Vec<&'a Evidence> {
-        self.required_inputs(case)
-    }
-    pub async fn evidence(
-        &self,
-        case: &Inspection,
-        stored: &[(&Evidence, impl AsRef<[u8]>)],
-        decoder: &dyn ReadingDecoder,
-        algorithms: &dyn AlgorithmClient,
-    ) -> Result<Vec<Evidence>, String> {
-        self.changed_evidence(case, stored, decoder, algorithms).await
-    }
-}

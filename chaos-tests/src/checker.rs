@@ -137,26 +137,3 @@ impl Checker {
         Ok(())
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Checker {
-    pub fn size(&self) -> u64 {
-        self.log_size()
-    }
-    pub async fn judge(
-        &mut self,
-        cluster: &Cluster,
-        head: &pb::GetHeadResponse,
-        reread: bool,
-        rng: &mut ChaCha8Rng,
-    ) -> anyhow::Result<Vec<Violation>> {
-        self.check_log(cluster, head, reread, rng).await
-    }
-    pub async fn repeat(&mut self, first_serial: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<Vec<Violation>> {
-        self.check_retries(first_serial, rng).await
-    }
-    pub async fn whole(&mut self, cluster: &mut Cluster) -> anyhow::Result<Vec<Violation>> {
-        self.final_check(cluster).await
-    }
-}

@@ -552,35 +552,3 @@ pub use self::{
     ClusterSpec as Blueprint, NetworkLocation as Seat, RPC_TIMEOUT as CALL, call_with_timeout as call,
     command_in_namespace as command_in, request_with_timeout as deadline,
 };
-
-#[doc(hidden)]
-impl Cluster {
-    pub fn any(&self, rng: &mut impl Rng) -> &Node {
-        self.random_node(rng)
-    }
-    pub async fn agree(&mut self, timeout: Duration) -> anyhow::Result<pb::GetHeadResponse> {
-        self.wait_for_convergence(timeout).await
-    }
-    pub async fn caught_up(&mut self, timeout: Duration) -> anyhow::Result<pb::GetHeadResponse> {
-        self.wait_until_caught_up(timeout).await
-    }
-}
-
-#[doc(hidden)]
-impl Node {
-    pub fn set_data(&mut self, data: &Path) {
-        self.set_data_dir(data)
-    }
-    pub async fn stop_in_order(&mut self, timeout: Duration) -> anyhow::Result<()> {
-        self.stop_gracefully(timeout).await
-    }
-    pub async fn ends(&mut self, timeout: Duration) -> anyhow::Result<ExitStatus> {
-        self.wait_for_exit(timeout).await
-    }
-    pub fn said(&self) -> String {
-        self.stderr()
-    }
-    pub fn last_words(&self) -> String {
-        self.stderr_tail()
-    }
-}

@@ -9,6 +9,7 @@
 pub mod campaign;
 mod checker;
 pub mod cluster;
+mod compat;
 pub mod damage;
 pub mod disk;
 mod evidence;

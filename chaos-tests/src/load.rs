@@ -190,25 +190,3 @@ async fn run_client(shared: Arc<Shared>) {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::LoadGenerator as Load;
-
-#[doc(hidden)]
-impl LoadGenerator {
-    pub fn of(clients: usize, nodes: Vec<Channel>, journal: WriteJournal) -> Self {
-        Self::with_clients(clients, nodes, journal)
-    }
-    pub fn account(&self) -> MutexGuard<'_, WriteJournal> {
-        self.journal()
-    }
-    pub fn go(&self) {
-        self.resume()
-    }
-    pub async fn next_send(&self) {
-        self.wait_for_next_send().await
-    }
-    pub async fn applied_after(&self, moment: Instant, timeout: Duration) -> anyhow::Result<()> {
-        self.wait_for_write_after(moment, timeout).await
-    }
-    pub async fn again(&self, serial: u64, timeout: Duration) -> CallOutcome {
-        self.retry(serial, timeout).await
-    }
-}

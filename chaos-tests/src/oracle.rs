@@ -296,23 +296,6 @@ fn fetch_entries(
     )
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Oracle {
-    pub async fn follow(&mut self, node: &Channel, head: &pb::GetHeadResponse) -> anyhow::Result<()> {
-        self.read_up_to(node, head).await
-    }
-    pub fn repeated(&mut self, serial: u64, original: &CallOutcome, retried: &CallOutcome) {
-        self.check_retry(serial, original, retried)
-    }
-    pub fn met(&self) -> &[Violation] {
-        self.violations()
-    }
-    pub fn judge(&self, journal: &WriteJournal) -> Vec<Violation> {
-        self.check(journal)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]

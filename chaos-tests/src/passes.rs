@@ -90,10 +90,3 @@ impl ScanWorkload {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::ScanWorkload as Passes;
-
-#[doc(hidden)]
-impl ScanWorkload {
-    pub async fn judge(self, timeout: Duration, dir: &Path) -> anyhow::Result<(usize, Vec<Violation>)> {
-        self.finish_and_check(timeout, dir).await
-    }
-}

@@ -156,16 +156,6 @@ impl WriteJournal {
 #[doc(hidden)]
 pub use self::WriteJournal as Account;
 
-#[doc(hidden)]
-impl WriteJournal {
-    pub fn told(&self) -> &BTreeMap<u64, CallOutcome> {
-        self.outcomes()
-    }
-    pub fn end(&self) -> u64 {
-        self.next_serial()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may panic")]

@@ -73,14 +73,6 @@ impl PortClock {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl PortClock {
-    pub fn real_wait(&self, port_ms: u64) -> Duration {
-        self.real_duration(port_ms)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

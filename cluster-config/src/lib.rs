@@ -11,6 +11,7 @@
 
 mod check;
 mod clock;
+mod compat;
 mod convert;
 mod daily;
 mod drill;
@@ -70,10 +71,5 @@ pub use schema::webhooks::WebhooksSection;
 pub use schema::witnesses::WitnessSection;
 pub use shape::{lanes_to_toml, to_toml};
 
-// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{
-    AbortConditions as Guards, DetectorFault as Wrong, DrillInvariants as Holds, FaultAction as Does,
-    FaultTarget as On, FaultTrigger as Moment, LoadedConfig as Loaded, NON_CONFIG_VARIABLES as OTHER_VARIABLES,
-    SteadyState as Steady, WriteLoad as Load, load_lanes as lanes_of,
-};
+pub use compat::*;

@@ -89,11 +89,3 @@ impl NodeConfig {
             .map(|peer| &peer.address)
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl NodeConfig {
-    pub fn others(&self) -> impl Iterator<Item = &Peer> {
-        self.other_peers()
-    }
-}

@@ -195,14 +195,3 @@ impl Interpreter {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Interpreter {
-    pub fn weighing_images(self, scoring: ImageScoring) -> Self {
-        self.with_image_scoring(scoring)
-    }
-    pub fn take_prelude(&mut self, content: &ReadingContent) {
-        self.push_background(content)
-    }
-}

@@ -117,18 +117,3 @@ impl LearnedModels {
         Self { manifests, images }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl LearnedModel {
-    pub fn since(&self) -> Version {
-        self.min_version()
-    }
-}
-
-#[doc(hidden)]
-impl LearnedModels {
-    pub fn of(policy: &Policy, find: impl Fn(&Digest) -> Option<LearnedModel>) -> Self {
-        Self::for_policy(policy, find)
-    }
-}

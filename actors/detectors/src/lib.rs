@@ -27,6 +27,7 @@
 //! A modality without readings produces no evidence. The policy treats that differently from a clean result.
 
 pub mod algorithm;
+mod compat;
 pub mod custom;
 mod interpretation;
 mod interpreter;
@@ -61,6 +62,5 @@ pub use learned::{LearnedModel, LearnedModels};
 pub use portcullis_documents::{container_list, decimal, declaration, file_type, table, xml};
 pub use trajectory::Trajectory;
 
-// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::DeclaredContainer as Declared;
+pub use compat::*;

@@ -135,17 +135,6 @@ fn importance(finding: &Finding) -> u8 {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Trajectory {
-    pub fn note(&mut self, sample: SampleNo, finding: Finding) {
-        self.add_finding(sample, finding)
-    }
-    pub fn learn(&mut self, sample: SampleNo, interpretation: Interpretation, best_ability: DetectionCapability) {
-        self.record(sample, interpretation, best_ability)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

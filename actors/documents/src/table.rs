@@ -391,23 +391,6 @@ pub fn excerpt(text: &str) -> String {
 #[doc(hidden)]
 pub use self::{CellLocation as Place, excerpt as shortened};
 
-#[doc(hidden)]
-impl Table {
-    pub fn places(&self) -> BTreeMap<String, usize> {
-        self.column_indices()
-    }
-    pub fn learn_marks(&mut self, columns: impl Iterator<Item = usize> + Clone) -> Result<(), TableError> {
-        self.infer_decimal_mark(columns)
-    }
-}
-
-#[doc(hidden)]
-impl<'t> Row<'t> {
-    pub fn place(self, column: usize) -> CellLocation {
-        self.cell_location(column)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

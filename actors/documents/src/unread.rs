@@ -190,10 +190,3 @@ pub use self::{
     UsageTracker as Account, encode_party as party_value, parse_bill as bill, truncate_findings as truncate,
     truncation_finding as cut_off,
 };
-
-#[doc(hidden)]
-impl Relevance {
-    pub fn of_unknown(content: &str) -> Self {
-        Self::of_unknown_field(content)
-    }
-}

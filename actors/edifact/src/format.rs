@@ -44,14 +44,6 @@ impl Format {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Format {
-    pub fn of(content: &[u8], mapping: &[u8]) -> Self {
-        Self::detect(content, mapping)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

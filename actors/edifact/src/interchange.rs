@@ -352,11 +352,3 @@ impl fmt::Display for SkipReason {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Message {
-    pub fn subject(&self) -> &str {
-        self.target_document_number()
-    }
-}

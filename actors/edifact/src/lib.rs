@@ -4,6 +4,7 @@
 //! unambiguous input is accepted with a finding, and truncated input is rejected. [`cusres`], [`contrl`] and [`aperak`]
 //! write the responses.
 
+mod compat;
 mod error;
 mod format;
 mod interchange;
@@ -29,9 +30,5 @@ pub use write::{
     Syntax, SyntaxFault, Verdict, aperak, contrl, cusres, cusres_with_instructions,
 };
 
-// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{
-    MessageFunction as Function, OutgoingEnvelope as Outgoing, ScreeningText as Aside, SkippedEquipment as Skipped,
-    read_envelope as envelope, read_receipt as receipt,
-};
+pub use compat::*;

@@ -71,14 +71,6 @@ fn sanitise_reason(reason: &[u8]) -> String {
     kept.take(REASON_BYTES_MAX).copied().map(char::from).collect()
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl GatewayFault {
-    pub fn of(bytes: &[u8]) -> Option<Self> {
-        Self::from_rejected_file(bytes)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

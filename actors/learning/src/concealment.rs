@@ -75,11 +75,3 @@ impl ConcealmentKind {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl ConcealmentKind {
-    pub fn words(self) -> &'static str {
-        self.description()
-    }
-}

@@ -145,14 +145,6 @@ impl ErrorRates {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Estimate {
-    pub fn of(hits: u64, trials: u64) -> Self {
-        Self::from_counts(hits, trials)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -25,6 +25,7 @@
 pub mod binormal;
 mod boosting;
 pub mod commission;
+mod compat;
 mod concealment;
 mod estimate;
 pub mod evaluate;
@@ -50,6 +51,5 @@ pub use portcullis_detectors::table::{CellLocation, TableError};
 use portcullis_scans::noise;
 pub use portcullis_scans::{recording, scan_file};
 
-// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::CellLocation as Place;
+pub use compat::*;

@@ -427,22 +427,3 @@ pub use self::{
     ExaminationReason as Due, ExaminationSummary as Examined, SelectionSummary as Selected,
     TrackedInspection as Tracked,
 };
-
-#[doc(hidden)]
-impl Facts {
-    pub fn active_at(&self) -> Timestamp {
-        self.last_active_at()
-    }
-    pub fn found(&self) -> Option<bool> {
-        self.examination_had_find()
-    }
-    pub fn outcome(&self) -> Option<bool> {
-        self.had_threat()
-    }
-    pub fn due_for_examination(&self) -> Option<ExaminationReason> {
-        self.examination_reason()
-    }
-    pub fn release_ms(&self) -> Option<u64> {
-        self.time_to_release_ms()
-    }
-}

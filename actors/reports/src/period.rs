@@ -123,23 +123,6 @@ pub fn format_time(at: Timestamp) -> String {
 #[doc(hidden)]
 pub use self::MAX_TIMESTAMP as LATEST;
 
-#[doc(hidden)]
-impl Period {
-    pub fn parts(self, count: u64) -> impl Iterator<Item = Self> {
-        self.split_evenly(count)
-    }
-}
-
-#[doc(hidden)]
-impl Date {
-    pub fn of(at: Timestamp) -> Self {
-        Self::from_timestamp(at)
-    }
-    pub fn of_month_number(number: u64) -> Self {
-        Self::from_month_number(number)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

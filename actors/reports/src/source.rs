@@ -182,18 +182,3 @@ impl Source for MemorySource {
         Ok(())
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Error {
-    pub fn request(field: &'static str, reason: impl Into<String>) -> Self {
-        Self::invalid_request(field, reason)
-    }
-}
-
-#[doc(hidden)]
-impl MemorySource {
-    pub fn of_log(leaves: impl IntoIterator<Item = Leaf>) -> Self {
-        Self::from_log(leaves)
-    }
-}

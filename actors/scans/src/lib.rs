@@ -8,6 +8,7 @@
 //! - [`originals`] turns the files of one record into evidence for each of its containers.
 //! - [`projection`] inserts synthetic threats into real scans, and [`practice`] builds exercises from them.
 
+mod compat;
 mod device_file;
 mod evidence;
 mod fingerprint;
@@ -26,6 +27,5 @@ pub mod upload;
 
 pub use evidence::{evidence_from_trajectory, sensor_evidence, with_sample_numbers};
 
-// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{evidence_from_trajectory as evidence_of, with_sample_numbers as numbered};
+pub use compat::*;

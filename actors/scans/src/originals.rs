@@ -487,12 +487,5 @@ impl ScanSubject<'_> {
 #[doc(hidden)]
 pub use self::{ScanSubject as Subject, SensorResult as Measured};
 
-#[doc(hidden)]
-impl Originals {
-    pub fn forget_order(&mut self) {
-        self.set_order_unknown()
-    }
-}
-
 #[cfg(test)]
 mod tests;

@@ -269,25 +269,3 @@ fn reference_levels(energy: &EnergyImage, row: usize) -> (f64, f64) {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{ProjectedScan as Projected, interpret_strips as read};
-
-#[doc(hidden)]
-impl<'a> Canvas<'a> {
-    pub fn of(strips: &'a [ImageStrip], interpreter: &RadiographyInterpreter, manifest: &Manifest) -> Option<Self> {
-        Self::from_scan(strips, interpreter, manifest)
-    }
-    pub fn place(&self, rng: &mut SeededRng) -> (f64, f64) {
-        self.random_position(rng)
-    }
-    pub fn place_in_load(&self, rng: &mut SeededRng) -> (f64, f64) {
-        self.random_position_in_load(rng)
-    }
-    pub fn add(
-        &self,
-        strips: &mut [ImageStrip],
-        shape: Shape,
-        (centre_x, centre_y): (f64, f64),
-        rng: &mut SeededRng,
-    ) -> Option<Imprint> {
-        self.add_object(strips, shape, (centre_x, centre_y), rng)
-    }
-}

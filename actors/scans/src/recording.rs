@@ -243,14 +243,6 @@ fn add_counts(sum: &mut DetectorCounts, other: &DetectorCounts) {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Recording {
-    pub fn against(self, background: Background) -> Result<Self, RecordingError> {
-        self.with_background(background)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::path::Path;

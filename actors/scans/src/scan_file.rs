@@ -501,11 +501,3 @@ fn estimate_air_level(pixels: &[u16]) -> u16 {
         .sum();
     level_at_rank(air_pixel_count / 2).max(1) as u16
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Scan {
-    pub fn in_strips(&self, [left, top, right, bottom]: [u32; 4], column_um: u32) -> Option<[u32; 4]> {
-        self.to_strip_coordinates([left, top, right, bottom], column_um)
-    }
-}

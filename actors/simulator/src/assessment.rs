@@ -85,10 +85,3 @@ impl Assessment {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::MissedThreat as Missed;
-
-#[doc(hidden)]
-impl Assessment {
-    pub fn of(plan: &PortPlan, tier_of: impl Fn(&EquipmentId) -> Option<Tier>) -> Self {
-        Self::from_decisions(plan, tier_of)
-    }
-}

@@ -24,6 +24,7 @@
 
 pub mod arrivals;
 pub mod assessment;
+mod compat;
 pub mod goods;
 pub mod noise;
 pub mod number;
@@ -41,9 +42,5 @@ pub use sensors::{CargoModel, ExportedImage, HiddenObject, PixelBox, ScanConditi
 pub use truck::{SAMPLE_PERIOD_MS, Truck};
 pub use truth::{ConcealedItem, GroundTruth, RadiationSource, Shielding, SourceKind};
 
-// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{
-    CargoModel as Cargo, ConcealedItem as Concealed, ExportedImage as Export, GroundTruth as Truth,
-    ScanCondition as Condition, SensorSet as Outfit,
-};
+pub use compat::*;

@@ -149,19 +149,6 @@ impl SeededRng {
 #[doc(hidden)]
 pub use self::SeededRng as Noise;
 
-#[doc(hidden)]
-impl SeededRng {
-    pub fn of_reading(seed: u64, equipment: &EquipmentId, modality: Modality, sample: SampleNo) -> Self {
-        Self::for_reading(seed, equipment, modality, sample)
-    }
-    pub fn of_pass(seed: u64, equipment: &EquipmentId, modality: Modality) -> Self {
-        Self::for_pass(seed, equipment, modality)
-    }
-    pub fn spread(&mut self, low: f64, high: f64) -> f64 {
-        self.log_uniform(low, high)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -490,14 +490,3 @@ fn build_manifest(rng: &mut SeededRng, cargo: CargoCategory, size: &ContainerSiz
         ..Manifest::default()
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Visit {
-    pub fn announcement_from(&self, start: Timestamp) -> Announcement {
-        self.announcement_for_start(start)
-    }
-    pub fn importance(&self, sampled: &PortOptions, target: &PortOptions) -> f64 {
-        self.importance_weight(sampled, target)
-    }
-}

@@ -399,10 +399,3 @@ fn round_to_whole_kg(mass_g: f64) -> u64 {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{ConcealedItem as Concealed, GroundTruth as Truth};
-
-#[doc(hidden)]
-impl GroundTruth {
-    pub fn is_honest(&self) -> bool {
-        self.is_compliant()
-    }
-}

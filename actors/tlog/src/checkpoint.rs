@@ -91,11 +91,3 @@ impl FromStr for SignedCheckpoint {
         Ok(Self { checkpoint, note })
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl SignedCheckpoint {
-    pub fn add(&mut self, signature: Signature) {
-        self.add_cosignature(signature)
-    }
-}

@@ -116,11 +116,3 @@ impl FromStr for VerifierKey {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl VerifierKey {
-    pub fn public(&self) -> [u8; 32] {
-        self.public_key()
-    }
-}

@@ -6,6 +6,7 @@
 //! Each text format is parsed with `FromStr` and written with `Display`. The crate does no I/O.
 
 mod checkpoint;
+mod compat;
 mod error;
 mod key;
 mod note;
@@ -26,6 +27,5 @@ pub use receipt::{ConsistencyProof, Receipt};
 pub use rotation::{Endorsement, KeyChain};
 pub use trust::{TrustedKeys, VerifiedSigners};
 
-// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{TrustedKeys as Trust, VerifiedSigners as Verified};
+pub use compat::*;

@@ -201,11 +201,3 @@ impl fmt::Debug for Signer {
         write!(f, "Signer({})", self.verifier().label())
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Signature {
-    pub fn names(&self, key: &VerifierKey) -> bool {
-        self.matches_key(key)
-    }
-}

@@ -101,11 +101,3 @@ impl FromStr for KeyChain {
         endorsements.collect::<Result<_, _>>().map(Self)
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl KeyChain {
-    pub fn follow(&self, trusted: &VerifierKey) -> Result<Vec<VerifierKey>, Error> {
-        self.keys_trusted_from(trusted)
-    }
-}

@@ -188,18 +188,3 @@ impl Tiler {
         root.unwrap_or_else(|| root_of([]))
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Tile {
-    pub fn partial(size: u64) -> Vec<Self> {
-        Self::partial_tiles(size)
-    }
-}
-
-#[doc(hidden)]
-impl Tiler {
-    pub fn partial(&self) -> Vec<(Tile, Vec<u8>)> {
-        self.partial_tiles()
-    }
-}

@@ -86,11 +86,3 @@ impl Field {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Field {
-    pub fn can_hold(self, value: &str, listed: &Identifier, is_local: bool) -> bool {
-        self.can_match_identifier(value, listed, is_local)
-    }
-}

@@ -15,6 +15,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+mod compat;
 mod curve;
 mod error;
 mod evaluate;
@@ -40,6 +41,5 @@ pub use matching::{DEFAULT_THRESHOLD, MATCHER_VERSION, MAX_SCORE_IN_TEXT, NameMa
 pub use memory::{memory_to_index, memory_to_read};
 pub use read::{read_list, read_lists, read_stored_lists};
 
-// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::MIN_LOCAL_ID_DIGITS as LOCAL_DIGITS;
+pub use compat::*;

@@ -390,11 +390,3 @@ pub fn suspicious_shrinkage(old: &[Watchlist], new: &[Watchlist]) -> Option<Shri
                 .or_else(|| compare("identifiers", Watchlist::identifier_count))
         })
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Entry {
-    pub fn caption(&self) -> &str {
-        self.display_name()
-    }
-}

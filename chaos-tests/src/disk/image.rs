@@ -454,23 +454,6 @@ impl Content {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Image {
-    pub fn lie(&mut self, ignore: bool) {
-        self.set_ignore_syncs(ignore)
-    }
-    pub fn names(&self, dir: Ino) -> Result<Vec<(OsString, Stat)>> {
-        self.read_dir(dir)
-    }
-    pub fn takes_pages(&self, ino: Ino, offset: u64, length: usize) -> Result<bool> {
-        self.needs_new_pages(ino, offset, length)
-    }
-    pub fn sync_folder(&mut self, ino: Ino) -> Result<()> {
-        self.sync_dir(ino)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]

@@ -120,16 +120,3 @@ impl Drop for FaultyDisk {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{DiskFault as Trouble, FaultCounts as Met, FaultyDisk as PowerDisk, missing_prerequisite as unusable};
-
-#[doc(hidden)]
-impl FaultyDisk {
-    pub fn lie(&self, ignore: bool) {
-        self.set_ignore_syncs(ignore)
-    }
-    pub fn trouble(&self, trouble: DiskFault) {
-        self.set_fault(trouble)
-    }
-    pub fn met(&self) -> FaultCounts {
-        self.fault_counts()
-    }
-}

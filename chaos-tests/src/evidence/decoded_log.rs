@@ -249,18 +249,3 @@ fn recompute_selection(before: &Ledger, leaf: &Leaf) -> Option<Event> {
         .selection_for(ledger.inspection(*inspection)?, &selection.inputs())
         .ok()?
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl DecodedLog {
-    pub fn of(evidence: &Evidence) -> Self {
-        Self::from_evidence(evidence)
-    }
-}
-
-#[doc(hidden)]
-impl LogReplay {
-    pub fn of(log: &DecodedLog) -> Self {
-        Self::from_log(log)
-    }
-}

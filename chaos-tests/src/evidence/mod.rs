@@ -243,11 +243,3 @@ async fn fetch_leaf(node: Channel, entry: u64, timeout: Duration) -> anyhow::Res
 pub(crate) fn parse_digest(bytes: &[u8]) -> Option<Digest> {
     bytes.try_into().ok().map(Digest)
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Evidence {
-    pub fn count_loads(&mut self, max_devices: u64, max_actors: u64) {
-        self.record_load_metrics(max_devices, max_actors)
-    }
-}

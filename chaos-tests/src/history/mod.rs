@@ -198,17 +198,3 @@ impl History {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{DEADLINE_GRACE as GRACE, EventGap as Hole, SensorFault as Misdeed, SensorFaultEvent as Wrong};
-
-#[doc(hidden)]
-impl SensorFault {
-    pub fn can_spoil_all(self) -> bool {
-        self.can_invalidate_pass()
-    }
-}
-
-#[doc(hidden)]
-impl History {
-    pub fn applied_after(&self, moment: Duration) -> Option<Duration> {
-        self.first_write_applied_after(moment)
-    }
-}

@@ -117,23 +117,3 @@ impl Recorder {
         self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Recorder {
-    pub fn answer(&self, index: usize, outcome: CallOutcome) {
-        self.complete(index, outcome)
-    }
-    pub fn order(&self, order: BarrierOrder) {
-        self.record_barrier_order(order)
-    }
-    pub fn wrong(&self, wrong: SensorFaultEvent) {
-        self.record_sensor_fault(wrong)
-    }
-    pub fn hole(&self, hole: EventGap) {
-        self.record_gap(hole)
-    }
-    pub fn look<T>(&self, look: impl FnOnce(&History) -> T) -> T {
-        self.with_history(look)
-    }
-}

@@ -241,14 +241,3 @@ impl Request {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Request {
-    pub fn writes(&self) -> bool {
-        self.is_write()
-    }
-    pub fn applied(&self, response: &[u8]) -> Option<pb::Applied> {
-        self.decode_applied(response)
-    }
-}

@@ -378,16 +378,6 @@ fn filter_rules(
 #[doc(hidden)]
 pub use self::{ActiveFault as Active, FaultInjector as Arena, NodeRoles as Scene, RevertedFault as Ended};
 
-#[doc(hidden)]
-impl FaultInjector {
-    pub async fn scene(&self) -> anyhow::Result<NodeRoles> {
-        self.roles().await
-    }
-    pub async fn reverted(&self, ended: &RevertedFault) -> anyhow::Result<String> {
-        self.verify_reverted(ended).await
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]

@@ -228,37 +228,6 @@ impl Fault {
 #[doc(hidden)]
 pub use self::FaultTarget as Part;
 
-#[doc(hidden)]
-impl Fault {
-    pub fn about(self) -> &'static str {
-        self.description()
-    }
-    pub fn of_name(name: &str) -> Result<Self, String> {
-        Self::from_name(name)
-    }
-    pub fn part(self) -> FaultTarget {
-        self.target()
-    }
-    pub fn no_quorum(self) -> bool {
-        self.breaks_quorum()
-    }
-    pub fn silences(self) -> bool {
-        self.blocks_acknowledgements()
-    }
-    pub fn comes_first(self) -> bool {
-        self.must_be_injected_first()
-    }
-    pub fn goes_with(self, other: Self) -> bool {
-        self.is_compatible_with(other)
-    }
-    pub fn unusable(self) -> Option<String> {
-        self.missing_prerequisite()
-    }
-    pub fn lasts_ms(self) -> Range<u64> {
-        self.duration_range_ms()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]

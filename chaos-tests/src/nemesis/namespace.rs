@@ -170,16 +170,6 @@ async fn run_tool(namespace: Option<&Path>, program: &[&str], input: &str) -> an
 #[doc(hidden)]
 pub use self::client_address as clients;
 
-#[doc(hidden)]
-impl Network {
-    pub async fn make(dir: &Path, nodes: u64) -> anyhow::Result<Self> {
-        Self::create(dir, nodes).await
-    }
-    pub fn seats(&self) -> &BTreeMap<u64, NetworkLocation> {
-        self.locations()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]

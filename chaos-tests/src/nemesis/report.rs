@@ -277,20 +277,6 @@ fn summarize_fault(fault: Fault, steps: &[StepReport]) -> Option<FaultSummary> {
 #[doc(hidden)]
 pub use self::{FaultReport as Done, FaultSummary as Row, WriteCounts as Tally};
 
-#[doc(hidden)]
-impl WriteCounts {
-    pub fn of(journal: &WriteJournal, from: u64) -> Self {
-        Self::from_journal(journal, from)
-    }
-}
-
-#[doc(hidden)]
-impl Proof {
-    pub fn holds(&self) -> bool {
-        self.is_proven()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]

@@ -177,20 +177,6 @@ impl Traffic {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Traffic {
-    pub fn had_no_quorum(&mut self, since: Duration) {
-        self.record_quorum_outage(since)
-    }
-    pub fn healed(&mut self) {
-        self.record_healed()
-    }
-    pub async fn judge(&mut self, cluster: &mut Cluster, timeout: Duration) -> anyhow::Result<Vec<String>> {
-        self.finish_and_check(cluster, timeout).await
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]

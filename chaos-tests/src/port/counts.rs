@@ -63,14 +63,3 @@ impl Counts {
         *self.events.entry(name.to_owned()).or_default() += 1;
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Counts {
-    pub fn of(&self, kind: &str) -> u64 {
-        self.calls_of_kind(kind)
-    }
-    pub fn answers(&self, kind: &str, outcome: &str) -> u64 {
-        self.calls_with_outcome(kind, outcome)
-    }
-}

@@ -249,22 +249,6 @@ impl Port {
 #[doc(hidden)]
 pub use self::is_final_refusal as is_final;
 
-#[doc(hidden)]
-impl Port {
-    pub fn calm(&self) {
-        self.wind_down()
-    }
-    pub fn operators(&self, enabled: bool) {
-        self.set_operators_enabled(enabled)
-    }
-    pub fn open(&self) -> Vec<u64> {
-        self.open_inspections()
-    }
-    pub async fn open_cases(&self) -> Vec<String> {
-        self.describe_open_inspections().await
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may panic")]

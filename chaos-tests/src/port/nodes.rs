@@ -48,11 +48,3 @@ impl Nodes {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Nodes {
-    pub fn any(&self, rng: &mut impl Rng) -> Option<(u64, Channel)> {
-        self.choose_random(rng)
-    }
-}

@@ -187,14 +187,6 @@ impl PortOptions {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl PortOptions {
-    pub fn drawn(seed: u64) -> Self {
-        Self::from_seed(seed)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -74,11 +74,3 @@ impl Outcome {
         names
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Outcome {
-    pub fn broken(&self) -> Vec<&str> {
-        self.violated_invariants()
-    }
-}

@@ -145,17 +145,3 @@ impl Simulator {
         command
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Simulator {
-    pub fn at(program: &Path, timeout: Duration) -> Self {
-        Self::from_path(program, timeout)
-    }
-    pub async fn kinds(&self) -> anyhow::Result<Vec<FaultKind>> {
-        self.fault_kinds().await
-    }
-    pub async fn places(&self) -> anyhow::Result<Vec<String>> {
-        self.coverage_points().await
-    }
-}

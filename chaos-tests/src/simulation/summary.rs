@@ -249,17 +249,6 @@ impl Summary {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Summary {
-    pub fn unproven(&self) -> Vec<&str> {
-        self.untested_faults()
-    }
-    pub fn unreached(&self) -> Vec<&str> {
-        self.unreached_points()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

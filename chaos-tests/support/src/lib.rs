@@ -7,6 +7,7 @@
 //! with that prefix.
 
 mod budget;
+mod compat;
 mod outside_data;
 mod reference;
 mod skip;
@@ -16,6 +17,5 @@ pub use outside_data::read_external_xz;
 pub use reference::ReferencePage;
 pub use skip::Missing;
 
-// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::read_external_xz as outside_xz;
+pub use compat::*;

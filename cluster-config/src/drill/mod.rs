@@ -276,11 +276,3 @@ pub const SHIPPED_DRILLS: &[&str] = shipped![
     "detector-replaying",
     "detector-flooding",
 ];
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl FaultAction {
-    pub fn takes_away(self) -> bool {
-        self.makes_unavailable()
-    }
-}

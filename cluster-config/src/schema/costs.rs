@@ -109,14 +109,6 @@ impl CostsSection {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl CostsSection {
-    pub fn sensor_hours(&self) -> Vec<(Modality, f64)> {
-        self.sensor_hourly_rates()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

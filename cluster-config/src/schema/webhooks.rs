@@ -108,14 +108,6 @@ impl WebhooksShape {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl WebhooksSection {
-    pub fn destination(&self, text: &str) -> Result<Url, String> {
-        self.validate_destination(text)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

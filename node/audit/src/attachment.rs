@@ -176,18 +176,3 @@ pub(crate) fn extension(content: &[u8]) -> &'static str {
         Err(_) => "bin",
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl AttachmentKind {
-    pub fn is_in(self, manifest: &PackManifest) -> bool {
-        self.is_included_in(manifest)
-    }
-}
-
-#[doc(hidden)]
-impl Attachment {
-    pub fn of(event: &Event) -> Vec<Self> {
-        Self::referenced_by(event)
-    }
-}

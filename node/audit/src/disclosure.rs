@@ -221,17 +221,6 @@ impl ConfigurationSelector {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl ConfigurationSelector {
-    pub fn offer(&mut self, entry: u64, leaf: &Leaf) {
-        self.consider_entry(entry, leaf)
-    }
-    pub fn entries(self) -> BTreeSet<u64> {
-        self.into_selected_entries()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

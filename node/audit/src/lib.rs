@@ -9,6 +9,7 @@
 mod attachment;
 mod case;
 mod checker;
+mod compat;
 mod disclosure;
 mod gateways;
 mod layout;
@@ -30,10 +31,5 @@ pub use report::{FileCount, Problem, Report, Tally};
 pub use verify::verify;
 pub use writer::Writer;
 
-// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{
-    AttachmentContent as Content, AttachmentKind as Kind, ConfigurationSelector as Configuration,
-    OmissionReason as Omission, PackManifest as Manifest, SUMMARY_FILE as SUMMARY, belongs_to_case as is_of_case,
-    mentions_other_container as names_other_container,
-};
+pub use compat::*;

@@ -172,11 +172,3 @@ fn read(directory: &Path, name: &str, limit: u64) -> Result<Option<Vec<u8>>, Str
     file.take(limit).read_to_end(&mut bytes).map_err(unreadable)?;
     Ok(Some(bytes))
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Pack {
-    pub fn content(&self, attachment: Attachment) -> Result<AttachmentContent, String> {
-        self.read_attachment(attachment)
-    }
-}

@@ -146,17 +146,3 @@ impl Writer {
         written.map_err(|error| FileError::new(&self.path().join(name), error))
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Writer {
-    pub fn entry(&self, leaf: &[u8], receipt: &Receipt) -> Result<(), FileError> {
-        self.add_case_entry(leaf, receipt)
-    }
-    pub fn consistency(&self, proof: &ConsistencyProof) -> Result<(), FileError> {
-        self.add_consistency_proof(proof)
-    }
-    pub fn has(&self, attachment: Attachment) -> bool {
-        self.has_attachment(attachment)
-    }
-}

@@ -553,18 +553,3 @@ fn parse_rate(text: &str) -> Result<f64, String> {
         _ => Err("expected a number per second, from 0.1 to 10000000".to_owned()),
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl ComparisonArgs {
-    pub fn systems(&self) -> u64 {
-        self.system_count()
-    }
-}
-
-#[doc(hidden)]
-impl ReadConsistency {
-    pub fn word(self) -> &'static str {
-        self.as_str()
-    }
-}

@@ -10,6 +10,7 @@ mod audit;
 mod body;
 mod ceiling;
 mod commit;
+mod compat;
 mod cpu;
 mod cpu_meter;
 mod disk;

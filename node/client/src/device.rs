@@ -261,52 +261,6 @@ impl Attachment {
 #[doc(hidden)]
 pub use self::{LaneSender as ToLane, ReadingSigner as Author, SendPermit as Room};
 
-#[doc(hidden)]
-impl ReadingSigner {
-    pub fn reading(
-        &self,
-        content: ReadingContent,
-        captured_at: Timestamp,
-        pass: Option<(InspectionNo, PassNo)>,
-        equipment: Option<&EquipmentId>,
-        sample: SampleNo,
-    ) -> SignedReading {
-        self.sign_next_reading(content, captured_at, pass, equipment, sample)
-    }
-}
-
-#[doc(hidden)]
-impl LaneSender {
-    pub async fn say(&self, message: FromDevice) -> bool {
-        self.send(message).await
-    }
-    pub async fn room(&self) -> Option<SendPermit<'_>> {
-        self.reserve().await
-    }
-}
-
-#[doc(hidden)]
-impl SendPermit<'_> {
-    pub fn say(self, message: FromDevice) {
-        self.send(message)
-    }
-}
-
-#[doc(hidden)]
-impl Attachment {
-    pub async fn open_at_home(
-        seed_node: Channel,
-        connect_owner: impl Fn(&LaneOwner) -> Channel,
-        hello: Hello,
-        capacity: usize,
-    ) -> Result<Self, Status> {
-        Self::open_at_owner(seed_node, connect_owner, hello, capacity).await
-    }
-    pub fn to_lane(&self) -> LaneSender {
-        self.sender()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use ed25519_dalek::{Signature, VerifyingKey};

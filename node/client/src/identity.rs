@@ -189,13 +189,6 @@ pub use self::{
     set_credentials as identify,
 };
 
-#[doc(hidden)]
-impl Credentials {
-    pub fn read_with(path: &Path, rules: Vec<NameRule>) -> Result<Self, FileError> {
-        Self::read_with_rules(path, rules)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use portcullis_identity::authority::{Authority, write_secret};

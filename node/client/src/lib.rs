@@ -15,6 +15,7 @@
 
 pub mod call;
 pub mod channel;
+mod compat;
 pub mod device;
 pub mod identity;
 pub mod loopback;
@@ -25,6 +26,5 @@ pub use call::call;
 pub use channel::{channel, request_with_timeout};
 pub use portcullis_transfer::{Activity, PacedChannel};
 
-// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::request_with_timeout as within;
+pub use compat::*;

@@ -292,22 +292,6 @@ pub use self::{
     write_retry_delay as write_again_after,
 };
 
-#[doc(hidden)]
-impl FailoverClient {
-    pub fn only(self, cluster: ClusterId) -> Self {
-        self.pin_to_cluster(cluster)
-    }
-    pub fn request<M>(&self, message: M) -> Request<M> {
-        self.stream_request(message)
-    }
-    pub async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, CallError> {
-        self.call(request).await
-    }
-    pub async fn ask_with<R: Call>(&self, request: &R, attempt: TimeoutSplit) -> Result<R::Answer, CallError> {
-        self.call_with_split(request, attempt).await
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::{AtomicU32, Ordering};

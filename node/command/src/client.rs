@@ -187,28 +187,6 @@ pub fn is_stream_retryable(status: &Status) -> bool {
 #[doc(hidden)]
 pub use self::is_stream_retryable as stream_may_go_on;
 
-#[doc(hidden)]
-impl Cluster {
-    pub fn only(self, cluster: ClusterId) -> Self {
-        self.pin_to_cluster(cluster)
-    }
-    pub fn request<M>(&self, message: M) -> Request<M> {
-        self.stream_request(message)
-    }
-    pub fn size(&self) -> usize {
-        self.endpoint_count()
-    }
-    pub async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, Failure> {
-        self.call(request).await
-    }
-    pub async fn ask_if_supported<R: Call>(&self, request: &R) -> Result<Option<R::Answer>, Failure> {
-        self.call_if_supported(request).await
-    }
-    pub async fn ask_with<R: Call>(&self, request: &R, attempt: TimeoutSplit) -> Result<R::Answer, Failure> {
-        self.call_with_split(request, attempt).await
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

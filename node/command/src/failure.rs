@@ -294,26 +294,6 @@ pub use self::{
     sanitize_text as plain,
 };
 
-#[doc(hidden)]
-impl Failure {
-    pub fn field(self, field: impl Into<String>) -> Self {
-        self.with_field(field)
-    }
-    pub fn next(self, next: impl Into<String>) -> Self {
-        self.with_hint(next)
-    }
-    pub fn of_status(status: &Status, call_kind: CallKind<'_>) -> Self {
-        Self::from_status(status, call_kind)
-    }
-}
-
-#[doc(hidden)]
-impl StatusDetails {
-    pub fn of(status: &Status, call_kind: CallKind<'_>) -> Self {
-        Self::from_status(status, call_kind)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::HashMap;

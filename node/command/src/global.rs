@@ -105,11 +105,3 @@ pub fn print_document(
         .print_document(json, text)
         .map_err(|failure| anyhow::anyhow!("{failure}"))
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl GlobalOptions {
-    pub fn node_rules(&self) -> Vec<portcullis_identity::NameRule> {
-        self.node_name_rules()
-    }
-}

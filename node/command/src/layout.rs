@@ -405,32 +405,6 @@ pub fn short_digest(digest: &[u8]) -> String {
 #[doc(hidden)]
 pub use self::short_digest as short;
 
-#[doc(hidden)]
-impl<'a> Column<'a> {
-    pub const fn number(self) -> Self {
-        self.numeric()
-    }
-    pub const fn prose(self) -> Self {
-        self.wrapping()
-    }
-}
-
-#[doc(hidden)]
-impl Layout {
-    pub fn on_day_of(self, ms: u64) -> Self {
-        self.with_implied_date(ms)
-    }
-    pub fn time(self, ms: u64) -> String {
-        self.format_time(ms)
-    }
-    pub fn facts(self, facts: &[(&str, String)]) -> String {
-        self.key_values(facts)
-    }
-    pub fn line(self, text: &str) -> String {
-        self.truncate_line(text)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

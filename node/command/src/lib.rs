@@ -13,6 +13,7 @@
 //! | [`time`], [`duration`] | formats and parses UTC timestamps and durations |
 
 pub mod client;
+mod compat;
 pub mod csv;
 pub mod duration;
 pub mod failure;

@@ -189,38 +189,6 @@ pub fn print_stderr(text: impl AsRef<str>) {
 #[doc(hidden)]
 pub use self::{default_format as usual, print_stderr as remark};
 
-#[doc(hidden)]
-impl Output {
-    pub fn document(
-        &mut self,
-        json: impl FnOnce() -> Value,
-        text: impl FnOnce(Layout) -> String,
-    ) -> Result<(), Failure> {
-        self.print_document(json, text)
-    }
-    pub fn element(
-        &mut self,
-        json: impl FnOnce() -> Value,
-        text: impl FnOnce(Layout) -> String,
-    ) -> Result<(), Failure> {
-        self.print_stream_item(json, text)
-    }
-    pub fn file(&mut self, json: impl FnOnce() -> Value, text: &str) -> Result<(), Failure> {
-        self.print_file(json, text)
-    }
-    pub fn file_or_table(
-        &mut self,
-        json: impl FnOnce() -> Value,
-        text: &str,
-        table: impl FnOnce(Layout) -> String,
-    ) -> Result<(), Failure> {
-        self.print_file_or_table(json, text, table)
-    }
-    pub fn verbatim(&mut self, text: &str) -> Result<(), Failure> {
-        self.print_verbatim(text)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

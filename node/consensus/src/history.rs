@@ -419,30 +419,3 @@ impl StoredReadings {
         self.0.get(digest)
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl HistoryWriter {
-    pub fn continuing(settings: &Settings, reader: &HistoryReader) -> Result<Self, HistoryError> {
-        Self::continue_from(settings, reader)
-    }
-}
-
-#[doc(hidden)]
-impl HistoryReader {
-    pub fn is_of_newest_snapshot(&self) -> bool {
-        self.uses_newest_snapshot()
-    }
-    pub fn bundles(&self) -> u64 {
-        self.bundle_count()
-    }
-    pub fn verified_bundle(&self, number: u64) -> Result<String, HistoryError> {
-        self.verified_bundle_path(number)
-    }
-    pub fn mentions_in(&self, entries: Range<u64>) -> impl Iterator<Item = Result<ReadingEvent, HistoryError>> + '_ {
-        self.reading_refs_in(entries)
-    }
-    pub fn readings(&self) -> Result<ReferencedReadings, HistoryError> {
-        self.referenced_readings()
-    }
-}

@@ -35,6 +35,7 @@
 pub mod bench_support;
 mod blobs;
 mod catch_up;
+mod compat;
 mod consensus;
 mod decision_log;
 mod errors;
@@ -82,16 +83,10 @@ pub use storage::data_folder::{DataFolderError, FORMAT, data_folder_owner};
 pub use storage::disk::{Disk, DiskFile, Lock, RandomAccess, StdDisk};
 pub use storage::incarnation::incarnation_of;
 
+#[doc(hidden)]
+pub use compat::*;
+
 /// The former path of [`simulated_storage`].
 pub mod model {
     pub use super::simulated_storage::*;
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{
-    LogCoverage as Holding, MAX_BLOB_BYTES as BLOB_BYTES, MAX_MESSAGE_BYTES as MESSAGE_BYTES,
-    NotAppliedReason as Reason, QueuePermit as Room, ReadingReplicationStatus as Copies,
-    ReferencedReadings as NamedReadings, RootComparison as Agreement, StoreOpener as OpenStore,
-    data_folder_owner as owner_of, tuned_endpoint as tuned,
-};

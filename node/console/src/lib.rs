@@ -51,6 +51,7 @@ mod changes;
 mod charts;
 mod cluster;
 mod compare;
+mod compat;
 mod controls;
 mod countries;
 mod decision;
@@ -115,6 +116,9 @@ pub use decision::reason_contradiction;
 pub use gate::resolvable_by;
 pub use report::{CaseRecord, ScreeningReport, standalone_page};
 pub use reports::{csv_field, report_cell_text, report_csv, report_html, report_json};
+
+#[doc(hidden)]
+pub use compat::*;
 
 /// The node's API services, which the console calls.
 pub type Backend = BoxCloneSyncService<Request<Body>, Response<Body>, Infallible>;
@@ -207,7 +211,3 @@ fn static_files() -> Router {
         .route("/proof.js", script(include_str!("../assets/proof.js")))
         .route("/decide.js", script(include_str!("../assets/decide.js")))
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{ScreeningReport as Report, resolvable_by as closed_by, router as pages};

@@ -121,16 +121,3 @@ impl AnonymousClient {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::AnonymousClient as Visitor;
-
-#[doc(hidden)]
-impl AnonymousClient {
-    pub fn believing(authorities: &Path) -> Result<Self, FileError> {
-        Self::from_ca_file(authorities)
-    }
-    pub fn presenting(files: &IdentityFiles) -> Result<Self, FileError> {
-        Self::with_certificate(files)
-    }
-    pub fn presenting_with_saved_lists(files: &IdentityFiles, saved: Option<&Path>) -> Result<Self, FileError> {
-        Self::with_certificate_and_saved_crls(files, saved)
-    }
-}

@@ -525,10 +525,3 @@ pub fn write_secret_bytes(path: &Path, content: &[u8]) -> Result<(), FileError> 
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{CRL_FILE as REVOKED, IssuanceRecord as Record, IssuedCertificate as Issued, replace_secret as replace};
-
-#[doc(hidden)]
-impl Authority {
-    pub fn found(folder: &Path, domain: &str) -> Result<Self, FileError> {
-        Self::init(folder, domain)
-    }
-}

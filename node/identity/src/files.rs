@@ -279,13 +279,6 @@ pub(crate) fn check_key_permissions(path: &Path) -> Result<(), FileError> {
 #[doc(hidden)]
 pub use self::IdentityFiles as Files;
 
-#[doc(hidden)]
-impl IdentityFiles {
-    pub fn one(path: impl Into<PathBuf>) -> Self {
-        Self::from_bundle(path)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

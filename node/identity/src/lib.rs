@@ -22,6 +22,7 @@
 
 pub mod anonymous_client;
 pub mod authority;
+mod compat;
 mod constraints;
 pub mod files;
 pub mod names;
@@ -39,13 +40,10 @@ pub use names::NameRule;
 pub use tls::{ExpectedPeer, Identity, read_name_and_expiry};
 pub use validity::Validity;
 
+#[doc(hidden)]
+pub use compat::*;
+
 /// The former path of [`anonymous_client`].
 pub mod visitor {
     pub use super::anonymous_client::*;
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{
-    AnonymousClient as Visitor, ExpectedPeer as Expected, IdentityFiles as Files, read_name_and_expiry as describe,
-};

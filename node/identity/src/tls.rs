@@ -624,55 +624,6 @@ pub use self::{
     ExpectedPeer as Expected, UNMAPPED_NODE_ERROR_PREFIX as UNNAMED_NODE, read_name_and_expiry as describe,
 };
 
-#[doc(hidden)]
-impl Identity {
-    pub fn read_with_saved_lists(
-        files: IdentityFiles,
-        rules: Vec<NameRule>,
-        saved_crls: Option<&Path>,
-    ) -> Result<Self, FileError> {
-        Self::read_with_saved_crls(files, rules, saved_crls)
-    }
-    pub fn reread(&self) -> Result<bool, FileError> {
-        self.reload()
-    }
-    pub fn authority(&self) -> Vec<u8> {
-        self.ca_certificate()
-    }
-    pub fn save_lists(&self, path: &Path) -> Result<(), FileError> {
-        self.save_crls(path)
-    }
-    pub fn list_problem(&self) -> Option<FileError> {
-        self.crl_problem()
-    }
-    pub fn lists_issued(&self) -> Option<SystemTime> {
-        self.crl_issued_at()
-    }
-    pub fn ends(&self) -> SystemTime {
-        self.expires_at()
-    }
-    pub fn ends_soon(&self) -> Option<Duration> {
-        self.expires_soon()
-    }
-    pub fn lists_due(&self) -> Option<SystemTime> {
-        self.crl_next_update()
-    }
-    pub fn clients(&self) -> Vec<(Name, Validity)> {
-        self.client_validities()
-    }
-    pub fn revocation<S>(&self, stream: &server::TlsStream<S>) -> Pin<Box<dyn Future<Output = ()> + Send>> {
-        self.wait_for_revocation(stream)
-    }
-    pub async fn dial_too_late(
-        &self,
-        host: &str,
-        port: u16,
-        expected: ExpectedPeer,
-    ) -> io::Result<ClientStream<TcpStream>> {
-        self.dial_after_expiry(host, port, expected).await
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::future::poll_fn;

@@ -81,14 +81,6 @@ impl Validity {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Validity {
-    pub fn ends_soon(&self) -> Option<Duration> {
-        self.expires_soon()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

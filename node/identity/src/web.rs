@@ -79,13 +79,3 @@ impl WebTlsClient {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::WebTlsClient as Web;
-
-#[doc(hidden)]
-impl WebTlsClient {
-    pub fn believing(authorities: Option<&Path>) -> Result<Self, FileError> {
-        Self::with_trust_roots(authorities)
-    }
-    pub fn speaking_http2(self) -> Self {
-        self.with_http2_alpn()
-    }
-}

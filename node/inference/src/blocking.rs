@@ -76,11 +76,3 @@ impl Drop for BlockingClient {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl BlockingClient {
-    pub fn ready(&self, model: &Model) -> Result<(), Failure> {
-        self.check_model_ready(model)
-    }
-}

@@ -288,14 +288,3 @@ fn root_cause(error: &(dyn Error + 'static)) -> String {
     let causes = std::iter::successors(Some(error), |error| (*error).source());
     causes.last().unwrap_or(error).to_string()
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Client {
-    pub async fn serves(&self, models: &[String]) -> Result<(), Failure> {
-        self.check_server_ready(models).await
-    }
-    pub async fn ready(&self, model: &Model) -> Result<(), Failure> {
-        self.check_model_ready(model).await
-    }
-}

@@ -7,6 +7,7 @@
 
 mod blocking;
 mod client;
+mod compat;
 mod protocol;
 mod tensors;
 #[cfg(test)]
@@ -17,6 +18,5 @@ pub use blocking::BlockingClient;
 pub use client::{Client, Settings, SettingsError};
 pub use tensors::{Tensor, tensors};
 
-// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::BlockingClient as Blocking;
+pub use compat::*;

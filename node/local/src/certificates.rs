@@ -175,17 +175,3 @@ fn context(request_id: &str) -> pb::RequestContext {
         principal: "demo".to_owned(),
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Certificates {
-    pub async fn grant(&self, addresses: &[String]) -> anyhow::Result<()> {
-        self.grant_roles(addresses).await
-    }
-    pub fn operator(&self) -> PathBuf {
-        self.operator_certificate()
-    }
-    pub async fn people(&self, address: &str) -> anyhow::Result<Vec<String>> {
-        self.login_instructions(address).await
-    }
-}

@@ -184,13 +184,3 @@ pub fn key_file(dir: &Path, device: &str) -> PathBuf {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::ClusterSpec as Blueprint;
-
-#[doc(hidden)]
-impl Cluster {
-    pub fn lay_out(spec: &ClusterSpec) -> anyhow::Result<Self> {
-        Self::prepare(spec)
-    }
-    pub fn ended(&mut self) -> anyhow::Result<Vec<u64>> {
-        self.reap_exited()
-    }
-}

@@ -11,6 +11,7 @@
 
 pub mod certificates;
 pub mod cluster;
+mod compat;
 pub mod link;
 pub mod process;
 pub mod simulated_port;

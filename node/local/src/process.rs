@@ -185,23 +185,3 @@ pub async fn stop_all(servers: impl Iterator<Item = &mut Server>) {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Server {
-    pub fn nodes(
-        dir: &Path,
-        cluster: ClusterId,
-        addresses: &BTreeMap<u64, SocketAddr>,
-        overrides: &[String],
-        adjust: impl Fn(&mut NodeConfig),
-    ) -> anyhow::Result<BTreeMap<u64, Self>> {
-        Self::configure_nodes(dir, cluster, addresses, overrides, adjust)
-    }
-    pub fn age(&self) -> Duration {
-        self.uptime()
-    }
-    pub fn ended(&mut self) -> anyhow::Result<Option<ExitStatus>> {
-        self.take_exit_status()
-    }
-}

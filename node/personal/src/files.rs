@@ -171,11 +171,3 @@ impl Iterator for BackupParts {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl BackupParts {
-    pub fn is_name(name: &str) -> bool {
-        Self::is_valid_name(name)
-    }
-}

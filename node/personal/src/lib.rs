@@ -10,6 +10,7 @@
 #![allow(clippy::missing_errors_doc)]
 
 mod cells;
+mod compat;
 mod documents;
 mod error;
 mod files;
@@ -30,6 +31,5 @@ pub use queries::{Cutoffs, HitStatus, LinkedRecord, Trader, Visit};
 pub use record::{CONTENT_MAX, Kind, Lookup, Record, SALT_BYTES};
 pub use store::{Change, Cursor, Store};
 
-// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{BackupParts as Parts, HitStatus as KnownHit, LinkedRecord as Linked};
+pub use compat::*;

@@ -359,20 +359,3 @@ fn load_trader(sql: &mut Statements<'_>, trader_no: i64, max_visits: u32) -> Res
         visits,
     })
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Store {
-    pub fn is_wanted(&self, id: Digest) -> Result<bool, Error> {
-        self.is_missing(id)
-    }
-    pub fn known_hit(&self, name: &str, entry: &str, no: InspectionNo) -> Result<HitStatus, Error> {
-        self.hit_status(name, entry, no)
-    }
-    pub fn search(&self, text: &str, max: u32, max_visits: u32) -> Result<Vec<Trader>, Error> {
-        self.search_traders(text, max, max_visits)
-    }
-    pub fn about(&self, name: &str) -> Result<Vec<LinkedRecord>, Error> {
-        self.records_about(name)
-    }
-}

@@ -229,11 +229,3 @@ impl Record {
         Some((name, entry, &self.bytes[self.bytes.len() - reader.remaining()..]))
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Kind {
-    pub fn of_code(code: u8) -> Option<Self> {
-        Self::from_code(code)
-    }
-}

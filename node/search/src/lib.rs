@@ -14,6 +14,7 @@
 //! | `record` | serialises inspections |
 //! | `terms` | converts inspections and queries to full-text terms |
 
+mod compat;
 mod error;
 mod facts;
 mod index;

@@ -174,36 +174,3 @@ impl Reader<'_> {
         Ok(())
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Reader<'_> {
-    pub fn entries(&self) -> Result<u64, Error> {
-        self.entry_count()
-    }
-    pub fn search_at(
-        &self,
-        terminals: &BTreeSet<TerminalId>,
-        query: &Query,
-        visit: impl FnMut(Inspection) -> bool,
-    ) -> Result<Option<InspectionNo>, Error> {
-        self.search_at_terminals(terminals, query, visit)
-    }
-    pub fn examined(
-        &self,
-        query: &Query,
-        visit: impl FnMut(Inspection) -> bool,
-    ) -> Result<Option<InspectionNo>, Error> {
-        self.search_examined(query, visit)
-    }
-    pub fn reviewed(
-        &self,
-        query: &Query,
-        visit: impl FnMut(Inspection) -> bool,
-    ) -> Result<Option<InspectionNo>, Error> {
-        self.search_reviewed(query, visit)
-    }
-    pub fn imaged(&self, query: &Query, visit: impl FnMut(Inspection) -> bool) -> Result<Option<InspectionNo>, Error> {
-        self.search_imaged(query, visit)
-    }
-}

@@ -60,11 +60,3 @@ impl portcullis_actors::Clock for PortTime {
         PortTime::now(self)
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl PortTime {
-    pub fn by(rate: PortClock, wall: WallClock) -> Self {
-        Self::with_wall_clock(rate, wall)
-    }
-}

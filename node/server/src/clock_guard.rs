@@ -162,13 +162,6 @@ fn compare_without_quorum(peer_offsets_ms: &[i64], distance_from_log: impl Fn(i6
 #[doc(hidden)]
 pub use self::{ClockSample as Shown, ClockStatus as Standing, GuardedClock as Stamps};
 
-#[doc(hidden)]
-impl ClockSample {
-    pub fn ahead_of(&self, unix_ms: u64) -> i64 {
-        self.millis_ahead_of(unix_ms)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::{AtomicU64, Ordering};

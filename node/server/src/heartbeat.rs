@@ -574,28 +574,3 @@ fn fatal_rejection(status: &Status) -> Option<String> {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{HeartbeatSource as Sender, ReceivedHeartbeat as Heard};
-
-#[doc(hidden)]
-impl Heartbeats {
-    pub fn in_touch(&self) -> watch::Receiver<bool> {
-        self.watch_connected()
-    }
-    pub fn heard(&self, node: NodeId) -> Option<ReceivedHeartbeat> {
-        self.last_received(node)
-    }
-    pub fn freshest(&self) -> Option<NodeId> {
-        self.best_successor()
-    }
-    pub fn is_deaf(&self, node: NodeId) -> bool {
-        self.is_send_only(node)
-    }
-    pub fn answers(&self, node: NodeId) -> bool {
-        self.is_responding(node)
-    }
-    pub fn own(&self) -> Heartbeat {
-        self.local_heartbeat()
-    }
-    pub fn voters_that_answer(&self) -> (usize, usize) {
-        self.responding_voters()
-    }
-}

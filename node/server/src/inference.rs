@@ -230,11 +230,3 @@ fn alarm_change(ledger: &Ledger, node: NodeId, problems: &[(Model, Failure)]) ->
         _ => None,
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Inference {
-    pub fn figures(&self) -> [MetricFamily; 3] {
-        self.metrics()
-    }
-}

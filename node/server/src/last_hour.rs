@@ -213,19 +213,6 @@ impl LaneStats {
 #[doc(hidden)]
 pub use self::LastHourStats as LastHour;
 
-#[doc(hidden)]
-impl LastHourStats {
-    pub async fn follow(self, consensus: Consensus, now: Timestamp, stop: CancellationToken) {
-        self.follow_log(consensus, now, stop).await
-    }
-    pub fn scanned(&self, lane: LaneId, now: Timestamp) -> u32 {
-        self.scanned_count(lane, now)
-    }
-    pub fn usual_wait(&self, lanes: &[LaneId], now: Timestamp) -> Option<u64> {
-        self.median_wait_ms(lanes, now)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use portcullis_domain::event::Actor;

@@ -55,6 +55,7 @@ pub mod backup;
 pub mod clock;
 pub mod clock_guard;
 pub mod closed;
+mod compat;
 mod custody;
 mod fairness;
 pub mod heartbeat;

@@ -37,14 +37,6 @@ impl LogThrottle {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl LogThrottle {
-    pub fn now(&self) -> Option<u64> {
-        self.try_acquire()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

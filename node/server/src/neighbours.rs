@@ -124,24 +124,6 @@ impl<T> PerNeighbour<T> {
 #[doc(hidden)]
 pub use self::watch_membership as follow;
 
-#[doc(hidden)]
-impl Neighbours {
-    pub fn told(me: NodeId, members: impl IntoIterator<Item = (NodeId, String)>, voters: Vec<NodeId>) -> Self {
-        Self::from_members(me, members, voters)
-    }
-}
-
-#[doc(hidden)]
-impl<T> PerNeighbour<T> {
-    pub fn follow(
-        &mut self,
-        others: &BTreeMap<NodeId, String>,
-        start: impl FnMut(NodeId, &str, CancellationToken) -> T,
-    ) {
-        self.reconcile(others, start)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -38,10 +38,3 @@ pub enum Authentication {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::Authentication as Proof;
-
-#[doc(hidden)]
-impl Peer {
-    pub fn is_private(&self) -> bool {
-        self.is_secure()
-    }
-}

@@ -369,16 +369,6 @@ impl AsyncWrite for Connection {
 #[doc(hidden)]
 pub use self::{ConsoleFactory as Pages, DiskSpace as Space, DiskSpaceFn as HowFull, no_console as no_pages};
 
-#[doc(hidden)]
-impl Connection {
-    pub fn until(self, abort: BoxFuture<'static, ()>) -> Self {
-        self.abort_on(abort)
-    }
-    pub fn in_place(self, permit: Option<OwnedSemaphorePermit>) -> Self {
-        self.with_permit(permit)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use tokio::io::AsyncReadExt as _;

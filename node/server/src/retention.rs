@@ -410,10 +410,3 @@ async fn retained_readings(consensus: &Consensus, inspection: InspectionNo, fate
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::run_sweeps as watch;
-
-#[doc(hidden)]
-impl Sweep {
-    pub async fn by_age(&mut self) -> Option<Retention> {
-        self.expire_by_age().await
-    }
-}

@@ -136,21 +136,3 @@ fn parse(blinded: &[u8]) -> Result<Vec<BlindedElement<Suite>>, Error> {
     }
     parse_elements("blinded", blinded, BlindedElement::<Suite>::deserialize)
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Secret {
-    pub fn public(&self) -> [u8; 32] {
-        self.public_key()
-    }
-}
-
-#[doc(hidden)]
-impl EditionKey {
-    pub fn public(&self) -> [u8; 32] {
-        self.public_key()
-    }
-    pub fn count(blinded: &[u8]) -> Result<u32, Error> {
-        Self::count_identifiers(blinded)
-    }
-}

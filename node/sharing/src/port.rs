@@ -120,11 +120,3 @@ impl Query {
             .collect()
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl VerifiedEdition {
-    pub fn public(&self) -> [u8; 32] {
-        self.public_key()
-    }
-}

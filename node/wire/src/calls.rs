@@ -251,14 +251,6 @@ pub fn encode_container(container: &CallContainer, inspection: pb::Inspection) -
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl CallPage {
-    pub fn next(&self, listed: &[(CallContainer, &Inspection)]) -> Option<InspectionNo> {
-        self.next_cursor(listed)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use portcullis_domain::routing::VesselCall;

@@ -262,13 +262,6 @@ pub use self::{
     finalize_response as finish, mark_declined as decline, record_outcome as record, record_step_outcome as record_step,
 };
 
-#[doc(hidden)]
-impl Submission {
-    pub fn begin(&self, document: Digest) -> DocumentCommand {
-        self.begin_command(document)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use portcullis_domain::finding::FindingCode;

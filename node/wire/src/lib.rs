@@ -18,6 +18,7 @@ pub mod calls;
 pub mod case_list;
 pub mod casework;
 pub mod cluster;
+mod compat;
 pub mod context;
 pub mod device;
 pub mod document;
@@ -74,9 +75,8 @@ pub mod write;
 
 pub use invalid::InvalidField;
 
-// Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::reading_blob as kept;
+pub use compat::*;
 
 #[cfg(test)]
 mod samples;

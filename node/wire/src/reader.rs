@@ -213,11 +213,3 @@ fn tier_only(conclusion: &pb::Conclusion) -> pb::Conclusion {
         ..Default::default()
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Reader {
-    pub fn covers(&self, terminal: &TerminalId) -> bool {
-        self.covers_terminal(terminal)
-    }
-}

@@ -404,13 +404,6 @@ pub use self::{
     outcome_unknown as unknown,
 };
 
-#[doc(hidden)]
-impl WriteFailure {
-    pub fn again_after(&self) -> Option<Duration> {
-        self.retry_delay()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use portcullis_domain::id::ClusterId;

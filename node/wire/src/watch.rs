@@ -331,26 +331,6 @@ pub fn decode_list(request: pb::ListInspectionsRequest, cluster: ClusterId) -> R
 #[doc(hidden)]
 pub use self::{InvalidQuery as Unusable, PAGE_SIZE_DEFAULT as PAGE_SIZE};
 
-#[doc(hidden)]
-impl WatchFilter {
-    pub fn of_kinds(kinds: &[String]) -> Self {
-        Self::for_kinds(kinds)
-    }
-    pub fn conditions(&self) -> FilterHash {
-        self.filter_hash()
-    }
-    pub fn follows_clearance(&self) -> bool {
-        self.includes_clearance_changes()
-    }
-}
-
-#[doc(hidden)]
-impl ListQuery {
-    pub fn conditions(&self) -> FilterHash {
-        self.filter_hash()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use portcullis_domain::inspection::Stage;

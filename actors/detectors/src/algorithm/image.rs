@@ -140,11 +140,3 @@ fn bounds(corners: &Corners) -> [u32; 4] {
     let (row, height) = range(corners.map(|corner| corner.1));
     [column, row, width, height]
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Image {
-    pub fn of(strips: &[&ImageStrip], view: View, manifest: &Manifest) -> Result<Self, String> {
-        Self::from_strips(strips, view, manifest)
-    }
-}

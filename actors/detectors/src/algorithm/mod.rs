@@ -259,13 +259,3 @@ pub fn run_for_sensor(
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{configured_in as of, run_for_sensor as screen};
-
-#[doc(hidden)]
-impl Input {
-    pub fn takes(content: &ReadingContent) -> bool {
-        Self::accepts_reading(content)
-    }
-    pub fn of(readings: &[ReadingContent], modality: Modality, manifest: &Manifest) -> Result<Self, Failure> {
-        Self::from_readings(readings, modality, manifest)
-    }
-}

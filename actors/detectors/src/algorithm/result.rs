@@ -87,11 +87,3 @@ impl fmt::Display for Failure {
 }
 
 impl std::error::Error for Failure {}
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Cause {
-    pub fn because(self, detail: impl Into<String>) -> Failure {
-        self.with_detail(detail)
-    }
-}

@@ -165,10 +165,3 @@ fn score_manifest(
 pub use self::{
     MODEL_WEIGHT_CAP as LEARNED_CAP, MatchedRule as Applied, RULE_WEIGHT_CAP as CAP, matching_rules as applied,
 };
-
-#[doc(hidden)]
-impl ManifestModels {
-    pub fn with(self, family: ThreatFamily, model: Option<Arc<RiskModel>>) -> Self {
-        self.with_model(family, model)
-    }
-}

@@ -502,12 +502,5 @@ fn location_of(element: &Element<'_>, parent: &str) -> XmlLocation {
 #[doc(hidden)]
 pub use self::{Edition as Form, SpectrumRetention as Spectra};
 
-#[doc(hidden)]
-impl RadiationRecord {
-    pub fn of_class(&self, class: SampleClass) -> impl Iterator<Item = &Sample> {
-        self.samples_of_class(class)
-    }
-}
-
 #[cfg(test)]
 mod tests;

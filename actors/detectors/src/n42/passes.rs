@@ -123,14 +123,6 @@ fn find_breaks(samples: &[Sample]) -> Vec<Break> {
     breaks
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl RadiationRecord {
-    pub fn passes(&self) -> usize {
-        self.pass_count()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

@@ -151,11 +151,3 @@ impl Detection {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl PackageCheck {
-    pub fn of(readings: &[NqrWaveform], table: &LineTable, manifest: &Manifest) -> Self {
-        Self::from_readings(readings, table, manifest)
-    }
-}

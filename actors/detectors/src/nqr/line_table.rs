@@ -195,14 +195,6 @@ impl<'t> Cells<'t> {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl LineTable {
-    pub fn extended(file: &[u8]) -> Result<Self, LineTableError> {
-        Self::built_in_extended_with(file)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -414,17 +414,3 @@ fn whole_load_finding(analysis: &ImageAnalysis<'_>, has_no_marks: bool) -> Optio
     );
     Some(Finding::new(code, "image", detail))
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl RadiographyInterpreter {
-    pub fn look(&self, manifest: &Manifest) -> Option<ImageFeatures> {
-        self.features(manifest)
-    }
-    pub fn overview(&self, manifest: &Manifest) -> Option<(ImageFeatures, Option<LoadSignature>)> {
-        self.site_features(manifest)
-    }
-    pub fn structures(&self, manifest: &Manifest) -> Vec<StructurePicture> {
-        self.structure_pictures(manifest)
-    }
-}

@@ -275,14 +275,3 @@ pub(super) fn to_thousandths(value: f64) -> i32 {
     }
     (value * 1_000.0).round().clamp(-LIMIT, LIMIT) as i32
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl ImageFeatures {
-    pub fn is_coarse(&self) -> bool {
-        self.is_8_bit_export()
-    }
-    pub fn without_codes(self) -> Self {
-        self.without_commodity_codes()
-    }
-}

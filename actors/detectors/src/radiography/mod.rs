@@ -262,18 +262,5 @@ pub use self::{
     TraitStats as Looks, ViewParameters as ViewParts,
 };
 
-#[doc(hidden)]
-impl RadiographyInterpreter {
-    pub fn seen_from(view: View) -> Self {
-        Self::for_view(view)
-    }
-    pub fn weighed_by(self, scoring: ImageScoring) -> Self {
-        self.with_scoring(scoring)
-    }
-    pub fn took_all_strips(&self) -> bool {
-        self.all_strips_accepted()
-    }
-}
-
 #[cfg(test)]
 mod tests;

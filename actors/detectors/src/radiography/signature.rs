@@ -188,11 +188,3 @@ fn period(scene: &Scene, profile: &[f32]) -> (f32, f32) {
     let first = correlations.iter().find(|(_, correlation)| *correlation >= 0.7 * best);
     (first.map_or(longest, |(lag, _)| *lag) as f32, best)
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl LoadSignature {
-    pub fn in_findings<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<Self> {
-        Self::from_findings(findings)
-    }
-}

@@ -91,14 +91,3 @@ impl FromIterator<Input> for Inputs {
         Self(inputs.into_iter().fold(0, |bits, input| bits | (1 << input as u8)))
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Input {
-    pub fn of(field: Field) -> Option<Self> {
-        Self::for_field(field)
-    }
-    pub fn remove(self, item: &mut DeclaredItem) {
-        self.remove_from(item)
-    }
-}

@@ -167,17 +167,6 @@ impl DeclaredItem {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl DeclaredItem {
-    pub fn as_in_manifest(&self) -> Self {
-        self.manifest_fields_only()
-    }
-    pub fn text(&self, field: Field) -> &str {
-        self.field_value(field)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

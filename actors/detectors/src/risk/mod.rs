@@ -285,13 +285,3 @@ fn check(parts: &ModelParts) -> Result<(), String> {
 pub use self::{
     ALGORITHM_VERSION as ALGORITHM, CategoryLookup as Known, MAX_NODE_VALUE as NODE_LIMIT, MedianPrice as UsualPrice,
 };
-
-#[doc(hidden)]
-impl RiskModel {
-    pub fn trained_on(self, data: TrainingData) -> Result<Self, InvalidModel> {
-        self.with_training_data(data)
-    }
-    pub fn priced_in(self, currency: &str) -> Result<Self, InvalidModel> {
-        self.with_currency(currency)
-    }
-}

@@ -102,14 +102,6 @@ pub fn log_unit_price(item: &DeclaredItem) -> i32 {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl PriceTable {
-    pub fn usual(&self, item: &DeclaredItem) -> i32 {
-        self.median_for(item)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

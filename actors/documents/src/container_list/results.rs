@@ -161,14 +161,6 @@ fn parse([container, result, date]: [&str; 3], day_first: Option<bool>) -> Resul
     })
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl ListedResult {
-    pub fn visit(&self, visits: &[(InspectionNo, u64)]) -> Result<InspectionNo, RowProblem> {
-        self.select_visit(visits)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -298,11 +298,3 @@ pub fn strip_declarant_tag(reference: &str) -> &str {
         .filter(|(_, tag)| is_tag(tag))
         .map_or(reference, |(stem, _)| stem)
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Declaration {
-    pub fn assign(&mut self, id: &EquipmentId) -> Option<EquipmentId> {
-        self.assign_to_container(id)
-    }
-}

@@ -77,17 +77,3 @@ impl<'a> Element<'a> {
         })
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl<'a> Element<'a> {
-    pub fn at(&self, path: &[&str]) -> Option<&Element<'a>> {
-        self.child_at_path(path)
-    }
-    pub fn trimmed(&self) -> &str {
-        self.trimmed_text()
-    }
-    pub fn all(&self) -> impl Iterator<Item = &Element<'a>> {
-        self.self_and_descendants()
-    }
-}

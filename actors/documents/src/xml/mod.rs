@@ -146,10 +146,5 @@ pub enum XmlError {
 #[doc(hidden)]
 pub use self::XmlLocation as Place;
 
-#[doc(hidden)]
-impl Limits {
-    pub const READING: Self = Self::DETECTOR_FILE;
-}
-
 #[cfg(test)]
 mod tests;

@@ -209,11 +209,3 @@ fn first_malformed(encoding: &'static Encoding, bytes: &[u8]) -> usize {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl<'a> Source<'a> {
-    pub fn parse_joined(&self, limits: &Limits) -> Result<Document<'_>, XmlError> {
-        self.parse_concatenated(limits)
-    }
-}

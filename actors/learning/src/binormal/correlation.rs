@@ -118,20 +118,6 @@ pub(crate) fn dot(a: &[f64], b: &[f64]) -> f64 {
     a.iter().zip(b).map(|(a, b)| a * b).sum()
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Correlation {
-    pub fn of(&self, i: usize, j: usize) -> f64 {
-        self.between(i, j)
-    }
-    pub fn part(&self, sensors: &[usize]) -> Result<Self, NotPositiveDefinite> {
-        self.submatrix(sensors)
-    }
-    pub fn mix(&self, independent: &[f64]) -> Vec<f64> {
-        self.correlate(independent)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

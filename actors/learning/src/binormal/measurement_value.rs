@@ -53,14 +53,6 @@ impl MeasurementValue {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl MeasurementValue {
-    pub fn at(prior: f64, d_prime: f64, costs: Costs) -> Self {
-        Self::evaluate(prior, d_prime, costs)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -95,17 +95,6 @@ pub struct SequentialTestResults {
     pub missed: f64,
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl SequentialTest {
-    pub fn mean_looks(&self) -> MeanMeasurements {
-        self.mean_measurements()
-    }
-    pub fn fixed_looks(&self) -> f64 {
-        self.fixed_size_measurements()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -205,14 +205,3 @@ pub(super) fn strips_of(readings: &[ReadingContent]) -> Vec<ImageStrip> {
     });
     strips.collect()
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Container {
-    pub fn is_honest(&self) -> bool {
-        self.is_compliant()
-    }
-    pub fn is_find(&self) -> bool {
-        self.has_confirmed_find()
-    }
-}

@@ -65,14 +65,6 @@ impl Scenario {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Scenario {
-    pub fn drawing(self) -> SampleSpec {
-        self.sample_spec()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use portcullis_simulator::{PortOptions, PortPlan};

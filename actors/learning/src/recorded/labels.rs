@@ -266,13 +266,6 @@ impl<'t> Cells<'t> {
 #[doc(hidden)]
 pub use self::{COMPLIANT as HONEST, RecordingKind as Kind};
 
-#[doc(hidden)]
-impl Label {
-    pub fn of_file(file: String, kind: RecordingKind) -> Self {
-        Self::for_file(file, kind)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -105,19 +105,6 @@ fn convert_price(price: u64, from: &str, to: &str, rates: Option<&ExchangeRates>
     Some(u64::try_from(price).unwrap_or(u64::MAX).max(1))
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl TrainingSet {
-    pub fn of(
-        examined: &[ExaminedContainer],
-        family: Option<ThreatFamily>,
-        currency: Option<&str>,
-        rates: Option<&ExchangeRates>,
-    ) -> Self {
-        Self::from_examined(examined, family, currency, rates)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use portcullis_domain::exchange::{ExchangeRate, RATE_ONE};

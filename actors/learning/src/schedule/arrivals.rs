@@ -195,11 +195,3 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
     }
     Ok(arrivals)
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl LaneModel {
-    pub fn mixed(count: usize) -> Vec<Self> {
-        Self::mixed_lanes(count)
-    }
-}

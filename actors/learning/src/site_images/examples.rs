@@ -222,28 +222,3 @@ fn area([left, top, right, bottom]: Bounds) -> f32 {
 fn intersection_area(a: Bounds, b: Bounds) -> f32 {
     area([a[0].max(b[0]), a[1].max(b[1]), a[2].min(b[2]), a[3].min(b[3])])
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Examples {
-    pub fn of(
-        strips: &[ImageStrip],
-        manifest: &Manifest,
-        shipment: u64,
-        scans: usize,
-        seed: u64,
-    ) -> Result<Self, SiteError> {
-        Self::from_compliant_scan(strips, manifest, shipment, scans, seed)
-    }
-    pub fn of_find(
-        strips: &[ImageStrip],
-        manifest: &Manifest,
-        shipment: u64,
-        bounds: Option<Bounds>,
-    ) -> Result<Self, SiteError> {
-        Self::from_find(strips, manifest, shipment, bounds)
-    }
-    pub fn of_goods(strips: &[ImageStrip], manifest: &Manifest, shipment: u64) -> Result<Self, SiteError> {
-        Self::references_only(strips, manifest, shipment)
-    }
-}

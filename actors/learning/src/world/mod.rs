@@ -208,22 +208,3 @@ pub(crate) fn family_value(values: &ByFamily, family: ThreatFamily) -> f64 {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{Observation as Look, StratifiedSample as Stratified, WeightedContainer as Drawn};
-
-#[doc(hidden)]
-impl World {
-    pub fn threats(&self) -> f64 {
-        self.total_threat_share()
-    }
-    pub fn independent(&self) -> Self {
-        self.with_independent_sensors()
-    }
-    pub fn unchanged(&self) -> Self {
-        self.baseline()
-    }
-    pub fn samples(&self) -> Vec<SampleNo> {
-        self.sensor_sample_numbers()
-    }
-    pub fn minutes(&self, through: SampleNo) -> f64 {
-        self.lane_minutes(through)
-    }
-}

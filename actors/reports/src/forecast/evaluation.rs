@@ -156,10 +156,3 @@ pub fn trend_detection(seeds: impl Iterator<Item = u64>, injected_share: f64) ->
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{monthly_accuracy as by_month, shift_accuracy as by_shift, trend_detection as routes};
-
-#[doc(hidden)]
-impl Accuracy {
-    pub fn width(&self) -> f64 {
-        self.relative_interval_width()
-    }
-}

@@ -76,11 +76,3 @@ impl Consensus {
         })
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Consensus {
-    pub fn follow(&self, from: u64) -> impl Stream<Item = Result<(u64, Bytes), ReadError>> + Send + use<> {
-        self.stream_entries(from)
-    }
-}

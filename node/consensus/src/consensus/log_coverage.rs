@@ -103,24 +103,3 @@ impl Consensus {
         })
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl LogCoverage {
-    pub fn is_whole(&self) -> bool {
-        self.is_complete()
-    }
-}
-
-#[doc(hidden)]
-impl Consensus {
-    pub fn holding(&self) -> LogCoverage {
-        self.log_coverage()
-    }
-    pub async fn log_survives_with(&self, voters: &BTreeSet<u64>, max_wait: Duration) -> Result<(), String> {
-        self.check_log_coverage(voters, max_wait).await
-    }
-    pub fn holding_of(&self, node: u64, max_wait: Duration) -> BoxFuture<'_, Result<LogCoverage, String>> {
-        self.log_coverage_of(node, max_wait)
-    }
-}

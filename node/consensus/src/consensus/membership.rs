@@ -318,26 +318,3 @@ fn map_change_result<T>(
         Err(_) => Err(ChangeError::Deadline { waited }),
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Consensus {
-    pub fn address_now(&self, node: u64, registered: String) -> String {
-        self.resolve_address(node, registered)
-    }
-    pub fn found_at(&self, node: u64, registered: String, address: String) {
-        self.override_address(node, registered, address)
-    }
-    pub fn found(&self) -> watch::Receiver<BTreeMap<u64, (String, String)>> {
-        self.address_overrides()
-    }
-    pub fn introduce(&self, node: u64, member: Member, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
-        self.add_learner_no_wait(node, member, max_wait)
-    }
-    pub fn expel(&self, node: u64, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
-        self.remove_learner(node, max_wait)
-    }
-    pub fn readdress(&self, node: u64, member: Member, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
-        self.set_member_address(node, member, max_wait)
-    }
-}

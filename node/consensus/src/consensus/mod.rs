@@ -310,35 +310,3 @@ impl Consensus {
         storage.as_ref().map_or(0, |storage| storage.log.disk_bytes())
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Consensus {
-    pub fn room(&self, commands: usize, bytes: usize) -> BoxFuture<'_, QueuePermit> {
-        self.reserve_queue(commands, bytes)
-    }
-    pub fn room_now(&self, commands: usize, bytes: usize) -> Option<QueuePermit> {
-        self.try_reserve_queue(commands, bytes)
-    }
-    pub fn peek<T>(&self, read: impl FnOnce(&Ledger) -> T) -> T {
-        self.with_ledger(read)
-    }
-    pub fn changes(&self) -> watch::Receiver<u64> {
-        self.watch_log_size()
-    }
-    pub fn applied(&self) -> watch::Receiver<u64> {
-        self.watch_applied()
-    }
-    pub fn leads(&self) -> bool {
-        self.is_leader()
-    }
-    pub fn snapshot(&self) -> BoxFuture<'_, Result<(), ChangeError>> {
-        self.take_snapshot()
-    }
-    pub fn fatal(&self) -> impl Future<Output = String> + Send + use<> {
-        self.wait_for_fatal_error()
-    }
-    pub fn stop_for(&self, reason: impl Into<String>) {
-        self.report_fatal_error(reason)
-    }
-}

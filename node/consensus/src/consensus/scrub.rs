@@ -116,11 +116,3 @@ fn describe(error: &io::Error) -> String {
         kind => format!("cannot be read ({kind})"),
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Consensus {
-    pub fn damaged_readings(&self) -> usize {
-        self.damaged_reading_count()
-    }
-}

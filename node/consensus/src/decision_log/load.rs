@@ -35,14 +35,6 @@ impl LogLoad {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl LogLoad {
-    pub fn busy(&mut self, size: u64) -> bool {
-        self.check_busy(size)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -500,29 +500,3 @@ impl DiskFile for Handle {
         self.sync_data()
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl SimulatedDisk {
-    pub fn process(&self) -> Self {
-        self.process_handle()
-    }
-    pub fn slow(&self, latency: Latency, clock: fn() -> Duration, seed: u64) {
-        self.enable_latency(latency, clock, seed)
-    }
-    pub fn kill(&self) {
-        self.kill_process()
-    }
-    pub fn limit(&self, capacity: Option<u64>) {
-        self.set_capacity(capacity)
-    }
-    pub fn failed(&self) -> u64 {
-        self.failure_count()
-    }
-    pub fn calls(&self, call: DiskCall) -> u64 {
-        self.call_count(call)
-    }
-    pub fn used(&self) -> u64 {
-        self.used_bytes()
-    }
-}

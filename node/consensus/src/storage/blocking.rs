@@ -55,14 +55,6 @@ pub(crate) async fn run_inline<T>(work: impl FnOnce() -> T) -> T {
     result
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Blocking {
-    pub fn took(time: Duration) {
-        Self::add_latency(time)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use tokio::time::Instant;

@@ -158,14 +158,3 @@ async fn list_inspections(channel: &Channel) -> Result<Vec<pb::Inspection>, Stat
         page_token = page.next_page_token;
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Nodes {
-    pub fn at(&self, address: &str) -> Channel {
-        self.channel_to(address)
-    }
-    pub async fn each(&self) -> Vec<Result<pb::GetNodeStatusResponse, Status>> {
-        self.node_statuses().await
-    }
-}

@@ -380,17 +380,3 @@ impl Device {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl SimulatedPort {
-    pub fn playing(plan: PortPlan, outfit: SensorSet, clock: PortClock, nodes: Nodes, stop: CancellationToken) -> Self {
-        Self::from_plan(plan, outfit, clock, nodes, stop)
-    }
-    pub fn in_scene(self, drill: Arc<DrillCoordinator>) -> Self {
-        self.with_drill(drill)
-    }
-    pub fn telling(self, done: mpsc::UnboundedSender<(InspectionNo, Instant)>) -> Self {
-        self.with_pass_end_sender(done)
-    }
-}

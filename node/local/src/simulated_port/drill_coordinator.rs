@@ -105,23 +105,3 @@ impl DrillCoordinator {
             .clone()
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl DrillCoordinator {
-    pub fn spoiled(&self) -> u32 {
-        self.faulty_passes()
-    }
-    pub async fn hold(&self, moment: FaultTrigger) -> bool {
-        self.pause_at(moment).await
-    }
-    pub fn go_on(&self) {
-        self.resume()
-    }
-    pub async fn lane(&self) -> Option<LaneId> {
-        self.wait_for_first_lane().await
-    }
-    pub async fn reach(&self, moment: FaultTrigger) {
-        self.pause_if_requested(moment).await
-    }
-}

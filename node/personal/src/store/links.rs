@@ -257,11 +257,3 @@ fn apply(sql: &mut Statements<'_>, at_ms: i64, change: &Change) -> Result<(), Er
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Store {
-    pub fn forget_log(&mut self) -> Result<(), Error> {
-        self.reset_log_state()
-    }
-}

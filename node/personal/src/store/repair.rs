@@ -71,20 +71,3 @@ impl Store {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Store {
-    pub fn wanted(&self, after: i64, max: u32) -> Result<Vec<(i64, Digest)>, Error> {
-        self.missing_records(after, max)
-    }
-    pub fn wanted_count(&self) -> Result<u64, Error> {
-        self.missing_count()
-    }
-    pub fn wanted_through(&self, position: i64) -> Result<u64, Error> {
-        self.missing_count_through(position)
-    }
-    pub fn lacking(&self, ids: &[Digest]) -> Result<Vec<Digest>, Error> {
-        self.absent_among(ids)
-    }
-}

@@ -234,14 +234,6 @@ fn redirect_to_https(request: &Request<Body>) -> Response<Body> {
     response
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Guard {
-    pub fn behind(self, proxies: &[IpAddr]) -> Self {
-        self.with_trusted_proxies(proxies)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

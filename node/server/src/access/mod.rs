@@ -44,6 +44,7 @@ pub use self::handshake::accept_tls;
 pub(crate) use self::handshake::authenticate_incoming;
 use self::methods::Callers;
 pub use self::monitor::Monitor;
+pub(crate) use self::rate_limit::TooManyConnections;
 pub use self::rate_limit::{CallRateLimiter, ConnectionLimiter};
 pub use self::sessions::SOURCE as LOGIN_SOURCE;
 use self::sessions::{SessionToken, Sessions};
@@ -554,38 +555,6 @@ pub use self::{
     AuthContext as Known, Authentication as Proof, CallRateLimiter as Calls, ConnectionLimiter as Connections,
     FORWARDED_HEADER as PASSED_ON, METRICS_PATH as METRICS, accept_tls as greeted,
 };
-
-#[doc(hidden)]
-impl Caller {
-    pub fn of<T>(request: &tonic::Request<T>) -> Self {
-        Self::from_request(request)
-    }
-    pub fn speaks_for(&self, node: NodeId) -> Result<(), Status> {
-        self.require_node(node)
-    }
-    pub fn attaches_as(&self, device: &DeviceId) -> Result<(), Status> {
-        self.authorize_device(device)
-    }
-    pub fn proved(&self) -> Option<&Name> {
-        self.authenticated_name()
-    }
-}
-
-#[doc(hidden)]
-impl Access {
-    pub fn methods_of(&self, caller: &Caller) -> Vec<String> {
-        self.allowed_methods(caller)
-    }
-    pub async fn ended(self, caller: Caller, path: &'static str) -> Status {
-        self.until_unauthorized(caller, path).await
-    }
-    pub fn attaches_to(&self, caller: &Caller, lane: LaneId) -> Result<(), Status> {
-        self.authorize_lane(caller, lane)
-    }
-    pub fn sign(&self, caller: &Caller, command: &mut ExternalCommand) -> Result<(), Status> {
-        self.authorize_command(caller, command)
-    }
-}
 
 #[cfg(test)]
 mod tests {

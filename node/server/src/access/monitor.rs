@@ -188,23 +188,6 @@ fn address(peer: &Peer) -> String {
         .unwrap_or_default()
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Monitor {
-    pub fn denied(&self, peer: &Peer, detail: &str) {
-        self.record_denial(peer, detail)
-    }
-    pub fn forged(&self, device: &str, reason: &str) {
-        self.record_forgery(device, reason)
-    }
-    pub fn read(&self, name: &str, limit: u32) {
-        self.record_read(name, limit)
-    }
-    pub fn figure(&self) -> MetricFamily {
-        self.metric()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -147,27 +147,6 @@ impl ConnectionLimiter {
 #[error("the caller has reached its connection limit (limits.connections_each)")]
 pub struct TooManyConnections;
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl CallRateLimiter {
-    pub fn take(&self, peer: &Peer) -> Result<(), Duration> {
-        self.try_acquire(peer)
-    }
-    pub fn refused(&self, peer: &Peer) {
-        self.penalize(peer)
-    }
-}
-
-#[doc(hidden)]
-impl ConnectionLimiter {
-    pub fn behind(self, proxies: &[IpAddr]) -> Self {
-        self.with_trusted_proxies(proxies)
-    }
-    pub fn take(&self, peer: &Peer) -> Result<Option<OwnedSemaphorePermit>, TooManyConnections> {
-        self.try_acquire(peer)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

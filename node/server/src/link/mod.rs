@@ -199,10 +199,3 @@ fn close_frame(attachment: u64, reason: DeviceReason) -> pb::LinkFrame {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{LinkIdentity as Speaker, RemoteAttachment as RemotePort};
-
-#[doc(hidden)]
-impl RemoteAttachment {
-    pub async fn gone(&self) -> DeviceReason {
-        self.wait_detached().await
-    }
-}

@@ -63,13 +63,3 @@ impl LoginSettings {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{LoginError as Failed, LoginSettings as Logins, LoginStatus as Finished, PendingLogin as Begun};
-
-#[doc(hidden)]
-impl LoginSettings {
-    pub fn lasts(&self) -> (u64, u64) {
-        self.session_limits_ms()
-    }
-    pub fn port_ms(&self, real: Duration) -> u64 {
-        self.to_port_time_ms(real)
-    }
-}

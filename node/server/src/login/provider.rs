@@ -420,14 +420,6 @@ fn error_message(response: &JsonResponse) -> String {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Provider {
-    pub async fn begin_elsewhere(&self) -> Result<PendingLogin, LoginError> {
-        self.begin_device_flow().await
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;

@@ -346,13 +346,3 @@ impl GrpcServices {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{GrpcServices as Gateway, ServiceDependencies as Parts};
-
-#[doc(hidden)]
-impl GrpcServices {
-    pub fn send_traces(&self, traces: InspectionTracer, collector: Collector) {
-        self.export_traces_to(traces, collector)
-    }
-    pub fn figures(&self) -> Vec<MetricFamily> {
-        self.collect_metrics()
-    }
-}

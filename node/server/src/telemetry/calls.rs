@@ -117,13 +117,6 @@ pub fn status_code_name(code: Code) -> &'static str {
 #[doc(hidden)]
 pub use self::{RpcDurations as Durations, status_code_name as word};
 
-#[doc(hidden)]
-impl RpcDurations {
-    pub fn figure(&self) -> MetricFamily {
-        self.metric()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

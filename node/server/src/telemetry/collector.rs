@@ -234,17 +234,3 @@ impl Shared {
         });
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Collector {
-    pub fn now(&self) -> u64 {
-        self.now_ns()
-    }
-    pub fn send(&self, span: Span) {
-        self.send_span(span)
-    }
-    pub fn tell(&self, line: LogLine, trace: Option<[u8; 16]>) {
-        self.send_log(line, trace)
-    }
-}

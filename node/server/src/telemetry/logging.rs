@@ -166,11 +166,3 @@ pub fn init_cli_logging() {
         .with_writer(std::io::stderr)
         .try_init();
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl LogFilterHandle {
-    pub fn choose(&self, filter: &str) -> anyhow::Result<()> {
-        self.set_filter(filter)
-    }
-}

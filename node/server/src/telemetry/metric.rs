@@ -239,32 +239,6 @@ fn write_labels(text: &mut String, labels: &[(&str, String)], bound: Option<&str
 #[doc(hidden)]
 pub use self::{HistogramData as Spread, MetricFamily as Figure, MetricKind as Kind, render_openmetrics as text};
 
-#[doc(hidden)]
-impl HistogramData {
-    pub fn over(bounds: &'static [f64]) -> Self {
-        Self::with_bounds(bounds)
-    }
-}
-
-#[doc(hidden)]
-impl MetricFamily {
-    pub fn in_unit(self, unit: &'static str) -> Self {
-        self.with_unit(unit)
-    }
-    pub fn is(self, value: u64) -> Self {
-        self.with_value(value)
-    }
-    pub fn at(self, labels: Vec<(&'static str, String)>, value: f64) -> Self {
-        self.with_point(labels, value)
-    }
-    pub fn with(self, points: impl IntoIterator<Item = (Vec<(&'static str, String)>, f64)>) -> Self {
-        self.with_points(points)
-    }
-    pub fn spread(self, labels: Vec<(&'static str, String)>, spread: HistogramData) -> Self {
-        self.with_histogram(labels, spread)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -338,10 +338,3 @@ impl Counters {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::PortMetrics as Port;
-
-#[doc(hidden)]
-impl PortMetrics {
-    pub fn figures(&self) -> Vec<MetricFamily> {
-        self.metrics()
-    }
-}

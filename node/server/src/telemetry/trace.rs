@@ -251,34 +251,6 @@ fn span_id_from(digest: &Digest) -> [u8; 8] {
 #[doc(hidden)]
 pub use self::{InspectionTracer as Traces, NodesByEpoch as Homes, parse_traceparent as caller};
 
-#[doc(hidden)]
-impl InspectionTracer {
-    pub fn root(&self, no: InspectionNo) -> SpanId {
-        self.root_span_id(no)
-    }
-    pub fn id(&self, no: InspectionNo) -> String {
-        self.trace_id_hex(no)
-    }
-    pub fn keeps(&self, no: InspectionNo, released: bool) -> bool {
-        self.is_sampled(no, released)
-    }
-    pub fn nanos(&self, at: Timestamp) -> u64 {
-        self.to_unix_nanos(at)
-    }
-    pub fn step(&self, no: InspectionNo, name: &'static str, entry: EntryNo) -> Span {
-        self.child_span(no, name, entry)
-    }
-    pub fn screening(&self, no: InspectionNo, entries: &[(EntryNo, Leaf)], nodes: &NodesByEpoch) -> Vec<Span> {
-        self.screening_spans(no, entries, nodes)
-    }
-    pub fn commit(&self, no: InspectionNo, entry: EntryNo, at: Timestamp, node: NodeId, received_ns: u64) -> Span {
-        self.commit_span(no, entry, at, node, received_ns)
-    }
-    pub fn later(&self, no: InspectionNo, entry: EntryNo, leaf: &Leaf) -> Option<Span> {
-        self.follow_up_span(no, entry, leaf)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

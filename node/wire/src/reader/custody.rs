@@ -149,14 +149,3 @@ impl Whereabouts {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Whereabouts {
-    pub fn announced(event: &Event) -> Option<Self> {
-        Self::from_announcement(event)
-    }
-    pub fn follow(&mut self, entry: EntryNo, event: &Event) {
-        self.apply(entry, event)
-    }
-}

@@ -211,17 +211,3 @@ pub(super) fn estimate_continuum(slice: &Slice, peak_bins: usize) -> Vec<f64> {
     // square root.
     sqrt_counts.into_iter().map(|root| root * root + 0.5 * root).collect()
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl SpectralBackground {
-    pub fn of(slice: Slice, gross: Option<Background>, origin: BackgroundOrigin) -> Option<Self> {
-        Self::from_slice(slice, gross, origin)
-    }
-    pub fn common(&self, slice: &Slice) -> std::ops::Range<usize> {
-        self.common_bins(slice)
-    }
-    pub fn gross(&self) -> Option<&Background> {
-        self.gross_background()
-    }
-}

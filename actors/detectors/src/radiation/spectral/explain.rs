@@ -407,13 +407,3 @@ fn class_of(nuclides: &[IdentifiedNuclide]) -> NuclideClass {
 // Former names, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{IdentifiedNuclide as Named, NUCLIDE_PENALTY as PRICE};
-
-#[doc(hidden)]
-impl Explanation {
-    pub fn alarms(&self) -> bool {
-        self.raises_alarm()
-    }
-    pub fn names(&self, nuclide: &str) -> bool {
-        self.identifies(nuclide)
-    }
-}

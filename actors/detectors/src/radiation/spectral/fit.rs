@@ -444,14 +444,3 @@ fn background_discount(counts: f64, expected: f64, variance: f64) -> f64 {
     let negative_binomial = log - (counts + shape) * libm::log1p(difference / (expected + shape));
     (negative_binomial / (log - difference)).clamp(MIN_WEIGHT, 1.0)
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl<'t> Observation<'t> {
-    pub fn gross(&self) -> f64 {
-        self.gross_counts()
-    }
-    pub fn background(&self) -> Fit {
-        self.fit_background()
-    }
-}

@@ -152,14 +152,6 @@ impl Rebinning {
     }
 }
 
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Rebinning {
-    pub fn covered(&self) -> Range<usize> {
-        self.covered_bins()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

@@ -212,17 +212,3 @@ fn mean_energy_transfer_kev(kev: f64) -> f64 {
     let a = kev / ELECTRON_KEV;
     kev * a / (1.0 + 2.0 * a) * (1.0 + 0.15 * a / (1.0 + a))
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Detector {
-    pub fn declared(description: &DetectorDescription) -> Option<Self> {
-        Self::from_description(description)
-    }
-    pub fn of_resolution(fwhm_662_kev: f64) -> Self {
-        Self::from_resolution(fwhm_662_kev)
-    }
-    pub fn of_channel_width(kev: f64) -> Self {
-        Self::from_channel_width(kev)
-    }
-}

@@ -228,14 +228,3 @@ impl Observation<'_> {
         fit.log_likelihood - self.penalty_factor * cost
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Observation<'_> {
-    pub fn extended(&self, fit: &Fit, allowed: impl Fn(NuclideClass) -> bool) -> Option<Fit> {
-        self.best_extension(fit, allowed)
-    }
-    pub fn relaxed(&self, fit: &Fit) -> Fit {
-        self.refit_with_best_shielding(fit)
-    }
-}

@@ -400,10 +400,3 @@ fn support(shape: &[f64]) -> Range<usize> {
     let end = shape.iter().rposition(|share| *share > 0.0).map_or(0, |last| last + 1);
     first..end.max(first)
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Shielding {
-    pub const ALL: [Self; 5] = Self::BASIC;
-    pub const FURTHER: [Self; 5] = Self::THIN_STEEL_AND_LEAD;
-}

@@ -148,11 +148,3 @@ impl LogRecord {
 fn record_id(prefix: &str, identity: &str) -> String {
     format!("{prefix}-{:.32}", Digest::of(identity.as_bytes()).to_string())
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl LogReader {
-    pub fn take(&mut self, modified_ms: u64) -> Vec<LogRecord> {
-        self.take_records(modified_ms)
-    }
-}

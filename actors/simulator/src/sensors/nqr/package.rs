@@ -99,11 +99,3 @@ impl Package {
         PACKAGE_SETTINGS.iter().map(reading).collect()
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Package {
-    pub fn unloaded(seed: u64, visit: &Visit) -> Self {
-        Self::unloaded_from(seed, visit)
-    }
-}

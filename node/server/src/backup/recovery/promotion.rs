@@ -134,11 +134,3 @@ async fn lock_when_closed(data_dir: &Path) -> anyhow::Result<Lock> {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Promotion {
-    pub fn staged(&self) -> PathBuf {
-        self.staging_dir()
-    }
-}

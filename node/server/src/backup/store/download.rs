@@ -172,27 +172,3 @@ impl Store {
         )))
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Store {
-    pub async fn reading(
-        &self,
-        backup: &BackupRecord,
-        inspection: InspectionNo,
-        digest: Digest,
-    ) -> anyhow::Result<Option<Bytes>> {
-        self.download_reading(backup, inspection, digest).await
-    }
-    pub async fn fetch(&self, backup: &BackupRecord, to: &Path) -> anyhow::Result<()> {
-        self.download_strict(backup, to).await
-    }
-    pub async fn log_after(
-        &self,
-        cluster: ClusterId,
-        restored: &HistoryReader,
-        work: &Path,
-    ) -> anyhow::Result<Option<(String, HistoryReader)>> {
-        self.download_log_after(cluster, restored, work).await
-    }
-}

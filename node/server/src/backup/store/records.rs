@@ -127,19 +127,3 @@ impl Store {
         Ok(notes)
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Store {
-    pub async fn personal_sources(&self) -> anyhow::Result<Vec<BackupRecord>> {
-        self.personal_record_sources().await
-    }
-    pub async fn complete(
-        &self,
-        restored: &mut Backup,
-        data_dir: &Path,
-        scratch: &Path,
-    ) -> anyhow::Result<Vec<String>> {
-        self.fill_missing_records(restored, data_dir, scratch).await
-    }
-}

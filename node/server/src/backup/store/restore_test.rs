@@ -81,14 +81,3 @@ impl Store {
         std::fs::write(cache.join(SUSPECT_FILE), digests).with_context(|| format!("writing to {}", cache.display()))
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Store {
-    pub async fn newest_of(&self, data_dir: &Path) -> anyhow::Result<BackupRecord> {
-        self.newest_backup_of(data_dir).await
-    }
-    pub fn suspect(&self, data_dir: &Path, readings: &[Digest]) -> anyhow::Result<()> {
-        self.mark_for_reverification(data_dir, readings)
-    }
-}

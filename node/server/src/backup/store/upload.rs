@@ -325,19 +325,3 @@ async fn read_newest_snapshot(data_dir: &Path, is_running: bool) -> anyhow::Resu
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Store {
-    pub async fn make(
-        &self,
-        data_dir: &Path,
-        with_readings: bool,
-        keep_days: u32,
-        now_ms: u64,
-        nodes: &dyn RunningNodes,
-    ) -> anyhow::Result<UploadReport> {
-        self.create_backup(data_dir, with_readings, keep_days, now_ms, nodes)
-            .await
-    }
-}

@@ -156,11 +156,3 @@ impl RandomAccess for FaultyFile<Arc<dyn RandomAccess>> {
         self.file.sync_data()
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl Faults {
-    pub fn disk(&self, disk: Arc<dyn Disk>) -> Arc<dyn Disk> {
-        self.wrap_disk(disk)
-    }
-}

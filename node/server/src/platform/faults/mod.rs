@@ -275,28 +275,6 @@ impl Faults {
 #[doc(hidden)]
 pub use self::{FaultEffect as Harm, MAX_FAULT_DURATION as LASTS_MAX, PROCESS_FAULT_DELAY as ANSWERED};
 
-#[doc(hidden)]
-impl Faults {
-    pub fn set(&self, number: u64, drill: EntryNo, effect: FaultEffect, duration: Duration) -> Option<u64> {
-        self.inject_or_renew(number, drill, effect, duration)
-    }
-    pub fn stop(&self, drill: Option<EntryNo>) -> u32 {
-        self.stop_drill(drill)
-    }
-    pub fn end(&self, except: Option<EntryNo>) -> u32 {
-        self.end_all_except(except)
-    }
-    pub fn any(&self) -> bool {
-        self.any_active()
-    }
-    pub fn wall(&self, clock: WallClock) -> WallClock {
-        self.wrap_clock(clock)
-    }
-    pub fn space(&self, real_space: DiskSpaceFn) -> DiskSpaceFn {
-        self.wrap_disk_space(real_space)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -173,11 +173,3 @@ impl GreyMapper {
         }
     }
 }
-
-// Former names, kept for compatibility with earlier releases.
-#[doc(hidden)]
-impl ExportedImage {
-    pub fn of(seed: u64, visit: &Visit) -> Self {
-        Self::render(seed, visit)
-    }
-}
