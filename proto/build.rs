@@ -1,5 +1,8 @@
 //! Compiles the protobuf API without protoc: protox parses the files and tonic generates the Rust code.
 
+#[path = "build/erase_unary.rs"]
+mod erase_unary;
+
 use std::path::{Path, PathBuf};
 
 use prost::Message as _;
@@ -7,6 +10,8 @@ use protox::prost_reflect::prost_types::FileDescriptorSet;
 
 /// The package of the public API.
 const PACKAGE: &str = "portcullis.v1";
+/// The package of the node-to-node protocol.
+const INTERNAL_PACKAGE: &str = "portcullis.internal.v1";
 
 /// Methods that were added to a service after its release.
 const ADDED_METHODS: [&str; 11] = [
@@ -49,10 +54,24 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     for message in RELEASED_WITH_EQ {
         generator = generator.message_attribute(format!(".{PACKAGE}.{message}"), "#[derive(Eq, Hash)]");
     }
-    generator.compile_fds(descriptors)?;
+    generator.compile_fds(descriptors.clone())?;
+    for package in [PACKAGE, INTERNAL_PACKAGE] {
+        let generated = out.join(format!("{package}.rs"));
+        let code = std::fs::read_to_string(&generated)?;
+        let method_count = count_unary_methods(&descriptors, package);
+        std::fs::write(&generated, erase_unary::erase_unary_methods(&code, method_count)?)?;
+    }
     let generated = out.join(format!("{PACKAGE}.rs"));
     std::fs::write(&generated, with_default_bodies(std::fs::read_to_string(&generated)?)?)?;
     Ok(())
+}
+
+fn count_unary_methods(descriptors: &FileDescriptorSet, package: &str) -> usize {
+    let files = descriptors.file.iter().filter(|file| file.package() == package);
+    let methods = files.flat_map(|file| &file.service).flat_map(|service| &service.method);
+    methods
+        .filter(|method| !method.client_streaming() && !method.server_streaming())
+        .count()
 }
 
 /// Gives each added method a default body that returns `UNIMPLEMENTED`, so that implementations of the released traits
@@ -74,7 +93,7 @@ fn with_default_bodies(mut code: String) -> Result<String, String> {
 /// package.
 fn public_message_descriptors(descriptors: &FileDescriptorSet) -> FileDescriptorSet {
     let mut stripped = descriptors.clone();
-    stripped.file.retain(|file| file.package() != "portcullis.internal.v1");
+    stripped.file.retain(|file| file.package() != INTERNAL_PACKAGE);
     for file in &mut stripped.file {
         file.source_code_info = None;
         file.service.clear();

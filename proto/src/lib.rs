@@ -5,6 +5,9 @@
 //! clients in every language.
 #![allow(missing_docs, unreachable_pub, clippy::all)]
 
+#[warn(clippy::all)]
+mod unary;
+
 /// The public API, package `portcullis.v1`.
 pub mod v1 {
     tonic::include_proto!("portcullis.v1");
