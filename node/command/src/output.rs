@@ -92,6 +92,15 @@ impl Output {
         json: impl FnOnce() -> Value,
         text: impl FnOnce(Layout) -> String,
     ) -> Result<(), Failure> {
+        self.print_boxed_document(Box::new(json), Box::new(text))
+    }
+
+    /// Not generic, so that it is compiled once instead of once for each command.
+    fn print_boxed_document(
+        &mut self,
+        json: Box<dyn FnOnce() -> Value + '_>,
+        text: Box<dyn FnOnce(Layout) -> String + '_>,
+    ) -> Result<(), Failure> {
         if let Some(escape) = self.csv_escape {
             let (csv, notes) = csv::collect(escape, || text(Layout::csv()));
             notes
