@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{Manifest, PARTIES_MAX, Party, PartyRole, Personal, TEXT_MAX};
@@ -116,8 +117,8 @@ impl Identifiers {
         let details = &mut manifest.routing.details;
         details.references = self.references.into_iter().take(REFERENCES_MAX).collect();
         details.vessels = Vec::from_iter(self.vessels);
-        let detail = "there are more references or vessel names than can be screened; read the original";
+        let detail = detail!("document-too-many-references");
         self.is_truncated
-            .then(|| Finding::new(FindingCode::TextUnread, "references", detail))
+            .then(|| Finding::typed(FindingCode::TextUnread, "references", detail))
     }
 }

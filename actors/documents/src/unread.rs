@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{PARTIES_MAX, PartyDetails, TEXT_MAX};
 use portcullis_domain::routing::{Bill, BillNo};
@@ -80,29 +82,37 @@ impl<P: Ord> UsageTracker<P> {
     /// its field, such as `FTX+AAA`, and its position, such as `segment 12`. Findings never quote the content, because
     /// it may be personal data and the decision log cannot be erased.
     pub fn findings(&self, describe: impl Fn(&P) -> (String, String)) -> Vec<Finding> {
+        self.typed_findings(|location| {
+            let (field, position) = describe(location);
+            (field, Detail::verbatim(position))
+        })
+    }
+
+    /// Like [`Self::findings`], with a position that can be translated.
+    pub fn typed_findings(&self, describe: impl Fn(&P) -> (String, Detail)) -> Vec<Finding> {
         let kinds = [
-            (
-                Relevance::Text,
-                FindingCode::TextUnread,
-                "was not screened; read the original",
-            ),
-            (Relevance::Value, FindingCode::ElementUnused, "was not used"),
+            (Relevance::Text, FindingCode::TextUnread),
+            (Relevance::Value, FindingCode::ElementUnused),
         ];
         let mut findings = Vec::new();
-        for (relevance, code, suffix) in kinds {
-            let mut fields: BTreeMap<String, (String, usize)> = BTreeMap::new();
+        for (relevance, code) in kinds {
+            let mut fields: BTreeMap<String, (Detail, usize)> = BTreeMap::new();
             for (location, _) in self.unused.iter().filter(|(_, registered)| **registered == relevance) {
                 let (field, position) = describe(location);
                 fields.entry(field).or_insert((position, 0)).1 += 1;
             }
             let omitted = fields.len().saturating_sub(FINDINGS_MAX);
             for (index, (field, (position, count))) in fields.into_iter().take(FINDINGS_MAX).enumerate() {
-                let more = match (count - 1, if index + 1 == FINDINGS_MAX { omitted } else { 0 }) {
-                    (0, 0) => String::new(),
-                    (more, 0) => format!(" (and {more} more)"),
-                    (more, fields) => format!(" (and {more} more, and {fields} other fields)"),
+                let position = match (count - 1, if index + 1 == FINDINGS_MAX { omitted } else { 0 }) {
+                    (0, 0) => position,
+                    (more, 0) => detail!("document-position-and-more", position, more),
+                    (more, fields) => detail!("document-position-and-other-fields", position, more, fields),
                 };
-                findings.push(Finding::new(code, field, format!("{position}{more} {suffix}")));
+                let detail = match relevance {
+                    Relevance::Text => detail!("document-text-unscreened", position),
+                    _ => detail!("document-value-unused", position),
+                };
+                findings.push(Finding::typed(code, field, detail));
             }
         }
         findings
@@ -141,18 +151,16 @@ pub fn truncate_findings(findings: &mut Vec<Finding>, max: usize) {
 
 /// Builds the finding for a text that exceeds the manifest's length limit.
 pub fn truncation_finding(field: &str) -> Finding {
-    let detail = format!(
-        "a text is longer than {TEXT_MAX} characters or bytes, and its end was not screened; read the original"
-    );
-    Finding::new(FindingCode::TextUnread, field, detail)
+    let detail = detail!("document-text-too-long", limit = TEXT_MAX);
+    Finding::typed(FindingCode::TextUnread, field, detail)
 }
 
 /// Truncates `parties` to the manifest limit. Returns a finding if any were dropped.
 pub fn limit_parties<T>(parties: &mut Vec<T>, field: &str) -> Option<Finding> {
     (parties.len() > PARTIES_MAX).then(|| {
         parties.truncate(PARTIES_MAX);
-        let detail = format!("only the first {PARTIES_MAX} names and identifiers were screened; read the original");
-        Finding::new(FindingCode::TextUnread, field, detail)
+        let detail = detail!("document-too-many-parties", limit = PARTIES_MAX);
+        Finding::typed(FindingCode::TextUnread, field, detail)
     })
 }
 

@@ -26,6 +26,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use portcullis_documents::{file_type, unread};
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{PartyDetails, PartyRole};
@@ -272,16 +273,20 @@ fn parse_unb(unb: &Segment<'_>) -> Envelope {
 /// Adds a finding if a trailer's count or reference does not match the parsed content.
 fn check_trailer(trailer: &Segment<'_>, tag: &'static str, count: usize, reference: &str, notes: &mut Notes) {
     if trailer.get(0, 0).parse() != Ok(count) {
-        let detail = format!(
-            "{tag} states {:?}, the true count is {count}",
-            truncate_chars(trailer.get(0, 0), 10)
+        let detail = detail!(
+            "edifact-trailer-count-differs",
+            tag,
+            input = format!("{:?}", truncate_chars(trailer.get(0, 0), 10)),
+            count
         );
         notes.add_finding(FindingCode::CountDiffers, tag, detail);
     }
     if trailer.code(1, 0) != reference {
-        let detail = format!(
-            "{tag} has the reference {:?}, its header {reference:?}",
-            trailer.code(1, 0)
+        let detail = detail!(
+            "edifact-trailer-reference-differs",
+            tag,
+            trailer_reference = format!("{:?}", trailer.code(1, 0)),
+            header_reference = format!("{reference:?}")
         );
         notes.add_finding(FindingCode::ValueUnreadable, tag, detail);
     }
@@ -428,7 +433,7 @@ impl Reader<'_> {
         self.notes.add_finding(
             FindingCode::ValueSpelling,
             "last segment",
-            "the last segment has no terminator",
+            detail!("edifact-terminator-missing"),
         );
         self.process_segment(&trailer)
     }
@@ -439,12 +444,12 @@ impl Reader<'_> {
             self.notes.add_finding(
                 FindingCode::ElementMissing,
                 "UNB",
-                "the interchange has no control reference",
+                detail!("edifact-control-reference-missing"),
             );
         }
         if envelope.test {
             self.notes
-                .add_finding(FindingCode::ElementUnused, "UNB", "the interchange is marked as a test");
+                .add_finding(FindingCode::ElementUnused, "UNB", detail!("edifact-test-interchange"));
         }
         self.output.envelope.get_or_insert_with(|| envelope.clone()).test |= envelope.test;
         self.open_interchange = Some(OpenInterchange {
@@ -465,7 +470,7 @@ impl Reader<'_> {
                 self.notes.add_finding(
                     FindingCode::ElementMissing,
                     "envelope",
-                    "a message has no envelope (UNB and UNZ)",
+                    detail!("edifact-envelope-missing"),
                 );
                 None
             }

@@ -11,6 +11,7 @@ use portcullis_client::channel::error_chain;
 use portcullis_detectors::container_list::Mapping;
 use portcullis_detectors::declaration::{self, Declaration, DeclarationError, DeclaredContainer};
 use portcullis_domain::codec::to_bytes;
+use portcullis_domain::detail::legacy;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{Digest, RequestId, TerminalId, Timestamp};
@@ -319,19 +320,24 @@ struct AnnounceResult {
     response: v1::AnnounceResponse,
 }
 
-impl AnnounceResult {
-    /// Returns the local findings about the document and container id, followed by any additional ones from the
-    /// cluster.
-    fn findings(&self) -> Vec<v1::Finding> {
-        let from_document = self.announcement.findings.iter().cloned();
-        let local = from_document.chain(self.announcement.equipment.findings());
-        let mut findings: Vec<v1::Finding> = local.map(|finding| encode_finding(&finding)).collect();
-        for finding in &self.response.findings {
-            if !findings.contains(finding) {
-                findings.push(finding.clone());
-            }
+/// Returns the local findings about the document and container id, followed by any additional ones from the cluster.
+fn merge_findings(announcement: &Announcement, returned: &[v1::Finding]) -> Vec<v1::Finding> {
+    let from_document = announcement.findings.iter().cloned();
+    let local = Vec::from_iter(from_document.chain(announcement.equipment.findings()));
+    let mut findings = Vec::from_iter(local.iter().map(encode_finding));
+    // A cluster before version 7 returns the local findings without `facts`, in their old wording.
+    let untyped = Vec::from_iter(legacy::downgraded(&local).iter().map(encode_finding));
+    for finding in returned {
+        if !findings.contains(finding) && !untyped.contains(finding) {
+            findings.push(finding.clone());
         }
-        findings
+    }
+    findings
+}
+
+impl AnnounceResult {
+    fn findings(&self) -> Vec<v1::Finding> {
+        merge_findings(&self.announcement, &self.response.findings)
     }
 
     fn json(&self) -> Value {
@@ -544,7 +550,10 @@ fn manual_container(equipment: EquipmentId, goods: &[String]) -> Result<Declared
 /// Returns `None` without a document, because the same container may visit again.
 fn default_request_id(announcement: &Announcement) -> Option<RequestId> {
     announcement.manifest.document.as_ref()?;
-    content_request_id(&to_bytes(announcement))
+    // Every release must derive the same id, so findings are hashed in their frozen wording.
+    let mut announcement = announcement.clone();
+    legacy::downgrade(&mut announcement.findings);
+    content_request_id(&to_bytes(&announcement))
 }
 
 fn content_request_id(request: &[u8]) -> Option<RequestId> {
@@ -670,6 +679,30 @@ mod tests {
                 ..first.clone()
             };
             assert_ne!(default_request_id(&first), default_request_id(&other));
+        }
+    }
+
+    #[test]
+    fn typed_findings_keep_the_request_id_and_are_listed_once() {
+        let equipment = parse_equipment_id("MSKU1234565").unwrap();
+        let read = |path: &std::path::Path| read_containers(path, Some(equipment.clone())).ok();
+        let mut containers = declarations().into_iter().find_map(|path| read(&path)).unwrap();
+        let mut typed = announcement(containers.remove(0));
+        typed.findings = vec![Finding::exercise()];
+        let mut old = typed.clone();
+        old.findings = vec![Finding::new(
+            FindingCode::Simulated,
+            "simulated",
+            "it was announced as an exercise",
+        )];
+        assert_eq!(default_request_id(&typed), content_request_id(&to_bytes(&old)));
+
+        for stored in [&typed, &old] {
+            let returned = [encode_finding(&stored.findings[0])];
+            assert_eq!(
+                merge_findings(&typed, &returned),
+                [encode_finding(&Finding::exercise())]
+            );
         }
     }
 

@@ -7,6 +7,8 @@
 
 use std::collections::BTreeMap;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Timestamp;
@@ -125,16 +127,16 @@ fn invalid_reference_relevance(text: &str) -> Relevance {
 }
 
 impl ManifestDraft {
-    pub(super) fn add_finding(&mut self, code: FindingCode, field: &str, detail: &str) {
-        let finding = Finding::new(code, excerpt(field), detail);
+    pub(super) fn add_finding(&mut self, code: FindingCode, field: &str, detail: Detail) {
+        let finding = Finding::typed(code, excerpt(field), detail);
         if self.findings.len() < FINDINGS_MAX / 2 && !self.findings.contains(&finding) {
             self.findings.push(finding);
         }
     }
 
     /// Adds a finding that requires an officer to read the original document.
-    pub(super) fn require_review(&mut self, field: &str, detail: &str) {
-        let finding = Finding::new(FindingCode::TextUnread, field, detail);
+    pub(super) fn require_review(&mut self, field: &str, detail: Detail) {
+        let finding = Finding::typed(FindingCode::TextUnread, field, detail);
         if self.review_findings.len() < REVIEW_FINDINGS_MAX && !self.review_findings.contains(&finding) {
             self.review_findings.push(finding);
         }
@@ -153,8 +155,8 @@ impl ManifestDraft {
     /// manifests of this container.
     pub(super) fn check_mass_unit(&mut self, total_g: u64) {
         if let Some((_, line, _)) = self.masses.implausible_cell(total_g) {
-            let detail = format!("line {line} has no unit and is implausible in kilograms; read the original");
-            self.require_review("gross mass", &detail);
+            let detail = detail!("list-mass-unit-implausible", line);
+            self.require_review("gross mass", detail);
         }
     }
 
@@ -163,7 +165,7 @@ impl ManifestDraft {
     fn parse_cell<T>(
         &mut self,
         field: Option<&Field<'_>>,
-        expected: &str,
+        expected: impl FnOnce() -> Detail,
         read: impl FnOnce(&str) -> Option<T>,
     ) -> Option<(T, CellPosition)> {
         let field = field?;
@@ -183,7 +185,7 @@ impl ManifestDraft {
             self.add_finding(
                 FindingCode::ValueUnreadable,
                 field.header,
-                &format!("ignored: it is not {expected}"),
+                detail!("list-cell-unreadable", expected = expected()),
             );
         }
         Some((value?, field.position))
@@ -230,9 +232,9 @@ impl ManifestDraft {
             let mass = grams.map(|grams| (grams as u64, field.position));
             self.masses.largest_unitless = self.masses.largest_unitless.max(mass);
         }
-        let expected = match grams_per_unit.is_some_and(f64::is_finite) {
-            true => "a mass of up to 200 t",
-            false => "in a clear unit; write kg, t or lb",
+        let expected = || match grams_per_unit.is_some_and(f64::is_finite) {
+            true => detail!("document-expected-plausible-mass"),
+            false => detail!("document-expected-mass-unit"),
         };
         Ok(self.parse_cell(Some(field), expected, |_| grams.map(|grams| grams.round() as u64)))
     }
@@ -323,7 +325,11 @@ impl ManifestDraft {
             let expected_count = codes.len() + raw_codes.len();
             for (code, zero_restored) in raw_codes.iter().filter_map(|code| values::parse_hs_code(code)) {
                 if zero_restored {
-                    self.add_finding(FindingCode::ValueSpelling, field.header, "a leading zero was restored");
+                    self.add_finding(
+                        FindingCode::ValueSpelling,
+                        field.header,
+                        detail!("list-leading-zero-restored"),
+                    );
                 }
                 codes.push(code);
             }
@@ -364,8 +370,16 @@ impl ManifestDraft {
                 .ok()?;
             number.to_string().parse::<u32>().ok()
         };
-        let packages = self.parse_cell(first_field(Column::Packages), "a whole number", parse_count);
-        let origin = self.parse_cell(first_field(Column::Origin), "a country", country::lookup);
+        let packages = self.parse_cell(
+            first_field(Column::Packages),
+            || detail!("document-expected-whole-number"),
+            parse_count,
+        );
+        let origin = self.parse_cell(
+            first_field(Column::Origin),
+            || detail!("document-expected-country"),
+            country::lookup,
+        );
         let (gross, net) = (
             self.parse_mass(fields, Column::Gross, notation)?,
             self.parse_mass(fields, Column::Net, notation)?,
@@ -440,7 +454,7 @@ impl ManifestDraft {
                 .flatten()
                 .for_each(|position| self.usage.register(position, Relevance::Value));
         } else if on_other_sheets.any(|(existing, _)| *existing == item) {
-            self.add_finding(FindingCode::CountedOnce, "goods", "another sheet repeats an item");
+            self.add_finding(FindingCode::CountedOnce, "goods", detail!("list-item-repeated"));
         } else if !(is_continuation && !has_code && origin.is_none() && self.extend_description(&item.description)) {
             self.manifest.goods.push(item);
             self.item_sheets.push(sheet);
@@ -468,9 +482,11 @@ impl ManifestDraft {
 
     fn add_equipment(&mut self, fields: &[Field<'_>]) {
         for field in fields_in(fields, Column::Status) {
-            match self.parse_cell(Some(field), "full or empty", |text| {
-                values::parse_empty_status(text, field.header)
-            }) {
+            match self.parse_cell(
+                Some(field),
+                || detail!("document-expected-full-or-empty"),
+                |text| values::parse_empty_status(text, field.header),
+            ) {
                 Some((true, _)) => self.is_listed_as_empty = true,
                 Some((false, _)) => self.manifest.routing.full = true,
                 None => {}
@@ -484,11 +500,15 @@ impl ManifestDraft {
         let combined = parse_joined(&mut parts.iter()).or_else(|| parse_joined(&mut parts.iter().rev()));
         for field in parts {
             let read = |text: &str| combined.clone().or_else(|| values::parse_size_type(text));
-            let size_type = self.parse_cell(Some(field), "a size and type such as 45G1", read);
+            let size_type = self.parse_cell(Some(field), || detail!("document-expected-size-type"), read);
             set_once(&mut self.usage, &mut self.codes[0], size_type);
         }
         let read = |text: &str| country::lookup(text).map(str::to_owned);
-        let dispatch = self.parse_cell(fields_in(fields, Column::Dispatch).next(), "a country", read);
+        let dispatch = self.parse_cell(
+            fields_in(fields, Column::Dispatch).next(),
+            || detail!("document-expected-country"),
+            read,
+        );
         set_once(&mut self.usage, &mut self.codes[1], dispatch);
         for field in fields_in(fields, Column::Seal) {
             self.usage.mark_used(&field.position);
@@ -550,15 +570,19 @@ impl ManifestDraft {
                     set_once(&mut self.usage, &mut self.vessel_fields[2], voyage);
                 }
                 Column::Voyage => {
-                    let voyage = self.parse_cell(Some(field), "a voyage number", |text| {
-                        Some(one_line(text)).filter(|text| text.len() <= NAME_MAX && count_long_words(text) <= 1)
-                    });
+                    let voyage = self.parse_cell(
+                        Some(field),
+                        || detail!("document-expected-voyage"),
+                        |text| {
+                            Some(one_line(text)).filter(|text| text.len() <= NAME_MAX && count_long_words(text) <= 1)
+                        },
+                    );
                     set_once(&mut self.usage, &mut self.vessel_fields[2], voyage);
                 }
                 Column::Imo => {
                     let id = self.parse_cell(
                         Some(field),
-                        "a vessel's IMO number or call sign",
+                        || detail!("document-expected-vessel-id"),
                         values::parse_vessel_id,
                     );
                     id.iter().for_each(|(id, _)| self.identifiers.add_vessel(id));
@@ -575,11 +599,11 @@ impl ManifestDraft {
                     let (time, expected) = match [true, false].map(|order| dates::parse(field.text, order)) {
                         [Some(dmy), Some(mdy)] if dmy != mdy => (
                             notation.day_first.map(|day_first| if day_first { dmy } else { mdy }),
-                            "clear whether day or month comes first; write the date as 2027-03-01",
+                            detail!("document-expected-date-order"),
                         ),
-                        [dmy, mdy] => (dmy.or(mdy), "a date such as 2027-03-01"),
+                        [dmy, mdy] => (dmy.or(mdy), detail!("document-expected-date")),
                     };
-                    let time = self.parse_cell(Some(field), expected, |_| time);
+                    let time = self.parse_cell(Some(field), || expected, |_| time);
                     set_once(
                         &mut self.usage,
                         &mut self.eta_and_etd[usize::from(column == Column::Etd)],
@@ -587,12 +611,19 @@ impl ManifestDraft {
                     );
                 }
                 Column::Direction => {
-                    let direction =
-                        self.parse_cell(Some(field), "import, export or transhipment", values::parse_direction);
+                    let direction = self.parse_cell(
+                        Some(field),
+                        || detail!("document-expected-direction"),
+                        values::parse_direction,
+                    );
                     set_once(&mut self.usage, &mut self.manifest.routing.direction, direction);
                 }
                 Column::LoadingPort | Column::DischargePort => {
-                    let port = self.parse_cell(Some(field), "a UN/LOCODE such as NLRTM", values::parse_locode);
+                    let port = self.parse_cell(
+                        Some(field),
+                        || detail!("document-expected-locode"),
+                        values::parse_locode,
+                    );
                     set_once(
                         &mut self.usage,
                         &mut self.codes[2 + usize::from(column == Column::DischargePort)],
@@ -661,9 +692,11 @@ impl ManifestDraft {
             }
             let mut country = None;
             for field in countries {
-                let parsed = self.parse_cell(Some(field), "a party's country", |text| {
-                    country::lookup(text).filter(|_| !names.is_empty())
-                });
+                let parsed = self.parse_cell(
+                    Some(field),
+                    || detail!("document-expected-party-country"),
+                    |text| country::lookup(text).filter(|_| !names.is_empty()),
+                );
                 if country::lookup(field.text).is_some() {
                     self.usage.mark_used(&field.position);
                 }
@@ -716,7 +749,7 @@ impl ManifestDraft {
         equipment: EquipmentId,
         document: Document,
         salt: &mut impl FnMut() -> [u8; 16],
-        describe_cell: impl Fn(&CellPosition) -> (String, String),
+        describe_cell: impl Fn(&CellPosition) -> (String, Detail),
     ) -> DeclaredContainer {
         for position in &self.unread_goods {
             self.usage.register(*position, Relevance::Text);
@@ -740,7 +773,7 @@ impl ManifestDraft {
         self.manifest.size_type = self.codes[0].as_deref().unwrap_or_default().into();
         let is_empty = self.is_listed_as_empty && !self.manifest.routing.full;
         if self.masses.apply_to(&mut self.manifest, is_empty) {
-            self.add_finding(FindingCode::CountedOnce, "gross mass", "several rows repeat it");
+            self.add_finding(FindingCode::CountedOnce, "gross mass", detail!("list-mass-repeated"));
         }
         if !is_empty && self.mass_columns.remove_tare(&mut self.manifest) {
             self.mass_columns
@@ -750,23 +783,24 @@ impl ManifestDraft {
             self.add_finding(
                 FindingCode::ValueSpelling,
                 "gross mass",
-                "it includes the tare, which was subtracted",
+                detail!("list-tare-subtracted"),
             );
         }
         if self.mass_columns.has_net_above_gross() {
-            self.add_finding(FindingCode::MassInconsistent, "net mass", "it exceeds the gross mass");
+            self.add_finding(
+                FindingCode::MassInconsistent,
+                "net mass",
+                detail!("list-net-exceeds-gross"),
+            );
         }
         if is_empty && self.masses.is_laden(&self.manifest) {
-            self.require_review(
-                "gross mass",
-                "it is too high for a container that is listed as empty; read the original",
-            );
+            self.require_review("gross mass", detail!("list-empty-too-heavy"));
         }
         if self.is_listed_as_empty && self.manifest.routing.full {
             self.add_finding(
                 FindingCode::ValueUnreadable,
                 "full/empty",
-                "it is listed as both, and counts as full",
+                detail!("list-full-and-empty"),
             );
         } else if self.is_listed_as_empty {
             self.manifest.empty = true;
@@ -774,7 +808,7 @@ impl ManifestDraft {
                 self.add_finding(
                     FindingCode::ElementUnused,
                     "gross mass",
-                    "ignored: the container is listed as empty",
+                    detail!("list-mass-of-empty-ignored"),
                 );
             }
         }
@@ -783,7 +817,7 @@ impl ManifestDraft {
             self.add_finding(
                 FindingCode::ElementUnused,
                 "ETA, ETD",
-                "ignored: the list names no vessel or voyage",
+                detail!("list-times-without-voyage"),
             );
         }
         let mut manifest = self.manifest;
@@ -837,7 +871,7 @@ impl ManifestDraft {
         manifest.parties = self.parties.into_iter().map(party).collect();
         manifest.document = Some(document);
         // Put unread text first, so that truncating the findings cannot drop it.
-        let mut findings = self.usage.findings(describe_cell);
+        let mut findings = self.usage.typed_findings(describe_cell);
         findings.extend(self.identifiers.add_to_manifest(&equipment, &mut manifest, |_| salt()));
         findings.extend(self.review_findings);
         findings.extend(self.findings);

@@ -21,6 +21,8 @@ mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::document::LIST_FORMAT_PREFIX;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
@@ -238,16 +240,16 @@ pub fn read_with_mapping(
             String::new()
         };
         match line {
-            0 => (format!("{sheet}text box"), "a text box or page header".to_owned()),
+            0 => (format!("{sheet}text box"), detail!("list-position-text-box")),
             line => (
                 format!("{sheet}column {}", column_letters(*column)),
-                format!("line {line}"),
+                detail!("list-position-line", line),
             ),
         }
     };
     let (columns, mut findings) = describe_columns(&sheets, &headers, mapping)?;
     findings.append(&mut reader.total_mismatches);
-    findings.extend(reader.usage.findings(describe_cell));
+    findings.extend(reader.usage.typed_findings(describe_cell));
     let document = Document {
         digest: Digest::of(bytes),
         format: format!("{LIST_FORMAT_PREFIX}{}", if workbook { "xlsx" } else { "csv" }).into(),
@@ -330,8 +332,8 @@ fn describe_columns(
 ) -> Result<(Vec<ColumnInfo>, Vec<Finding>), ListError> {
     let (mut columns, mut findings) = (Vec::new(), Vec::new());
     let mut unmatched: BTreeMap<_, _> = mapping.entries.iter().collect();
-    let mut add_finding = |code, field: String, detail: &str| {
-        let finding = Finding::new(code, field, detail);
+    let mut add_finding = |code, field: String, detail: Detail| {
+        let finding = Finding::typed(code, field, detail);
         if findings.len() < FINDINGS_MAX / 2 && !findings.contains(&finding) {
             findings.push(finding);
         }
@@ -339,19 +341,15 @@ fn describe_columns(
     for (sheet, headers) in sheets.iter().zip(headers) {
         let name = || format!("sheet {} {:?}", sheet.number, excerpt(&sheet.name));
         if sheet.hidden {
-            add_finding(
-                FindingCode::ElementUnused,
-                name(),
-                "it is hidden, so no container on it is announced",
-            );
+            add_finding(FindingCode::ElementUnused, name(), detail!("list-sheet-hidden"));
         } else if headers.is_empty() {
             add_finding(
                 FindingCode::ElementUnused,
                 name(),
-                "it has no container column, so no container on it is announced",
+                detail!("list-sheet-without-containers"),
             );
         } else if sheet.annotations.has_hidden_columns {
-            add_finding(FindingCode::ValueSpelling, name(), "its hidden columns were read");
+            add_finding(FindingCode::ValueSpelling, name(), detail!("list-hidden-columns-read"));
         }
         for (index, header) in headers.iter().enumerate() {
             if index > 0 && headers[index - 1].columns == header.columns {
@@ -374,12 +372,12 @@ fn describe_columns(
                     }
                 };
                 if meaning.column == Column::Unknown {
-                    add_finding(FindingCode::ElementUnused, field(), "the column is not used");
+                    add_finding(FindingCode::ElementUnused, field(), detail!("list-column-unused"));
                 } else if meaning.column == Column::Irrelevant
                     && is_mapped
                     && ColumnMeaning::from_header(name) != Some(*meaning)
                 {
-                    add_finding(FindingCode::ElementUnused, field(), "the mapping ignores the column");
+                    add_finding(FindingCode::ElementUnused, field(), detail!("list-column-ignored"));
                 }
                 columns.extend((columns.len() < COLUMNS_SHOWN_MAX).then(|| ColumnInfo {
                     sheet: excerpt(&sheet.name),
@@ -398,7 +396,7 @@ fn describe_columns(
         add_finding(
             FindingCode::ElementUnused,
             format!("mapping, line {line}"),
-            "the list has no such column",
+            detail!("list-mapped-column-missing"),
         );
     }
     Ok((columns, findings))

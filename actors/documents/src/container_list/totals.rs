@@ -2,17 +2,20 @@
 
 use csv::StringRecord;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
+
 use super::columns::{Column, contains_word, parse_mass_unit, words};
 use super::layout::{Header, cell};
 use super::{notes, values};
 use crate::decimal::{DecimalMark, normalize_decimal};
 
 /// The columns that are summed, with their labels in findings.
-const SUMMED_COLUMNS: [(Column, &str); 4] = [
-    (Column::Gross, "gross mass"),
-    (Column::Net, "net mass"),
-    (Column::Packages, "number of packages"),
-    (Column::Container, "number of containers"),
+const SUMMED_COLUMNS: [(Column, fn() -> Detail); 4] = [
+    (Column::Gross, || detail!("list-quantity-gross-mass")),
+    (Column::Net, || detail!("list-quantity-net-mass")),
+    (Column::Packages, || detail!("list-quantity-packages")),
+    (Column::Container, || detail!("list-quantity-containers")),
 ];
 /// Relative tolerance between the sum of the rounded row masses and the stated total.
 const MASS_TOLERANCE: f64 = 0.001;
@@ -84,7 +87,7 @@ fn container_count(row: &StringRecord) -> Option<f64> {
 
 /// The result of checking one amount in a total row.
 pub(super) struct TotalCheck {
-    pub(super) label: &'static str,
+    pub(super) label: Detail,
     /// The total equals the sum of the rows above.
     pub(super) matches_sum: bool,
     /// The total exceeds the sum of the rows, so some cargo may be missing from the list.
@@ -166,7 +169,7 @@ impl Totals {
             let section_sum = self.section_starts.last().map(|start| self.sums[index] - start[index]);
             let row_sum = section_sum.filter(|sum| *sum > 0.0).unwrap_or(self.sums[index]);
             checks.push(TotalCheck {
-                label: name,
+                label: name(),
                 matches_sum,
                 exceeds_sum: !matches_sum && number * units[0] > row_sum,
                 is_subtotal,

@@ -1,6 +1,7 @@
 //! Extracts the commodity code of a goods item. National profiles give it in full or in parts, each with its own type
 //! codes.
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 
 use super::excerpt;
@@ -88,7 +89,7 @@ impl Reader {
             self.add_finding(
                 FindingCode::CommodityCodeOdd,
                 &field_path("Classification"),
-                "the commodity code is missing",
+                detail!("declaration-commodity-code-missing"),
             );
             return String::new();
         };
@@ -139,19 +140,28 @@ impl Reader {
     fn report_irregular_code(&mut self, main: &Classification<'_>, field: &str) {
         let raw = excerpt(main.element.trimmed_text());
         if !main.is_commodity_code() {
-            let detail = format!("{raw:?} is not 6 or 8 to {DIGITS_MAX} digits");
+            let detail = detail!(
+                "declaration-commodity-code-length",
+                input = format!("{raw:?}"),
+                max_digits = DIGITS_MAX
+            );
             self.add_finding(FindingCode::CommodityCodeOdd, field, detail);
         } else if !main.has_known_type() {
-            let detail = format!(
-                "{raw:?} of unknown type {:?} was used as the commodity code",
-                excerpt(&main.kind)
+            let detail = detail!(
+                "declaration-commodity-code-type-unknown",
+                input = format!("{raw:?}"),
+                code_type = format!("{:?}", excerpt(&main.kind))
             );
             self.add_finding(FindingCode::CommodityCodeOdd, field, detail);
         } else if raw != main.code {
             self.add_finding(
                 FindingCode::ValueSpelling,
                 field,
-                format!("{raw:?} was read as {}", main.code),
+                detail!(
+                    "declaration-code-normalised",
+                    input = format!("{raw:?}"),
+                    code = main.code
+                ),
             );
         }
     }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
@@ -47,21 +48,18 @@ impl Declaration {
                 let mut findings = self.findings.clone();
                 findings.extend(equipment.id.findings());
                 if has_shared_goods {
-                    findings.push(Finding::new(
+                    findings.push(Finding::typed(
                         FindingCode::SharedManifest,
                         "TransportEquipment",
-                        format!(
-                            "{} containers share the goods; masses were ignored",
-                            self.equipment_named
-                        ),
+                        detail!("declaration-goods-shared", containers = self.equipment_named),
                     ));
                 }
                 if let Some(grams) = self
                     .gross_mass_g
                     .filter(|_| !self.is_single_container() && !has_shared_goods && lacks_masses)
                 {
-                    let detail = format!("{grams} g is the total mass of all containers and was ignored");
-                    findings.push(Finding::new(
+                    let detail = detail!("declaration-total-mass-shared", mass_g = grams);
+                    findings.push(Finding::typed(
                         FindingCode::ElementUnused,
                         "Declaration/TotalGrossMassMeasure",
                         detail,
@@ -94,9 +92,8 @@ impl Declaration {
                 );
                 if manifest.goods.len() > GOODS_ITEMS_MAX {
                     manifest.goods.truncate(GOODS_ITEMS_MAX);
-                    let detail =
-                        format!("only {GOODS_ITEMS_MAX} commodity codes and UN numbers are kept; read the original");
-                    findings.push(Finding::new(FindingCode::TextUnread, "Commodity", detail));
+                    let detail = detail!("declaration-too-many-codes", limit = GOODS_ITEMS_MAX);
+                    findings.push(Finding::typed(FindingCode::TextUnread, "Commodity", detail));
                 }
                 let mut identifiers = self.identifiers.clone();
                 scopes.iter().for_each(|scope| identifiers.merge(&scope.identifiers));
@@ -150,8 +147,8 @@ impl Declaration {
             .chain(scopes.iter().flat_map(|scope| &scope.bills))
         {
             if bills.len() == BILLS_MAX && !bills.contains(bill) {
-                let detail = format!("only {BILLS_MAX} bills of lading are kept; read the original");
-                findings.push(Finding::new(
+                let detail = detail!("document-too-many-bills", limit = BILLS_MAX);
+                findings.push(Finding::typed(
                     FindingCode::TextUnread,
                     "TransportContractDocument",
                     detail,

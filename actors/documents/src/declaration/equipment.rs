@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use portcullis_domain::detail;
 use portcullis_domain::equipment::{EQUIPMENT_ID_MAX, EquipmentId};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{SEALS_MAX, TEXT_MAX};
@@ -44,9 +45,9 @@ impl Reader {
             if let Some(ids) = containers.by_sequence.get(sequence) {
                 return Ok(ContainerReference::Known(ids.clone()));
             }
-            let detail = format!(
-                "equipment {:?} has no id, so it identifies no container",
-                excerpt(sequence)
+            let detail = detail!(
+                "declaration-equipment-id-missing",
+                sequence = format!("{:?}", excerpt(sequence))
             );
             self.add_finding(FindingCode::ElementMissing, "TransportEquipment/ID", detail);
             return Ok(ContainerReference::Missing);
@@ -55,9 +56,10 @@ impl Reader {
         let ids = match single_id.or_else(|error| multi_value::split_containers(raw_id).ok_or(error)) {
             Ok(ids) => ids,
             Err(error) => {
-                let detail = format!(
-                    "{error}; at most {EQUIPMENT_ID_MAX} letters and digits are allowed; this container and its \
-                     goods were ignored"
+                let detail = detail!(
+                    "declaration-equipment-id-invalid",
+                    cause = error,
+                    max_length = EQUIPMENT_ID_MAX
                 );
                 self.add_finding(FindingCode::ValueUnreadable, "TransportEquipment/ID", detail);
                 containers.invalid_ids.insert(excerpt(raw_id));

@@ -1,5 +1,6 @@
 //! Parses goods items: their description, codes, quantities and containers.
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{Amount, GOODS_ITEMS_MAX, GoodsItem, TEXT_MAX};
 
@@ -40,7 +41,7 @@ impl Reader {
     ) -> Result<Goods, DeclarationError> {
         let sequence = element.text_at(&["SequenceNumeric"]).and_then(|text| text.parse().ok());
         let sequence = sequence.unwrap_or_else(|| {
-            let detail = format!("goods item {position} has no number; its position was used");
+            let detail = detail!("declaration-item-number-missing", position);
             self.add_finding(
                 FindingCode::ElementMissing,
                 "GovernmentAgencyGoodsItem/SequenceNumeric",
@@ -58,7 +59,7 @@ impl Reader {
             self.add_finding(
                 FindingCode::ElementMisplaced,
                 &field_path("TransportEquipment"),
-                "the container is listed under Commodity instead of Consignment; it was accepted",
+                detail!("declaration-equipment-misplaced"),
             );
             match self.resolve_containers(equipment_element, containers)? {
                 ContainerReference::Known(ids) => {
@@ -141,7 +142,9 @@ impl Reader {
             .filter_map(|packaging| packaging.child("QuantityQuantity"));
         let counts = counts.filter_map(|count| {
             let text = self.consume_text(count)?;
-            self.parse_number(text, 0, &field_path("Packaging"), "number of packages")
+            self.parse_number(text, 0, &field_path("Packaging"), || {
+                detail!("document-expected-packages")
+            })
         });
         counts
             .reduce(u64::saturating_add)
@@ -164,7 +167,7 @@ impl Reader {
             self.add_finding(
                 FindingCode::MassMissing,
                 &field_path("GoodsMeasure"),
-                "neither gross nor net mass is stated",
+                detail!("declaration-mass-missing"),
             );
         }
         let gross = gross.and_then(|mass| self.read_mass_g(mass, field_path));
@@ -172,7 +175,7 @@ impl Reader {
         if let (Some(gross), Some(net)) = (gross, net)
             && net > gross
         {
-            let detail = format!("net mass {net} g exceeds gross mass {gross} g");
+            let detail = detail!("declaration-net-exceeds-gross", net_g = net, gross_g = gross);
             self.add_finding(FindingCode::MassInconsistent, &field_path("GoodsMeasure"), detail);
         }
         (gross, net)
@@ -210,7 +213,7 @@ impl Reader {
             (sum.currency == line.currency).then_some(Amount { hundredths, ..sum })
         });
         if sum.is_none() {
-            let detail = "the invoice lines are in different currencies and were ignored";
+            let detail = detail!("declaration-currencies-differ");
             self.add_finding(FindingCode::ValueUnreadable, &field_path("ItemChargeAmount"), detail);
         }
         sum
@@ -226,7 +229,7 @@ impl Reader {
             let (parsed, is_fully_parsed) = goods_codes::un_numbers(raw);
             numbers.extend(parsed);
             if !is_fully_parsed {
-                let detail = format!("{:?} is not a UN number", excerpt(raw));
+                let detail = detail!("declaration-un-number-invalid", input = format!("{:?}", excerpt(raw)));
                 self.add_finding(
                     FindingCode::ValueUnreadable,
                     &field_path("DangerousGoods/UNDGID"),

@@ -20,6 +20,7 @@ mod unused;
 mod values;
 mod walk;
 
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
@@ -284,19 +285,18 @@ fn read_message(bytes: &[u8], accepted_functions: &[MessageFunction]) -> Result<
         reader.add_finding(
             FindingCode::ElementMisplaced,
             outermost.name,
-            format!("the declaration is nested in {}", excerpt(root.name)),
+            detail!("declaration-nested", element = excerpt(root.name)),
         );
     } else if !document
         .namespace
         .as_deref()
         .is_some_and(|uri| uri.starts_with("urn:wco:datamodel"))
     {
-        let found = document.namespace.as_deref().unwrap_or("none");
-        reader.add_finding(
-            FindingCode::NamespaceUnexpected,
-            root.name,
-            format!("namespace {found}"),
-        );
+        let detail = match document.namespace.as_deref() {
+            Some(namespace) => detail!("declaration-namespace-unexpected", namespace),
+            None => detail!("declaration-namespace-missing"),
+        };
+        reader.add_finding(FindingCode::NamespaceUnexpected, root.name, detail);
     }
     let mut parsed = reader.read_declaration(declaration)?;
     parsed.digest = Digest::of(bytes);

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
@@ -77,10 +79,10 @@ impl Reader {
         first
     }
 
-    pub(super) fn add_finding(&mut self, code: FindingCode, field: &str, detail: impl Into<String>) {
+    pub(super) fn add_finding(&mut self, code: FindingCode, field: &str, detail: Detail) {
         // Bound memory on malicious input. One finding beyond the limit signals truncation.
         if self.findings.len() <= FINDINGS_MAX {
-            self.findings.push(Finding::new(code, field, detail));
+            self.findings.push(Finding::typed(code, field, detail));
         }
     }
 
@@ -89,7 +91,7 @@ impl Reader {
             self.add_finding(
                 FindingCode::ElementMissing,
                 "FunctionCode",
-                "assumed to be 9 (original)",
+                detail!("declaration-function-assumed"),
             );
         }
         let shipments: Vec<&Element<'_>> = root.children("GoodsShipment").collect();
@@ -101,10 +103,7 @@ impl Reader {
             self.add_finding(
                 FindingCode::ElementMisplaced,
                 "GoodsShipment",
-                format!(
-                    "{} were found and read; the values of the first apply to all",
-                    shipments.len()
-                ),
+                detail!("declaration-several-shipments", count = shipments.len()),
             );
         }
         let local_reference = self.read_child_text(root, "FunctionalReferenceID");
@@ -112,7 +111,7 @@ impl Reader {
             self.add_finding(
                 FindingCode::ElementMissing,
                 "FunctionalReferenceID",
-                "the trader's reference is missing",
+                detail!("declaration-reference-missing"),
             );
         }
         let mut containers = Containers::default();
@@ -170,23 +169,23 @@ impl Reader {
             Some("0") => self.add_finding(
                 FindingCode::NotContainerised,
                 "ContainerCode",
-                "0: the goods are declared as not containerised",
+                detail!("declaration-not-containerised"),
             ),
             Some(other) => {
-                let detail = format!("{other:?} is neither 0 nor 1");
+                let detail = detail!("declaration-container-code-invalid", input = format!("{other:?}"));
                 self.add_finding(FindingCode::ValueUnreadable, "ContainerCode", detail);
             }
             None => self.add_finding(
                 FindingCode::ElementMissing,
                 "ContainerCode",
-                "the declaration does not state whether the goods are containerised",
+                detail!("declaration-container-code-missing"),
             ),
         }
         if containers.known.is_empty() {
             self.add_finding(
                 FindingCode::EquipmentMissing,
                 "TransportEquipment",
-                "no container is listed",
+                detail!("declaration-without-container"),
             );
         }
         let items = shipments
@@ -235,7 +234,7 @@ impl Reader {
         let mut item_masses = goods.iter().map(|goods| goods.item.gross_mass_g);
         let sum = item_masses.try_fold(0_u64, |sum, mass| sum.checked_add(mass?));
         if let Some(sum) = sum.filter(|sum| *sum != total) {
-            let detail = format!("the declared total is {total} g, but the goods items add up to {sum} g");
+            let detail = detail!("declaration-total-mass-differs", total_g = total, sum_g = sum);
             self.add_finding(FindingCode::MassInconsistent, "TotalGrossMassMeasure", detail);
         }
         Some(total)
@@ -251,7 +250,7 @@ impl Reader {
         let items = goods.len() as u64;
         for (name, found) in [("GoodsItemQuantity", items), ("TotalPackageQuantity", packages)] {
             let Some(stated) = root.child(name).and_then(|count| self.consume_text(count)) else {
-                self.add_finding(FindingCode::ElementMissing, name, "the count is not stated");
+                self.add_finding(FindingCode::ElementMissing, name, detail!("declaration-count-missing"));
                 continue;
             };
             if stated.parse::<u64>().ok() != Some(found) {
@@ -259,7 +258,11 @@ impl Reader {
                 self.add_finding(
                     FindingCode::CountDiffers,
                     name,
-                    format!("{stated:?} is stated, but {found} were found"),
+                    detail!(
+                        "declaration-count-differs",
+                        input = format!("{stated:?}"),
+                        count = found
+                    ),
                 );
             }
         }

@@ -1,6 +1,7 @@
 //! Parses the direction, vessel and ports of a declaration.
 
 use chrono::NaiveDateTime;
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::routing::{Direction, NAME_MAX, Routing, VesselCall};
@@ -90,10 +91,7 @@ impl Reader {
         if target.is_empty() && text.len() <= NAME_MAX {
             *target = text.into();
         } else if !target.eq_ignore_ascii_case(text) {
-            let detail = format!(
-                "the element at byte {} is a second value or too long, and was not used",
-                element.offset
-            );
+            let detail = detail!("declaration-element-repeated-or-long", offset_bytes = element.offset);
             self.add_finding(
                 FindingCode::ElementUnused,
                 &format!("{parent}/{}", element.name),

@@ -1,5 +1,7 @@
 //! Lenient parsing of a declaration's values: masses, numbers, countries, amounts and texts.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{Amount, TEXT_MAX};
 use unicode_normalization::UnicodeNormalization as _;
@@ -24,30 +26,29 @@ impl Reader {
                 self.add_finding(
                     FindingCode::ElementMissing,
                     &format!("{field}@unitCode"),
-                    "kilograms were assumed",
+                    detail!("declaration-mass-unit-assumed"),
                 );
                 MassUnit::KILOGRAM
             }
             Some(code) => MassUnit::from_code(&code).or_else(|| {
-                let detail = format!(
-                    "{:?} is not a UN/ECE Recommendation 20 unit of mass; the mass was ignored",
-                    excerpt(&code)
-                );
+                let detail = detail!("declaration-mass-unit-unknown", input = format!("{:?}", excerpt(&code)));
                 self.add_finding(FindingCode::ValueUnreadable, &field, detail);
                 None
             })?,
         };
-        let millionths = self.parse_number(element.trimmed_text(), units::DECIMAL_PLACES, &field, "mass")?;
+        let millionths = self.parse_number(element.trimmed_text(), units::DECIMAL_PLACES, &field, || {
+            detail!("document-expected-mass")
+        })?;
         let Some(grams) = unit.grams(millionths) else {
             self.add_finding(
                 FindingCode::ValueUnreadable,
                 &field,
-                "the mass is too large and was ignored",
+                detail!("declaration-mass-too-large"),
             );
             return None;
         };
         if grams == 0 {
-            self.add_finding(FindingCode::MassZero, &field, "the stated mass is zero");
+            self.add_finding(FindingCode::MassZero, &field, detail!("declaration-mass-zero"));
         }
         Some(grams)
     }
@@ -59,7 +60,9 @@ impl Reader {
     ) -> Option<Amount> {
         self.mark_used(element);
         let field = field_path(element.name);
-        let hundredths = self.parse_number(element.trimmed_text(), 2, &field, "monetary amount")?;
+        let hundredths = self.parse_number(element.trimmed_text(), 2, &field, || {
+            detail!("document-expected-amount")
+        })?;
         let currency = element.attribute("currencyID").unwrap_or_default().to_ascii_uppercase();
         let is_valid_currency = currency.len() == 3 && currency.bytes().all(|byte| byte.is_ascii_uppercase());
         match i64::try_from(hundredths) {
@@ -69,7 +72,11 @@ impl Reader {
             }),
             _ => {
                 let (raw, currency) = (excerpt(element.trimmed_text()), excerpt(&currency));
-                let detail = format!("{raw:?} in currency {currency:?} is invalid and was ignored");
+                let detail = detail!(
+                    "declaration-amount-invalid",
+                    input = format!("{raw:?}"),
+                    currency = format!("{currency:?}")
+                );
                 self.add_finding(FindingCode::ValueUnreadable, &field, detail);
                 None
             }
@@ -78,7 +85,13 @@ impl Reader {
 
     /// Parses a number and scales it by 10^`decimal_places`. Reports non-standard formats, and returns `None` for an
     /// ambiguous or invalid number.
-    pub(super) fn parse_number(&mut self, text: &str, decimal_places: usize, field: &str, label: &str) -> Option<u64> {
+    pub(super) fn parse_number(
+        &mut self,
+        text: &str,
+        decimal_places: usize,
+        field: &str,
+        expected: fn() -> Detail,
+    ) -> Option<u64> {
         if let Some(value) = parse_scaled(text, decimal_places) {
             return Some(value);
         }
@@ -89,14 +102,25 @@ impl Reader {
             .ok()
             .and_then(|canonical| parse_scaled(canonical, decimal_places));
         let (code, detail) = match (&result, value) {
-            (Ok(canonical), Some(_)) => (FindingCode::ValueSpelling, format!("{raw:?} was read as {canonical}")),
+            (Ok(canonical), Some(_)) => (
+                FindingCode::ValueSpelling,
+                detail!(
+                    "declaration-number-normalised",
+                    input = format!("{raw:?}"),
+                    number = Value::number(canonical)
+                ),
+            ),
             (Err(DecimalError::Ambiguous), _) => (
                 FindingCode::ValueUnreadable,
-                format!("{raw:?} is ambiguous (a comma before three digits) and was ignored"),
+                detail!("declaration-number-ambiguous", input = format!("{raw:?}")),
             ),
             _ => (
                 FindingCode::ValueUnreadable,
-                format!("{raw:?} is not a {label} and was ignored"),
+                detail!(
+                    "declaration-number-invalid",
+                    input = format!("{raw:?}"),
+                    expected = expected()
+                ),
             ),
         };
         self.add_finding(code, field, detail);
@@ -109,7 +133,7 @@ impl Reader {
             self.add_finding(
                 FindingCode::ValueSpelling,
                 field,
-                format!("{code:?} was read as {upper}"),
+                detail!("declaration-code-normalised", input = format!("{code:?}"), code = upper),
             );
             return upper;
         }
@@ -118,7 +142,7 @@ impl Reader {
             self.add_finding(
                 FindingCode::CountryUnknown,
                 field,
-                format!("{raw:?} is not a current country code"),
+                detail!("declaration-country-unknown", input = format!("{raw:?}")),
             );
         }
         let is_well_formed = code.len() == 2 && code.bytes().all(|byte| byte.is_ascii_uppercase());
@@ -130,7 +154,11 @@ impl Reader {
         let mut text = normalised(self.consume_text(parent.child(name)?)?);
         if text.len() > TEXT_MAX {
             let end = (0..=TEXT_MAX).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
-            let detail = format!("the text has {} bytes and was truncated to {end}", text.len());
+            let detail = detail!(
+                "declaration-text-truncated",
+                length_bytes = text.len(),
+                kept_bytes = end
+            );
             self.add_finding(FindingCode::ValueUnreadable, name, detail);
             text.truncate(end);
         }

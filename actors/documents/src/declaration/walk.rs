@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::Finding;
 use portcullis_domain::manifest::{PARTIES_MAX, PartyDetails, PartyRole};
@@ -61,10 +62,10 @@ fn role_of(name: &str) -> Option<PartyRole> {
 }
 
 fn findings(tracker: &UsageTracker<Location<'_>>) -> Vec<Finding> {
-    tracker.findings(|(offset, parent, name)| {
+    tracker.typed_findings(|(offset, parent, name)| {
         (
             format!("{}/{}", excerpt(parent), excerpt(name)),
-            format!("the element at byte {offset}"),
+            detail!("declaration-position-element", offset_bytes = offset),
         )
     })
 }

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 use quick_xml::Reader;
 use quick_xml::escape::{resolve_xml_entity, unescape_with};
@@ -284,38 +285,38 @@ impl<'a> Parser<'a> {
     pub(super) fn findings(&self) -> Vec<Finding> {
         let mut findings = Vec::new();
         if self.source.byte_order_mark {
-            findings.push(Finding::new(
+            findings.push(Finding::typed(
                 FindingCode::ByteOrderMark,
                 "document",
-                "the document starts with a byte-order mark",
+                detail!("xml-byte-order-mark"),
             ));
         }
         if self.leading_whitespace {
-            findings.push(Finding::new(
+            findings.push(Finding::typed(
                 FindingCode::LeadingWhitespace,
                 "document",
-                "white space precedes the first markup",
+                detail!("xml-leading-whitespace"),
             ));
         }
         if !self.has_declaration {
-            findings.push(Finding::new(
+            findings.push(Finding::typed(
                 FindingCode::XmlDeclarationMissing,
                 "document",
-                "there is no <?xml ...?> line; version 1.0 and UTF-8 were assumed",
+                detail!("xml-declaration-missing"),
             ));
         }
         if let Some(label) = &self.source.misdeclared_encoding {
-            findings.push(Finding::new(
+            findings.push(Finding::typed(
                 FindingCode::ValueSpelling,
                 "encoding",
-                format!("{label:?} is declared, but the text is UTF-8"),
+                detail!("xml-encoding-differs", declared = format!("{label:?}")),
             ));
         }
         findings.extend(self.undeclared_prefixes.iter().map(|(prefix, name)| {
-            Finding::new(
+            Finding::typed(
                 FindingCode::PrefixUndeclared,
                 name.clone(),
-                format!("prefix {prefix:?} is never declared; the local name was used"),
+                detail!("xml-prefix-undeclared", prefix = format!("{prefix:?}")),
             )
         }));
         findings

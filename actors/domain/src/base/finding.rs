@@ -469,7 +469,11 @@ impl Finding {
 
     /// Returns the finding that marks an announcement as an exercise.
     pub fn exercise() -> Self {
-        Self::new(FindingCode::Simulated, "simulated", "it was announced as an exercise")
+        Self::typed(
+            FindingCode::Simulated,
+            "simulated",
+            crate::detail!("exercise-announced"),
+        )
     }
 }
 

@@ -10,6 +10,8 @@ use std::str::FromStr;
 use crate::base::codec::{self, Canonical, CodecError, Reader};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::InvalidId;
+use crate::detail;
+use crate::detail::Value;
 
 /// The longest id that customs data may carry (WCO Data Model: `an..17`, up to 17 alphanumeric characters).
 pub const EQUIPMENT_ID_MAX: usize = 17;
@@ -90,10 +92,10 @@ impl EquipmentId {
 
     fn deviations_from(&self, categories: &[char]) -> Vec<Finding> {
         match Iso6346::parse(self.as_str()) {
-            Iso6346::Other => vec![Finding::new(
+            Iso6346::Other => vec![Finding::typed(
                 FindingCode::EquipmentIdShape,
                 "equipment_id",
-                format!("{self} is not three letters, a category letter, six digits and a check digit"),
+                detail!("equipment-id-shape", equipment = self),
             )],
             Iso6346::Number {
                 category,
@@ -102,27 +104,29 @@ impl EquipmentId {
             } => {
                 let mut findings = Vec::new();
                 if !categories.contains(&category) {
-                    let allowed_letters: Vec<String> = categories.iter().map(char::to_string).collect();
-                    let (last, others) = allowed_letters.split_last().expect("a standard has categories");
-                    findings.push(Finding::new(
+                    let (last, others) = categories.split_last().expect("a standard has categories");
+                    findings.push(Finding::typed(
                         FindingCode::EquipmentCategory,
                         "equipment_id",
-                        format!(
-                            "category letter {category} of {self} is not {} or {last}",
-                            others.join(", ")
+                        detail!(
+                            "equipment-category-unknown",
+                            category,
+                            equipment = self,
+                            allowed = Value::names(others),
+                            last_allowed = last
                         ),
                     ));
                 }
                 match found {
-                    None => findings.push(Finding::new(
+                    None => findings.push(Finding::typed(
                         FindingCode::CheckDigitMissing,
                         "equipment_id",
-                        format!("{self} has no check digit; {expected} is expected"),
+                        detail!("equipment-check-digit-missing", equipment = self, expected),
                     )),
-                    Some(digit) if digit != expected => findings.push(Finding::new(
+                    Some(digit) if digit != expected => findings.push(Finding::typed(
                         FindingCode::CheckDigitWrong,
                         "equipment_id",
-                        format!("{self} ends in {digit}; ISO 6346 expects {expected}"),
+                        detail!("equipment-check-digit-wrong", equipment = self, digit, expected),
                     )),
                     Some(_) => {}
                 }

@@ -9,6 +9,7 @@ pub(super) mod structured;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use portcullis_documents::unread;
+use portcullis_domain::detail;
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
@@ -100,7 +101,7 @@ impl Consignment {
             .gross_mass_g
             .is_some_and(|total| total.abs_diff(sum) > total / 100)
         {
-            let detail = "the gross mass of a consignment is not the sum of its goods items, and was not used";
+            let detail = detail!("edifact-consignment-mass-differs");
             self.notes.add_finding(FindingCode::ElementUnused, "MEA", detail);
         }
     }
@@ -147,8 +148,8 @@ pub(super) struct Cuscar {
 }
 
 fn unplaced_goods_finding() -> Finding {
-    let detail = "a goods item names no container (SGP), may be in this one, and was not screened; read the original";
-    Finding::new(FindingCode::TextUnread, "GID", detail)
+    let detail = detail!("edifact-unplaced-goods-unscreened");
+    Finding::typed(FindingCode::TextUnread, "GID", detail)
 }
 
 impl Cuscar {
@@ -312,7 +313,7 @@ impl Cuscar {
                 header.notes.add_finding(
                     FindingCode::ElementMisplaced,
                     "FTX",
-                    "a container number stands in free text",
+                    detail!("edifact-container-in-free-text"),
                 );
                 self.assign_to_container(segment.text(3, 0, 35), None, segment, budget)?;
             }
@@ -538,7 +539,7 @@ impl Cuscar {
                     notes.add_finding(
                         FindingCode::ElementUnused,
                         "GID",
-                        "a goods item is in no container (SGP) and was ignored",
+                        detail!("edifact-unplaced-goods-ignored"),
                     );
                     has_unplaced = true;
                     consignment.notes.extend(has_container.then(unplaced_goods_finding));
@@ -552,10 +553,7 @@ impl Cuscar {
                         .manifest_bytes
                         .add(copies * (ENTRY_OVERHEAD_BYTES + item.description.len()))?;
                     if item.gross_mass_g.is_none() && goods.item.gross_mass_g.is_some() {
-                        let detail = format!(
-                            "{} containers share a goods item; its mass was ignored",
-                            placements.len()
-                        );
+                        let detail = detail!("edifact-goods-shared", containers = placements.len());
                         self.equipment[placement.equipment].notes.add_finding(
                             FindingCode::SharedManifest,
                             "SGP",
@@ -649,10 +647,18 @@ impl Cuscar {
         digest: Digest,
         budget: &mut Budget,
     ) -> Result<(), ReadError> {
-        header.check_count("containers", self.stated_counts[0], self.equipment.len());
-        header.check_count("consignments", self.stated_counts[1], self.cni_count);
+        header.check_count(
+            &detail!("document-counted-containers"),
+            self.stated_counts[0],
+            self.equipment.len(),
+        );
+        header.check_count(
+            &detail!("document-counted-consignments"),
+            self.stated_counts[1],
+            self.cni_count,
+        );
         for index in self.awaiting_eqd.keys() {
-            let detail = "goods name the container, but no EQD describes it";
+            let detail = detail!("edifact-equipment-undescribed");
             self.equipment[*index]
                 .notes
                 .add_finding(FindingCode::ElementMissing, "EQD", detail);

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use portcullis_documents::{tare, unread};
+use portcullis_domain::detail;
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{Document, GOODS_ITEMS_MAX, GoodsItem, Manifest, Party, SEALS_MAX};
@@ -144,9 +145,9 @@ impl Equipment {
             }
             ("EQA", "CN") if segment.get(1, 0) != self.raw_number => {
                 self.attached_count += 1;
-                let detail = format!(
-                    "attached container {} was not announced",
-                    truncate_chars(segment.get(1, 0), 17)
+                let detail = detail!(
+                    "edifact-attached-container-ignored",
+                    equipment = truncate_chars(segment.get(1, 0), 17)
                 );
                 self.notes.add_finding(FindingCode::ElementUnused, "EQA", detail);
             }
@@ -159,7 +160,7 @@ impl Equipment {
             self.notes.add_finding(
                 FindingCode::ElementUnused,
                 "SEL",
-                format!("only {SEALS_MAX} seals are kept"),
+                detail!("edifact-too-many-seals", limit = SEALS_MAX),
             );
         } else if !self.seals.contains(&seal) {
             self.seals.push(seal);
@@ -184,10 +185,7 @@ impl Equipment {
         self.size_type = self.size_type.take().or(duplicate.size_type);
         self.moved_at = self.moved_at.or(duplicate.moved_at);
         if !self.route.merge(duplicate.route) {
-            let detail = format!(
-                "segment {} lists it again with other ports, which were not screened; read the original",
-                duplicate.segment
-            );
+            let detail = detail!("edifact-repeated-with-other-ports", segment = duplicate.segment);
             self.notes.add_finding(FindingCode::TextUnread, "LOC", detail);
         }
         self.notes.merge(&duplicate.notes.take_group_notes(), budget)
@@ -314,11 +312,8 @@ impl Equipment {
             routing,
         };
         if self.empty && !manifest.empty {
-            self.notes.add_finding(
-                FindingCode::ValueUnreadable,
-                "EQD",
-                "the container is marked empty, but goods are in it",
-            );
+            self.notes
+                .add_finding(FindingCode::ValueUnreadable, "EQD", detail!("edifact-empty-with-goods"));
         }
         if manifest.declared_mass_g().is_none() && !manifest.empty {
             manifest.gross_mass_g = self
@@ -351,11 +346,8 @@ impl Equipment {
         {
             return Some(gross);
         }
-        self.notes.add_finding(
-            FindingCode::ValueSpelling,
-            "MEA",
-            "the gross weight includes the tare, which was subtracted",
-        );
+        self.notes
+            .add_finding(FindingCode::ValueSpelling, "MEA", detail!("document-tare-subtracted"));
         Some(net)
     }
 
@@ -367,10 +359,10 @@ impl Equipment {
             tare::estimate(manifest).mass_g,
         );
         if total <= tare {
-            let detail = format!(
-                "{} kg with the container is no more than its tare of {} kg",
-                total / 1_000,
-                tare / 1_000
+            let detail = detail!(
+                "edifact-mass-within-tare",
+                total_kg = total / 1_000,
+                tare_kg = tare / 1_000
             );
             self.notes.add_finding(FindingCode::MassInconsistent, "MEA", detail);
             return None;

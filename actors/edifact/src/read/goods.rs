@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_documents::unread;
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{Amount, GOODS_ITEMS_MAX, GoodsItem, Party, TEXT_MAX};
 use portcullis_domain::text::Text;
@@ -93,7 +94,7 @@ impl Goods {
         if (1..self.placements.len()).contains(&self.dgs_count_at_placement.len())
             && self.item.gross_mass_g.is_some_and(is_exceeded)
         {
-            let detail = "a goods item names a container twice, and these masses add up to more than its own";
+            let detail = detail!("edifact-placement-masses-exceed-item");
             self.notes.add_finding(FindingCode::CountDiffers, "SGP", detail);
         }
     }
@@ -116,11 +117,10 @@ impl Goods {
                         let currency = currency.to_ascii_uppercase().into();
                         segment.set_once(&mut self.item.amount, Some(Amount { hundredths, currency }));
                     }
-                    None => self.notes.add_finding(
-                        FindingCode::ValueUnreadable,
-                        "MOA",
-                        "a value lacks its amount or currency",
-                    ),
+                    None => {
+                        self.notes
+                            .add_finding(FindingCode::ValueUnreadable, "MOA", detail!("edifact-value-incomplete"))
+                    }
                 }
             }
             ("DGS", _) => {
@@ -176,7 +176,7 @@ impl Goods {
             self.notes.add_finding(
                 FindingCode::CommodityCodeOdd,
                 "CST",
-                "a commodity code is not 2 to 22 digits and was ignored",
+                detail!("edifact-commodity-code-invalid"),
             );
         } else if self.item.commodity_code.is_empty() {
             self.item.commodity_code = code.into();

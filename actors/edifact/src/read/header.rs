@@ -1,5 +1,7 @@
 //! Parses a message header: the message type, its function and the document that it acts on.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::document::MANIFEST_FORMAT_PREFIX;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::{Digest, Timestamp};
@@ -250,9 +252,9 @@ impl<'a> Header<'a> {
     }
 
     /// Adds a finding if a CNT control total differs from the actual count.
-    pub(super) fn check_count(&mut self, label: &str, stated: Option<usize>, count: usize) {
+    pub(super) fn check_count(&mut self, items: &Detail, stated: Option<usize>, count: usize) {
         if let Some(stated) = stated.filter(|stated| *stated != count) {
-            let detail = format!("CNT states {stated} {label}, the message has {count}");
+            let detail = detail!("edifact-control-count-differs", stated, items, count);
             self.notes.add_finding(FindingCode::CountDiffers, "CNT", detail);
         }
     }
@@ -294,13 +296,14 @@ impl<'a> Header<'a> {
     pub(super) fn finish(mut self) -> Message {
         let refusal = self.refusal.as_ref().map(ToString::to_string);
         if self.is_test {
-            self.notes.add_finding(
-                FindingCode::ElementUnused,
-                "BGM",
-                "the message is a test, and was not applied",
-            );
+            self.notes
+                .add_finding(FindingCode::ElementUnused, "BGM", detail!("edifact-test-message"));
             if let Some(reason) = refusal {
-                self.notes.add_finding(FindingCode::ValueUnreadable, "BGM", reason);
+                self.notes.add_finding(
+                    FindingCode::ValueUnreadable,
+                    "BGM",
+                    detail!("edifact-test-message-invalid", cause = reason),
+                );
             }
             return self.skip_all(&SkipReason::Test);
         }
@@ -309,16 +312,16 @@ impl<'a> Header<'a> {
             return self.skip_all(&SkipReason::Invalid(reason));
         }
         if self.document_name.is_none() {
-            self.notes.add_finding(
-                FindingCode::ElementMissing,
-                "BGM",
-                "the message was read as an original",
-            );
+            self.notes
+                .add_finding(FindingCode::ElementMissing, "BGM", detail!("edifact-original-assumed"));
         }
         let message = &self.message;
         if message.items.is_empty() && message.skipped.is_empty() && message.function != MessageFunction::Cancel {
-            self.notes
-                .add_finding(FindingCode::EquipmentMissing, "EQD", "the message names no container");
+            self.notes.add_finding(
+                FindingCode::EquipmentMissing,
+                "EQD",
+                detail!("edifact-message-without-container"),
+            );
         }
         self.message.asides = self.notes.take_screening_texts();
         self.message.findings = self.notes.finish();

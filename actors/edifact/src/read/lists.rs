@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 
+use portcullis_domain::detail;
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Digest;
@@ -90,7 +91,7 @@ fn extract_parties(
                 None => segment.flag_unused(),
             }
             if !known {
-                let detail = "the identity check is neither PASSED nor FAILED, and counts as failed";
+                let detail = detail!("edifact-identity-check-unreadable");
                 parties.notes.add_finding(FindingCode::ValueUnreadable, "FTX", detail);
             }
         }
@@ -207,7 +208,7 @@ impl EquipmentList {
                 notes.add_finding(
                     FindingCode::ElementUnused,
                     "LOC+147",
-                    "a cell has cargo but no container, and was ignored",
+                    detail!("edifact-cell-without-container"),
                 );
             }
             _ => {}
@@ -316,9 +317,11 @@ impl EquipmentList {
                 .filter(|_| !matches!(report, Some(MoveReportKind::GateIn | MoveReportKind::GateOut)))
             {
                 Some((_, first)) => {
-                    let detail = format!(
-                        "{id} is listed again in segment {}, which was combined with segment {}",
-                        equipment.segment, first.segment
+                    let detail = detail!(
+                        "edifact-container-repeated",
+                        equipment = id,
+                        segment = equipment.segment,
+                        first_segment = first.segment
                     );
                     header.notes.add_finding(FindingCode::CountedOnce, "EQD", detail);
                     first.merge(equipment, budget)?;
@@ -337,7 +340,11 @@ impl EquipmentList {
     ) -> Result<(), ReadError> {
         self.begin_equipment(Route::default(), &mut header.notes);
         self.place_goods(budget)?;
-        header.check_count("containers", self.stated_count, self.completed.len());
+        header.check_count(
+            &detail!("document-counted-containers"),
+            self.stated_count,
+            self.completed.len(),
+        );
         let report = MoveReportKind::from_header(header).unwrap_or_else(|error| {
             header.refuse(error);
             None
@@ -374,7 +381,7 @@ fn check_discharge_port(ports: LocalPorts<'_>, equipment: &mut Equipment) -> Res
         return Err(SkipReason::OtherPort(port.to_owned()));
     }
     if !ports.0.is_empty() && !ports.is_local(port) {
-        let detail = "the port of discharge is missing or no UN/LOCODE; this port was assumed";
+        let detail = detail!("edifact-discharge-port-assumed");
         equipment.notes.add_finding(FindingCode::ElementMissing, "LOC", detail);
     }
     Ok(())

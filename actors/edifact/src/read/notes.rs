@@ -7,6 +7,8 @@ use std::collections::BTreeSet;
 
 use portcullis_documents::unread::{self, Relevance, UsageTracker};
 use portcullis_domain::air::gas_hazards_in;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{PARTIES_MAX, PartyDetails, PartyRole};
 
@@ -40,8 +42,8 @@ pub(super) struct GroupNotes {
 }
 
 impl Notes {
-    pub(super) fn add_finding(&mut self, code: FindingCode, field: &'static str, detail: impl Into<String>) {
-        self.push(Finding::new(code, field, detail));
+    pub(super) fn add_finding(&mut self, code: FindingCode, field: &'static str, detail: Detail) {
+        self.push(Finding::typed(code, field, detail));
     }
 
     /// Adds a finding. Later findings with the same code and field only increment a count.
@@ -147,8 +149,7 @@ impl Notes {
         if self.screening_texts.len() < PARTIES_MAX || self.screening_texts.contains(&text) {
             self.screening_texts.insert(text);
         } else {
-            let detail =
-                format!("only {PARTIES_MAX} labels, instructions and routine parties were screened; read the original");
+            let detail = detail!("edifact-too-many-labels", limit = PARTIES_MAX);
             self.add_finding(FindingCode::TextUnread, "labels", detail);
         }
     }
@@ -197,15 +198,15 @@ impl Notes {
     pub(super) fn finish(self) -> Vec<Finding> {
         let with_repeat_count = |(finding, repeats): (Finding, usize)| match repeats {
             0 => finding,
-            _ => Finding::new(
+            _ => Finding::typed(
                 finding.code,
-                finding.field,
-                format!("{} (and {repeats} more)", finding.detail),
+                &finding.field,
+                detail!("document-finding-repeated", finding = finding.to_detail(), repeats),
             ),
         };
-        let unread = self
-            .unread
-            .findings(|(position, field)| (field.clone(), format!("content of segment {position}")));
+        let unread = self.unread.typed_findings(|(position, field)| {
+            (field.clone(), detail!("edifact-position-segment", segment = position))
+        });
         self.counted_findings
             .into_iter()
             .map(with_repeat_count)

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::routing::{BILLS_MAX, NAME_MAX, REFERENCES_MAX, references_in, search_key};
@@ -88,11 +89,13 @@ impl References {
         details.references = self.keys.into_keys().take(REFERENCES_MAX).collect();
         details.vessels = self.vessels.into_iter().collect();
         incomplete.then(|| {
-            let detail = format!(
-                "only {REFERENCES_MAX} references, and {VESSELS_MAX} names and numbers of vessels of up to {NAME_MAX} bytes, \
-                 were screened; read the original"
+            let detail = detail!(
+                "edifact-too-many-references",
+                max_references = REFERENCES_MAX,
+                max_vessels = VESSELS_MAX,
+                max_name_bytes = NAME_MAX
             );
-            Finding::new(FindingCode::TextUnread, "references", detail)
+            Finding::typed(FindingCode::TextUnread, "references", detail)
         })
     }
 }

@@ -1,6 +1,7 @@
 //! Builds a container's routing: its ports, bills of lading, direction and vessel call.
 
 use portcullis_documents::unread;
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::routing::{ArrivalMode, BILLS_MAX, Bill, BillNo, Direction, Routing};
 use portcullis_domain::text::Text;
@@ -267,7 +268,7 @@ pub(super) fn build_routing(
     bills.dedup_by(|bill, other| bill.number == other.number);
     if bills.len() > BILLS_MAX {
         bills.truncate(BILLS_MAX);
-        let detail = format!("only {BILLS_MAX} bills of lading are kept; read the original");
+        let detail = detail!("document-too-many-bills", limit = BILLS_MAX);
         equipment.notes.add_finding(FindingCode::TextUnread, "RFF", detail);
     }
     let is_outbound = is_outbound == Some(true);

@@ -4,6 +4,7 @@ use std::cell::Cell;
 
 use chrono::NaiveDate;
 use edifact_rs::{EdifactError, Parser, ServiceStringAdvice, Tokenizer};
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 
 use super::notes::Notes;
@@ -184,10 +185,10 @@ impl Segment<'_> {
         let (value, format) = (self.get(0, 1), self.get(0, 2));
         let parsed = parse_date_time(value, format);
         if parsed.is_none() && !value.is_empty() {
-            let detail = format!(
-                "segment {} has no valid date in format {}",
-                self.position,
-                truncate_chars(format, 3)
+            let detail = detail!(
+                "edifact-date-invalid",
+                segment = self.position,
+                format = truncate_chars(format, 3)
             );
             notes.add_finding(FindingCode::ValueUnreadable, "DTM", detail);
         }
@@ -207,13 +208,13 @@ impl Segment<'_> {
                 u64::try_from((unit * u128::from(amount) + 500_000_000_000) / 1_000_000_000_000).ok()
             });
         match grams {
-            Some(0) => notes.add_finding(FindingCode::MassZero, "MEA", "a mass of zero was ignored"),
+            Some(0) => notes.add_finding(FindingCode::MassZero, "MEA", detail!("edifact-mass-zero")),
             Some(_) => {}
             None => {
-                let detail = format!(
-                    "{:?} in unit {:?} is not a mass",
-                    truncate_chars(value, 18),
-                    truncate_chars(unit, 3)
+                let detail = detail!(
+                    "edifact-mass-invalid",
+                    input = format!("{:?}", truncate_chars(value, 18)),
+                    unit = format!("{:?}", truncate_chars(unit, 3))
                 );
                 notes.add_finding(FindingCode::ValueUnreadable, "MEA", detail);
             }
@@ -259,7 +260,7 @@ impl Segment<'_> {
             notes.add_finding(
                 FindingCode::ValueUnreadable,
                 "DGS",
-                "dangerous goods are declared without a valid UN number",
+                detail!("edifact-un-number-missing"),
             );
         }
         numbers

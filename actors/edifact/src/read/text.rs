@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 
 use edifact_rs::Charset;
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::text_file::{self, DetectedEncoding, UnicodeForm};
 
@@ -57,7 +58,7 @@ impl ServiceChars {
         notes.add_finding(
             FindingCode::ValueSpelling,
             "terminator",
-            "segments end in a line break instead of an apostrophe",
+            detail!("edifact-line-break-terminator"),
         );
         Self {
             terminator: '\n',
@@ -78,11 +79,7 @@ impl ServiceChars {
         // The fifth character should be the repetition separator or a space. If the sender left it out, the fifth
         // character is already the terminator.
         let (repetition, terminator) = if fifth == '\'' && rest.as_str().trim_start().starts_with("UN") {
-            notes.add_finding(
-                FindingCode::ValueSpelling,
-                "UNA",
-                "the space before the terminator is missing",
-            );
+            notes.add_finding(FindingCode::ValueSpelling, "UNA", detail!("edifact-una-space-missing"));
             ('*', fifth)
         } else {
             let terminator = rest.next().unwrap_or('\'');
@@ -170,11 +167,7 @@ pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, s
     let detected = DetectedEncoding::detect(bytes);
     let has_byte_order_mark = detected.mark > 0;
     if has_byte_order_mark {
-        notes.add_finding(
-            FindingCode::ByteOrderMark,
-            "UNB",
-            "the file starts with a byte-order mark",
-        );
+        notes.add_finding(FindingCode::ByteOrderMark, "UNB", detail!("edifact-byte-order-mark"));
     }
     let identifier = syntax_identifiers(bytes).next().unwrap_or_default();
     // ISO 2022 is a seven-bit encoding with escape sequences, so it is also valid UTF-8 and must be checked first.
@@ -209,14 +202,12 @@ pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, s
             charset.decode(bytes).map_err(invalid)
         }
         _ if !is_western(identifier) => {
-            let detail = format!(
-                "character set {identifier} is unknown; the file was read as Windows-1252, which may garble names"
-            );
+            let detail = detail!("edifact-character-set-unknown", character_set = identifier);
             notes.add_finding(FindingCode::TextUnread, "character set", detail);
             Ok(decode_as_windows_1252())
         }
         _ => {
-            let detail = "the file has characters outside its character set; they were read as Windows-1252";
+            let detail = detail!("edifact-characters-outside-set");
             notes.add_finding(FindingCode::ValueSpelling, "character set", detail);
             Ok(decode_as_windows_1252())
         }
@@ -270,7 +261,7 @@ fn copy_segment<'a>(text: &'a str, service: ServiceChars, out: &mut String, note
             notes.add_finding(
                 FindingCode::ValueSpelling,
                 "apostrophe",
-                "an apostrophe in a text has no release character",
+                detail!("edifact-apostrophe-unescaped"),
             );
             push_escaped(c, out);
         } else if Some(c) == service.release {

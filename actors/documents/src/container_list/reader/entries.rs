@@ -1,5 +1,6 @@
 //! Finds the entry for a table row, and adds the row's fields to its manifest.
 
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::TEXT_MAX;
@@ -116,7 +117,7 @@ impl<'a> Reader<'a> {
             draft.add_finding(
                 FindingCode::ElementMissing,
                 "parties",
-                "the row has goods but no party; empty cells are not filled from above",
+                detail!("list-row-without-party"),
             );
         }
         draft.has_merged_mass_cell |= fields.has_merged_mass_cell;
@@ -124,7 +125,7 @@ impl<'a> Reader<'a> {
             draft.usage.register(position, relevance);
         }
         if row.sheet.annotations.hidden_rows.contains(&row.line) {
-            draft.add_finding(FindingCode::ValueSpelling, "row", "a hidden row was read");
+            draft.add_finding(FindingCode::ValueSpelling, "row", detail!("list-hidden-row-read"));
         }
         Ok(())
     }

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 
 use csv::StringRecord;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::equipment::EquipmentId;
 
 use super::Reader;
@@ -21,7 +23,6 @@ use crate::table::Sheet;
 const STRAYS_MAX: usize = 100;
 /// On a sheet without a table, only a picture that ends above this line can be a logo.
 const COVER_LOGO_END_LINE: u64 = 10;
-const PICTURE_MESSAGE: &str = "a picture or embedded file was not screened; read the original";
 
 /// The stray references collected from one sheet.
 #[derive(Default)]
@@ -93,21 +94,17 @@ pub(super) fn metadata_references<'a>(sheet_index: usize, sheet: &'a Sheet, head
 
 impl<'a> Reader<'a> {
     /// Requires an officer to read the original before these containers are released.
-    pub(super) fn require_review(&mut self, entries: impl IntoIterator<Item = usize>, field: &str, detail: &str) {
+    pub(super) fn require_review(&mut self, entries: impl IntoIterator<Item = usize>, field: &str, detail: &Detail) {
         for entry in entries {
             if let Ok((.., draft)) = &mut self.entries[entry].container {
-                draft.require_review(field, detail);
+                draft.require_review(field, detail.clone());
             }
         }
     }
 
     pub(super) fn add_stray_references(&mut self, entry: usize, strays: &[Field<'_>]) -> Result<(), ListError> {
         if strays.len() > STRAYS_MAX {
-            self.require_review(
-                [entry],
-                "references",
-                "there are too many outside the table to be screened; read the original",
-            );
+            self.require_review([entry], "references", &detail!("list-too-many-stray-references"));
             return Ok(());
         }
         self.add_fields(entry, strays, FieldSource::Title).map(drop)
@@ -162,14 +159,15 @@ impl<'a> Reader<'a> {
             .iter()
             .filter(|picture| !picture.is_logo_above(logo_end_line));
         let (field, mut first_unflagged_line) = (format!("sheet {}", sheet.number), 0);
+        let detail = detail!("list-picture-unscreened");
         for (first, last) in BTreeSet::from_iter(pictures.map(|picture| picture.lines())) {
             if !entries_by_line.contains_key(&first) {
-                return self.require_review(all_entries, &field, PICTURE_MESSAGE);
+                return self.require_review(all_entries, &field, &detail);
             }
             let rows = entries_by_line
                 .range(first.max(first_unflagged_line)..)
                 .take_while(|(line, _)| **line <= last);
-            self.require_review(rows.flat_map(|(_, entries)| entries).copied(), &field, PICTURE_MESSAGE);
+            self.require_review(rows.flat_map(|(_, entries)| entries).copied(), &field, &detail);
             first_unflagged_line = first_unflagged_line.max(last.saturating_add(1));
         }
     }

@@ -1,5 +1,6 @@
 //! Reads each table row as a total, a note or a container's data.
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 
 use super::fields::RowFields;
@@ -116,35 +117,30 @@ impl<'a> Reader<'a> {
     ) -> bool {
         let checks = self.totals.check(row);
         let place = match sheet.separator {
-            Some(_) => format!("line {line}"),
-            None => format!("sheet {}, row {line}", sheet.number),
+            Some(_) => detail!("list-position-line", line),
+            None => detail!("list-position-row", sheet = sheet.number, row = line),
         };
         if let Some(total) = checks.iter().find(|check| check.exceeds_sum) {
             if !total.is_subtotal || state.entries_since_total.is_empty() {
                 state.entries_since_total.append(&mut state.entries_before_total);
             }
-            let detail = format!(
-                "the {} in {place} is more than the rows declare; read the original",
-                total.label
-            );
+            let detail = detail!("list-total-exceeds-rows", quantity = total.label, place);
             self.require_review(state.entries_since_total.drain(..), "total", &detail);
         }
         state.entries_before_total.append(&mut state.entries_since_total);
         let mismatched_quantities = checks
             .iter()
             .filter(|check| !check.matches_sum)
-            .map(|check| check.label);
+            .map(|check| &check.label);
         for quantity in mismatched_quantities.take(TOTAL_MISMATCHES_MAX - self.total_mismatches.len()) {
-            let detail = format!(
-                "the {quantity} in {place} is not the sum of the rows above; check for a missing row or a wrong unit"
-            );
+            let detail = detail!("list-total-differs", quantity, place);
             for entry in &state.entries {
                 if let Ok((.., draft)) = &mut self.entries[*entry].container {
-                    draft.add_finding(FindingCode::CountDiffers, "total", &detail);
+                    draft.add_finding(FindingCode::CountDiffers, "total", detail.clone());
                 }
             }
             self.total_mismatches
-                .push(Finding::new(FindingCode::CountDiffers, "total", detail));
+                .push(Finding::typed(FindingCode::CountDiffers, "total", detail));
         }
         !checks.is_empty()
     }

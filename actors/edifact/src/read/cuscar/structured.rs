@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_documents::tree::{Node, Usage};
 use portcullis_documents::xml::Limits;
+use portcullis_domain::detail;
 use portcullis_domain::document::MANIFEST_FORMAT_PREFIX;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::FindingCode;
@@ -273,9 +274,19 @@ impl Reader<'_> {
             );
             return Err(StructuredError(reason));
         }
-        for (key, label, counts) in [
-            ("bill_count", "bills", [bills.len(); 2]),
-            ("container_count", "containers", [self.cuscar.equipment.len(), listings]),
+        for (key, label, items, counts) in [
+            (
+                "bill_count",
+                "bills",
+                detail!("document-counted-bills"),
+                [bills.len(); 2],
+            ),
+            (
+                "container_count",
+                "containers",
+                detail!("document-counted-containers"),
+                [self.cuscar.equipment.len(), listings],
+            ),
         ] {
             if let Some(stated) = document
                 .parse_count(key, notes)
@@ -284,7 +295,7 @@ impl Reader<'_> {
                 notes.add_finding(
                     FindingCode::CountDiffers,
                     label,
-                    format!("the document states {stated} {label} and has {}", counts[0]),
+                    detail!("layout-count-differs", stated, items, count = counts[0]),
                 );
             }
         }
@@ -292,10 +303,10 @@ impl Reader<'_> {
         if let Some((stated, sum)) = document.grams("mass", notes).zip(sum)
             && stated.abs_diff(sum) > stated / 100
         {
-            let detail = format!(
-                "the document states {} kg, and its goods have {} kg",
-                stated / 1_000,
-                sum / 1_000
+            let detail = detail!(
+                "layout-total-mass-differs",
+                stated_kg = stated / 1_000,
+                goods_kg = sum / 1_000
             );
             notes.add_finding(FindingCode::CountDiffers, "mass", detail);
         }

@@ -2,6 +2,7 @@
 
 use portcullis_detectors::declaration::DeclaredContainer;
 use portcullis_domain::command::{DocumentCommand, ReportCommand, Revision};
+use portcullis_domain::detail;
 use portcullis_domain::document::{MessageReference, check_format};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -94,17 +95,16 @@ pub(super) fn convert_interchange(
 /// Derives the ready time, from which a container can be called to a lane, from the vessel's arrival time. Returns
 /// `None` if the arrival is in the past.
 fn ready_time(at: Timestamp, due_at: Option<Timestamp>, now: Timestamp) -> Result<Option<Timestamp>, Finding> {
-    let problem = if at <= now {
+    let detail = if at <= now {
         return Ok(None);
     } else if at > now.plus_millis(ARRIVAL_DAYS_MAX * DAY_MS) {
-        format!("more than {ARRIVAL_DAYS_MAX} days ahead")
+        detail!("document-arrival-too-far-ahead", max_days = ARRIVAL_DAYS_MAX)
     } else if due_at.is_some_and(|due_at| due_at < at) {
-        "after the due time".to_owned()
+        detail!("document-arrival-after-due")
     } else {
         return Ok(Some(at));
     };
-    let detail = format!("the vessel's arrival is {problem} and was ignored; its containers can be called up at once");
-    Err(Finding::new(FindingCode::ElementUnused, "DTM", detail))
+    Err(Finding::typed(FindingCode::ElementUnused, "DTM", detail))
 }
 
 /// Derives the ready time from the message's first arrival, unless the submission specifies a ready time.
@@ -426,12 +426,10 @@ impl ItemBuilder<'_> {
             latest,
         });
         if has_collector {
-            let detail = format!(
-                "haulier, plate, driver and identity check were neither stored nor screened; they need cluster version {VISITS_VERSION}"
-            );
+            let detail = detail!("document-collector-needs-version", version = VISITS_VERSION);
             add_findings(
                 &mut item.result.findings,
-                &[Finding::new(FindingCode::ElementUnused, "collector", detail)],
+                &[Finding::typed(FindingCode::ElementUnused, "collector", detail)],
             );
         }
         item

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use portcullis_documents::goods_codes::is_placeholder_code;
 use portcullis_documents::tree::{Node, Usage};
 use portcullis_documents::{tare, unread};
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::routing::{Bill, BillNo, Direction};
@@ -50,7 +51,7 @@ fn report_repetitions(bills: &mut [BillEntry<'_>]) {
             is_repeated |= !seen.insert((number.clone(), *container, container_mass, goods_mass));
         }
         if is_repeated && container_mass.or(goods_mass).is_some() {
-            let detail = format!("bill {number} is repeated, and its mass was counted each time; remove any copy");
+            let detail = detail!("layout-bill-repeated", bill = number);
             bill.consignment
                 .notes
                 .add_finding(FindingCode::CountDiffers, "bill", detail);
@@ -101,7 +102,7 @@ impl<'a> Reader<'a> {
                 notes.add_finding(
                     FindingCode::CountDiffers,
                     "bill",
-                    format!("a bill states {stated} containers and lists {listed}"),
+                    detail!("layout-bill-container-count-differs", stated, listed),
                 );
             }
             bill.elements.push((fields.node, None));
@@ -137,7 +138,11 @@ impl<'a> Reader<'a> {
         let notes = &mut consignment.notes;
         let number = fields.bill_number("number");
         if number.is_none() && !fields.layout.is_declaration() {
-            notes.add_finding(FindingCode::ElementMissing, "bill", "a bill has no valid number");
+            notes.add_finding(
+                FindingCode::ElementMissing,
+                "bill",
+                detail!("layout-bill-number-missing"),
+            );
         }
         let mut masters = fields.bill_number("master").into_iter().chain(master.cloned());
         let master = masters.find(|master| Some(master) != number.as_ref());
@@ -326,8 +331,7 @@ impl<'a> Reader<'a> {
             containers.insert(self.add_container(bill, Some(node))?);
             // The number may be mistyped, in which case the goods would be missing from their real container.
             if bill.consignment.equipment.len() > previous_count && !bill.cargo.listings.is_empty() {
-                let detail =
-                    "goods name a container that their bill does not list, and may be in this one; read the original";
+                let detail = detail!("layout-goods-container-unlisted");
                 bill.consignment
                     .notes
                     .add_finding(FindingCode::TextUnread, "goods", detail);
@@ -359,7 +363,7 @@ impl<'a> Reader<'a> {
                 .number
                 .as_ref()
                 .map_or("without a number", |number| number.as_str());
-            let detail = format!("bill {number} has no container, so its goods and parties were not screened");
+            let detail = detail!("layout-bill-without-container", bill = number);
             self.header
                 .notes
                 .add_finding(FindingCode::ElementUnused, "bill", detail);
@@ -379,7 +383,7 @@ impl<'a> Reader<'a> {
                     equipment.notes.add_finding(
                         FindingCode::ElementMissing,
                         "goods",
-                        "a bill does not describe its goods",
+                        detail!("layout-bill-without-goods"),
                     );
                 }
                 continue;

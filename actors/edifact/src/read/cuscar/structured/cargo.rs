@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_documents::goods_codes::{CODES_MAX, commodity_codes, extra_items, un_numbers};
 use portcullis_documents::tree::Usage;
 use portcullis_documents::unread;
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{Amount, GoodsItem, TEXT_MAX};
 use portcullis_domain::routing::BillNo;
@@ -76,15 +77,15 @@ fn read_codes<T>(fields: Fields<'_>, key: &str, notes: &mut Notes, parse: fn(&st
             || (!is_fully_parsed && unread::is_prose(&node.text))
         {
             codes.truncate(CODES_MAX / 2);
-            notes.push(finding(
-                FindingCode::TextUnread,
-                node,
-                "not all of its codes were read; read the original",
-            ));
+            notes.push(finding(FindingCode::TextUnread, node, detail!("layout-codes-unread")));
         } else if is_fully_parsed {
             node.mark_usage(Usage::Complete);
         } else {
-            notes.push(finding(FindingCode::ValueUnreadable, node, "it is not a valid code"));
+            notes.push(finding(
+                FindingCode::ValueUnreadable,
+                node,
+                detail!("layout-code-invalid"),
+            ));
         }
     }
     codes
@@ -104,9 +105,12 @@ impl GoodsLine {
             .filter(|text| text.len() <= 4 && text.bytes().all(|byte| byte.is_ascii_digit()));
         let with_suffix =
             |code: &String| truncate_chars(code, CODE_DIGITS_MAX).replace(['.', ','], "") + suffix.unwrap_or_default();
-        let origin = fields.parse_field("origin", "a country code of two letters", notes, |text| {
-            country_of(&text.to_ascii_uppercase()).filter(|_| text.len() == 2)
-        });
+        let origin = fields.parse_field(
+            "origin",
+            || detail!("document-expected-country-code"),
+            notes,
+            |text| country_of(&text.to_ascii_uppercase()).filter(|_| text.len() == 2),
+        );
         Self {
             item: GoodsItem {
                 description: truncated.into(),
@@ -247,10 +251,10 @@ impl Cargo {
         let excess = container_mass.saturating_sub(goods_mass);
         let tares = checked_sum(self.listings.iter().map(|listing| listing.possible_tare_g));
         let Some(tares) = tares.filter(|tares| tares.abs_diff(excess) <= tares / 3) else {
-            let detail = format!(
-                "a bill's containers have {} kg, and its goods {} kg",
-                container_mass / 1_000,
-                goods_mass / 1_000
+            let detail = detail!(
+                "layout-bill-mass-differs",
+                containers_kg = container_mass / 1_000,
+                goods_kg = goods_mass / 1_000
             );
             return notes.add_finding(FindingCode::CountDiffers, "mass", detail);
         };
@@ -258,11 +262,7 @@ impl Cargo {
             let tare = listing.possible_tare_g.unwrap_or(0).saturating_mul(excess) / tares.max(1);
             listing.line.item.gross_mass_g = listing.line.item.gross_mass_g.and_then(|gross| gross.checked_sub(tare));
         }
-        notes.add_finding(
-            FindingCode::ValueSpelling,
-            "mass",
-            "the gross weight includes the tare, which was subtracted",
-        );
+        notes.add_finding(FindingCode::ValueSpelling, "mass", detail!("document-tare-subtracted"));
     }
 
     /// Returns the lines for each of the bill's containers. Goods that list no container are assigned to every
@@ -324,11 +324,7 @@ impl Cargo {
                 goods_by_container.remove(index).unwrap_or_default(),
             );
             if default_containers.len() > 1 && default_containers.contains(index) && total_mass_g(&lines).is_none() {
-                notes.add_finding(
-                    FindingCode::SharedManifest,
-                    "bill",
-                    "a bill has several containers and does not state the mass in each",
-                );
+                notes.add_finding(FindingCode::SharedManifest, "bill", detail!("layout-bill-mass-shared"));
             }
             if let ([only], 1) = (lines.as_mut_slice(), containers.len()) {
                 only.item.amount = only.item.amount.take().or(self.amount.take());
@@ -339,7 +335,7 @@ impl Cargo {
             notes.add_finding(
                 FindingCode::ElementUnused,
                 "amount",
-                "the value of a bill with several containers or goods items was not used",
+                detail!("layout-bill-value-shared"),
             );
         }
         for commodity in &self.commodities {

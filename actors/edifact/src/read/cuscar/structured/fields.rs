@@ -7,6 +7,8 @@ use portcullis_documents::decimal::{self, DecimalMark};
 use portcullis_documents::goods_codes::is_placeholder_code;
 use portcullis_documents::tree::{Node, Usage};
 use portcullis_documents::unread;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Amount;
 use portcullis_domain::routing::{BillNo, Direction};
@@ -33,8 +35,8 @@ pub(super) fn one_line(text: &str) -> String {
 }
 
 /// Builds a finding about `node`. `detail` must not quote the node's content.
-pub(super) fn finding(code: FindingCode, node: &Node, detail: &str) -> Finding {
-    Finding::new(code, truncate_chars(&node.name, 60), detail)
+pub(super) fn finding(code: FindingCode, node: &Node, detail: Detail) -> Finding {
+    Finding::typed(code, truncate_chars(&node.name, 60), detail)
 }
 
 impl<'a> Fields<'a> {
@@ -94,7 +96,7 @@ impl<'a> Fields<'a> {
     pub(super) fn parse_field<T>(
         self,
         key: &str,
-        expected: &str,
+        expected: fn() -> Detail,
         notes: &mut Notes,
         parse: impl FnOnce(&str) -> Option<T>,
     ) -> Option<T> {
@@ -106,7 +108,7 @@ impl<'a> Fields<'a> {
             notes.push(finding(
                 FindingCode::ValueUnreadable,
                 node,
-                &format!("it is not {expected}, and was not used"),
+                detail!("layout-value-unreadable", expected = expected()),
             ));
         }
         value
@@ -115,7 +117,7 @@ impl<'a> Fields<'a> {
     fn number(self, key: &str, notes: &mut Notes) -> Option<f64> {
         self.parse_field(
             key,
-            "a number with an unambiguous decimal point or comma",
+            || detail!("document-expected-unambiguous-number"),
             notes,
             |text| {
                 let default_mark = match self.layout.decimal_comma {
@@ -145,7 +147,11 @@ impl<'a> Fields<'a> {
         let currency = self.code("currency").filter(|code| code.len() == 3);
         let amount = self.number("amount", notes).filter(|amount| *amount > 0.0)?;
         if currency.is_none() {
-            notes.add_finding(FindingCode::ValueUnreadable, "amount", "a value lacks its currency");
+            notes.add_finding(
+                FindingCode::ValueUnreadable,
+                "amount",
+                detail!("layout-currency-missing"),
+            );
         }
         Some(Amount {
             hundredths: (amount * 100.0).round() as i64,
@@ -170,28 +176,38 @@ impl<'a> Fields<'a> {
             (CodeMeaning::Transhipment, Direction::Transhipment),
             (CodeMeaning::OnBoard, Direction::RemainingOnBoard),
         ];
-        self.parse_field("direction", "among the layout's codes", notes, |text| {
-            let found = meanings
-                .into_iter()
-                .find(|(code, _)| self.layout.matches_code(text, *code));
-            found.map(|(_, direction)| direction)
-        })
+        self.parse_field(
+            "direction",
+            || detail!("document-expected-layout-code"),
+            notes,
+            |text| {
+                let found = meanings
+                    .into_iter()
+                    .find(|(code, _)| self.layout.matches_code(text, *code));
+                found.map(|(_, direction)| direction)
+            },
+        )
     }
 
     pub(super) fn arrival(self, notes: &mut Notes) -> Option<DateTime> {
-        let time = self.parse_field("arrival_time", "a time such as 06:30", notes, time_of_day);
-        self.parse_field("arrival_date", "a date such as 2026-03-09", notes, |text| {
-            let (date, (time, offset_minutes)) = match text.split_once(['T', ' ']) {
-                Some((date, time)) => (date, time_of_day(time)?),
-                None => (text, time.unwrap_or((NaiveTime::MIN, None))),
-            };
-            let date_time = NaiveDate::parse_from_str(date, "%Y-%m-%d").ok()?.and_time(time);
-            let local_ms = u64::try_from(date_time.and_utc().timestamp_millis()).ok()?;
-            Some(DateTime {
-                local_ms,
-                offset_minutes,
-            })
-        })
+        let time = self.parse_field("arrival_time", || detail!("document-expected-time"), notes, time_of_day);
+        self.parse_field(
+            "arrival_date",
+            || detail!("document-expected-iso-date"),
+            notes,
+            |text| {
+                let (date, (time, offset_minutes)) = match text.split_once(['T', ' ']) {
+                    Some((date, time)) => (date, time_of_day(time)?),
+                    None => (text, time.unwrap_or((NaiveTime::MIN, None))),
+                };
+                let date_time = NaiveDate::parse_from_str(date, "%Y-%m-%d").ok()?.and_time(time);
+                let local_ms = u64::try_from(date_time.and_utc().timestamp_millis()).ok()?;
+                Some(DateTime {
+                    local_ms,
+                    offset_minutes,
+                })
+            },
+        )
     }
 
     /// Adds the element's ports to `route` and `itinerary`, by converting them to EDIFACT LOC (location) segments with

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use portcullis_documents::tree::{Node, Usage, glob_matches};
 use portcullis_documents::unread::{self, Relevance};
+use portcullis_domain::detail;
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal, TEXT_MAX};
@@ -111,7 +112,7 @@ impl<'a> ScreeningCollector<'a> {
             notes.push(finding(
                 FindingCode::ElementMissing,
                 fields.node,
-                "the party has only a code, so its name was not screened",
+                detail!("layout-party-name-missing"),
             ));
         }
         // Telephone and tax numbers must stay out of the log, even if the layout calls them routine.
@@ -158,7 +159,11 @@ impl<'a> ScreeningCollector<'a> {
                 .or_insert_with(is_listed);
         if has_unused_text {
             if is_attachment(&node.text) {
-                notes.push(finding(FindingCode::ElementUnused, node, "an attachment was not read"));
+                notes.push(finding(
+                    FindingCode::ElementUnused,
+                    node,
+                    detail!("layout-attachment-unread"),
+                ));
             } else if is_routine || usage == Usage::Code {
                 self.screen_text(&node.text, notes);
             } else {
@@ -196,13 +201,13 @@ impl<'a> ScreeningCollector<'a> {
         }
         let is_boolean = node.text.eq_ignore_ascii_case("true") || node.text.eq_ignore_ascii_case("false");
         if node.text.len() > TEXT_MAX || (!is_boolean && Relevance::of_unknown_field(&node.text) == Relevance::Text) {
-            let detail = "the layout does not read this text, so it was not screened; read the original";
+            let detail = detail!("layout-text-unscreened");
             return notes.push(finding(FindingCode::TextUnread, node, detail));
         }
         notes.push(finding(
             FindingCode::ElementUnused,
             node,
-            "the layout does not use this value",
+            detail!("layout-value-unused"),
         ));
         // A number of unknown meaning may be personal data, so screen it as a party instead of logging it as a
         // reference.
