@@ -15,7 +15,8 @@ use portcullis_domain::evidence::{DetectionCapability, Evidence as SensorEvidenc
 use portcullis_domain::fusion::{MAX_DEVICE_CLOCK_SKEW_MS, Verdict};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{Policy, Requirement, Scope, Tier};
-use portcullis_wire::scan::decode_record;
+use portcullis_proto::v1 as pb;
+use prost::Message as _;
 
 use super::{DecodedLog, Evidence, LogReplay, Violations};
 use crate::evidence::decoded_log::ConclusionInputs;
@@ -113,12 +114,12 @@ fn check_scan_joins(evidence: &Evidence, log: &DecodedLog, violations: &mut Viol
     for operation in &evidence.history.operations {
         if let Request::SubmitScan(request) = &*operation.request
             && let Some(submitted) = &request.record
+            && let CallOutcome::Applied(response) = &operation.told
         {
-            let outcome = &operation.told;
             if submitted.containers.is_empty() {
-                unidentified_records
-                    .extend(decode_record(submitted.clone()).map(|decoded| (decoded.id, &submitted.record_id)));
-            } else if matches!(outcome, CallOutcome::Applied(_)) {
+                let response = pb::SubmitScanResponse::decode(&**response).unwrap_or_default();
+                unidentified_records.insert(response.scan.to_vec(), &submitted.record_id);
+            } else {
                 identified.insert(&submitted.record_id);
             }
         }
@@ -135,7 +136,7 @@ fn check_scan_joins(evidence: &Evidence, log: &DecodedLog, violations: &mut Viol
     }
     for ((id, equipment), entry) in joined {
         if let Some(record_id) = unidentified_records
-            .get(&id)
+            .get(&id.0[..])
             .filter(|record_id| identified.contains(*record_id) && !record_id.starts_with(equipment.as_str()))
         {
             violations.add(format!("entry {entry} joins the record of {record_id} to {equipment}"));

@@ -58,6 +58,7 @@ mod restore;
 mod rolling_restart;
 mod rolling_upgrade;
 mod rollout;
+mod scan_ids;
 mod scanner_lanes;
 mod scanners;
 mod search;

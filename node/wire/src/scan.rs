@@ -1,5 +1,6 @@
 //! Conversions for installed scanners and their scans.
 
+mod salts;
 mod signed;
 mod submission;
 
@@ -13,6 +14,7 @@ use portcullis_domain::scan::{FileKind, ImageSetup, Order, PassTiming, Scan, Sca
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scan_file::Kind;
 
+pub use self::salts::ScanSalts;
 pub use self::signed::{SignedFields, SignedRecord};
 pub use self::submission::{
     FILE_BYTES_MAX, INTERPRETED_FILES_MAX, NAME_BYTES_MAX, REMARKS_MAX, REQUEST_BYTES_MAX, Submission, SubmittedFile,

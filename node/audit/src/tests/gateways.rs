@@ -9,7 +9,7 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_domain::scan::{FileKind, ImageSetup, Origin, Scan, ScanFile, ScannerSpec};
 use portcullis_domain::version::Version;
 use portcullis_driver::{LedgerDriver, build};
-use portcullis_wire::scan::{SignedRecord, Submission, SubmittedFile};
+use portcullis_wire::scan::{ScanSalts, SignedRecord, Submission, SubmittedFile};
 
 use super::assert_fails;
 use super::fixtures::{COMPLIANT, Log, NOTE, SALT, SUSPECT};
@@ -24,6 +24,10 @@ fn salted_digest(content: &[u8]) -> Digest {
 /// Builds a log in which the scanner's key is rotated from seed 1 to seed 2. Hours later, a record is signed with
 /// `key_seed`, modified by `change` and logged.
 fn log_with_record(key_seed: u8, change: fn(&mut Scan)) -> Log {
+    log_with_salted_record(key_seed, ScanSalts::default(), change)
+}
+
+fn log_with_salted_record(key_seed: u8, salts: ScanSalts, change: fn(&mut Scan)) -> Log {
     let mut driver = LedgerDriver::at_version(Version::NEWEST);
     driver.tick_ms = 3_600_000;
     for seed in [1, 2] {
@@ -56,10 +60,14 @@ fn log_with_record(key_seed: u8, change: fn(&mut Scan)) -> Log {
         findings: vec![Finding::new(FindingCode::RecognitionAlarm, "record", "gun")],
     };
     let signature = SigningKey::from_bytes(&[key_seed; 32]).sign(&submission.signed_bytes());
-    let record = SignedRecord::new(&submission, &signature.to_bytes()).into_bytes();
+    let record = SignedRecord {
+        salts,
+        ..SignedRecord::new(&submission, &signature.to_bytes())
+    }
+    .into_bytes();
     let mut scan = Scan {
-        id: submission.id,
-        revision: submission.revision(),
+        id: salts.logged_id(submission.id),
+        revision: salts.logged_revision(submission.revision()),
         origin: Origin::Scanner {
             id: submission.scanner,
             signed: true,
@@ -127,6 +135,26 @@ fn detects_record_changed_after_signing() {
     ];
     for change in changes {
         assert_caught(&log_with_record(2, change), "differs from what its gateway signed");
+    }
+}
+
+#[test]
+fn keyed_id_and_revision_are_checked_against_the_signature() {
+    // A scan from before cluster version 7 keeps its id when it is revised.
+    for id in [None, Some(Digest([1; 32]))] {
+        let salts = ScanSalts {
+            id,
+            revision: Some(Digest([2; 32])),
+        };
+        let report = log_with_salted_record(2, salts, |_| {}).period_pack().verify();
+        assert!(report.verified && report.signed_records == 1, "{report:#?}");
+        let changes: [fn(&mut Scan); 2] = [|scan| scan.id.0[0] ^= 1, |scan| scan.revision.0[0] ^= 1];
+        for change in changes {
+            assert_caught(
+                &log_with_salted_record(2, salts, change),
+                "differs from what its gateway signed",
+            );
+        }
     }
 }
 

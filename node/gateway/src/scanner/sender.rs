@@ -162,7 +162,8 @@ impl Sender {
         let request = v1::SubmitScanRequest {
             context: Some(v1::RequestContext {
                 source: record.scanner.clone(),
-                request_id: format!("scan-{:.40}", submission.revision().to_string()),
+                // Nodes deduplicate by content. A hash of the record could confirm a guessed plate.
+                request_id: format!("scan-{:032x}", rand::random::<u128>()),
                 principal: record.scanner.clone(),
             }),
             record: Some(record),

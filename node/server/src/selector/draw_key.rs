@@ -1,17 +1,19 @@
 //! Manages the secret key that determines which containers are drawn for a random check. A new key changes the result
-//! of every pending draw, so the key is replaced only when it is certainly lost.
+//! of every pending draw, so the key is replaced only when it is certainly lost. Scan ids are keyed with it too.
 
 use std::time::Duration;
 
 use portcullis_domain::command::ClusterCommand;
 use portcullis_domain::selection::draw::{PublicKey, SecretKey};
 use portcullis_domain::targeting::DrawKey;
+use portcullis_domain::version::Rule;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
+use tonic::Status;
 
 use super::Selector;
 use crate::log_throttle::LogThrottle;
-use crate::personal::{Kind, Lookup};
+use crate::personal::{Kind, Lookup, PersonalData};
 use crate::tasks;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -29,32 +31,39 @@ enum KeyLookup {
     Unknown,
 }
 
-/// While the policy uses selection, publishes the ledger's current key to `loaded`. Creates a key if none exists or it
-/// is lost.
+/// While selection or scan ids need it, publishes the ledger's current key to `loaded`. Creates a key if none exists or
+/// it is lost.
 pub(super) async fn maintain(selector: &Selector, loaded: watch::Sender<LoadedKey>) {
     let (mut missing_since, warning_throttle) = (None, LogThrottle::every(Duration::from_secs(60)));
+    // Scans read the key from the store, so it must be checked there even after it is loaded.
+    let mut verified_at = Instant::now();
     loop {
         let (needs_key, ledger_key) = selector.consensus.with_ledger(|ledger| {
-            let needs_key = ledger.policy().is_some_and(|(_, policy)| policy.selection.is_some());
-            (needs_key, ledger.draw_key().cloned())
+            let is_selective = ledger.policy().is_some_and(|(_, policy)| policy.selection.is_some());
+            // The first scan creates the key itself, so for scans only a lost key needs action.
+            let keys_scans = ledger.is_rule_active(Rule::ScanIdsAreKeyed) && ledger.draw_key().is_some();
+            (is_selective || keys_scans, ledger.draw_key().cloned())
         });
         let public = loaded.borrow().as_ref().map(|(public, _)| *public);
         match ledger_key {
             None if needs_key => tasks::record_attempt(create(selector, None).await),
-            Some(key) if needs_key && public != Some(key.public) => {
+            Some(key) if needs_key && (public != Some(key.public) || verified_at.elapsed() >= LOST_AFTER) => {
                 let lookup = load_secret(selector, &key).await;
                 missing_since =
                     matches!(lookup, KeyLookup::Missing).then(|| missing_since.unwrap_or_else(Instant::now));
                 tasks::record_attempt(matches!(lookup, KeyLookup::Found(_)));
                 if let KeyLookup::Found(secret) = lookup {
-                    loaded.send_replace(Some((key.public, secret)));
+                    verified_at = Instant::now();
+                    if public != Some(key.public) {
+                        loaded.send_replace(Some((key.public, secret)));
+                    }
                 } else if missing_since.is_some_and(|since| since.elapsed() >= LOST_AFTER) {
                     if create(selector, Some(key.public)).await {
                         missing_since = None;
                     }
                 } else if warning_throttle.try_acquire().is_some() {
                     tracing::warn!(
-                        "the key of the random draw cannot be read, so new containers wait; start or remove the nodes that are down"
+                        "the key of the random draw cannot be read, so new containers and scans wait; start or remove the nodes that are down"
                     );
                 }
             }
@@ -80,14 +89,21 @@ async fn load_secret(selector: &Selector, key: &DrawKey) -> KeyLookup {
 
 /// Stores a new secret key on a quorum, then logs its public key.
 async fn create(selector: &Selector, replaces: Option<PublicKey>) -> bool {
+    match prepare_draw_key(&selector.personal, replaces).await {
+        Ok(command) => selector.propose(vec![command]).await == [true],
+        Err(_) => false,
+    }
+}
+
+/// Stores a new secret key on a quorum, and returns the command that activates it.
+pub(crate) async fn prepare_draw_key(
+    personal: &PersonalData,
+    replaces: Option<PublicKey>,
+) -> Result<ClusterCommand, Status> {
     let key = SecretKey(rand::random());
-    let Ok(secret) = selector.personal.put(Kind::DrawKey, key.0.to_vec()).await else {
-        return false;
-    };
-    let command = ClusterCommand::SetDrawKey {
+    Ok(ClusterCommand::SetDrawKey {
         public: key.public(),
-        secret,
+        secret: personal.put(Kind::DrawKey, key.0.to_vec()).await?,
         replaces,
-    };
-    selector.propose(vec![command]).await == [true]
+    })
 }

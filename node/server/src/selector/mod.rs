@@ -23,6 +23,7 @@ use portcullis_domain::outcome::Outcome;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::draw_key::prepare_draw_key;
 pub(crate) use self::hits::{HitRecord, MatchedEntry};
 pub(crate) use self::lists::{ListState, WatchListFiles, WatchListIndexes};
 pub(crate) use self::routine_text::routine_text_hits;

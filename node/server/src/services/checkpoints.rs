@@ -209,7 +209,7 @@ impl Core {
     }
 
     /// Proposes a command and returns whether it is known to have been applied.
-    async fn try_propose(&self, command: ClusterCommand) -> bool {
+    pub(super) async fn try_propose(&self, command: ClusterCommand) -> bool {
         let command = command_without_timestamp(CommandBody::Cluster(command), String::new());
         let outcome = self.consensus.propose(vec![command]).await.pop();
         matches!(outcome, Some(Ok(Outcome::Applied(_))))

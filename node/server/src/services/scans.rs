@@ -3,6 +3,7 @@
 mod analysis;
 mod heartbeats;
 mod identify;
+mod ids;
 mod intake;
 mod interpretation;
 mod plates;

@@ -6,9 +6,10 @@ use portcullis_domain::finding::Finding;
 use portcullis_domain::id::Digest;
 use portcullis_domain::scan::{FileKind, ImageSetup};
 
+use super::ScanSalts;
 use super::submission::{SIGNING_CONTEXT, Submission, revision_of};
 
-/// `(file names, (signed message, signature))`.
+/// `(file names, (signed message, signature))`. The salts follow, if there are any.
 type StoredRecord = (Vec<String>, (Vec<u8>, Vec<u8>));
 
 /// A scan record's signed bytes and signature. The log holds only a hash of this content, in `Scan::record`.
@@ -20,6 +21,8 @@ pub struct SignedRecord {
     pub message: Vec<u8>,
     /// The gateway's Ed25519 signature; empty for an unsigned record.
     pub signature: Vec<u8>,
+    /// The salts that the node applied. They are not signed.
+    pub salts: ScanSalts,
 }
 
 /// The signed fields that can be compared with a log entry.
@@ -44,36 +47,47 @@ impl SignedRecord {
             file_names: submission.files.iter().map(|file| file.name.clone()).collect(),
             message: submission.signed_bytes(),
             signature: signature.to_vec(),
+            salts: ScanSalts::default(),
         }
     }
 
     /// Returns the stored form.
     pub fn into_bytes(self) -> Vec<u8> {
-        to_bytes::<StoredRecord>(&(self.file_names, (self.message, self.signature)))
+        let mut bytes = to_bytes::<StoredRecord>(&(self.file_names, (self.message, self.signature)));
+        if self.salts != ScanSalts::default() {
+            (self.salts.id, self.salts.revision).put(&mut bytes);
+        }
+        bytes
     }
 
     /// Decodes the stored form. Returns `None` if it is malformed.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
-        let (file_names, (message, signature)) = from_bytes::<StoredRecord>(bytes).ok()?;
+        let mut reader = Reader::new(bytes);
+        let (file_names, (message, signature)) = StoredRecord::take(&mut reader).ok()?;
+        let (id, revision) = match &bytes[bytes.len() - reader.remaining()..] {
+            [] => (None, None),
+            salts => from_bytes(salts).ok()?,
+        };
         Some(Self {
             file_names,
             message,
             signature,
+            salts: ScanSalts { id, revision },
         })
     }
 
-    /// Decodes the signed message. Returns `None` if it is malformed.
+    /// Decodes the signed message, and applies the salts. Returns `None` if it is malformed.
     pub fn fields(&self) -> Option<SignedFields> {
         let (names_digest, public_fields) = self.message.strip_prefix(SIGNING_CONTEXT)?.split_first_chunk::<32>()?;
-        decode_fields(public_fields, Digest(*names_digest)).ok()
+        decode_fields(public_fields, Digest(*names_digest), self.salts).ok()
     }
 }
 
-fn decode_fields(public_fields: &[u8], names_digest: Digest) -> Result<SignedFields, CodecError> {
+fn decode_fields(public_fields: &[u8], names_digest: Digest, salts: ScanSalts) -> Result<SignedFields, CodecError> {
     let reader = &mut Reader::new(public_fields);
     let id = Digest::take(reader)?;
     let _captured_at_ms = u64::take(reader)?;
-    let containers = Canonical::take(reader)?;
+    let containers: Vec<EquipmentId> = Canonical::take(reader)?;
     ImageSetup::take(reader)?;
     let findings = Canonical::take(reader)?;
     let mut files = Vec::new();
@@ -85,9 +99,9 @@ fn decode_fields(public_fields: &[u8], names_digest: Digest) -> Result<SignedFie
         ));
     }
     Ok(SignedFields {
-        id,
-        revision: revision_of(public_fields, names_digest),
-        containers,
+        id: salts.logged_id(id),
+        revision: salts.logged_revision(revision_of(public_fields, names_digest)),
+        containers: salts.logged_containers(id, &containers),
         findings,
         files,
     })

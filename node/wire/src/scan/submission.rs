@@ -33,7 +33,7 @@ pub(super) const SIGNING_CONTEXT: &[u8] = b"portcullis.scan.v1\0";
 pub struct Submission {
     /// The scanner that produced the record.
     pub scanner: DeviceId,
-    /// The id of the scan.
+    /// The id as a gateway signs it. [`ScanSalts`](super::ScanSalts) converts it to the logged id.
     pub id: Digest,
     /// The capture time, in milliseconds since 1970.
     pub captured_at_ms: u64,
@@ -223,8 +223,8 @@ impl Submission {
         (public_fields, Digest::of(&names))
     }
 
-    /// Returns a digest that changes when the record does. The digest stays in the log forever, so it must not reveal
-    /// personal data. It therefore depends on only 16 bits of the names' digest, too few to recover a name.
+    /// Returns a digest that changes when the record does. Before cluster version 7 it was logged without a salt, which
+    /// is why it depends on only 16 bits of the names' digest.
     pub fn revision(&self) -> Digest {
         let (public_fields, names) = self.public_bytes_and_names_digest();
         revision_of(&public_fields, names)

@@ -20,13 +20,15 @@ use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_scans::originals::Originals;
 use portcullis_wire::context::Context;
-use portcullis_wire::scan::{SignedRecord, Submission, decode_record, encode_record_part};
+use portcullis_wire::scan::{ScanSalts, SignedRecord, Submission, decode_record, encode_record_part};
 use portcullis_wire::{InvalidField, status};
 use tokio::time::{Instant, timeout_at};
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
 use super::analysis::{decode_originals, update_from_originals};
+use super::ids::{container_numbers, is_known};
+use super::repair::may_have_former_id;
 use super::stored::{OriginalFile, copy_files};
 use super::{Scans, check_terminal};
 use crate::access::methods::{CLERKS, SCAN_SUBMITTERS};
@@ -103,9 +105,21 @@ impl Scans {
             .enumerate()
             .filter(|(_, file)| !file.kind.is_personal());
         let files = Vec::from_iter(files.filter_map(|(index, file)| Some((index, file.kind, file.content.clone()?.0))));
-        let mut container_ids = submission.containers.clone();
-        container_ids.extend(container_ids.is_empty().then(|| placeholder_number(submission.id, 0)));
-        let (mut scan, personal) = self.build_scan(&submission, signed, &request.signature);
+        let captured_at = to_port_time(self.core.port_time.rate, submission.captured_at_ms);
+        let salts = match Box::pin(self.salts_for(rpc, &ledger, &submission, captured_at)).await {
+            Ok(salts) => salts,
+            Err(status) => {
+                Box::pin(
+                    self.core
+                        .personal
+                        .report_refused_message(&submission.containers, &status),
+                )
+                .await;
+                return Err(status);
+            }
+        };
+        let mut container_ids = container_numbers(&submission, salts);
+        let (mut scan, personal) = self.build_scan(&submission, salts, signed, &request.signature);
         scan.containers = container_ids.len() as u8;
         if submitter == Submitter::Clerk {
             scan.set_uploader(context.principal.as_str());
@@ -119,9 +133,13 @@ impl Scans {
             .authenticated_name()
             .is_some_and(is_limited_to_terminal)
             .then(|| spec.terminal.clone());
-        let is_known = ledger.is_in_inbox(scan.id) || ledger.inspections_with_scan(scan.id).next().is_some();
+        let is_known = is_known(&ledger, scan.id);
         let mut restored = 0;
-        if is_known || submitter == Submitter::Clerk || ledger.may_have_evicted_scan(scan.captured_at) {
+        if is_known
+            || submitter == Submitter::Clerk
+            || ledger.may_have_evicted_scan(scan.captured_at)
+            || may_have_former_id(&ledger, &scan, &container_ids)
+        {
             let repair = Box::pin(self.repair(&ledger, &scan, &container_ids, &files)).await;
             let records = Box::pin(self.core.personal.restore_missing(personal.clone())).await;
             let is_repeat = matches!(
@@ -193,7 +211,13 @@ impl Scans {
 
     /// Builds the scan for the submission's first container, without raw readings, and the records for the personal
     /// data store.
-    fn build_scan(&self, submission: &Submission, signed: bool, signature: &[u8]) -> (Scan, Vec<Arc<Record>>) {
+    fn build_scan(
+        &self,
+        submission: &Submission,
+        salts: ScanSalts,
+        signed: bool,
+        signature: &[u8],
+    ) -> (Scan, Vec<Arc<Record>>) {
         let mut personal = Vec::new();
         let mut add_personal_record = |kind, salt, content: &[u8]| {
             let record = Record::new(kind, salt, content);
@@ -206,7 +230,8 @@ impl Scans {
             let stored = content.map(|(content, digest)| {
                 // A photo's bytes cannot be guessed from their hash, so it needs no random salt, and the salt is
                 // derived from its content. This deduplicates the photo across revisions of a record.
-                let derived = Digest::of(&[submission.id.0, digest.0].concat()).0;
+                // Audit packs disclose that salt, so it must not confirm a guess at the signed id.
+                let derived = Digest::of(&[salts.id.unwrap_or(submission.id).0, digest.0].concat()).0;
                 let salt = match file.kind {
                     FileKind::Photo => std::array::from_fn(|index| derived[index]),
                     _ => rand::random(),
@@ -220,22 +245,23 @@ impl Scans {
         let names = Vec::from_iter(
             names.map(|(role, name)| add_personal_record(Kind::Party(*role), rand::random(), name.as_bytes())),
         );
-        let record = add_personal_record(
-            Kind::Photo,
-            rand::random(),
-            &SignedRecord::new(submission, signature).into_bytes(),
-        );
+        let signed_record = SignedRecord {
+            salts,
+            ..SignedRecord::new(submission, signature)
+        };
+        let record = add_personal_record(Kind::Photo, rand::random(), &signed_record.into_bytes());
 
+        let id = salts.logged_id(submission.id);
         let scan = Scan {
-            id: submission.id,
-            revision: submission.revision(),
+            id,
+            revision: salts.logged_revision(submission.revision()),
             origin: Origin::Scanner {
                 id: submission.scanner.clone(),
                 signed,
             },
             limited_to: None,
             captured_at: to_port_time(self.core.port_time.rate, submission.captured_at_ms),
-            named: placeholder_number(submission.id, 0),
+            named: placeholder_number(id, 0),
             position: 0,
             containers: 1,
             setup: submission.setup,

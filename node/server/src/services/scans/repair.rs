@@ -44,8 +44,55 @@ impl Scans {
         files: &[OriginalFile],
     ) -> Result<RepairOutcome, Status> {
         let mut visits = BTreeSet::from_iter(ledger.inspections_with_scan(submitted.id));
+        visits.extend(self.visits_of_record(submitted.id, container_ids).await?);
+        let mut repair = RepairOutcome::default();
+        for no in visits {
+            let events = load_events(&self.core.consensus, no)
+                .await
+                .map_err(|error| history_error_status(&error))?;
+            let restored = Box::pin(self.repair_visit(ledger, no, &events, submitted.captured_at, files)).await?;
+            repair.restored += restored;
+            let scans = logged_scans(&events);
+            let latest = BTreeMap::from_iter(scans.iter().map(|(_, scan, _)| (scan.id, scan)));
+            let predates_key = |id| {
+                let key = ledger
+                    .draw_key()
+                    .filter(|_| ledger.is_rule_active(Rule::ScanIdsAreKeyed));
+                let first = scans.iter().find(|(_, scan, _)| scan.id == id);
+                first
+                    .zip(key)
+                    .is_some_and(|((index, ..), key)| events[*index].0 < key.entry.0)
+            };
+            for scan in latest.values() {
+                // A manual upload counts as a copy of a logged scan only if it restored something. Otherwise it is
+                // recorded as a new scan, and the ledger checks whether it reuses an earlier image.
+                let is_copy = restored > 0 && submitted.uploader().is_some() && has_files(scan, no, files);
+                // An id that was made with a lost key cannot be derived again, so compare the content.
+                let has_former_id = scan.id != submitted.id
+                    && submitted.uploader().is_none()
+                    && predates_key(scan.id)
+                    && is_same_capture(scan, submitted)
+                    && has_files(scan, no, files);
+                if (is_copy || has_former_id || scan.revision == submitted.revision)
+                    && covers_submission(scan, submitted)
+                {
+                    let container_number = scan.named.clone();
+                    repair.already_recorded.insert(container_number, no);
+                }
+            }
+        }
+        Ok(repair)
+    }
+
+    /// Returns all visits of a record's containers and placeholders.
+    pub(super) async fn visits_of_record(
+        &self,
+        id: Digest,
+        container_ids: &[EquipmentId],
+    ) -> Result<Vec<InspectionNo>, Status> {
+        let mut visits = Vec::new();
         // A visit keeps its copies after a scan has moved to another container.
-        let placeholders = [placeholder_number(submitted.id, 0), placeholder_number(submitted.id, 1)];
+        let placeholders = [placeholder_number(id, 0), placeholder_number(id, 1)];
         for container in [container_ids, &placeholders[..]].concat() {
             let found = self
                 .core
@@ -59,25 +106,7 @@ impl Scans {
                     .map(InspectionNo),
             );
         }
-        let mut repair = RepairOutcome::default();
-        for no in visits {
-            let events = load_events(&self.core.consensus, no)
-                .await
-                .map_err(|error| history_error_status(&error))?;
-            let restored = Box::pin(self.repair_visit(ledger, no, &events, submitted.captured_at, files)).await?;
-            repair.restored += restored;
-            let latest = BTreeMap::from_iter(logged_scans(&events).into_iter().map(|(_, scan, _)| (scan.id, scan)));
-            for scan in latest.values() {
-                // A manual upload counts as a copy of a logged scan only if it restored something. Otherwise it is
-                // recorded as a new scan, and the ledger checks whether it reuses an earlier image.
-                let is_copy = restored > 0 && submitted.uploader().is_some() && has_files(scan, no, files);
-                if (is_copy || scan.revision == submitted.revision) && covers_submission(scan, submitted) {
-                    let container_number = scan.named.clone();
-                    repair.already_recorded.insert(container_number, no);
-                }
-            }
-        }
-        Ok(repair)
+        Ok(visits)
     }
 
     async fn repair_visit(
@@ -182,6 +211,18 @@ impl Scans {
         });
         Ok(blobs)
     }
+}
+
+/// Returns whether an open visit may have this record under an id that was made with an earlier key.
+pub(super) fn may_have_former_id(ledger: &Ledger, submitted: &Scan, container_ids: &[EquipmentId]) -> bool {
+    let cases = container_ids.iter().filter_map(|number| ledger.open_inspection(number));
+    cases
+        .flat_map(|case| &case.scans)
+        .any(|recorded| is_same_capture(&recorded.scan, submitted))
+}
+
+fn is_same_capture(logged: &Scan, submitted: &Scan) -> bool {
+    logged.origin.scanner() == submitted.origin.scanner() && logged.captured_at == submitted.captured_at
 }
 
 /// Returns whether a logged scan has every finding and file of a submission, and its lane was able to read those files.
