@@ -204,6 +204,12 @@ async fn an_upgrade_from_0_5_0_under_load_keeps_all_personal_data_and_keys() {
     assert_upgrade_keeps_personal_data_and_keys("0.5.0/portcullis.xz", None).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: upgrade"]
+async fn an_upgrade_from_0_6_0_under_load_keeps_all_personal_data_and_keys() {
+    assert_upgrade_keeps_personal_data_and_keys("0.6.0/portcullis.xz", None).await;
+}
+
 /// `image_model` overrides the shipped policy's image model, for releases that do not support the current model.
 async fn assert_upgrade_keeps_personal_data_and_keys(binary: &str, image_model: Option<&str>) {
     const PHOTO: &[u8] = include_bytes!("../../../docs/samples/honest.png");
@@ -338,6 +344,12 @@ async fn a_cluster_mixed_with_0_4_0_elects_and_transfers_leadership_in_both_dire
 #[ignore = "slow: upgrade"]
 async fn a_cluster_mixed_with_0_5_0_elects_and_transfers_leadership_in_both_directions() {
     assert_mixed_cluster_elects_and_transfers_leadership("0.5.0/portcullis.xz").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: upgrade"]
+async fn a_cluster_mixed_with_0_6_0_elects_and_transfers_leadership_in_both_directions() {
+    assert_mixed_cluster_elects_and_transfers_leadership("0.6.0/portcullis.xz").await;
 }
 
 async fn assert_mixed_cluster_elects_and_transfers_leadership(binary: &str) {

@@ -2,6 +2,8 @@
 //! binaries are rejected afterwards. The released binaries are stored next to the public test data. The tests are
 //! skipped if they are missing.
 
+mod office;
+
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

@@ -481,7 +481,7 @@ async fn backups_from_two_nodes_in_one_store_are_all_restorable() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
 async fn store_from_an_older_release_works_before_and_after_the_upgrade() {
-    for version in ["0.2.0", "0.3.0", "0.4.0", "0.5.0"] {
+    for version in ["0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"] {
         let Some(old) = unpack_release("continuing a backup store", &format!("{version}/portcullis.xz")).await else {
             return;
         };
