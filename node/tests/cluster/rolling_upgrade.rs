@@ -185,7 +185,7 @@ async fn upgrade_from_0_2_0_keeps_every_write_and_erasure_reports_legacy_data() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: upgrade"]
+#[ignore = "slow: membership"]
 async fn an_upgrade_from_0_3_0_under_load_keeps_all_personal_data_and_keys() {
     // The current image model needs cluster version 4.
     let image_model = "718bcff407c8ede8f67c106212ff1e169df4eb43b98436ad7915428837e2e7f2";
@@ -193,13 +193,13 @@ async fn an_upgrade_from_0_3_0_under_load_keeps_all_personal_data_and_keys() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: upgrade"]
+#[ignore = "slow: membership"]
 async fn an_upgrade_from_0_4_0_under_load_keeps_all_personal_data_and_keys() {
     assert_upgrade_keeps_personal_data_and_keys("0.4.0/portcullis.xz", None).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: upgrade"]
+#[ignore = "slow: membership"]
 async fn an_upgrade_from_0_5_0_under_load_keeps_all_personal_data_and_keys() {
     assert_upgrade_keeps_personal_data_and_keys("0.5.0/portcullis.xz", None).await;
 }
@@ -335,13 +335,13 @@ async fn the_script_stops_at_a_node_that_does_not_start_and_the_cluster_keeps_it
 
 /// Release 0.4.0 uses a different openraft version, whose vote request differs.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: upgrade"]
+#[ignore = "slow: membership"]
 async fn a_cluster_mixed_with_0_4_0_elects_and_transfers_leadership_in_both_directions() {
     assert_mixed_cluster_elects_and_transfers_leadership("0.4.0/portcullis.xz").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: upgrade"]
+#[ignore = "slow: membership"]
 async fn a_cluster_mixed_with_0_5_0_elects_and_transfers_leadership_in_both_directions() {
     assert_mixed_cluster_elects_and_transfers_leadership("0.5.0/portcullis.xz").await;
 }
