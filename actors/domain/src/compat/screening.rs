@@ -6,24 +6,24 @@ use crate::base::finding::FindingCode;
 use crate::base::id::{CommandNo, DeviceId, Digest, EntryNo, InspectionNo, ListName, Principal, Timestamp};
 use crate::base::version::Version;
 use crate::freight::equipment::EquipmentId;
-use crate::freight::manifest::{Manifest, PackedManifest};
+use crate::freight::manifest::Manifest;
+use crate::freight::manifest::packed::PackedManifest;
 use crate::screening::air::{AirAssessment, CarbonDioxideResult};
 use crate::screening::drift::{ActiveDriftAlarm, ChartKey, Charts, DriftAlarm, DriftObservation};
 use crate::screening::fusion::{Contribution, FusionCase, FusionRule, Verdict};
 use crate::screening::gate::Blocker;
 use crate::screening::image_review::{ImageReview, Round};
 use crate::screening::inspection::Inspection;
-use crate::screening::policy::{
-    DriftBaseline, FourEyesRule, Policy, RescanPolicy, SensorKind, Share, Tier, WeightBaseline,
-};
+use crate::screening::policy::{DriftBaseline, Policy, SensorKind, Share, Tier, WeightBaseline};
+use crate::screening::rescan::RescanPolicy;
 use crate::screening::retention::{DeletionRule, Fate, Retention};
 use crate::screening::rollout::{Canary, Comparison, Requirements, Tally};
-use crate::screening::ruling::{Awaited, Reservation};
+use crate::screening::ruling::{Awaited, FourEyesRule, Reservation};
 use crate::screening::scans::RecordedScan;
 use crate::screening::search::Query;
+use crate::screening::selection::draw::{Proof, PublicKey};
 use crate::screening::selection::{
-    Budget, BudgetCategory, Channel, Controls, DailyCounts, Draw, Proof, PublicKey, Selection, SelectionPolicy,
-    Targeting,
+    Budget, BudgetCategory, Channel, Controls, DailyCounts, Draw, Selection, SelectionPolicy, Targeting,
 };
 use crate::screening::sharing::SharedList;
 use crate::screening::targeting::Field;
