@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
 use portcullis_domain::image_review::ImageVerdict;
@@ -14,12 +16,11 @@ use crate::facts::Facts;
 use crate::period::{MAX_TIMESTAMP, Period};
 use crate::source::{Error, Source};
 use crate::stats::Rate;
+use crate::texts::{TypedCell, verbatim};
 
 /// Length of the default reporting period.
 pub const DEFAULT_DAYS: u64 = 30;
 const DISAGREEMENTS_MAX: usize = 1000;
-
-const SCOPE_NOTE: &str = "Portcullis flags a container if its automatic assessment, an image analyst or a selection asks for a check. A later release by an officer does not change that. Unread images count by their automatic assessment alone.";
 
 /// Counts how the containers that one assessor flagged compare with those that the existing process stopped. The
 /// assessor is the automatic assessment, the image analysts, or Portcullis as a whole.
@@ -96,19 +97,19 @@ impl Comparison {
         self.analysts.add(analysts, outcome);
         if overall == Some(outcome == ReferenceOutcome::Released) {
             let reference_label = match outcome {
-                ReferenceOutcome::Released => "Released without a check",
-                ReferenceOutcome::Stopped => "Stopped, no find",
-                ReferenceOutcome::Found => "Stopped, with a find",
+                ReferenceOutcome::Released => detail!("report-released-without-a-check"),
+                ReferenceOutcome::Stopped => detail!("report-stopped-no-find"),
+                ReferenceOutcome::Found => detail!("report-stopped-with-a-find"),
             };
-            let mut cells = vec![Cell::Text(reference_label.to_owned())];
+            let mut cells = vec![TypedCell::from(reference_label)];
             cells.extend([overall, automatic, analysts].map(|flagged| match flagged {
-                Some(true) => Cell::Text("Flagged".to_owned()),
-                Some(false) => Cell::Text("Not flagged".to_owned()),
-                None => Cell::Empty,
+                Some(true) => TypedCell::from(detail!("report-flagged")),
+                Some(false) => TypedCell::from(detail!("report-not-flagged")),
+                None => TypedCell::from(Cell::Empty),
             }));
-            self.disagreements.push_front(Row::new(
+            self.disagreements.push_front(Row::typed(
                 facts.no.0.to_string(),
-                format!("{equipment} ({})", facts.no),
+                verbatim(format!("{equipment} ({})", facts.no)),
                 cells,
             ));
             self.disagreements.truncate(DISAGREEMENTS_MAX);
@@ -123,68 +124,79 @@ impl Comparison {
 pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
     let comparison = Comparison::load(source, period)?;
     let columns = vec![
-        Column::new("overall", "Portcullis overall", ""),
-        Column::new("automatic", "Automatic assessment", ""),
-        Column::new("analysts", "Image analysts", ""),
+        Column::typed("overall", detail!("report-portcullis-overall"), None),
+        Column::typed("automatic", detail!("report-automatic-assessment"), None),
+        Column::typed("analysts", detail!("report-image-analysts"), None),
     ];
     let matrices = [&comparison.overall, &comparison.automatic, &comparison.analysts];
-    let count_row = |id: &str, title: &str, count: fn(&ConfusionMatrix) -> u64| {
-        Row::new(id, title, matrices.map(|matrix| Cell::Count(count(matrix))).to_vec())
+    let count_row = |id: &str, title: Detail, count: fn(&ConfusionMatrix) -> u64| {
+        Row::typed(id, title, matrices.map(|matrix| Cell::Count(count(matrix))).to_vec())
     };
     let agreement = Section {
-        id: "agreement".to_owned(),
-        title: "Results compared".to_owned(),
-        notes: vec![format!(
-            "Left out: {} without a result of the present process, and {} that Portcullis has not assessed.",
-            comparison.without_reference_result, comparison.unassessed
-        )],
         columns: columns.clone(),
         rows: vec![
-            count_row("compared", "Containers compared", |matrix| matrix.agreement.total),
-            Row::new(
+            count_row("compared", detail!("report-containers-compared"), |matrix| {
+                matrix.agreement.total
+            }),
+            Row::typed(
                 "agreement",
-                "Same result",
+                detail!("report-same-result"),
                 matrices.map(|matrix| matrix.agreement.cell()).to_vec(),
             ),
-            count_row("neither", "Neither flagged nor stopped", |matrix| {
+            count_row("neither", detail!("report-neither-flagged-nor-stopped"), |matrix| {
                 matrix.agreement.events - matrix.flagged_and_stopped
             }),
-            count_row("both", "Flagged and stopped", |matrix| matrix.flagged_and_stopped),
+            count_row("both", detail!("report-flagged-and-stopped"), |matrix| {
+                matrix.flagged_and_stopped
+            }),
             count_row(
                 "only_portcullis",
-                "Flagged, but released by the present process",
+                detail!("report-flagged-but-released-by-the-present-process"),
                 |matrix| matrix.only_portcullis,
             ),
             count_row(
                 "only_present",
-                "Not flagged, but stopped by the present process",
+                detail!("report-not-flagged-but-stopped-by-the-present-process"),
                 |matrix| matrix.only_reference,
             ),
-            count_row("missed_finds", "Not flagged, although something was found", |matrix| {
-                matrix.missed_finds
-            }),
+            count_row(
+                "missed_finds",
+                detail!("report-not-flagged-although-something-was-found"),
+                |matrix| matrix.missed_finds,
+            ),
         ],
-        ..Section::default()
+        ..Section::typed(
+            "agreement",
+            detail!("report-results-compared"),
+            None,
+            [detail!(
+                "report-agreement-omitted-note",
+                without_result = comparison.without_reference_result,
+                unassessed = comparison.unassessed
+            )],
+        )
     };
     let is_list_full = comparison.disagreements.len() == DISAGREEMENTS_MAX;
     let disagreements = Section {
-        id: "disagreements".to_owned(),
-        title: "Containers with different results".to_owned(),
-        notes: Vec::from_iter(is_list_full.then(|| {
-            format!("The list ends after {DISAGREEMENTS_MAX} containers. Choose a shorter period to see the others.")
-        })),
-        label: "Container".to_owned(),
-        columns: [vec![Column::new("present", "Present process", "")], columns].concat(),
+        columns: [
+            vec![Column::typed("present", detail!("report-present-process"), None)],
+            columns,
+        ]
+        .concat(),
         rows: comparison.disagreements.into(),
-        chart: None,
+        ..Section::typed(
+            "disagreements",
+            detail!("report-containers-with-different-results"),
+            detail!("report-container"),
+            is_list_full.then(|| detail!("report-disagreements-truncated-note", limit = DISAGREEMENTS_MAX)),
+        )
     };
-    Ok(Document {
-        title: "Agreement with the present process".to_owned(),
-        from: period.from,
-        until: period.until,
-        notes: vec![SCOPE_NOTE.to_owned()],
-        sections: vec![agreement, disagreements],
-    })
+    Ok(Document::typed(
+        detail!("report-agreement-with-the-present-process"),
+        period,
+        [detail!("report-agreement-scope-note")],
+        vec![agreement, disagreements],
+    ))
 }
 
 #[cfg(test)]

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::event::Event;
 use portcullis_domain::id::Principal;
 use portcullis_domain::image_review::{DutyEnd, ImageVerdict};
@@ -14,9 +16,6 @@ use crate::stats::{Rate, quantile_cell};
 
 /// Length of the default reporting period.
 pub const DEFAULT_DAYS: u64 = 30;
-
-const SCOPE_NOTE: &str = "A reading belongs to the period in which it was made, and counts once its review has an outcome. Exercises, practice and arbitrations are left out.";
-const CAVEAT: &str = "Few cleared containers are examined, so misses are a lower bound. Not every find is visible in the image: read the cases before judging a person.";
 
 #[derive(Debug, Default)]
 struct Tally {
@@ -92,76 +91,91 @@ pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
     for tally in tallies.values_mut() {
         tally.viewing_seconds.sort_unstable_by(f32::total_cmp);
     }
-    Ok(Document {
-        title: "Image analysts".to_owned(),
-        from: period.from,
-        until: period.until,
-        notes: vec![SCOPE_NOTE.to_owned()],
-        sections: vec![
+    Ok(Document::typed(
+        detail!("report-image-analysts"),
+        period,
+        [detail!("report-analysts-scope-note")],
+        vec![
             volume_section(&tallies),
             agreement_section(&tallies),
             outcomes_section(&tallies),
         ],
-    })
+    ))
 }
 
 fn volume_section(tallies: &Tallies) -> Section {
     let columns = vec![
-        Column::new("images", "Images", ""),
-        Column::new("clear", "Clear", ""),
-        Column::new("suspicious", "Suspicious", ""),
-        Column::new("unreadable", "Unreadable", ""),
-        Column::new("time", "Time per image", "The median time on the screen."),
-        Column::new(
+        Column::typed("images", detail!("report-images"), None),
+        Column::typed("clear", detail!("report-clear"), None),
+        Column::typed("suspicious", detail!("report-suspicious"), None),
+        Column::typed("unreadable", detail!("report-unreadable"), None),
+        Column::typed(
+            "time",
+            detail!("report-time-per-image"),
+            detail!("report-analysts-time-per-image-definition"),
+        ),
+        Column::typed(
             "timeouts",
-            "Timeouts",
-            "How often an image was left without a verdict, and taken back.",
+            detail!("report-timeouts"),
+            detail!("report-analysts-timeouts-definition"),
         ),
     ];
-    section("analyst_volume", "Volume and time", columns, tallies, |tally| {
-        vec![
-            Cell::Count(tally.verdicts.values().sum()),
-            tally.count(ImageVerdict::Clear),
-            tally.count(ImageVerdict::Suspicious),
-            tally.count(ImageVerdict::Unreadable),
-            quantile_cell(&tally.viewing_seconds, 0.5, Unit::Seconds),
-            Cell::Count(tally.timeouts),
-        ]
-    })
+    section(
+        "analyst_volume",
+        detail!("report-volume-and-time"),
+        columns,
+        tallies,
+        |tally| {
+            vec![
+                Cell::Count(tally.verdicts.values().sum()),
+                tally.count(ImageVerdict::Clear),
+                tally.count(ImageVerdict::Suspicious),
+                tally.count(ImageVerdict::Unreadable),
+                quantile_cell(&tally.viewing_seconds, 0.5, Unit::Seconds),
+                Cell::Count(tally.timeouts),
+            ]
+        },
+    )
 }
 
 fn agreement_section(tallies: &Tallies) -> Section {
     let columns = vec![
-        Column::new(
+        Column::typed(
             "paired",
-            "Double readings",
-            "Readings of images that another analyst read too.",
+            detail!("report-double-readings"),
+            detail!("report-analysts-double-readings-definition"),
         ),
-        Column::new("agreed", "Same verdict", ""),
-        Column::new("agreement", "Agreement", ""),
-        Column::new(
+        Column::typed("agreed", detail!("report-same-verdict"), None),
+        Column::typed("agreement", detail!("report-analyst-agreement"), None),
+        Column::typed(
             "overturned",
-            "Overturned",
-            "Disagreements that a senior officer decided for the other analyst.",
+            detail!("report-overturned"),
+            detail!("report-analysts-overturned-definition"),
         ),
     ];
-    section("analyst_agreement", "Blind double reading", columns, tallies, |tally| {
-        vec![
-            Cell::Count(tally.agreement.total),
-            Cell::Count(tally.agreement.events),
-            tally.agreement.cell(),
-            Cell::Count(tally.overturned),
-        ]
-    })
+    section(
+        "analyst_agreement",
+        detail!("report-blind-double-reading"),
+        columns,
+        tallies,
+        |tally| {
+            vec![
+                Cell::Count(tally.agreement.total),
+                Cell::Count(tally.agreement.events),
+                tally.agreement.cell(),
+                Cell::Count(tally.overturned),
+            ]
+        },
+    )
 }
 
 fn outcomes_section(tallies: &Tallies) -> Section {
     let columns = vec![
-        Column::new("suspicious_examined", "Suspicious and examined", ""),
-        Column::new("hits", "Confirmed by a find", ""),
-        Column::new("hit_rate", "Hit rate", ""),
-        Column::new("clear_examined", "Clear and examined", ""),
-        Column::new("misses", "Missed finds", ""),
+        Column::typed("suspicious_examined", detail!("report-suspicious-and-examined"), None),
+        Column::typed("hits", detail!("report-confirmed-by-a-find"), None),
+        Column::typed("hit_rate", detail!("report-hit-rate"), None),
+        Column::typed("clear_examined", detail!("report-clear-and-examined"), None),
+        Column::typed("misses", detail!("report-missed-finds"), None),
     ];
     let cells = |tally: &Tally| {
         vec![
@@ -172,25 +186,32 @@ fn outcomes_section(tallies: &Tallies) -> Section {
             Cell::Count(tally.misses.events),
         ]
     };
-    Section {
-        notes: vec![CAVEAT.to_owned()],
-        ..section("analyst_outcomes", "Verdicts and examinations", columns, tallies, cells)
-    }
+    section(
+        "analyst_outcomes",
+        detail!("report-verdicts-and-examinations"),
+        columns,
+        tallies,
+        cells,
+    )
+    .with_notes([detail!("report-analysts-misses-note")])
 }
 
-fn section(id: &str, title: &str, columns: Vec<Column>, tallies: &Tallies, cells: fn(&Tally) -> Vec<Cell>) -> Section {
+fn section(
+    id: &str,
+    title: Detail,
+    columns: Vec<Column>,
+    tallies: &Tallies,
+    cells: fn(&Tally) -> Vec<Cell>,
+) -> Section {
     let rows = tallies.iter().map(|(name, tally)| match name {
         // Principal names cannot contain spaces, so this row ID cannot collide with an analyst's.
-        None => Row::new("all analysts", "All analysts", cells(tally)),
+        None => Row::typed("all analysts", detail!("report-all-analysts"), cells(tally)),
         Some(name) => Row::new(name.as_str(), name.as_str(), cells(tally)),
     });
     Section {
-        id: id.to_owned(),
-        title: title.to_owned(),
-        label: "Analyst".to_owned(),
         columns,
         rows: rows.collect(),
-        ..Section::default()
+        ..Section::typed(id, title, detail!("report-analyst"), [])
     }
 }
 

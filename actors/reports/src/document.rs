@@ -2,20 +2,27 @@
 //! chart of that table.
 //!
 //! Console, HTML, CSV and JSON output are all rendered from this model, which keeps them consistent.
+//!
+//! Texts are in English. The `*_facts` fields have their typed form, for translation. Names and user input have none.
 
+use portcullis_domain::detail::Detail;
 use portcullis_domain::id::Timestamp;
 
 /// A report.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct Document {
     /// The report title.
     pub title: String,
+    /// The typed form of `title`.
+    pub title_facts: Option<Detail>,
     /// Start of the reporting period, inclusive.
     pub from: Timestamp,
     /// End of the reporting period, exclusive.
     pub until: Timestamp,
     /// Introductory paragraphs on scope, exclusions and caveats.
     pub notes: Vec<String>,
+    /// The typed form of each note, or empty.
+    pub note_facts: Vec<Detail>,
     /// The sections, in display order.
     pub sections: Vec<Section>,
 }
@@ -27,12 +34,18 @@ pub struct Section {
     pub id: String,
     /// The section heading.
     pub title: String,
+    /// The typed form of `title`.
+    pub title_facts: Option<Detail>,
     /// Paragraphs of plain text.
     pub notes: Vec<String>,
+    /// The typed form of each note, or empty.
+    pub note_facts: Vec<Detail>,
     /// The data columns, which follow the row label column.
     pub columns: Vec<Column>,
     /// Heading of the row label column.
     pub label: String,
+    /// The typed form of `label`.
+    pub label_facts: Option<Detail>,
     /// The rows.
     pub rows: Vec<Row>,
     /// An optional chart of the table.
@@ -46,8 +59,12 @@ pub struct Column {
     pub id: String,
     /// The column heading.
     pub title: String,
+    /// The typed form of `title`.
+    pub title_facts: Option<Detail>,
     /// Explanation of the column's values. Empty if the heading or the rows already explain them.
     pub definition: String,
+    /// The typed form of `definition`.
+    pub definition_facts: Option<Detail>,
 }
 
 /// A row of a table.
@@ -57,10 +74,16 @@ pub struct Row {
     pub id: String,
     /// The human-readable label.
     pub title: String,
+    /// The typed form of `title`.
+    pub title_facts: Option<Detail>,
     /// Explanation of the row's values. Empty if the columns already explain them.
     pub definition: String,
+    /// The typed form of `definition`.
+    pub definition_facts: Option<Detail>,
     /// One cell for each column.
     pub cells: Vec<Cell>,
+    /// The typed form of each cell, or empty. Only text cells have one.
+    pub cell_facts: Vec<Option<Detail>>,
 }
 
 /// A cell of a table.
@@ -147,6 +170,7 @@ impl Column {
             id: id.into(),
             title: title.into(),
             definition: definition.into(),
+            ..Self::default()
         }
     }
 }
@@ -157,8 +181,8 @@ impl Row {
         Self {
             id: id.into(),
             title: title.into(),
-            definition: String::new(),
             cells,
+            ..Self::default()
         }
     }
 }

@@ -18,5 +18,6 @@ pub mod pilot;
 pub mod simulation;
 pub mod source;
 pub mod stats;
+mod texts;
 pub mod today;
 pub mod transparency;

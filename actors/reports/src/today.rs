@@ -73,6 +73,7 @@ pub fn report(source: &dyn Source, now: Timestamp) -> Result<Document, Error> {
             rows: days.into_iter().map(Day::row).collect(),
             ..Section::default()
         }],
+        ..Document::default()
     })
 }
 

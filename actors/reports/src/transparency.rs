@@ -7,6 +7,8 @@
 
 use std::collections::BTreeMap;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::id::Timestamp;
 
@@ -15,78 +17,95 @@ use crate::facts::Facts;
 use crate::period::{DAY_MS, Date, HOUR_MS, Period};
 use crate::source::{Error, Source};
 use crate::stats::{MIN_OBSERVATIONS, Rate, measure_if_enough};
+use crate::texts::keyword_heading;
 
 /// The default period, in months.
 pub const DEFAULT_MONTHS: u64 = 12;
 /// Counts are rounded down to a multiple of this, and suppressed below it.
 const ROUNDING_STEP: u64 = 10;
 
+/// A detail cannot be built in a constant.
+type Message = fn() -> Detail;
 /// `(id, title, definition, predicate that selects the containers to count)`.
-type CountSpec = (&'static str, &'static str, &'static str, fn(&Facts) -> bool);
+type CountSpec = (&'static str, Message, Message, fn(&Facts) -> bool);
 
 const COUNTS: [CountSpec; 8] = [
     (
         "containers",
-        "Containers",
-        "Notified in the month and not withdrawn.",
+        || detail!("report-containers"),
+        || detail!("report-transparency-containers-definition"),
         |_| true,
     ),
     (
         "controlled",
-        "Controlled",
-        "Scanned, reviewed by an officer or examined.",
+        || detail!("report-controlled"),
+        || detail!("report-transparency-controlled-definition"),
         |facts| facts.is_scanned() || facts.timeline.stopped_at.is_some() || facts.examination.is_some(),
     ),
-    ("examined", "Examined", "Physically examined by an officer.", |facts| {
-        facts.examination.is_some()
-    }),
-    ("found", "With a find", "The examination found something.", |facts| {
-        facts.examination_had_find() == Some(true)
-    }),
-    ("seized", "Seized", "Taken by customs.", |facts| facts.timeline.seized),
-    ("released", "Released", "Free to leave the port.", |facts| {
-        facts.timeline.released_at.is_some()
-    }),
+    (
+        "examined",
+        || detail!("report-examined"),
+        || detail!("report-transparency-examined-definition"),
+        |facts| facts.examination.is_some(),
+    ),
+    (
+        "found",
+        || detail!("report-with-a-find"),
+        || detail!("report-transparency-with-a-find-definition"),
+        |facts| facts.examination_had_find() == Some(true),
+    ),
+    (
+        "seized",
+        || detail!("report-seized"),
+        || detail!("report-transparency-seized-definition"),
+        |facts| facts.timeline.seized,
+    ),
+    (
+        "released",
+        || detail!("report-released"),
+        || detail!("report-transparency-released-definition"),
+        |facts| facts.timeline.released_at.is_some(),
+    ),
     (
         "within_hour",
-        "Released within an hour",
-        "From the time when it was ready.",
+        || detail!("report-released-within-an-hour"),
+        || detail!("report-released-within-definition"),
         |facts| facts.time_to_release_ms().is_some_and(|ms| ms <= HOUR_MS),
     ),
     (
         "within_day",
-        "Released within a day",
-        "From the time when it was ready.",
+        || detail!("report-released-within-a-day"),
+        || detail!("report-released-within-definition"),
         |facts| facts.time_to_release_ms().is_some_and(|ms| ms <= DAY_MS),
     ),
 ];
 /// `(id, title, definition, numerator, denominator)`. The last two are indices into `COUNTS`.
-const RATES: [(&str, &str, &str, usize, usize); 4] = [
+const RATES: [(&str, Message, Message, usize, usize); 4] = [
     (
         "controlled",
-        "Controlled",
-        "Controlled containers, of all containers.",
+        || detail!("report-controlled"),
+        || detail!("report-controlled-rate-definition"),
         1,
         0,
     ),
     (
         "hit_rate",
-        "Hit rate",
-        "Containers with a find, of those examined.",
+        || detail!("report-hit-rate"),
+        || detail!("report-transparency-hit-rate-definition"),
         3,
         2,
     ),
     (
         "within_hour",
-        "Released within an hour",
-        "Of the released containers.",
+        || detail!("report-released-within-an-hour"),
+        || detail!("report-released-share-definition"),
         6,
         5,
     ),
     (
         "within_day",
-        "Released within a day",
-        "Of the released containers.",
+        || detail!("report-released-within-a-day"),
+        || detail!("report-released-share-definition"),
         7,
         5,
     ),
@@ -144,31 +163,24 @@ pub fn report(source: &dyn Source, requested: Period, now: Timestamp) -> Result<
     // Exact counts are discarded here, so the code below cannot leak them.
     let months = Vec::from_iter(months.into_iter().map(|(number, month)| (number, month.rounded())));
     let mut notes = vec![
-        "This page shows how many containers customs controlled in this port, and what it found. Software proposes which \
-         containers to control, by risk and at random. Only officers examine and seize goods."
-            .to_owned(),
-        format!(
-            "It covers whole calendar months (UTC) that are over, without exercises. To protect traders, counts are rounded down \
-             to a multiple of {ROUNDING_STEP}, and those below {ROUNDING_STEP} are suppressed. Totals and rates are computed from the rounded counts, \
-             and the 95 % intervals allow for that."
+        detail!("report-transparency-scope-note"),
+        detail!(
+            "report-transparency-rounding-note",
+            step = ROUNDING_STEP,
+            minimum = ROUNDING_STEP
         ),
     ];
-    notes.extend(
-        months.is_empty().then(|| {
-            "The period has no whole month of operation that is over, so there are no figures yet.".to_owned()
-        }),
-    );
-    Ok(Document {
-        title: "Customs screening in this port".to_owned(),
-        from: period.from,
-        until: period.until,
+    notes.extend(months.is_empty().then(|| detail!("report-transparency-empty-note")));
+    Ok(Document::typed(
+        detail!("report-customs-screening-in-this-port"),
+        period,
         notes,
-        sections: if months.is_empty() {
+        if months.is_empty() {
             Vec::new()
         } else {
             sections(&months)
         },
-    })
+    ))
 }
 
 impl Month {
@@ -202,7 +214,7 @@ impl Month {
 fn sections(months: &[(u64, Month)]) -> Vec<Section> {
     let total = months.iter().fold(Month::default(), |sum, (_, month)| sum.plus(month));
     // `cells` takes a month (or the total) and the maximum amount by which rounding reduced each count.
-    let table = |id: &str, title: &str, columns, with_total: bool, cells: &dyn Fn(&Month, u64) -> Vec<Cell>| {
+    let table = |id: &str, title: Detail, columns, with_total: bool, cells: &dyn Fn(&Month, u64) -> Vec<Cell>| {
         let mut rows = Vec::from_iter(months.iter().map(|(number, month)| {
             let Date {
                 year,
@@ -213,19 +225,16 @@ fn sections(months: &[(u64, Month)]) -> Vec<Section> {
             Row::new(&name, &name, cells(month, ROUNDING_STEP - 1))
         }));
         rows.extend(with_total.then(|| {
-            Row::new(
+            Row::typed(
                 "total",
-                "Total",
+                detail!("report-total"),
                 cells(&total, (ROUNDING_STEP - 1) * months.len() as u64),
             )
         }));
         Section {
-            id: id.to_owned(),
-            title: title.to_owned(),
-            label: "Month".to_owned(),
             columns,
             rows,
-            ..Section::default()
+            ..Section::typed(id, title, detail!("report-month"), [])
         }
     };
     let count_cells = |counts: &[u64]| {
@@ -237,10 +246,10 @@ fn sections(months: &[(u64, Month)]) -> Vec<Section> {
             }
         }))
     };
-    let counts = COUNTS.map(|(id, title, definition, _)| Column::new(id, title, definition));
-    let rates = RATES.map(|(id, title, definition, ..)| Column::new(id, title, definition));
+    let counts = COUNTS.map(|(id, title, definition, _)| Column::typed(id, title(), definition()));
+    let rates = RATES.map(|(id, title, definition, ..)| Column::typed(id, title(), definition()));
     let families = ThreatFamily::ALL.map(ThreatFamily::as_str).into_iter().chain(["other"]);
-    let families = families.map(|id| Column::new(id, id[..1].to_uppercase() + &id[1..], ""));
+    let families = families.map(|id| Column::typed(id, keyword_heading(id), None));
     let rate_cells = |month: &Month, max_rounding_error| {
         Vec::from(
             RATES.map(|(.., events, total)| rate_cell(month.counts[events], month.counts[total], max_rounding_error)),
@@ -251,19 +260,25 @@ fn sections(months: &[(u64, Month)]) -> Vec<Section> {
         columns: vec!["controlled".to_owned(), "hit_rate".to_owned()],
     };
     vec![
-        table("counts", "Containers", counts.to_vec(), true, &|month, _| {
-            count_cells(&month.counts)
-        }),
+        table(
+            "counts",
+            detail!("report-containers"),
+            counts.to_vec(),
+            true,
+            &|month, _| count_cells(&month.counts),
+        ),
         Section {
             chart: Some(chart),
-            ..table("rates", "Rates", rates.to_vec(), false, &rate_cells)
+            ..table("rates", detail!("report-rates"), rates.to_vec(), false, &rate_cells)
         },
-        Section {
-            notes: vec!["Containers with a find of each kind.".to_owned()],
-            ..table("finds", "Finds by kind", families.collect(), true, &|month, _| {
-                count_cells(&month.families)
-            })
-        },
+        table(
+            "finds",
+            detail!("report-finds-by-kind"),
+            families.collect(),
+            true,
+            &|month, _| count_cells(&month.families),
+        )
+        .with_notes([detail!("report-finds-by-kind-note")]),
     ]
 }
 

@@ -79,7 +79,7 @@ fn calls() -> Vec<(String, BTreeSet<String>)> {
 
 #[test]
 fn every_detail_has_a_sentence_and_supplies_its_arguments() {
-    let english = catalogue(&["actors/domain/texts/en"]);
+    let english = catalogue(&["actors/domain/texts/en", "actors/reports/texts/en"]);
     let legacy = catalogue(&["actors/domain/texts/legacy"]);
     let calls = calls();
     let mut problems = BTreeSet::new();
@@ -97,6 +97,8 @@ fn every_detail_has_a_sentence_and_supplies_its_arguments() {
     }
     let used = BTreeSet::from_iter(calls.iter().map(|(id, _)| id));
     let unused = english.keys().chain(legacy.keys()).filter(|id| !used.contains(id));
+    // Reports look up keywords at run time.
+    let unused = unused.filter(|id| !id.starts_with("report-keyword-"));
     problems.extend(unused.map(|id| format!("{id} is never used")));
     assert!(problems.is_empty(), "{problems:#?}");
 }

@@ -213,6 +213,14 @@ fn form(kind: pb::ReportKind, name: &str, draft: &FormDraft, first_day: Option<D
     }
 }
 
+#[cfg(test)]
+fn sample_facts(id: &str) -> Option<pb::Detail> {
+    Some(pb::Detail {
+        id: id.to_owned(),
+        arguments: Vec::new(),
+    })
+}
+
 /// Builds a report with every kind of cell. `label` is the title of its first row.
 #[cfg(test)]
 fn sample_report(label: &str) -> pb::Report {
@@ -225,16 +233,21 @@ fn sample_report(label: &str) -> pb::Report {
         events: Some(5),
         total: Some(40),
     });
+    let cell = |content| pb::ReportCell {
+        content,
+        text_facts: None,
+    };
     let row = |id: &str, title: &str, cells: [Option<Content>; 2]| pb::ReportRow {
         id: id.to_owned(),
         title: title.to_owned(),
-        definition: String::new(),
-        cells: cells.map(|content| pb::ReportCell { content }).into(),
+        cells: cells.map(cell).into(),
+        ..Default::default()
     };
     let column = |id: &str, definition: &str| pb::ReportColumn {
         id: id.to_owned(),
         title: crate::formatting::capitalize(id),
         definition: definition.to_owned(),
+        ..Default::default()
     };
     let too_few = Content::TooFew(pb::ReportTooFew { have: 3, need: 20 });
     pb::Report {
@@ -245,7 +258,7 @@ fn sample_report(label: &str) -> pb::Report {
         sections: vec![pb::ReportSection {
             id: "origin".to_owned(),
             title: "By origin".to_owned(),
-            notes: Vec::new(),
+            title_facts: sample_facts("report-by-origin"),
             label: "Origin".to_owned(),
             columns: vec![column("examined", ""), column("finds", "Finds per examination.")],
             rows: vec![
@@ -257,7 +270,9 @@ fn sample_report(label: &str) -> pb::Report {
                 time_series: false,
                 columns: vec!["finds".to_owned()],
             }),
+            ..Default::default()
         }],
+        ..Default::default()
     }
 }
 

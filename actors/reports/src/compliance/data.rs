@@ -3,12 +3,15 @@
 use std::collections::BTreeSet;
 
 use portcullis_domain::access::Role;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::ledger::Ledger;
 
 use super::Deployment;
 use super::history::History;
-use super::table::{attribution, join_or, key_value_table, table, text};
+use super::table::{attribution, join_or, key_value_table, not_recorded, number, table, text_row};
 use crate::document::{Cell, Row, Section};
+use crate::texts::{TypedCell, keyword, verbatim};
 
 pub(super) fn sections(history: &History, ledger: &Ledger, deployment: &Deployment) -> Vec<Section> {
     vec![
@@ -23,13 +26,14 @@ pub(super) fn sections(history: &History, ledger: &Ledger, deployment: &Deployme
 }
 
 fn owners_section(ledger: &Ledger) -> Section {
-    let row = |id: &str, data: &str, roles: &[Role], owner: String| {
+    let row = |id: &str, data: Detail, roles: &[Role], owner: Detail| {
         let grants = ledger.grants().filter(|(grant, _)| roles.contains(&grant.role));
         let holders: BTreeSet<String> = grants.map(|(grant, _)| grant.name.to_string()).collect();
-        Row::new(
+        let roles = join_or(roles.iter().map(keyword), not_recorded());
+        text_row(
             id,
             data,
-            vec![text(owner), text(join_or(roles, "")), text(join_or(holders, "nobody"))],
+            [owner, roles, join_or(holders, detail!("report-value-nobody"))],
         )
     };
     let rules = ledger.rules().filter(|(_, rule)| !rule.has_ended(ledger.now()));
@@ -38,52 +42,75 @@ fn owners_section(ledger: &Ledger) -> Section {
     let rows = vec![
         row(
             "declarations",
-            "Declarations",
+            detail!("report-declarations"),
             &[Role::System, Role::Operator],
-            String::new(),
+            not_recorded(),
         ),
         row(
             "personal_data",
-            "Names, notes and photos",
+            detail!("report-names-notes-and-photos"),
             &[Role::PrivacyOfficer],
-            String::new(),
+            not_recorded(),
         ),
-        row("readings", "Raw readings", &[Role::SeniorOfficer], String::new()),
-        row("policies", "Policies and models", &[Role::Analyst], String::new()),
-        row("rules", "Targeting rules", &targeting_roles, join_or(rule_owners, "")),
-        row("lists", "Watch lists", &targeting_roles, String::new()),
-        row("log", "Decision log and roles", &[Role::Administrator], String::new()),
+        row(
+            "readings",
+            detail!("report-raw-readings"),
+            &[Role::SeniorOfficer],
+            not_recorded(),
+        ),
+        row(
+            "policies",
+            detail!("report-policies-and-models"),
+            &[Role::Analyst],
+            not_recorded(),
+        ),
+        row(
+            "rules",
+            detail!("report-targeting-rules"),
+            &targeting_roles,
+            join_or(rule_owners.iter().map(verbatim), not_recorded()),
+        ),
+        row("lists", detail!("report-watch-lists"), &targeting_roles, not_recorded()),
+        row(
+            "log",
+            detail!("report-decision-log-and-roles"),
+            &[Role::Administrator],
+            not_recorded(),
+        ),
     ];
-    let note =
-        "Only targeting rules have a recorded owner. For other data, the roles that manage it are the closest record.";
-    let headings = ["Data", "Owner", "Managing roles", "Holders"];
-    table(
-        "data_owners",
-        "ISO/IEC 38505-1: data owners (current)",
-        note,
-        &headings,
-        rows,
-    )
+    let note = detail!("report-data-owners-note");
+    let headings = [
+        detail!("report-data"),
+        detail!("report-owner"),
+        detail!("report-managing-roles"),
+        detail!("report-holders"),
+    ];
+    table("data_owners", detail!("report-iso-data-owners"), note, &headings, rows)
 }
 
 fn collection_section(history: &History) -> Section {
+    let row = |kind: &str, name: String, data: Detail, count: u64| {
+        let cells: Vec<TypedCell> = vec![data.into(), Cell::Count(count).into(), not_recorded().into()];
+        Row::typed(format!("{kind}_{name}"), verbatim(name), cells)
+    };
     let sources = history.sources.iter().map(|(source, count)| {
-        let cells = vec![
-            text("pre-arrival notices and declarations"),
-            Cell::Count(*count),
-            text(""),
-        ];
-        Row::new(format!("system_{source}"), source.to_string(), cells)
+        let data = detail!("report-value-pre-arrival-notices-and-declarations");
+        row("system", source.to_string(), data, *count)
     });
     let sensors = history.sensors.iter().map(|(sensor, count)| {
-        let cells = vec![text("evidence from signed readings"), Cell::Count(*count), text("")];
-        Row::new(format!("sensor_{sensor}"), sensor.to_string(), cells)
+        let data = detail!("report-value-evidence-from-signed-readings");
+        row("sensor", sensor.to_string(), data, *count)
     });
-    let headings = ["Source", "Data", "Inspections", "Legal basis"];
+    let headings = [
+        detail!("report-source"),
+        detail!("report-data"),
+        detail!("report-inspections"),
+        detail!("report-legal-basis"),
+    ];
     table(
         "data_collect",
-        "ISO/IEC 38505-1: collect",
-        "",
+        detail!("report-iso-collect"),
+        None,
         &headings,
         sources.chain(sensors).collect(),
     )
@@ -96,35 +123,33 @@ fn storage_section(ledger: &Ledger, deployment: &Deployment) -> Section {
         .filter(|zone| !zone.is_empty())
         .collect();
     let signing = match ledger.log_keys().next_back() {
-        Some(key) => format!("signed checkpoints; the newest key is from entry {}", key.entry.0),
-        None => "no checkpoint has been signed".to_owned(),
+        Some(key) => detail!("report-signed-checkpoints", entry = key.entry.0),
+        None => detail!("report-value-no-checkpoint-has-been-signed"),
     };
-    let personal_data_storage =
-        "in an erasable store on every node; from cluster version 3 on, the log has only commitments";
+    let personal_data_storage = detail!("report-value-personal-data-storage");
     let mut rows = vec![
         (
-            "Decision log",
-            format!("{} entries, on every node", ledger.log().size()),
+            detail!("report-decision-log"),
+            detail!("report-log-size", entries = ledger.log().size()),
         ),
-        ("Tamper evidence", signing),
-        ("Names, notes and photos", personal_data_storage.to_owned()),
+        (detail!("report-tamper-evidence"), signing),
+        (detail!("report-names-notes-and-photos"), personal_data_storage),
         (
-            "Raw readings",
-            format!("{} copies, if there are as many nodes", ledger.replication_factor()),
+            detail!("report-raw-readings"),
+            detail!("report-reading-copies", copies = ledger.replication_factor()),
         ),
-        ("Zones", join_or(zones, "")),
-        ("Disk encryption", String::new()),
-        ("Backups", String::new()),
+        (detail!("report-zones"), join_or(zones, not_recorded())),
+        (detail!("report-disk-encryption"), not_recorded()),
+        (detail!("report-backups"), not_recorded()),
     ];
-    rows.extend(
-        deployment
-            .security
-            .iter()
-            .map(|(label, value)| (label.as_str(), value.clone())),
-    );
-    let note =
-        "Portcullis does not encrypt data at rest. Configured settings are those of the node that made this report.";
-    key_value_table("data_store", "ISO/IEC 38505-1: store (current)", note, rows)
+    rows.extend(deployment.security.iter().map(verbatim_pair));
+    rows.extend(deployment.typed_security.clone());
+    let note = detail!("report-storage-note");
+    key_value_table("data_store", detail!("report-iso-store"), note, rows)
+}
+
+fn verbatim_pair((label, value): &(String, String)) -> (Detail, Detail) {
+    (verbatim(label), verbatim(value))
 }
 
 fn access_section(ledger: &Ledger) -> Section {
@@ -132,17 +157,21 @@ fn access_section(ledger: &Ledger) -> Section {
         let scope = grant
             .terminal
             .as_ref()
-            .map_or_else(|| "all".to_owned(), ToString::to_string);
+            .map_or_else(|| detail!("report-value-all"), verbatim);
         let granted = attribution(&record.by, record.at, record.entry, &record.reason);
-        let cells = vec![text(grant.role), text(scope), text(granted)];
-        Row::new(grant.to_string(), grant.name.to_string(), cells)
+        let cells = [keyword(grant.role), scope, granted];
+        text_row(grant.to_string(), verbatim(&grant.name), cells)
     });
-    let note =
-        "Roles apply only with TLS. Each node records who read cases, readings and names (`portcullis access log`).";
-    let headings = ["Name", "Role", "Terminals", "Granted by"];
+    let note = detail!("report-access-note");
+    let headings = [
+        detail!("report-name"),
+        detail!("report-role"),
+        detail!("report-terminals"),
+        detail!("report-granted-by"),
+    ];
     table(
         "data_access",
-        "ISO/IEC 38505-1: report, and access (current)",
+        detail!("report-iso-report-and-access"),
         note,
         &headings,
         rows.collect(),
@@ -150,50 +179,54 @@ fn access_section(ledger: &Ledger) -> Section {
 }
 
 fn lineage_section() -> Section {
-    let row = |id: &str, data: &str, from: &str, event: &str| Row::new(id, data, vec![text(from), text(event)]);
+    let row = |id: &str, data: Detail, from: Detail, event: &str| text_row(id, data, [from, verbatim(event)]);
     let rows = vec![
         row(
             "risk",
-            "Declaration risk",
-            "declarations, and the policy's rules or model",
+            detail!("report-declaration-risk"),
+            detail!("report-lineage-risk"),
             "profiled",
         ),
         row(
             "selection",
-            "Selection",
-            "declaration risk, trader history, targeting rules, watch-list hits, holds and the random draw",
+            detail!("report-selection"),
+            detail!("report-lineage-selection"),
             "selected",
         ),
         row(
             "evidence",
-            "Evidence",
-            "signed readings, named by their digests, and an interpreter",
+            detail!("report-evidence"),
+            detail!("report-lineage-evidence"),
             "evidence_recorded",
         ),
         row(
             "conclusion",
-            "Recommendation",
-            "the listed evidence, and a policy named by its digest",
+            detail!("report-recommendation"),
+            detail!("report-lineage-recommendation"),
             "concluded",
         ),
         row(
             "ruling",
-            "Decision",
-            "one or two officers, with their reasons",
+            detail!("report-decision"),
+            detail!("report-lineage-decision"),
             "adjudicated, ruled",
         ),
         row(
             "outcome",
-            "Outcome",
-            "an officer's examination record",
+            detail!("report-outcome"),
+            detail!("report-lineage-outcome"),
             "examination_recorded",
         ),
     ];
-    let note = "Each step is a log entry. `portcullis audit export` writes the lineage of one case.";
-    let headings = ["Data", "Derived from", "Log event"];
+    let note = detail!("report-lineage-note");
+    let headings = [
+        detail!("report-data"),
+        detail!("report-derived-from"),
+        detail!("report-log-event"),
+    ];
     table(
         "data_lineage",
-        "ISO/IEC 38505-1: decide, and lineage",
+        detail!("report-iso-decide-and-lineage"),
         note,
         &headings,
         rows,
@@ -202,32 +235,40 @@ fn lineage_section() -> Section {
 
 fn distribution_section(ledger: &Ledger, deployment: &Deployment) -> Section {
     let webhooks = ledger.webhooks().iter();
-    let webhooks = webhooks.map(|(name, _)| (format!("Webhook {name}"), "events of the log".to_owned()));
+    let webhooks = webhooks.map(|(name, _)| {
+        (
+            detail!("report-recipient-webhook", name),
+            detail!("report-value-events-of-the-log"),
+        )
+    });
     let shared_watch_lists = ledger.shares().map(|(name, shared_list)| {
-        let description = format!(
-            "answers to blinded queries against a watch list; {} so far",
-            shared_list.total
-        );
-        (format!("Share {name}"), description)
+        let description = detail!("report-blinded-answers", count = shared_list.total);
+        (detail!("report-recipient-share", name), description)
     });
     let partners = ledger.partners();
-    let partners = partners.map(|(name, _)| (format!("Partner {name}"), "blinded identifiers".to_owned()));
+    let partners = partners.map(|(name, _)| {
+        (
+            detail!("report-recipient-partner", name),
+            detail!("report-value-blinded-identifiers"),
+        )
+    });
     let recipients = webhooks
         .chain(shared_watch_lists)
         .chain(partners)
-        .chain(deployment.recipients.clone());
+        .chain(deployment.recipients.iter().map(verbatim_pair))
+        .chain(deployment.typed_recipients.clone());
     let rows = recipients.enumerate().map(|(index, (name, description))| {
-        Row::new(
-            format!("recipient_{}", index + 1),
-            name,
-            vec![text(description), text("")],
-        )
+        text_row(format!("recipient_{}", index + 1), name, [description, not_recorded()])
     });
-    let note = "Permanent recipients. The destinations of exports by authorised people or systems are not recorded.";
-    let headings = ["Recipient", "Receives", "Agreement"];
+    let note = detail!("report-recipients-note");
+    let headings = [
+        detail!("report-recipient"),
+        detail!("report-receives"),
+        detail!("report-agreement"),
+    ];
     table(
         "data_distribute",
-        "ISO/IEC 38505-1: distribute (current)",
+        detail!("report-iso-distribute"),
         note,
         &headings,
         rows.collect(),
@@ -236,45 +277,54 @@ fn distribution_section(ledger: &Ledger, deployment: &Deployment) -> Section {
 
 fn disposal_section(history: &History, ledger: &Ledger) -> Section {
     let ((reading_retention, set_by), personal_retention) = (ledger.retention(), ledger.privacy_retention());
-    let days = |days: Option<u32>| days.map_or_else(|| "indefinitely".to_owned(), |days| format!("{days} days"));
+    let days = |days: Option<u32>| {
+        days.map_or_else(
+            || detail!("report-value-indefinitely"),
+            |days| detail!("report-retention-days", days),
+        )
+    };
     let low_space_rule = reading_retention
         .free_percent
-        .map(|percent| format!("when less than {percent} % of a disk is free"));
+        .map(|percent| detail!("report-retention-low-space", free_percent = percent));
     let set_by = set_by.map(|set_by| attribution(&set_by.by, set_by.at, set_by.entry, &set_by.reason));
     let rows = vec![
-        ("Decision log", "indefinitely".to_owned()),
-        ("Personal data", days(Some(personal_retention.days))),
+        (detail!("report-decision-log"), detail!("report-value-indefinitely")),
+        (detail!("report-personal-data"), days(Some(personal_retention.days))),
         (
-            "Personal data after a find or seizure",
+            detail!("report-personal-data-after-a-find-or-seizure"),
             days(Some(personal_retention.found_days)),
         ),
-        ("Legal holds", ledger.legal_holds().count().to_string()),
-        ("Readings of released containers", days(reading_retention.released)),
-        ("Readings of held containers", days(reading_retention.held)),
-        ("Readings of seized containers", days(reading_retention.seized)),
+        (detail!("report-legal-holds"), number(ledger.legal_holds().count())),
         (
-            "Earlier deletion of readings",
-            low_space_rule.unwrap_or_else(|| "never".to_owned()),
+            detail!("report-readings-of-released-containers"),
+            days(reading_retention.released),
         ),
         (
-            "Retention of readings set by",
-            set_by.unwrap_or_else(|| "nobody".to_owned()),
-        ),
-        ("Retention in backups and in the archive", String::new()),
-        ("Records erased in the period", history.erased_records.to_string()),
-        (
-            "Inspections whose readings were deleted in the period",
-            history.readings_deleted.to_string(),
+            detail!("report-readings-of-held-containers"),
+            days(reading_retention.held),
         ),
         (
-            "Inspections whose readings were archived in the period",
-            history.readings_archived.to_string(),
+            detail!("report-readings-of-seized-containers"),
+            days(reading_retention.seized),
         ),
+        (
+            detail!("report-earlier-deletion-of-readings"),
+            low_space_rule.unwrap_or_else(|| detail!("report-value-never")),
+        ),
+        (
+            detail!("report-retention-of-readings-set-by"),
+            set_by.unwrap_or_else(|| detail!("report-value-nobody")),
+        ),
+        (
+            detail!("report-retention-in-backups-and-in-the-archive"),
+            not_recorded(),
+        ),
+        (
+            detail!("report-records-erased-in-the-period"),
+            number(history.erased_records),
+        ),
+        (detail!("report-readings-deleted"), number(history.readings_deleted)),
+        (detail!("report-readings-archived"), number(history.readings_archived)),
     ];
-    key_value_table(
-        "data_dispose",
-        "ISO/IEC 38505-1: dispose, and retention (current)",
-        "",
-        rows,
-    )
+    key_value_table("data_dispose", detail!("report-iso-dispose-and-retention"), None, rows)
 }

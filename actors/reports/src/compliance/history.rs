@@ -5,17 +5,20 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::evidence::Modality;
-use portcullis_domain::id::{Digest, EntryNo, SourceId, Timestamp};
+use portcullis_domain::id::{Digest, EntryNo, LaneId, SourceId, Timestamp};
 use portcullis_domain::policy::{Policy, Tier};
-use portcullis_domain::rollout::{Evaluation, Percent};
+use portcullis_domain::rollout::Evaluation;
 
-use super::table::{actor_name, attribution, short_digest};
+use super::table::{actor_name, attribution, lane_mode, percent, short_digest};
 use crate::facts::Facts;
 use crate::period::Period;
 use crate::source::{Error, Source};
 use crate::stats::Rate;
+use crate::texts::{keyword, verbatim};
 
 /// Maximum length of the change and incident lists. Older items are dropped from the list but still counted.
 pub(super) const LISTED_MAX: usize = 500;
@@ -25,7 +28,7 @@ pub(super) struct History {
     /// In the order of submission.
     pub(super) policies: Vec<PolicyRecord>,
     /// Each model's digest and size, and who added it.
-    pub(super) models: Vec<(Digest, u64, String)>,
+    pub(super) models: Vec<(Digest, u64, Detail)>,
     /// `(activation time, index into policies)`, in chronological order.
     pub(super) activations: Vec<(Timestamp, usize)>,
     pub(super) changes: EventList,
@@ -44,13 +47,13 @@ pub(super) struct History {
 pub(super) struct PolicyRecord {
     pub(super) digest: Digest,
     pub(super) policy: Arc<Policy>,
-    pub(super) submitted_by: String,
+    pub(super) submitted_by: Detail,
     /// The latest evaluation and who submitted it.
-    pub(super) evaluation: Option<(Evaluation, String)>,
-    pub(super) fairness: Option<String>,
-    pub(super) approvals: Vec<String>,
-    pub(super) rollout_events: Vec<String>,
-    pub(super) activations: Vec<String>,
+    pub(super) evaluation: Option<(Evaluation, Detail)>,
+    pub(super) fairness: Option<Detail>,
+    pub(super) approvals: Vec<Detail>,
+    pub(super) rollout_events: Vec<Detail>,
+    pub(super) activations: Vec<Detail>,
     /// Incident counts by kind while this policy was active or running as a canary.
     pub(super) incidents: BTreeMap<&'static str, u64>,
     /// Number of containers announced in the period while this policy was active. `hold_rate` and `hit_rate` cover the
@@ -70,10 +73,10 @@ pub(super) struct ListedEvent {
     pub(super) entry: EntryNo,
     pub(super) at: Timestamp,
     pub(super) kind: &'static str,
-    pub(super) description: String,
-    pub(super) by: String,
+    pub(super) description: Detail,
+    pub(super) by: Detail,
     /// The reason for a change, or the acknowledgement of an incident.
-    pub(super) remark: String,
+    pub(super) remark: Detail,
     /// The alarm that an incident raised. Reset to `None` when the alarm is acknowledged.
     alarm: Option<AlarmKey>,
 }
@@ -166,22 +169,22 @@ impl History {
             } => record.evaluation = Some((*evaluation, attribution_with(""))),
             Event::PolicyApproved { reason, .. } => record.approvals.push(attribution_with(reason)),
             Event::RolloutStarted { canary, reason, .. } => {
-                let share = canary.as_ref().map(|canary| Percent(canary.share_ppm));
-                let run = share.map_or_else(|| "shadow run".to_owned(), |share| format!("canary on {share}"));
-                record
-                    .rollout_events
-                    .push(format!("{run} started by {}", attribution_with(reason)));
+                let share = canary.as_ref().map(|canary| percent(canary.share_ppm));
+                let by = attribution_with(reason);
+                record.rollout_events.push(match share {
+                    Some(share) => detail!("report-canary-started", share, by),
+                    None => detail!("report-shadow-run-started", by),
+                });
             }
             Event::RolloutStopped { reason, .. } => record
                 .rollout_events
-                .push(format!("stopped by {}", attribution_with(reason))),
+                .push(detail!("report-rollout-stopped", by = attribution_with(reason))),
             Event::CanaryRolledBack { .. } => record
                 .rollout_events
-                .push(format!("rolled back by {}", attribution_with(""))),
+                .push(detail!("report-rollout-rolled-back", by = attribution_with(""))),
             Event::FairnessChecked { check, .. } => {
-                let (groups, containers) = (check.disparities, check.containers);
-                let result = format!("{groups} disparities in {containers} containers");
-                record.fairness = Some(attribution_with(&result));
+                let (by, disparities, containers) = (attribution_with(""), check.disparities, check.containers);
+                record.fairness = Some(detail!("report-fairness-check-result", by, disparities, containers));
             }
             _ => {}
         }
@@ -189,28 +192,39 @@ impl History {
 
     fn record_incident(&mut self, entry: EntryNo, leaf: &Leaf, period: Period) {
         let mut policy = self.activations.last().map(|(_, index)| *index);
-        let alarm_incident = |alarm: AlarmKey, description: String| (alarm.kind(), description, Some(alarm));
+        let alarm_incident = |alarm: AlarmKey, description: Detail| (alarm.kind(), description, Some(alarm));
         let (kind, description, alarm) = match &leaf.event {
-            Event::AlarmRaised { alarm, detail } => alarm_incident(alarm.clone(), format!("{alarm}: {detail}")),
+            Event::AlarmRaised { alarm, detail, facts } => {
+                let value = Detail::from_fields(detail, facts.as_ref());
+                alarm_incident(alarm.clone(), detail!("report-labelled", label = alarm, value))
+            }
             Event::DriftAlarmed { alarm } => alarm_incident(
                 AlarmKey::Drift(alarm.chart.clone()),
-                format!("{} {} after {} containers", alarm.chart, alarm.trend, alarm.after),
+                detail!(
+                    "report-incident-drift",
+                    chart = alarm.chart,
+                    trend = keyword(alarm.trend),
+                    containers = alarm.after
+                ),
             ),
             Event::LeftUnreleased { equipment, .. } => alarm_incident(
                 AlarmKey::Exit(equipment.clone()),
-                format!("{equipment} left without a release"),
+                detail!("report-incident-exit", container = equipment),
             ),
             // A ruling that needs two officers was made by one alone: `first` would name the other officer.
             Event::Ruled {
                 equipment, first: None, ..
             } => alarm_incident(
                 AlarmKey::Alone(equipment.clone()),
-                format!(
-                    "{} decided {equipment} without the second officer",
-                    actor_name(&leaf.actor)
+                detail!(
+                    "report-incident-decided-alone",
+                    officer = actor_name(&leaf.actor),
+                    container = equipment
                 ),
             ),
-            Event::NodeDown { node, .. } => alarm_incident(AlarmKey::Node(*node), format!("{node} went down")),
+            Event::NodeDown { node, .. } => {
+                alarm_incident(AlarmKey::Node(*node), detail!("report-incident-node-down", node))
+            }
             Event::CanaryRolledBack {
                 policy: canary,
                 held,
@@ -220,14 +234,16 @@ impl History {
                 policy = self.policy_index(canary);
                 alarm_incident(
                     AlarmKey::Rollout(portcullis_domain::alarm::RolloutAlarm::Canary),
-                    format!(
-                        "the canary {} held {held} of {containers} containers",
-                        self.policy_label(canary)
+                    detail!(
+                        "report-incident-canary",
+                        policy = self.policy_label(canary),
+                        held,
+                        containers
                     ),
                 )
             }
             Event::Restored { former, size, .. } => {
-                let description = format!("restored from a backup of cluster {former} with {size} entries");
+                let description = detail!("report-incident-restore", cluster = former, entries = size);
                 ("restore", description, None)
             }
             Event::AlarmAcknowledged { alarm, reason } => return self.acknowledge(alarm, entry, leaf, reason),
@@ -258,44 +274,49 @@ impl History {
     }
 
     fn record_change(&mut self, entry: EntryNo, leaf: &Leaf) {
-        let (description, reason): (String, &str) = match &leaf.event {
-            Event::Founded { cluster, .. } => (format!("cluster {cluster}"), ""),
-            Event::VersionActivated { version } => (format!("cluster version {version}"), ""),
-            Event::PolicyActivated { policy } => (self.policy_label(policy), ""),
-            Event::PolicyAdopted { policy, reason } => (self.policy_label(&policy.digest()), reason),
-            Event::ModelAdded { model, .. } => (short_digest(model), ""),
-            Event::RolloutStarted { policy, reason, .. } => (self.policy_label(policy), reason),
-            Event::RolloutRequirementsSet { reason, .. } => ("requirements for new policies".to_owned(), reason),
-            Event::LaneDefined { spec } => (spec.id.to_string(), ""),
-            Event::LaneRemoved { lane } => (lane.to_string(), ""),
-            Event::ScannerInstalled { spec, lane, .. } => (format!("{lane}: {}", spec.id), ""),
+        let lane_id = |lane: &LaneId| detail!("report-lane-id", lane = lane.0);
+        let (description, reason): (Detail, &str) = match &leaf.event {
+            Event::Founded { cluster, .. } => (detail!("report-change-cluster", cluster), ""),
+            Event::VersionActivated { version } => (detail!("report-change-version", version), ""),
+            Event::PolicyActivated { policy } => (verbatim(self.policy_label(policy)), ""),
+            Event::PolicyAdopted { policy, reason } => (verbatim(self.policy_label(&policy.digest())), reason),
+            Event::ModelAdded { model, .. } => (verbatim(short_digest(model)), ""),
+            Event::RolloutStarted { policy, reason, .. } => (verbatim(self.policy_label(policy)), reason),
+            Event::RolloutRequirementsSet { reason, .. } => {
+                (detail!("report-value-requirements-for-new-policies"), reason)
+            }
+            Event::LaneDefined { spec } => (lane_id(&spec.id), ""),
+            Event::LaneRemoved { lane } => (lane_id(lane), ""),
+            Event::ScannerInstalled { spec, lane, .. } => {
+                (detail!("report-labelled", label = lane_id(lane), value = spec.id), "")
+            }
             Event::LaneModeSet {
                 lane,
                 observe_only,
                 reason,
             } => {
-                let mode = if *observe_only { "observe-only" } else { "enforcing" };
-                (format!("{lane}: {mode}"), reason)
+                let value = lane_mode(*observe_only);
+                (detail!("report-labelled", label = lane_id(lane), value), reason)
             }
-            Event::RuleAdded { rule, spec } => (format!("{rule}: {}", spec.name), ""),
-            Event::RuleRetired { rule, reason } => (rule.to_string(), reason),
-            Event::ListRemoved { name, reason } => (name.to_string(), reason),
-            Event::CauseWithdrawn { cause, reason, .. } => (cause.to_string(), reason),
+            Event::RuleAdded { rule, spec } => (detail!("report-labelled", label = rule, value = spec.name), ""),
+            Event::RuleRetired { rule, reason } => (verbatim(rule), reason),
+            Event::ListRemoved { name, reason } => (verbatim(name), reason),
+            Event::CauseWithdrawn { cause, reason, .. } => (verbatim(cause), reason),
             Event::StandingPermitSet {
                 from,
                 to,
                 within_ms,
                 reason,
-            } => {
-                let state = if within_ms.is_some() { "issued" } else { "cancelled" };
-                (format!("{from} to {to}: {state}"), reason)
-            }
-            Event::RoleGranted { grant, reason } | Event::RoleRevoked { grant, reason } => (grant.to_string(), reason),
-            Event::RetentionSet { reason, .. } => ("retention of raw readings".to_owned(), reason),
-            Event::PrivacyRetentionSet { reason, .. } => ("retention of personal data".to_owned(), reason),
-            Event::CopiesSet { copies, reason } => (format!("{copies} copies of raw readings"), reason),
-            Event::DrawKeySet { .. } => ("key of the random draw".to_owned(), ""),
-            Event::LogKeyRetired { reason, .. } => ("signing key of the log".to_owned(), reason),
+            } => match within_ms {
+                Some(_) => (detail!("report-change-permit-issued", from, to), reason),
+                None => (detail!("report-change-permit-cancelled", from, to), reason),
+            },
+            Event::RoleGranted { grant, reason } | Event::RoleRevoked { grant, reason } => (verbatim(grant), reason),
+            Event::RetentionSet { reason, .. } => (detail!("report-value-retention-of-raw-readings"), reason),
+            Event::PrivacyRetentionSet { reason, .. } => (detail!("report-value-retention-of-personal-data"), reason),
+            Event::CopiesSet { copies, reason } => (detail!("report-change-copies", copies), reason),
+            Event::DrawKeySet { .. } => (detail!("report-value-key-of-the-random-draw"), ""),
+            Event::LogKeyRetired { reason, .. } => (detail!("report-value-signing-key-of-the-log"), reason),
             other => return self.count_routine_event(other),
         };
         self.changes
@@ -343,7 +364,7 @@ impl History {
 }
 
 impl PolicyRecord {
-    fn new(digest: Digest, policy: &Arc<Policy>, submitted_by: String) -> Self {
+    fn new(digest: Digest, policy: &Arc<Policy>, submitted_by: Detail) -> Self {
         Self {
             digest,
             policy: Arc::clone(policy),
@@ -372,14 +393,14 @@ impl PolicyRecord {
 }
 
 impl ListedEvent {
-    fn new(entry: EntryNo, leaf: &Leaf, kind: &'static str, description: String, remark: &str) -> Self {
+    fn new(entry: EntryNo, leaf: &Leaf, kind: &'static str, description: Detail, remark: &str) -> Self {
         Self {
             entry,
             at: leaf.at,
             kind,
             description,
             by: actor_name(&leaf.actor),
-            remark: remark.to_owned(),
+            remark: verbatim(remark),
             alarm: None,
         }
     }

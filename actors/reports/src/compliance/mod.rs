@@ -13,11 +13,13 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::Ledger;
 
 use self::history::History;
-use self::table::NOT_RECORDED;
+use self::table::not_recorded;
 use crate::document::Document;
 use crate::period::{Period, format_time};
 use crate::source::{Error, Source};
@@ -33,6 +35,10 @@ pub struct Deployment {
     pub security: Vec<(String, String)>,
     /// Configured data recipients, as `(name, data received)` pairs.
     pub recipients: Vec<(String, String)>,
+    /// Further security settings, in a form that can be translated.
+    pub typed_security: Vec<(Detail, Detail)>,
+    /// Further data recipients, in a form that can be translated.
+    pub typed_recipients: Vec<(Detail, Detail)>,
     /// Model metadata by model digest.
     pub models: BTreeMap<Digest, ModelCard>,
 }
@@ -42,10 +48,14 @@ pub struct Deployment {
 pub struct ModelCard {
     /// The model's purpose and algorithm.
     pub kind: String,
+    /// The typed form of `kind`, which takes precedence.
+    pub kind_facts: Option<Detail>,
     /// The author's description of the training data.
     pub training_data: String,
     /// The model's inputs.
     pub inputs: String,
+    /// The typed form of `inputs`, which takes precedence.
+    pub inputs_facts: Option<Detail>,
     /// Whether the model stores the range of its training data, so that it can detect out-of-range inputs.
     pub records_range: bool,
 }
@@ -65,27 +75,22 @@ pub fn report(
     let mut sections = annex::sections(&history, ledger, deployment);
     sections.extend(data::sections(&history, ledger, deployment));
     let notes = vec![
-        "This documentation is generated for a third-party audit. It follows the outline of Annex IV of the EU AI Act (Regulation \
-         2024/1689) and the data accountability map of ISO/IEC 38505-1. It is not a declaration of conformity with either, and does \
-         not decide whether they apply."
-            .to_owned(),
-        format!(
-            "\"{NOT_RECORDED}\" means that the system holds no record; the port must supply it. Names, reasons, evaluations and \
-             descriptions of training data are as people submitted them, and were not verified."
+        detail!("report-compliance-purpose-note"),
+        detail!("report-not-recorded-note", placeholder = not_recorded()),
+        detail!(
+            "report-compliance-scope-note",
+            time = format_time(ledger.now()),
+            entries = ledger.log().size()
         ),
-        format!(
-            "Policies and models are listed from the start of the log to the end of the period. Counts, changes and incidents cover \
-             the period, without exercises. Tables marked \"current\" show the state at {} UTC, with {} log entries. Times are in UTC.",
-            format_time(ledger.now()),
-            ledger.log().size()
-        ),
-        "It names rules, lists and people's roles: handle it as confidential.".to_owned(),
+        detail!("report-confidential-note"),
     ];
-    Ok(Document {
-        title: "Compliance documentation".to_owned(),
-        from: period.from.max(history.bootstrapped_at()),
-        until: period.until,
+    Ok(Document::typed(
+        detail!("report-compliance-documentation"),
+        Period {
+            from: period.from.max(history.bootstrapped_at()),
+            ..period
+        },
         notes,
         sections,
-    })
+    ))
 }

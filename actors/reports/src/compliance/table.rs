@@ -1,62 +1,87 @@
 //! Helpers for building the compliance report's text tables.
 
+use std::collections::BTreeMap;
+
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, ToValue, Value};
 use portcullis_domain::event::Actor;
 use portcullis_domain::id::{Digest, EntryNo, Timestamp};
 
-use crate::document::{Cell, Column, Row, Section};
+use crate::document::{Column, Row, Section};
 use crate::period::format_time;
+use crate::texts::{keyword, render, verbatim};
 
-pub(super) const NOT_RECORDED: &str = "not recorded";
+pub(super) fn not_recorded() -> Detail {
+    detail!("report-value-not-recorded")
+}
 
-/// Creates a text cell. A blank value is shown as "not recorded".
-pub(super) fn text(value: impl ToString) -> Cell {
-    let value = value.to_string();
-    Cell::Text(if value.trim().is_empty() {
-        NOT_RECORDED.to_owned()
-    } else {
-        value
-    })
+pub(super) fn none() -> Detail {
+    detail!("report-value-none")
+}
+
+pub(super) fn number(value: impl ToValue) -> Detail {
+    detail!("report-number", value)
+}
+
+pub(super) fn percent(ppm: u32) -> Detail {
+    detail!("report-percent", percent = f64::from(ppm) / 10_000.0)
+}
+
+pub(super) fn lane_mode(observe_only: bool) -> Detail {
+    match observe_only {
+        true => detail!("report-value-observe-only"),
+        false => detail!("report-value-enforcing"),
+    }
+}
+
+/// Creates a row of text cells. A blank value is shown as "not recorded".
+pub(super) fn text_row(id: impl Into<String>, title: Detail, cells: impl IntoIterator<Item = Detail>) -> Row {
+    let cells = cells.into_iter().map(|cell| match render(&cell).trim() {
+        "" => not_recorded(),
+        _ => cell,
+    });
+    Row::typed(id, title, cells.collect())
 }
 
 /// Joins the items with semicolons, or returns `fallback` if there are none.
-pub(super) fn join_or(items: impl IntoIterator<Item = impl ToString>, fallback: &str) -> String {
-    let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
-    if items.is_empty() {
-        fallback.to_owned()
-    } else {
-        items.join("; ")
+pub(super) fn join_or(items: impl IntoIterator<Item = impl ToValue>, fallback: Detail) -> Detail {
+    let items = Value::list("; ", items);
+    match items.items() {
+        [] => fallback,
+        _ => detail!("report-list", items),
     }
+}
+
+pub(super) fn counts_by_kind(counts: &BTreeMap<&str, u64>) -> Detail {
+    let item = |(kind, value): (&&str, &u64)| detail!("report-labelled", label = keyword(kind), value);
+    join_or(counts.iter().map(item), none())
 }
 
 pub(super) fn short_digest(digest: &Digest) -> String {
     digest.to_string()[..12].to_owned()
 }
 
-pub(super) fn actor_name(actor: &Actor) -> String {
+pub(super) fn actor_name(actor: &Actor) -> Detail {
     match actor {
-        Actor::External { principal, .. } => principal.to_string(),
-        _ => "the cluster".to_owned(),
+        Actor::External { principal, .. } => verbatim(principal),
+        _ => detail!("report-value-the-cluster"),
     }
 }
 
 /// Formats the actor, time, log entry and reason of an action.
-pub(super) fn attribution(actor: &Actor, at: Timestamp, entry: EntryNo, reason: &str) -> String {
-    let reason = if reason.is_empty() {
-        String::new()
-    } else {
-        format!(": {reason}")
-    };
-    format!(
-        "{} on {} (entry {}){reason}",
-        actor_name(actor),
-        format_time(at),
-        entry.0
-    )
+pub(super) fn attribution(actor: &Actor, at: Timestamp, entry: EntryNo, reason: &str) -> Detail {
+    let (actor, time) = (actor_name(actor), format_time(at));
+    let label = detail!("report-attribution", actor, time, entry = entry.0);
+    match reason {
+        "" => label,
+        value => detail!("report-labelled", label, value),
+    }
 }
 
 /// Derives a snake_case ID from a title. Titles that were reworded after a release keep their original IDs.
-pub(super) fn id_from_title(title: &str) -> String {
-    let title = match title {
+pub(super) fn id_from_title(title: &Detail) -> String {
+    let english = render(title);
+    let title = match english.as_str() {
         "Notified" => "announced",
         "Decisions by officers in the period" => "rulings_by_officers_in_the_period",
         "Decisions that need two officers" => "rulings_that_need_two_officers",
@@ -69,34 +94,38 @@ pub(super) fn id_from_title(title: &str) -> String {
 
 /// Builds a table section. The first heading belongs to the row label column. An empty table is replaced by the note
 /// "None.".
-pub(super) fn table(id: &str, title: &str, note: &str, headings: &[&str], rows: Vec<Row>) -> Section {
-    let mut notes = Vec::from_iter((!note.is_empty()).then(|| note.to_owned()));
-    let mut section = Section {
-        id: id.to_owned(),
-        title: title.to_owned(),
-        ..Section::default()
-    };
+pub(super) fn table(
+    id: &str,
+    title: Detail,
+    note: impl Into<Option<Detail>>,
+    headings: &[Detail],
+    rows: Vec<Row>,
+) -> Section {
+    let note: Option<Detail> = note.into();
+    let column = |heading: &Detail| Column::typed(id_from_title(heading), heading.clone(), None);
     match headings.split_first() {
-        Some((label, columns)) if !rows.is_empty() => {
-            section.label = (*label).to_owned();
-            section.columns = columns
-                .iter()
-                .map(|heading| Column::new(id_from_title(heading), *heading, ""))
-                .collect();
-        }
-        _ => notes.push("None.".to_owned()),
+        Some((label, columns)) if !rows.is_empty() => Section {
+            columns: columns.iter().map(column).collect(),
+            rows,
+            ..Section::typed(id, title, label.clone(), note)
+        },
+        _ => Section::typed(id, title, None, note).with_notes([detail!("report-empty-table-note")]),
     }
-    Section { notes, rows, ..section }
 }
 
 /// Builds a table of labelled values. Blank values are shown as "not recorded".
-pub(super) fn key_value_table(id: &str, title: &str, note: &str, entries: Vec<(&str, String)>) -> Section {
-    let row = |(label, value): (&str, String)| Row::new(id_from_title(label), label, vec![text(value)]);
+pub(super) fn key_value_table(
+    id: &str,
+    title: Detail,
+    note: impl Into<Option<Detail>>,
+    entries: Vec<(Detail, Detail)>,
+) -> Section {
+    let row = |(label, value): (Detail, Detail)| text_row(id_from_title(&label), label, [value]);
     table(
         id,
         title,
         note,
-        &["Item", "Record"],
+        &[detail!("report-item"), detail!("report-record")],
         entries.into_iter().map(row).collect(),
     )
 }

@@ -13,6 +13,7 @@ use crate::facts::Facts;
 use crate::period::DAY_MS;
 use crate::source::MemorySource;
 
+const NOT_RECORDED: &str = "not recorded";
 const MODEL: Digest = Digest([0xab; 32]);
 
 fn policy(name: &str) -> Arc<Policy> {
@@ -27,6 +28,7 @@ fn disk_alarm() -> Event {
     Event::AlarmRaised {
         alarm: AlarmKey::Disk(NodeId(2)),
         detail: "nearly full".to_owned(),
+        facts: None,
     }
 }
 
@@ -168,6 +170,20 @@ fn a_policy_and_its_model_show_their_evaluation_approvals_and_incidents() {
     assert!(last_cell_text(&document, "incidents", "6").ends_with("(entry 7): disk added"));
     let announced = section(&document, "use").rows.iter().map(|row| row.cells[0].clone());
     assert_eq!(Vec::from_iter(announced), [Cell::Count(5), Cell::Count(3)]);
+}
+
+#[test]
+fn built_in_texts_are_typed_and_user_input_is_not() {
+    let document = document(sample_events(), 0..10);
+    for section in &document.sections {
+        assert!(section.title_facts.is_some() && section.note_facts.len() == section.notes.len());
+        for row in &section.rows {
+            assert!(!format!("{} {:?}", row.title, row.cells).contains("report-"), "{row:?}");
+        }
+    }
+    let adopted = section(&document, "changes").rows.last().unwrap();
+    let ids = Vec::from_iter(adopted.cell_facts.iter().flatten().map(Detail::id));
+    assert_eq!(ids, ["report-keyword-policy-adopted"]);
 }
 
 #[test]

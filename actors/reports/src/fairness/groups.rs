@@ -3,19 +3,18 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
+
 use crate::facts::{Country, Facts};
 use crate::stats::{PooledRatio, Rate};
+use crate::texts::{keyword, verbatim};
 
 /// Width of a risk band, in milli-decibans. Risks within a band count as equal, as their odds differ by at most 6 %.
 /// Selection is a step function of risk, so wider bands would mistake a difference in risk for a disparity.
 const RISK_BAND_WIDTH: i32 = 250;
-/// `(minimum previous visits, row ID, label)` for each trader size class.
-const TRADER_SIZES: [(u32, &str, &str); 4] = [
-    (0, "new", "First visit, or not named"),
-    (1, "small", "1 to 9 earlier visits"),
-    (10, "medium", "10 to 99 earlier visits"),
-    (100, "large", "100 or more earlier visits"),
-];
+/// `(minimum previous visits, row ID)` for each trader size class.
+const TRADER_SIZES: [(u32, &str); 4] = [(0, "new"), (1, "small"), (10, "medium"), (100, "large")];
 
 /// A comparison group. Every container belongs to exactly one group of each kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,17 +55,33 @@ impl Group {
         }
     }
 
-    /// Returns the group's row ID and label within its section.
-    pub(super) fn id_and_label(self) -> (String, String) {
+    /// Returns the group's name in a table that mixes kinds of groups.
+    pub(super) fn title(self) -> Detail {
+        let name = keyword(self.id_and_label().0);
         match self {
-            Self::Origin(Some(country)) => (country.as_str().to_owned(), country.as_str().to_owned()),
-            Self::Goods(Some(chapter)) => (format!("{chapter:02}"), format!("HS {chapter:02}")),
+            Self::Origin(_) => detail!("report-group-origin", name),
+            Self::TraderSize(_) => detail!("report-group-trader-size", name),
+            Self::Goods(_) => detail!("report-group-goods", name),
+        }
+    }
+
+    /// Returns the group's row ID and label within its section.
+    pub(super) fn id_and_label(self) -> (String, Detail) {
+        match self {
+            Self::Origin(Some(country)) => (country.as_str().to_owned(), verbatim(country.as_str())),
+            Self::Goods(Some(chapter)) => (format!("{chapter:02}"), verbatim(format!("HS {chapter:02}"))),
             Self::TraderSize(Some(size)) => {
-                let (_, id, title) = TRADER_SIZES[usize::from(size).min(TRADER_SIZES.len() - 1)];
-                (id.to_owned(), title.to_owned())
+                let (_, id) = TRADER_SIZES[usize::from(size).min(TRADER_SIZES.len() - 1)];
+                let title = match size {
+                    0 => detail!("report-trader-new"),
+                    1 => detail!("report-trader-small"),
+                    2 => detail!("report-trader-medium"),
+                    _ => detail!("report-trader-large"),
+                };
+                (id.to_owned(), title)
             }
-            Self::TraderSize(None) => ("unknown".to_owned(), "No history logged".to_owned()),
-            Self::Origin(None) | Self::Goods(None) => ("unknown".to_owned(), "Not declared".to_owned()),
+            Self::TraderSize(None) => ("unknown".to_owned(), detail!("report-no-history-logged")),
+            Self::Origin(None) | Self::Goods(None) => ("unknown".to_owned(), detail!("report-not-declared")),
         }
     }
 }

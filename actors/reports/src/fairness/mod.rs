@@ -9,6 +9,8 @@ mod officers;
 
 use std::cmp::Reverse;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::id::{Digest, Timestamp};
 
 use self::disparity::{Analysis, GroupStats, SUBPERIODS};
@@ -17,6 +19,7 @@ use crate::document::{Cell, Chart, ChartKind, Column, Document, Measure, Row, Se
 use crate::period::Period;
 use crate::source::{Error, Source};
 use crate::stats::{MIN_OBSERVATIONS, PooledRatio, Z_95, mean_cell, measure_if_enough};
+use crate::texts::{TypedCell, keyword};
 
 pub use alarm::alarm_commands;
 pub use disparity::{Disparity, ShadowDisparity, Treatment, lasting_disparities, shadow_disparities};
@@ -28,12 +31,6 @@ pub const DEFAULT_DAYS: u64 = 28;
 const RATIO_MIN_EVENTS: u64 = 5;
 /// Charts with more groups would be unreadable and are omitted.
 const CHART_ROWS_MAX: usize = 40;
-const RATIO_DEFINITION: &str = "The rate of the group over that of all other containers with the same risk score, policy and quarter of the \
-                     period (Mantel-Haenszel). 1 is equal treatment. The interval has no width where the score \
-                     alone decided every case.";
-const CALIBRATION_DEFINITION: &str = "Finds among the containers that were scanned or selected for an examination, over those of all other \
-                           containers with the same risk score and control. Below 1, the score overrates the group, or scans miss \
-                           more in it.";
 
 /// Parameters of a fairness report.
 #[derive(Debug, Clone)]
@@ -58,9 +55,13 @@ pub fn report(source: &dyn Source, request: &Request, now: Timestamp) -> Result<
         sections.push(candidate_section(*policy, name, &shadow_disparities(source, *policy)?));
     }
     for (kind, title, label) in [
-        ("origin", "By origin", "Origin"),
-        ("trader_size", "By trader size", "Trader"),
-        ("goods", "By goods", "HS chapter"),
+        ("origin", detail!("report-by-origin"), detail!("report-origin")),
+        (
+            "trader_size",
+            detail!("report-by-trader-size"),
+            detail!("report-trader"),
+        ),
+        ("goods", detail!("report-by-goods"), detail!("report-hs-chapter")),
     ] {
         let mut groups = Vec::from_iter(analysis.0.iter().filter(|(group, _)| group.kind() == kind));
         if kind != "trader_size" {
@@ -72,39 +73,29 @@ pub fn report(source: &dyn Source, request: &Request, now: Timestamp) -> Result<
                 columns: vec![Treatment::Selected.id().to_owned()],
             })
         };
-        let section = |id: String, title: String, (columns, rows): (Vec<Column>, Vec<Row>)| Section {
-            id,
-            title,
-            notes: Vec::new(),
-            label: label.to_owned(),
+        let section = |id: String, title: Detail, (columns, rows): (Vec<Column>, Vec<Row>)| Section {
             chart: chart(rows.len()),
             columns,
             rows,
+            ..Section::typed(id, title, label.clone(), [])
         };
-        sections.push(section(kind.to_owned(), title.to_owned(), raw_rates_table(&groups)));
+        sections.push(section(kind.to_owned(), title.clone(), raw_rates_table(&groups)));
         sections.push(section(
             format!("{kind}_equal_risk"),
-            format!("{title}, at equal risk"),
+            detail!("report-at-equal-risk", title),
             risk_adjusted_table(&groups),
         ));
     }
     sections.push(officers.section(request.by_officer));
-    Ok(Document {
-        title: "Fairness".to_owned(),
-        from: request.period.from,
-        until: request.period.until,
-        notes: vec![
-            "A container belongs to the period in which it was notified. Exercises and withdrawn pre-arrival notices \
-             are left out. Origin and goods are those of the heaviest item. Intervals are 95 % confidence intervals, \
-             not adjusted for multiple comparisons."
-                .to_owned(),
-            "Raw rates differ wherever risk differs. \"At equal risk\" compares containers with the same logged risk score. A \
-             bias within that score shows as too few finds per control. A disparity is not proof of discrimination: a \
-             targeting rule about a country causes one by design."
-                .to_owned(),
+    Ok(Document::typed(
+        detail!("report-fairness"),
+        request.period,
+        [
+            detail!("report-fairness-scope-note"),
+            detail!("report-fairness-method-note"),
         ],
         sections,
-    })
+    ))
 }
 
 /// Returns the group's size, which equals the denominator of its selection rate.
@@ -115,34 +106,31 @@ fn container_count(stats: &GroupStats) -> u64 {
 fn column(treatment: Treatment) -> Column {
     let (title, definition) = match treatment {
         Treatment::Selected => (
-            "Selected",
-            "Containers selected for a control other than at random, of all containers.",
+            detail!("report-selected"),
+            detail!("report-fairness-selected-definition"),
         ),
         Treatment::FalseHolds => (
-            "False holds",
-            "Containers held for cause, of all that were released with nothing found.",
+            detail!("report-false-holds"),
+            detail!("report-false-hold-rate-definition"),
         ),
-        Treatment::Delayed => (
-            "Delayed",
-            "Containers not released within 4 hours of being ready, of all without a find that were ready at least 4 hours ago.",
-        ),
-        Treatment::Finds => ("Finds", "Containers with a find, of those with an examination record."),
+        Treatment::Delayed => (detail!("report-delayed"), detail!("report-fairness-delayed-definition")),
+        Treatment::Finds => (detail!("report-finds"), detail!("report-hit-rate-definition")),
     };
-    Column::new(treatment.id(), title, definition)
+    Column::typed(treatment.id(), title, definition)
 }
 
-fn row(group: Group, cells: impl IntoIterator<Item = Cell>) -> Row {
+fn row(group: Group, cells: impl IntoIterator<Item = impl Into<TypedCell>>) -> Row {
     let (id, title) = group.id_and_label();
-    Row::new(id, title, cells.into_iter().collect())
+    Row::typed(id, title, cells.into_iter().collect())
 }
 
 fn raw_rates_table(groups: &[(&Group, &GroupStats)]) -> (Vec<Column>, Vec<Row>) {
-    let mut columns = vec![Column::new("containers", "Containers", "")];
+    let mut columns = vec![Column::typed("containers", detail!("report-containers"), None)];
     columns.extend(Treatment::ALL.map(column));
-    columns.push(Column::new(
+    columns.push(Column::typed(
         "release_mean",
-        "Mean release time",
-        "From the ready time to the release.",
+        detail!("report-mean-release-time"),
+        detail!("report-ready-to-release-definition"),
     ));
     let rows = groups.iter().map(|(group, stats)| {
         let (count, sum, squares) = stats.release_time_moments;
@@ -154,11 +142,14 @@ fn raw_rates_table(groups: &[(&Group, &GroupStats)]) -> (Vec<Column>, Vec<Row>) 
 }
 
 fn risk_adjusted_table(groups: &[(&Group, &GroupStats)]) -> (Vec<Column>, Vec<Row>) {
-    let columns = Treatment::ALL.map(column).map(|item| Column {
-        definition: RATIO_DEFINITION.to_owned(),
-        ..item
-    });
-    let calibration = Column::new("finds_per_control", "Finds per control", CALIBRATION_DEFINITION);
+    let columns = Treatment::ALL
+        .map(column)
+        .map(|item| item.with_definition(detail!("report-risk-ratio-definition")));
+    let calibration = Column::typed(
+        "finds_per_control",
+        detail!("report-finds-per-control"),
+        detail!("report-fairness-finds-per-control-definition"),
+    );
     let large_groups = groups
         .iter()
         .filter(|(_, stats)| container_count(stats) >= MIN_OBSERVATIONS);
@@ -167,18 +158,20 @@ fn risk_adjusted_table(groups: &[(&Group, &GroupStats)]) -> (Vec<Column>, Vec<Ro
     (columns.into_iter().chain([calibration]).collect(), rows.collect())
 }
 
-fn ratio_cell(ratio: &PooledRatio) -> Cell {
+fn ratio_cell(ratio: &PooledRatio) -> TypedCell {
     let compared = ratio.compared;
     if compared.total < MIN_OBSERVATIONS {
         return Cell::TooFew {
             have: compared.total,
             need: MIN_OBSERVATIONS,
-        };
+        }
+        .into();
     }
     if compared.events >= RATIO_MIN_EVENTS && ratio.value().is_infinite() {
-        return Cell::Text(format!(
-            "{} of {}; none among the others",
-            compared.events, compared.total
+        return TypedCell::from(detail!(
+            "report-none-among-others",
+            events = compared.events,
+            total = compared.total
         ));
     }
     measure_if_enough(compared.events.max(ratio.expected as u64), RATIO_MIN_EVENTS, || {
@@ -190,99 +183,115 @@ fn ratio_cell(ratio: &PooledRatio) -> Cell {
             total: Some(compared.total),
         }
     })
+    .into()
 }
 
 fn disparities_section(analysis: &Analysis) -> Section {
     let disparities = analysis.disparities();
-    let rule = "A disparity is a ratio above 1.25, or below 0.8 for finds, by more than chance explains: the probability of any \
-                false finding among all groups is at most 1 % (Bonferroni). It is lasting if at least three quarters of the \
-                period show it. A lasting disparity over the last 28 days raises the alarm fairness:disparity.";
+    let rule = detail!("report-disparity-rule-note");
     let result = match disparities.len() {
         0 if !analysis.has_testable_groups() => {
-            "There are too few containers to compare any group with the others.".to_owned()
+            detail!("report-disparities-too-few-note")
         }
-        0 => "No disparity was found. Groups with few containers can have one that does not show.".to_owned(),
-        count => format!("Disparities found: {count}."),
+        0 => detail!("report-no-disparities-note"),
+        count => detail!("report-disparities-found-note", count),
     };
     let rows = disparities.iter().map(|disparity| {
         let adverse_subperiods = disparity.parts;
         let cells = vec![
             ratio_cell(&disparity.ratio),
-            Cell::Count(disparity.ratio.compared.events),
-            Cell::Measure(Measure::new(disparity.ratio.expected, Unit::Number)),
-            Cell::Text(format!("{adverse_subperiods} of {SUBPERIODS}")),
-            Cell::Text(if disparity.is_lasting() { "yes" } else { "no" }.to_owned()),
+            Cell::Count(disparity.ratio.compared.events).into(),
+            Cell::Measure(Measure::new(disparity.ratio.expected, Unit::Number)).into(),
+            TypedCell::from(detail!(
+                "report-count-of-total",
+                count = adverse_subperiods,
+                total = SUBPERIODS
+            )),
+            TypedCell::from(if disparity.is_lasting() {
+                detail!("report-value-yes")
+            } else {
+                detail!("report-value-no")
+            }),
         ];
-        Row::new(
+        Row::typed(
             format!(
                 "{}:{}:{}",
                 disparity.group.kind(),
                 disparity.group.id_and_label().0,
                 disparity.treatment.id()
             ),
-            disparity.to_string(),
+            detail!(
+                "report-qualified",
+                subject = disparity.group.title(),
+                qualifier = keyword(disparity.treatment.id().replace('_', " "))
+            ),
             cells,
         )
     });
     let columns = vec![
-        Column::new("ratio", "Ratio at equal risk", RATIO_DEFINITION),
-        Column::new(
+        Column::typed(
+            "ratio",
+            detail!("report-ratio-at-equal-risk"),
+            detail!("report-risk-ratio-definition"),
+        ),
+        Column::typed(
             "observed",
-            "Observed",
-            "The number of containers in the group with this outcome.",
+            detail!("report-observed"),
+            detail!("report-fairness-observed-definition"),
         ),
-        Column::new(
+        Column::typed(
             "expected",
-            "Expected",
-            "The number expected at the rates of all other containers.",
+            detail!("report-expected"),
+            detail!("report-fairness-expected-definition"),
         ),
-        Column::new(
+        Column::typed(
             "quarters",
-            "Quarters",
-            "The quarters of the period in which the ratio is beyond the limit.",
+            detail!("report-quarters"),
+            detail!("report-fairness-quarters-definition"),
         ),
-        Column::new("lasting", "Lasting", ""),
+        Column::typed("lasting", detail!("report-lasting"), None),
     ];
     Section {
-        id: "disparities".to_owned(),
-        title: "Disparities".to_owned(),
-        notes: vec![result, rule.to_owned()],
-        label: "Group".to_owned(),
         columns: if disparities.is_empty() { Vec::new() } else { columns },
         rows: rows.collect(),
-        chart: None,
+        ..Section::typed(
+            "disparities",
+            detail!("report-disparities"),
+            detail!("report-group"),
+            [result, rule],
+        )
     }
 }
 
 fn candidate_section(policy: Digest, name: &str, disparities: &[ShadowDisparity]) -> Section {
-    let note = format!(
-        "Groups that the candidate holds disproportionately in shadow, and more so than the active policy: {}. This covers all \
-         its shadow runs, whatever the period. Containers with a find do not count.",
-        disparities.len()
-    );
-    let definition = "The hold rate of the group over that of all other containers with the same risk score.";
-    let columns =
-        [("candidate", "Candidate"), ("active", "Active policy")].map(|(id, title)| Column::new(id, title, definition));
+    let note = detail!("report-candidate-note", groups = disparities.len());
+    let definition = detail!("report-candidate-ratio-definition");
+    let columns = [
+        ("candidate", detail!("report-candidate")),
+        ("active", detail!("report-active-policy")),
+    ]
+    .map(|(id, title)| Column::typed(id, title, definition.clone()));
     let rows = disparities.iter().map(|disparity| {
         let id = format!("{}:{}", disparity.group.kind(), disparity.group.id_and_label().0);
-        Row::new(
+        Row::typed(
             id,
-            disparity.group.to_string(),
+            disparity.group.title(),
             vec![ratio_cell(&disparity.candidate), ratio_cell(&disparity.active)],
         )
     });
     Section {
-        id: format!("candidate_{}", &policy.to_string()[..12]),
-        title: format!("Candidate policy {name}"),
-        notes: vec![note],
-        label: "Group".to_owned(),
         columns: if disparities.is_empty() {
             Vec::new()
         } else {
             columns.to_vec()
         },
         rows: rows.collect(),
-        chart: None,
+        ..Section::typed(
+            format!("candidate_{}", &policy.to_string()[..12]),
+            detail!("report-candidate-policy", name),
+            detail!("report-group"),
+            [note],
+        )
     }
 }
 

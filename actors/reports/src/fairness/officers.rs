@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use portcullis_domain::detail;
 use portcullis_domain::id::Principal;
 use portcullis_domain::inspection::Ruling;
 use portcullis_domain::policy::Tier;
@@ -64,44 +65,49 @@ impl OfficerStats {
         let rows = officers.map(|(name, rulings)| Row::new(name.as_str(), name.as_str(), rulings.cells()));
         let note = match list_officers {
             true => {
-                "An override is not a mistake, and officers see different cases. Read the cases before judging a person."
+                detail!("report-overrides-note")
             }
-            false => "Only senior officers and auditors see the figures of each officer.",
+            false => detail!("report-overrides-restricted-note"),
         };
         Section {
-            id: "officers".to_owned(),
-            title: "Overrides by officer".to_owned(),
-            notes: vec![note.to_owned()],
-            label: "Officer".to_owned(),
             columns: vec![
-                Column::new("rulings", "Decisions", ""),
-                Column::new(
+                Column::typed("rulings", detail!("report-decisions"), None),
+                Column::typed(
                     "overrides",
-                    "Overrides",
-                    "Decisions against the system's recommendation, of all decisions before an examination.",
+                    detail!("report-overrides"),
+                    detail!("report-fairness-overrides-definition"),
                 ),
-                Column::new(
+                Column::typed(
                     "holds_released",
-                    "Holds released",
-                    "Releases without an examination, where the system proposed one.",
+                    detail!("report-holds-released"),
+                    detail!("report-fairness-holds-released-definition"),
                 ),
-                Column::new(
+                Column::typed(
                     "releases_held",
-                    "Releases held",
-                    "Holds and seizures without an examination, where the system proposed a release.",
+                    detail!("report-releases-held"),
+                    detail!("report-fairness-releases-held-definition"),
                 ),
-                Column::new(
+                Column::typed(
                     "reviews_released",
-                    "Reviews released",
-                    "Releases, of the decisions where the system asked for a review.",
+                    detail!("report-reviews-released"),
+                    detail!("report-fairness-reviews-released-definition"),
                 ),
             ],
             // Principal names cannot contain spaces, so this row ID cannot collide with an officer's.
-            rows: [Row::new("all officers", "All officers", self.total.cells())]
-                .into_iter()
-                .chain(rows)
-                .collect(),
-            chart: None,
+            rows: [Row::typed(
+                "all officers",
+                detail!("report-all-officers"),
+                self.total.cells(),
+            )]
+            .into_iter()
+            .chain(rows)
+            .collect(),
+            ..Section::typed(
+                "officers",
+                detail!("report-overrides-by-officer"),
+                detail!("report-officer"),
+                [note],
+            )
         }
     }
 }

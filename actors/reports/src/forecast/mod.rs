@@ -10,6 +10,7 @@ mod smoothing;
 mod tests;
 mod trends;
 
+use portcullis_domain::detail;
 use portcullis_domain::id::Timestamp;
 
 use self::arrivals::{Arrival, ArrivalCounts, ShiftSchedule};
@@ -147,23 +148,18 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
     let overall_find_rate = trends.overall;
     let (rises, test_count) = trends.significant_rises();
     let rises = with_match_counts(source, history.until, rises)?;
-    Ok(Document {
-        title: "Forecast".to_owned(),
-        from: history.from,
-        until: history.until,
-        notes: vec![
-            "The period is the history that the forecast learns from, and the forecast is made at its end. It covers \
-             the whole port, without exercises and withdrawn pre-arrival notices. Times are in UTC."
-                .to_owned(),
-        ],
-        sections: vec![
+    Ok(Document::typed(
+        detail!("report-forecast"),
+        history,
+        [detail!("report-forecast-scope-note")],
+        vec![
             sections::arrivals(&forecasts),
             sections::resources(&forecasts, &workload, settings),
             sections::rising_find_rates(&rises, overall_find_rate, test_count),
             sections::proposed_rules(&rises),
             sections::past_arrivals(arrival_counts.recent_shifts(settings.shift_schedule().per_week())),
         ],
-    })
+    ))
 }
 
 /// Pairs each rise with the number of containers that matched its pattern in the last seven days.

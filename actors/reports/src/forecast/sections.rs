@@ -1,6 +1,8 @@
 //! The tables of the forecast report.
 
 use libm::{ceil, floor, round};
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::id::Timestamp;
 
 use super::arrivals::ShiftForecast;
@@ -10,14 +12,12 @@ use super::{Settings, Workload};
 use crate::document::{Cell, Chart, ChartKind, Column, Measure, Row, Section, Unit};
 use crate::period::format_time;
 use crate::stats::{MIN_OBSERVATIONS, Rate};
+use crate::texts::TypedCell;
 
-fn section(id: &str, title: &str, label: &str, columns: Vec<Column>) -> Section {
+fn section(id: &str, title: Detail, label: Detail, columns: Vec<Column>) -> Section {
     Section {
-        id: id.to_owned(),
-        title: title.to_owned(),
-        label: label.to_owned(),
         columns,
-        ..Section::default()
+        ..Section::typed(id, title, label, [])
     }
 }
 
@@ -56,26 +56,20 @@ fn scaled_forecast_cell(
 
 pub(super) fn arrivals(forecasts: &[ShiftForecast]) -> Section {
     let columns = vec![
-        Column::new(
+        Column::typed(
             "announced",
-            "Notified",
-            "Containers that are already notified with a ready time in this shift.",
+            detail!("report-notified"),
+            detail!("report-forecast-notified-definition"),
         ),
-        Column::new(
+        Column::typed(
             "arrivals",
-            "Expected arrivals",
-            "Those, plus a seasonal forecast of later pre-arrival notices. The 95 % prediction interval comes from \
-             the errors of the same forecast for past shifts.",
+            detail!("report-expected-arrivals"),
+            detail!("report-forecast-expected-arrivals-definition"),
         ),
     ];
-    let mut notes = vec![
-        "The first shift is the one in progress. A container arrives at its notified ready time, or else when it is notified."
-            .to_owned(),
-    ];
+    let mut notes = vec![detail!("report-arrivals-note")];
     if forecasts.iter().any(|forecast| forecast.arrivals.is_err()) {
-        notes.push(format!(
-            "A forecast needs a week of history to start from, and then {ERRORS_MIN} past shifts to measure its error on."
-        ));
+        notes.push(detail!("report-forecast-history-note", shifts = ERRORS_MIN));
     }
     let rows = forecasts.iter().map(|forecast| {
         let cells = vec![
@@ -85,24 +79,38 @@ pub(super) fn arrivals(forecasts: &[ShiftForecast]) -> Section {
         shift_row(forecast.start, cells)
     });
     Section {
-        notes,
         rows: rows.collect(),
         chart: line_chart(&["arrivals"]),
-        ..section("arrivals", "Arrivals", "Shift from", columns)
+        ..section(
+            "arrivals",
+            detail!("report-arrivals"),
+            detail!("report-shift-from"),
+            columns,
+        )
+        .with_notes(notes)
     }
 }
 
 pub(super) fn resources(forecasts: &[ShiftForecast], workload: &Workload, settings: &Settings) -> Section {
     let percent = 100.0 * settings.utilisation;
-    let definition = |resource_time: &str| {
-        format!(
-            "Expected arrivals times the {resource_time} per arrival, over {percent:.0} % of the shift, rounded up. The interval is that \
-             of the arrivals; plan for its upper bound to cover nearly every shift."
+    let definition = |resource_time: Detail| {
+        detail!(
+            "report-resources-definition",
+            resource_time,
+            utilisation_percent = Value::fixed(percent, 0)
         )
     };
     let columns = vec![
-        Column::new("lanes", "Lanes", definition("lane time")),
-        Column::new("officers", "Officers", definition("officers' time")),
+        Column::typed(
+            "lanes",
+            detail!("report-lanes"),
+            definition(detail!("report-value-lane-time")),
+        ),
+        Column::typed(
+            "officers",
+            detail!("report-officers"),
+            definition(detail!("report-value-officer-time")),
+        ),
     ];
     let available_minutes = f64::from(settings.shift_hours) * 60.0 * settings.utilisation;
     let minutes_per_arrival =
@@ -114,18 +122,20 @@ pub(super) fn resources(forecasts: &[ShiftForecast], workload: &Workload, settin
         },
         _ => scaled_forecast_cell(forecast, minutes / available_minutes, [ceil; 3]),
     };
-    let mut notes = vec![format!(
-        "Officers' time is {} minutes for each container under review or held, plus each examination's recorded duration, or \
-         else {} minutes. Containers that already wait, and peaks within a shift, are not included.",
-        settings.review_minutes, settings.examination_minutes
+    let mut notes = vec![detail!(
+        "report-officer-time-note",
+        review_minutes = settings.review_minutes,
+        examination_minutes = settings.examination_minutes
     )];
     if workload.untimed_passes > 0 {
-        notes.push("A pass that is known only from a scanner's files counts as one minute of lane time.".to_owned());
+        notes.push(detail!("report-untimed-passes-note"));
     }
     if workload.containers >= MIN_OBSERVATIONS {
-        notes.push(format!(
-            "Over {} decided containers, an arrival took {:.2} lane minutes and {:.2} officer minutes on average.",
-            workload.containers, minutes_per_arrival[0], minutes_per_arrival[1]
+        notes.push(detail!(
+            "report-workload-note",
+            containers = workload.containers,
+            lane_minutes = Value::fixed(minutes_per_arrival[0], 2),
+            officer_minutes = Value::fixed(minutes_per_arrival[1], 2)
         ));
     }
     let rows = forecasts.iter();
@@ -136,10 +146,15 @@ pub(super) fn resources(forecasts: &[ShiftForecast], workload: &Workload, settin
         )
     });
     Section {
-        notes,
         rows: rows.collect(),
         chart: line_chart(&["lanes", "officers"]),
-        ..section("resources", "Lanes and officers needed", "Shift from", columns)
+        ..section(
+            "resources",
+            detail!("report-lanes-and-officers-needed"),
+            detail!("report-shift-from"),
+            columns,
+        )
+        .with_notes(notes)
     }
 }
 
@@ -156,58 +171,74 @@ fn rate_cell(rate: Rate) -> Cell {
 
 pub(super) fn rising_find_rates(rises: &[(Rise, u64)], overall: Rate, test_count: usize) -> Section {
     let [short, middle, long] = WINDOW_DAYS;
-    let mut notes = vec![format!(
-        "The find rate is finds among the containers that were examined, or scanned and released: {} of {} in this period. \
-         Each HS chapter and heading on each route is compared over the last {short}, {middle} and {long} days with the time \
-         before, by Fisher's exact test.",
-        overall.events, overall.total
+    let mut notes = vec![detail!(
+        "report-find-rate-note",
+        finds = overall.events,
+        total = overall.total,
+        short_days = short,
+        middle_days = middle,
+        long_days = long
     )];
     notes.push(match (rises.len(), overall.events) {
-        (0, finds) if finds < u64::from(FIND_DAYS_MIN) => "There are too few finds to test for a rise.".to_owned(),
-        (0, _) => "No find rate has risen by more than chance explains. A route without earlier inspections cannot be tested."
-            .to_owned(),
-        _ => format!(
-            "The p-values are corrected for {test_count} tests, so that at most {:.0} % of reports show a rise by chance alone. Better \
-             targeting or a better scanner also raises a find rate.",
-            100.0 * FAMILYWISE_ERROR_RATE
+        (0, finds) if finds < u64::from(FIND_DAYS_MIN) => detail!("report-rises-too-few-note"),
+        (0, _) => detail!("report-no-rises-note"),
+        _ => detail!(
+            "report-rises-correction-note",
+            tests = test_count,
+            error_percent = Value::fixed(100.0 * FAMILYWISE_ERROR_RATE, 0)
         ),
     });
     let columns = vec![
-        Column::new("days", "Days", "The length of the recent window."),
-        Column::new(
-            "recent",
-            "Recent find rate",
-            "Of the containers notified in that window. It was picked for being high, so it overstates the future rate.",
+        Column::typed(
+            "days",
+            detail!("report-days"),
+            detail!("report-forecast-days-definition"),
         ),
-        Column::new("before", "Earlier find rate", "Of the rest of the period."),
-        Column::new("p_value", "Corrected p-value", "One-sided, with Tarone's correction."),
+        Column::typed(
+            "recent",
+            detail!("report-recent-find-rate"),
+            detail!("report-forecast-recent-find-rate-definition"),
+        ),
+        Column::typed(
+            "before",
+            detail!("report-earlier-find-rate"),
+            detail!("report-forecast-earlier-find-rate-definition"),
+        ),
+        Column::typed(
+            "p_value",
+            detail!("report-corrected-p-value"),
+            detail!("report-forecast-corrected-p-value-definition"),
+        ),
     ];
     let rows = rises.iter().map(|(rise, _)| {
-        let p = Cell::Text(format!("{:.1e}", rise.p_value));
-        let cells = vec![
-            Cell::Count(rise.days),
-            rate_cell(rise.recent),
-            rate_cell(rise.before),
-            p,
-        ];
-        Row::new(rise.pattern.rule_name(), rise.pattern.title(), cells)
+        let p_value = format!("{:.1e}", rise.p_value);
+        let (mantissa, exponent) = p_value.split_once('e').unwrap_or((&p_value, "0"));
+        let cells = [Cell::Count(rise.days), rate_cell(rise.recent), rate_cell(rise.before)];
+        let mut cells = Vec::from(cells.map(TypedCell::from));
+        cells.push(detail!("report-scientific", mantissa = Value::number(mantissa), exponent).into());
+        Row::typed(rise.pattern.rule_name(), rise.pattern.title(), cells)
     });
     Section {
-        notes,
         rows: rows.collect(),
-        ..section("rising", "Rising find rates", "Goods and route", columns)
+        ..section(
+            "rising",
+            detail!("report-rising-find-rates"),
+            detail!("report-goods-and-route"),
+            columns,
+        )
+        .with_notes(notes)
     }
 }
 
 pub(super) fn proposed_rules(rises: &[(Rise, u64)]) -> Section {
     let columns = vec![
-        Column::new(
+        Column::typed(
             "matches",
-            "Matches in 7 days",
-            "Containers of the last seven days whose main goods match. The rule also matches minor goods.",
+            detail!("report-matches-in-7-days"),
+            detail!("report-forecast-matches-in-7-days-definition"),
         ),
-        Column::new("condition", "Condition", ""),
-        Column::new("command", "Command", ""),
+        Column::typed("condition", detail!("report-condition"), None),
+        Column::typed("command", detail!("report-command"), None),
     ];
     let rows = rises.iter().map(|(rise, matches)| {
         let (name, condition) = (rise.pattern.rule_name(), rise.pattern.rule_condition());
@@ -217,26 +248,36 @@ pub(super) fn proposed_rules(rises: &[(Rise, u64)]) -> Section {
             rise.recent.events, rise.recent.total, rise.days
         );
         let cells = vec![Cell::Count(*matches), Cell::Text(condition), Cell::Text(command)];
-        Row::new(name, rise.pattern.title(), cells)
+        Row::typed(name, rise.pattern.title(), cells)
     });
     let note = match rises.is_empty() {
-        true => "There is nothing to propose.",
-        false => "No rule is added automatically. Back-test a condition with `portcullis rule test` first.",
+        true => detail!("report-no-proposed-rules-note"),
+        false => detail!("report-proposed-rules-note"),
     };
     Section {
-        notes: vec![note.to_owned()],
         rows: rows.collect(),
-        ..section("proposed_rules", "Proposed targeting rules", "Goods and route", columns)
+        ..section(
+            "proposed_rules",
+            detail!("report-proposed-targeting-rules"),
+            detail!("report-goods-and-route"),
+            columns,
+        )
+        .with_notes([note])
     }
 }
 
 pub(super) fn past_arrivals(shifts: impl Iterator<Item = (Timestamp, u64)>) -> Section {
-    let definition = "Containers whose ready time was in this shift.";
-    let columns = vec![Column::new("arrivals", "Arrivals", definition)];
+    let definition = detail!("report-past-arrivals-definition");
+    let columns = vec![Column::typed("arrivals", detail!("report-arrivals"), definition)];
     let rows = shifts.map(|(start, count)| shift_row(start, vec![Cell::Count(count)]));
     Section {
         rows: rows.collect(),
         chart: line_chart(&["arrivals"]),
-        ..section("past_arrivals", "Arrivals in the past week", "Shift from", columns)
+        ..section(
+            "past_arrivals",
+            detail!("report-arrivals-in-the-past-week"),
+            detail!("report-shift-from"),
+            columns,
+        )
     }
 }

@@ -7,11 +7,14 @@
 use std::collections::BTreeMap;
 
 use libm::{exp, lgamma};
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::id::Timestamp;
 
 use crate::facts::{Country, Facts};
 use crate::period::DAY_MS;
 use crate::stats::Rate;
+use crate::texts::verbatim;
 
 /// Upper bound on the probability of reporting a rise when there is none.
 pub(super) const FAMILYWISE_ERROR_RATE: f64 = 0.01;
@@ -107,13 +110,15 @@ impl Pattern {
         format!("hs{}{origin}{dispatch}", self.hs_prefix()).to_ascii_lowercase()
     }
 
-    pub(super) fn title(self) -> String {
-        let origin = format_country(", origin ", self.origin, "");
-        format!(
-            "HS {}{origin}{}",
-            self.hs_prefix(),
-            format_country(", dispatched from ", self.dispatch, "")
-        )
+    pub(super) fn title(self) -> Detail {
+        let mut goods = verbatim(format!("HS {}", self.hs_prefix()));
+        if let Some(country) = self.origin {
+            goods = detail!("report-route-origin", goods, country = country.as_str());
+        }
+        if let Some(country) = self.dispatch {
+            goods = detail!("report-route-dispatch", goods, country = country.as_str());
+        }
+        goods
     }
 
     /// Returns the targeting rule's condition. The declared values need no escaping, because they contain only digits

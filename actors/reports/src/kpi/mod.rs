@@ -9,6 +9,7 @@ mod tables;
 mod tally;
 mod trend;
 
+use portcullis_domain::detail;
 use portcullis_domain::id::Timestamp;
 
 use self::tally::Tally;
@@ -47,22 +48,16 @@ pub fn report(
         })?;
     }
     tallies.iter_mut().for_each(Tally::finish);
-    let mut notes = vec![
-        "A container belongs to the period in which it was notified, with all that has happened to it since. \
-         Exercises are left out, and no rate counts a withdrawn pre-arrival notice. Intervals are 95 % confidence \
-         intervals, exact for shares."
-            .to_owned(),
-    ];
+    let mut notes = vec![detail!("report-kpi-scope-note")];
     notes.extend(caveats);
     let mut sections = tables::sections(&tallies, rates);
     sections.push(trend.section());
-    Ok(Document {
-        title: "Key performance indicators".to_owned(),
-        from: request.period.from,
-        until: request.period.until,
+    Ok(Document::typed(
+        detail!("report-key-performance-indicators"),
+        request.period,
         notes,
         sections,
-    })
+    ))
 }
 
 // Former names, kept for compatibility with earlier releases.

@@ -1,5 +1,6 @@
 //! The volume and the downtime of each installed scanner.
 
+use portcullis_domain::detail;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::ledger::{Ledger, Scanner};
 
@@ -22,24 +23,25 @@ pub fn scanner_section(ledger: &Ledger, period: Period, now: Timestamp) -> Optio
     };
     let rows = Vec::from_iter(ledger.scanners().map(row));
     (!rows.is_empty()).then(|| Section {
-        id: "scanners".to_owned(),
-        title: "Installed scanners".to_owned(),
-        notes: vec!["All scanners of the port, by whole hours of capture time, for at most 400 days.".to_owned()],
         columns: vec![
-            Column::new(
-                "scans",
-                "Scans",
-                "Records of the scanner, each counted once for all its containers and updates.",
-            ),
-            Column::new(
+            Column::typed("scans", detail!("report-scans"), detail!("report-kpi-scans-definition")),
+            Column::typed(
                 "outages",
-                "Outages",
-                "Runs of hours without a scan that reach the scanner's quiet limit.",
+                detail!("report-outages"),
+                detail!("report-kpi-outages-definition"),
             ),
-            Column::new("downtime", "Downtime", "The total length of those outages."),
+            Column::typed(
+                "downtime",
+                detail!("report-downtime"),
+                detail!("report-kpi-downtime-definition"),
+            ),
         ],
-        label: "Scanner".to_owned(),
         rows,
-        chart: None,
+        ..Section::typed(
+            "scanners",
+            detail!("report-installed-scanners"),
+            detail!("report-scanner"),
+            [detail!("report-scanners-note")],
+        )
     })
 }

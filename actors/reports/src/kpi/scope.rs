@@ -3,12 +3,15 @@
 
 use std::collections::BTreeSet;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{LaneId, Timestamp};
 
 use super::lanes::{self, Lanes};
-use crate::period::{DAY_MS, Period};
+use crate::period::{DAY_MS, Period, format_time};
 use crate::source::{Error, Source};
+use crate::texts::{render, verbatim};
 
 /// The parameters of a KPI report.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,7 +37,7 @@ pub enum Comparison {
 
 #[derive(Debug)]
 pub(super) struct Scope {
-    pub(super) title: String,
+    pub(super) title: Detail,
     pub(super) period: Period,
     /// The part of the period between cluster bootstrap and now, in milliseconds.
     pub(super) elapsed_ms: u64,
@@ -49,29 +52,22 @@ pub(super) fn resolve(
     source: &dyn Source,
     request: &Request,
     now: Timestamp,
-) -> Result<(Vec<Scope>, Vec<String>), Error> {
+) -> Result<(Vec<Scope>, Vec<Detail>), Error> {
     let (all_lanes, bootstrapped_at) = lanes::history(source, request.period, now)?;
-    let scope = |title: String, period: Period, lanes, whole_port| Scope {
+    let scope = |title: Detail, period: Period, lanes, whole_port| Scope {
         title,
         period,
         elapsed_ms: period.until.min(now).millis_since(period.from.max(bootstrapped_at)),
         lanes,
         whole_port,
     };
-    let lane_group_scope = |prefix: &str, lanes: Lanes| {
-        scope(
-            format!("{prefix}{}", format_lanes(&lanes)),
-            request.period,
-            lanes,
-            false,
-        )
-    };
+    let lane_group_scope = |lanes: Lanes| scope(format_lanes(&lanes), request.period, lanes, false);
     let whole_port = request.lanes.is_empty();
     let mut selected = select_lanes("lanes", &all_lanes, &request.lanes)?;
     let mut notes = Vec::new();
     let scopes = match &request.comparison {
-        None if whole_port => vec![scope("Value".to_owned(), request.period, selected, true)],
-        None => vec![lane_group_scope("", selected)],
+        None if whole_port => vec![scope(detail!("report-value"), request.period, selected, true)],
+        None => vec![lane_group_scope(selected)],
         Some(Comparison::Period(period)) => {
             if period.from < request.period.until && request.period.from < period.until {
                 let reason = format!(
@@ -82,17 +78,20 @@ pub(super) fn resolve(
             }
             let mut compared_lanes = lanes::history(source, *period, now)?.0;
             compared_lanes.retain(|id, _| whole_port || request.lanes.contains(id));
-            notes.push(format!(
-                "The compared period is {period}. Times and holds of the later period look better while its slowest cases are open."
-            ));
+            let dates = detail!(
+                "report-period",
+                from = format_time(period.from),
+                until = format_time(period.until)
+            );
+            notes.push(detail!("report-compared-period-note", period = dates));
             // Ignore a difference of less than a day, because a period that ends now is not a whole number of days.
             let lengths_differ = period.millis().abs_diff(request.period.millis()) >= DAY_MS;
-            let caveat = "The periods differ in length, so compare rates, not counts or total costs.";
-            notes.extend(lengths_differ.then(|| caveat.to_owned()));
-            notes.extend((!whole_port).then(|| format!("Both columns cover {}.", format_lanes(&selected))));
+            let caveat = detail!("report-period-lengths-note");
+            notes.extend(lengths_differ.then_some(caveat));
+            notes.extend((!whole_port).then(|| detail!("report-compared-lanes-note", lanes = format_lanes(&selected))));
             vec![
-                scope("This period".to_owned(), request.period, selected, whole_port),
-                scope("Compared period".to_owned(), *period, compared_lanes, whole_port),
+                scope(detail!("report-this-period"), request.period, selected, whole_port),
+                scope(detail!("report-compared-period"), *period, compared_lanes, whole_port),
             ]
         }
         Some(Comparison::Lanes(ids)) => {
@@ -110,7 +109,7 @@ pub(super) fn resolve(
                     "no other lane is left to compare with; name fewer",
                 ));
             }
-            vec![lane_group_scope("", selected), lane_group_scope("", compared_lanes)]
+            vec![lane_group_scope(selected), lane_group_scope(compared_lanes)]
         }
         Some(Comparison::Sensors(sensors)) => {
             let sensor_names = Vec::from_iter(sensors.iter().map(Modality::name)).join(" or ");
@@ -130,23 +129,34 @@ pub(super) fn resolve(
                 return Err(Error::invalid_request("compare_sensors", reason));
             }
             notes.extend((!changed_or_undeclared.is_empty()).then(|| {
-                format!(
-                    "Left out, because their sensors changed in the period or are not declared: {}.",
-                    format_lanes(&changed_or_undeclared)
+                detail!(
+                    "report-omitted-lanes-note",
+                    lanes = format_lanes(&changed_or_undeclared)
                 )
             }));
+            let names = sensors
+                .iter()
+                .map(Modality::name)
+                .enumerate()
+                .map(|(index, name)| match index {
+                    0 => verbatim(name),
+                    _ => detail!("report-or-sensor", name),
+                });
+            let sensors = Value::list(" ", names);
+            let with = detail!(
+                "report-scope-with-sensors",
+                sensors,
+                lanes = format_lanes(&with_sensors)
+            );
+            let without = detail!("report-scope-without-sensors", lanes = format_lanes(&without_sensors));
             vec![
-                lane_group_scope(&format!("With {sensor_names}: "), with_sensors),
-                lane_group_scope("Without: ", without_sensors),
+                scope(with, request.period, with_sensors, false),
+                scope(without, request.period, without_sensors, false),
             ]
         }
     };
     if !scopes[0].whole_port {
-        notes.push(
-            "A container counts for the lane of its latest pass. Lanes do not get containers at random, so a difference \
-             between lanes need not come from their sensors."
-                .to_owned(),
-        );
+        notes.push(detail!("report-lane-attribution-note"));
     }
     Ok((scopes, notes))
 }
@@ -156,7 +166,7 @@ fn select_lanes(field: &'static str, all: &Lanes, ids: &BTreeSet<LaneId>) -> Res
     if let Some(unknown) = ids.iter().find(|id| !all.contains_key(id)) {
         let reason = format!(
             "{unknown} did not exist in the period; the port had {}",
-            format_lanes(all)
+            render(&format_lanes(all))
         );
         return Err(Error::invalid_request(field, reason));
     }
@@ -165,11 +175,11 @@ fn select_lanes(field: &'static str, all: &Lanes, ids: &BTreeSet<LaneId>) -> Res
     Ok(lanes)
 }
 
-fn format_lanes(lanes: &Lanes) -> String {
-    let numbers = Vec::from_iter(lanes.keys().map(|id| id.0.to_string()));
+fn format_lanes(lanes: &Lanes) -> Detail {
+    let numbers = Vec::from_iter(lanes.keys().map(|id| id.0));
     match numbers.len() {
-        0 => "no lanes".to_owned(),
-        1 => format!("lane {}", numbers[0]),
-        _ => format!("lanes {}", numbers.join(", ")),
+        0 => detail!("report-scope-no-lanes"),
+        1 => detail!("report-scope-lane", lane = numbers[0]),
+        _ => detail!("report-scope-lanes", lanes = Value::list(", ", numbers)),
     }
 }

@@ -1,9 +1,9 @@
 //! The trend section, which shows the main KPIs for equal sub-periods of the reporting period.
 
+use portcullis_domain::detail;
 use portcullis_domain::id::Timestamp;
 
 use super::scope::Scope;
-use super::tables::HIT_RATE_DEFINITION;
 use super::tally::{Durations, Traffic};
 use crate::document::{Cell, Column, Row, Section};
 use crate::facts::Facts;
@@ -51,27 +51,30 @@ impl Trend {
                 cells.extend([volume.hit_rate().cell(), release_times.quantile(0.5)]);
                 Row::new(sub_period.from.0.to_string(), format_time(sub_period.from), cells)
             });
-        let columns = [
-            ("containers", "Containers", ""),
-            ("held", "Held for cause", ""),
-            ("found", "With a find", ""),
-            ("hit_rate", "Hit rate", HIT_RATE_DEFINITION),
-            (
+        let columns = vec![
+            Column::typed("containers", detail!("report-containers"), None),
+            Column::typed("held", detail!("report-held-for-cause"), None),
+            Column::typed("found", detail!("report-with-a-find"), None),
+            Column::typed(
+                "hit_rate",
+                detail!("report-hit-rate"),
+                detail!("report-hit-rate-definition"),
+            ),
+            Column::typed(
                 "controlled_release_median",
-                "Release time if controlled, median",
-                "From the ready time to the release.",
+                detail!("report-release-time-if-controlled-median"),
+                detail!("report-ready-to-release-definition"),
             ),
         ];
         Section {
-            id: "trend".to_owned(),
-            title: "Trend".to_owned(),
-            label: "Notified (UTC)".to_owned(),
-            notes: vec!["Each row is a fifth of the period. Open cases can still add to the latest.".to_owned()],
-            columns: columns
-                .map(|(id, title, definition)| Column::new(id, title, definition))
-                .to_vec(),
+            columns,
             rows: rows.collect(),
-            ..Section::default()
+            ..Section::typed(
+                "trend",
+                detail!("report-trend"),
+                detail!("report-notified-utc"),
+                [detail!("report-trend-note")],
+            )
         }
     }
 }

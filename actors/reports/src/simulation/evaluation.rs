@@ -145,6 +145,7 @@ pub(super) fn evaluate_without_ledger(
             settings.months, settings.containers
         )],
         sections: vec![baseline, rare, biases],
+        ..Document::default()
     };
     Ok((document, pooled))
 }

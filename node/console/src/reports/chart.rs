@@ -5,7 +5,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::report_cell::Content;
 
 use super::cells::{format_quantity, time_unit, value_and_detail};
-use super::translate::{localize, row_title};
+use super::translate::localize;
 use crate::language::say;
 
 /// Limited by the style sheet, which needs a distinct style for each series.
@@ -105,17 +105,17 @@ pub(super) fn chart(section: &pb::ReportSection) -> Option<Markup> {
     let axis = Axis::fit(&series, unit)?;
     let drawing = match chart.time_series && rows.len() > 1 {
         true => line_chart(rows, &series, &axis),
-        false => bar_chart(section, rows, &series, &axis),
+        false => bar_chart(rows, &series, &axis),
     };
     Some(html! {
         figure.plot {
             figcaption {
                 @for (index, dataset) in series.iter().enumerate() {
-                    span.key { svg width="12" height="10" aria-hidden="true" { rect class=(series_class(index)) width="12" height="10" {} } (localize(dataset.title)) }
+                    span.key { svg width="12" height="10" aria-hidden="true" { rect class=(series_class(index)) width="12" height="10" {} } (localize(dataset.title, &section.columns[dataset.column].title_facts)) }
                 }
                 @if rows.len() < section.rows.len() { span.m { (say!("report-chart-first-rows", shown = rows.len(), all = section.rows.len())) } }
             }
-            div role="img" aria-label=(say!("report-chart", title = localize(&section.title).plain)) { (drawing) }
+            div role="img" aria-label=(say!("report-chart", title = localize(&section.title, &section.title_facts).plain)) { (drawing) }
         }
     })
 }
@@ -123,7 +123,7 @@ pub(super) fn chart(section: &pb::ReportSection) -> Option<Markup> {
 /// Returns the text shown instead of a bar for a non-numeric cell.
 fn missing_bar_label(cell: &pb::ReportCell) -> String {
     match &cell.content {
-        Some(Content::Text(text)) => localize(text).plain,
+        Some(Content::Text(text)) => localize(text, &cell.text_facts).plain,
         _ => value_and_detail(cell).0,
     }
 }
@@ -144,12 +144,12 @@ fn text_anchor(position: f64) -> &'static str {
     }
 }
 
-fn bar_chart(section: &pb::ReportSection, rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Markup {
+fn bar_chart(rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Markup {
     let (ticks, zero, height) = (axis.ticks(), axis.position(0.0), BAR_HEIGHT_PX * series.len() + 8);
     html! {
         div.bars {
             @for (row_index, row) in rows.iter().enumerate() {
-                span { (row_title(section, row)) }
+                span { (localize(&row.title, &row.title_facts)) }
                 svg width="100%" height=(height) {
                     @for (position, _) in &ticks { line.k0 x1=(percent(*position)) x2=(percent(*position)) y2="100%" {} }
                     @for (number, dataset) in series.iter().enumerate() {

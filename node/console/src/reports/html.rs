@@ -7,7 +7,7 @@ use portcullis_proto::v1::report_cell::Content;
 use super::cells::value_and_detail;
 use super::chart::chart;
 use super::summary::summary;
-use super::translate::{LocalizedText, cell_text, localize, row_title};
+use super::translate::{LocalizedText, localize, notes};
 use crate::formatting::zone_name;
 use crate::input_format::short_date;
 use crate::language::{language, say};
@@ -31,7 +31,7 @@ pub fn report_html(report: &pb::Report) -> String {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width";
                 meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'";
-                title { (localize(&report.title).plain) }
+                title { (localize(&report.title, &report.title_facts).plain) }
                 style { (PreEscaped(crate::frame::STYLE)) }
             }
             body { main.alone-report { (body(report, OutputTarget::File)) } }
@@ -49,16 +49,16 @@ pub(super) fn body(report: &pb::Report, target: OutputTarget) -> Markup {
     );
     html! {
         article.analysis {
-            (heading(level, &localize(&report.title)))
+            (heading(level, &localize(&report.title, &report.title_facts)))
             p.m { (period) " " (zone_name(report.until_ms)) }
             (summary(report))
-            @for note in &report.notes { p.m { (localize(note)) } }
+            @for note in notes(&report.notes, &report.note_facts) { p.m { (note) } }
             @if target == OutputTarget::File && report.sections.len() > TOC_THRESHOLD {
-                ul.contents.noprint { @for item in &report.sections { li { a href=(format!("#report-{}", item.id)) { (localize(&item.title)) } } } }
+                ul.contents.noprint { @for item in &report.sections { li { a href=(format!("#report-{}", item.id)) { (localize(&item.title, &item.title_facts)) } } } }
             }
             @for (index, item) in report.sections.iter().enumerate() {
                 @let id = format!("report-{}", item.id);
-                @let title = heading(level + 1, &localize(&item.title));
+                @let title = heading(level + 1, &localize(&item.title, &item.title_facts));
                 @if target == OutputTarget::Console && index > 0 {
                     // The id goes on the content. A browser expands a `details` element when a link points inside it,
                     // but not when the link points to the element itself.
@@ -85,7 +85,7 @@ fn content(section: &pb::ReportSection, target: OutputTarget) -> Markup {
     let is_time_series = section.chart.as_ref().is_some_and(|spec| spec.time_series);
     let drawing = chart(if is_time_series { section } else { &visible });
     html! {
-        @for note in &section.notes { p { (localize(note)) } }
+        @for note in notes(&section.notes, &section.note_facts) { p { (note) } }
         @if let Some(drawing) = drawing { (drawing) }
         @if !visible.rows.is_empty() { (table(&visible, target)) }
         @if hidden_row_count > 0 { p.m { (say!("report-sparse-rows", count = hidden_row_count)) } }
@@ -114,23 +114,23 @@ fn table(section: &pb::ReportSection, target: OutputTarget) -> Markup {
         .filter(|item| !item.definition.is_empty())
         .collect();
     html! {
-        div.wide tabindex="0" role="group" aria-label=(localize(&section.title).plain) {
+        div.wide tabindex="0" role="group" aria-label=(localize(&section.title, &section.title_facts).plain) {
             table {
                 thead {
                     tr {
-                        @if section.label.is_empty() { td {} } @else { th scope="col" { (localize(&section.label)) } }
-                        @for (column, numeric) in section.columns.iter().zip(&numeric) { th.r[*numeric] scope="col" { (localize(&column.title)) } }
+                        @if section.label.is_empty() { td {} } @else { th scope="col" { (localize(&section.label, &section.label_facts)) } }
+                        @for (column, numeric) in section.columns.iter().zip(&numeric) { th.r[*numeric] scope="col" { (localize(&column.title, &column.title_facts)) } }
                     }
                 }
                 tbody {
                     @for row in &section.rows {
                         tr {
                             th scope="row" {
-                                @if links_cases { a href=(format!("/case/{}", row.id)) { (row.title) } } @else { (row_title(section, row)) }
-                                @if !row.definition.is_empty() { small { (localize(&row.definition)) } }
+                                @if links_cases { a href=(format!("/case/{}", row.id)) { (row.title) } } @else { (localize(&row.title, &row.title_facts)) }
+                                @if !row.definition.is_empty() { small { (localize(&row.definition, &row.definition_facts)) } }
                             }
-                            @for ((cell, column), numeric) in row.cells.iter().zip(&section.columns).zip(&numeric) {
-                                td.r[*numeric].lines[is_text(cell)] { (render_cell(row, column, cell)) }
+                            @for (cell, numeric) in row.cells.iter().zip(&numeric) {
+                                td.r[*numeric].lines[is_text(cell)] { (render_cell(cell)) }
                             }
                         }
                     }
@@ -138,14 +138,14 @@ fn table(section: &pb::ReportSection, target: OutputTarget) -> Markup {
             }
         }
         @if !columns_with_definition.is_empty() {
-            dl.definitions { @for column in columns_with_definition { div { dt { (localize(&column.title)) } dd { (localize(&column.definition)) } } } }
+            dl.definitions { @for column in columns_with_definition { div { dt { (localize(&column.title, &column.title_facts)) } dd { (localize(&column.definition, &column.definition_facts)) } } } }
         }
     }
 }
 
-fn render_cell(row: &pb::ReportRow, column: &pb::ReportColumn, cell: &pb::ReportCell) -> Markup {
+fn render_cell(cell: &pb::ReportCell) -> Markup {
     if let Some(Content::Text(text)) = &cell.content {
-        return html! { (cell_text(row, column, text)) };
+        return html! { (localize(text, &cell.text_facts)) };
     }
     let (main, detail) = value_and_detail(cell);
     html! { (main) @if !detail.is_empty() { small { (detail) } } }

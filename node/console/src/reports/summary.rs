@@ -5,9 +5,12 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::report_cell::Content;
 
 use super::cells::value_and_detail;
-use super::translate::{NOT_RECORDED, localize};
+use super::translate::{localize, notes};
 use crate::formatting::format_duration;
 use crate::language::{format_number, say};
+
+/// The message id of the compliance report's placeholder for an empty value.
+const NOT_RECORDED: &str = "report-value-not-recorded";
 
 /// Renders the summary. A report does not carry its kind, so the kind is inferred from a section id unique to it.
 pub(super) fn summary(report: &pb::Report) -> Markup {
@@ -37,14 +40,14 @@ fn kpi(report: &pb::Report) -> Markup {
     let sides = find_section(report, "counts").map(|counts| &counts.columns[..]);
     let sides = sides.and_then(|columns| columns.first().zip(columns.get(1)));
     html! {
-        @if let Some((primary, _)) = sides { p.m { (localize(&primary.title)) } }
+        @if let Some((primary, _)) = sides { p.m { (localize(&primary.title, &primary.title_facts)) } }
         dl.key-figures {
             @for (label, table, row) in figures {
                 @if let Some(value) = find_cell(report, table, row, "value") {
                     @let other = sides.zip(find_cell(report, table, row, "compared"));
                     (key_figure(&label, Some(table), &html! {
                         (render_cell(value))
-                        @if let Some(((_, side), compared)) = other { small { (localize(&side.title)) ": " (value_and_detail(compared).0) } }
+                        @if let Some(((_, side), compared)) = other { small { (localize(&side.title, &side.title_facts)) ": " (value_and_detail(compared).0) } }
                         (trend(report, row).unwrap_or_default())
                     }))
                 }
@@ -93,13 +96,13 @@ fn fairness(report: &pb::Report, disparities: &pb::ReportSection) -> Markup {
         .flat_map(|item| column_cells(item, "containers"));
     let containers: u64 = origins.map(count_or_zero).sum();
     let lasting = column_cells(disparities, "lasting")
-        .filter(|item| has_text(item, "yes"))
+        .filter(|item| has_message(item, "report-value-yes"))
         .count();
     html! {
         p.verdict-line {
             // The table is empty both if no disparity was found and if there was too little data to compare. Only its
             // first note says which applies.
-            @if let Some(result) = disparities.notes.first() { (localize(result)) " " }
+            @if let Some(result) = notes(&disparities.notes, &disparities.note_facts).next() { (result) " " }
             @if disparities.rows.is_empty() { (say!("report-fairness-basis", containers = containers)) }
             @else { (say!("report-fairness-lasting", lasting = lasting, containers = containers)) }
         }
@@ -157,7 +160,7 @@ fn compliance(report: &pb::Report) -> Markup {
             .count()
     };
     let records = report.sections.iter().flat_map(|item| column_cells(item, "record"));
-    let missing = records.filter(|item| has_text(item, NOT_RECORDED)).count();
+    let missing = records.filter(|item| has_message(item, NOT_RECORDED)).count();
     let figures = [
         (say!("report-rulings"), "oversight", "rulings_by_officers_in_the_period"),
         (say!("report-open-alarms"), "monitoring", "unacknowledged_alarms"),
@@ -215,8 +218,8 @@ fn count_or_zero(cell: &pb::ReportCell) -> u64 {
     }
 }
 
-fn has_text(cell: &pb::ReportCell, text: &str) -> bool {
-    matches!(&cell.content, Some(Content::Text(actual)) if actual == text)
+fn has_message(cell: &pb::ReportCell, id: &str) -> bool {
+    cell.text_facts.as_ref().is_some_and(|facts| facts.id == id)
 }
 
 #[cfg(test)]
@@ -230,6 +233,10 @@ mod tests {
             title: (*id).to_owned(),
             cells: vec![pb::ReportCell {
                 content: Some(content.clone()),
+                text_facts: match content {
+                    Content::Text(id) => crate::reports::sample_facts(id),
+                    _ => None,
+                },
             }],
             ..Default::default()
         };

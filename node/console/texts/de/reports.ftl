@@ -1,4 +1,4 @@
-# Berichte: Zeiträume, Kennzahlen, Zellen und Diagramme. Die Texte des Knotens übersetzt reports.po.
+# Berichte: Zeiträume, Kennzahlen, Zellen und Diagramme. Die Texte des Knotens übersetzt report-texts.ftl.
 
 report-period = Zeitraum
 report-period-today = Heute

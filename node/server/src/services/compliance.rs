@@ -2,6 +2,8 @@
 
 use portcullis_config::NodeConfig;
 use portcullis_detectors::LearnedModel;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::Version;
 use portcullis_reports::compliance::{Deployment, ModelCard};
@@ -12,59 +14,54 @@ pub(super) fn describe_deployment(config: &NodeConfig, ledger: &Ledger) -> Deplo
     Deployment {
         name: config.cluster.name.clone(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
-        security: security_settings(config),
-        recipients: data_recipients(config),
+        typed_security: security_settings(config),
+        typed_recipients: data_recipients(config),
         models: models
             .filter_map(|(digest, model)| Some((*digest, model_card(model.bytes())?)))
             .collect(),
+        ..Deployment::default()
     }
 }
 
-fn security_settings(config: &NodeConfig) -> Vec<(String, String)> {
+fn security_settings(config: &NodeConfig) -> Vec<(Detail, Detail)> {
     let tls = match &config.tls {
-        None => "off: callers are not authenticated, and roles do not apply",
-        Some(tls) if tls.plain_on_loopback => "on, except for plain connections on loopback",
-        Some(_) => "on",
+        None => detail!("report-value-tls-off"),
+        Some(tls) if tls.plain_on_loopback => detail!("report-value-tls-except-loopback"),
+        Some(_) => detail!("report-value-on"),
     };
     let provider = config.login.provider.as_ref();
     let witnesses = Vec::from_iter(config.witnesses.iter().map(|section| section.name.as_str()));
-    let or_none = |text: String| if text.is_empty() { "none".to_owned() } else { text };
-    [
-        ("TLS", tls.to_owned()),
-        (
-            "Identity provider",
-            provider.map(|section| redact_url(&section.issuer)).unwrap_or_default(),
-        ),
-        ("Witnesses of the log", witnesses.join("; ")),
+    let issuer = provider.map(|section| redact_url(&section.issuer)).unwrap_or_default();
+    let or_none = |text: String| match text.is_empty() {
+        true => detail!("report-value-none"),
+        false => Detail::verbatim(text),
+    };
+    vec![
+        (Detail::verbatim("TLS"), tls),
+        (detail!("report-identity-provider"), or_none(issuer)),
+        (detail!("report-witnesses-of-the-log"), or_none(witnesses.join("; "))),
     ]
-    .map(|(label, value)| (label.to_owned(), or_none(value)))
-    .into()
 }
 
-fn data_recipients(config: &NodeConfig) -> Vec<(String, String)> {
-    let archive = config
-        .archive
-        .iter()
-        .map(|section| ("Archive", &section.url, "raw readings"));
-    let servers = config
-        .model_servers
-        .iter()
-        .map(|section| ("Model server", &section.url, "readings to rate"));
+fn data_recipients(config: &NodeConfig) -> Vec<(Detail, Detail)> {
+    let archive = config.archive.iter().map(|section| {
+        let name = detail!("report-recipient-archive", url = redact_url(&section.url));
+        (name, detail!("report-value-raw-readings"))
+    });
+    let servers = config.model_servers.iter().map(|section| {
+        let name = detail!("report-recipient-model-server", url = redact_url(&section.url));
+        (name, detail!("report-value-readings-to-rate"))
+    });
     let telemetry = config.telemetry.iter();
     let telemetry = telemetry.map(|section| {
-        (
-            "Telemetry collector",
-            &section.collector,
-            "metrics, traces and process logs",
-        )
+        let name = detail!("report-recipient-telemetry", url = redact_url(&section.collector));
+        (name, detail!("report-value-metrics-traces-and-process-logs"))
     });
-    let witnesses = config
-        .witnesses
-        .iter()
-        .map(|section| ("Witness", &section.url, "size and root of the log"));
-    let all = archive.chain(servers).chain(telemetry).chain(witnesses);
-    all.map(|(kind, url, data)| (format!("{kind} {}", redact_url(url)), data.to_owned()))
-        .collect()
+    let witnesses = config.witnesses.iter().map(|section| {
+        let name = detail!("report-recipient-witness", url = redact_url(&section.url));
+        (name, detail!("report-value-size-and-root-of-the-log"))
+    });
+    archive.chain(servers).chain(telemetry).chain(witnesses).collect()
 }
 
 /// Strips the credentials, path and query from a URL, because they could contain a secret.
@@ -78,33 +75,31 @@ fn redact_url(url: &str) -> String {
 
 fn model_card(bytes: &[u8]) -> Option<ModelCard> {
     let model = LearnedModel::read(bytes).ok()?;
-    let (kind, inputs) = match &model {
+    let (kind, inputs, inputs_facts) = match &model {
         LearnedModel::Manifest(model) => (
-            format!(
-                "{} boosted decision trees that rate declared goods",
-                model.parts().trees.len()
-            ),
+            detail!("report-model-trees", trees = model.parts().trees.len()),
             model.feature_names().join("; "),
+            None,
         ),
         LearnedModel::Image(model) => {
-            let site = if model.site_parts().is_some() {
-                ", commissioned on a site's own scans"
-            } else {
-                ""
-            };
+            let commissioned = model.site_parts().map(|_| detail!("report-model-commissioned"));
+            let inputs = detail!("report-value-image-model-inputs");
             (
-                format!("rates X-ray images{site}"),
-                "features of the X-ray image, and the declaration".to_owned(),
+                detail!("report-model-images", commissioned),
+                String::new(),
+                Some(inputs),
             )
         }
     };
     Some(ModelCard {
-        kind,
+        kind: String::new(),
+        kind_facts: Some(kind),
         training_data: match &model {
             LearnedModel::Image(model) => model.training_description(),
             LearnedModel::Manifest(_) => model.name().to_owned(),
         },
         inputs,
+        inputs_facts,
         // Whether the model stores the range of its training data, so that it can detect out-of-range inputs.
         records_range: model.min_version() >= Version::V3,
     })

@@ -2,15 +2,17 @@
 
 use std::cmp::Reverse;
 
+use portcullis_domain::detail;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::routing::Direction;
 
-use super::{AVAILABILITY_DEFINITION, FALSE_ALARMS_DEFINITION, HIT_RATE_DEFINITION, chart, section};
+use super::chart;
 use crate::document::{Cell, ChartKind, Column, Measure, Row, Section, Unit};
 use crate::kpi::lanes::availability;
 use crate::kpi::tally::{LaneTally, Tally, Traffic, Volume};
 use crate::period::{DAY_MS, Date, HOUR_MS};
 use crate::stats::Rate;
+use crate::texts::keyword;
 
 /// Days without a container get a row, unless there would be more rows than this.
 const MAX_FILLED_DAYS: u64 = 1000;
@@ -41,16 +43,16 @@ pub(super) fn daily(tally: &Tally) -> Section {
         )
     });
     let columns = [
-        ("containers", "Containers"),
-        ("scanned", "Scanned"),
-        ("examined", "Examined"),
-        ("found", "With a find"),
+        ("containers", detail!("report-containers")),
+        ("scanned", detail!("report-scanned")),
+        ("examined", detail!("report-examined")),
+        ("found", detail!("report-with-a-find")),
     ];
     Section {
-        columns: columns.map(|(id, title)| Column::new(id, title, "")).to_vec(),
+        columns: columns.map(|(id, title)| Column::typed(id, title, None)).to_vec(),
         rows: rows.collect(),
         chart: chart(ChartKind::Lines, &["containers", "scanned", "examined"]),
-        ..section("daily", "By day", "Notified (UTC)", &[])
+        ..Section::typed("daily", detail!("report-by-day"), detail!("report-notified-utc"), [])
     }
 }
 
@@ -68,20 +70,36 @@ pub(super) fn lanes(tally: &Tally) -> Section {
             lane_tally.false_alarms.cell(),
             lane_tally.volume.hit_rate().cell(),
         ];
-        Row::new(id.to_string(), format!("Lane {}", id.0), cells)
+        Row::typed(id.to_string(), detail!("report-lane-number", lane = id.0), cells)
     });
     Section {
         columns: vec![
-            Column::new("containers", "Containers", "Their latest pass was on this lane."),
-            Column::new("availability", "Availability", AVAILABILITY_DEFINITION),
-            Column::new("open_hours", "Hours open", ""),
-            Column::new("busy_hours", "Hours in passes", ""),
-            Column::new("false_alarm_rate", "False alarms", FALSE_ALARMS_DEFINITION),
-            Column::new("hit_rate", "Hit rate", HIT_RATE_DEFINITION),
+            Column::typed(
+                "containers",
+                detail!("report-containers"),
+                detail!("report-lane-containers-definition"),
+            ),
+            Column::typed(
+                "availability",
+                detail!("report-availability"),
+                detail!("report-availability-definition"),
+            ),
+            Column::typed("open_hours", detail!("report-hours-open"), None),
+            Column::typed("busy_hours", detail!("report-hours-in-passes"), None),
+            Column::typed(
+                "false_alarm_rate",
+                detail!("report-false-alarms"),
+                detail!("report-false-alarms-definition"),
+            ),
+            Column::typed(
+                "hit_rate",
+                detail!("report-hit-rate"),
+                detail!("report-hit-rate-definition"),
+            ),
         ],
         rows: rows.collect(),
         chart: chart(ChartKind::Bars, &["availability"]),
-        ..section("lanes", "By lane", "Lane", &[])
+        ..Section::typed("lanes", detail!("report-by-lane"), detail!("report-lane"), [])
     }
 }
 
@@ -95,37 +113,49 @@ pub(super) fn sources(tally: &Tally) -> Section {
             [Cell::Count(total)].into_iter().chain(rates).collect(),
         )
     });
-    let note = "Each share is of the containers that the source notified first, after all amendments. A container \
-                that is declared empty needs no goods.";
+    let note = detail!("report-sources-note");
     Section {
         columns: vec![
-            Column::new("containers", "Containers", ""),
-            Column::new("any", "Any defect", "At least one of the following."),
-            Column::new(
+            Column::typed("containers", detail!("report-containers"), None),
+            Column::typed(
+                "any",
+                detail!("report-any-defect"),
+                detail!("report-kpi-any-defect-definition"),
+            ),
+            Column::typed(
                 "number",
-                "Bad number",
-                "The container number is malformed, or its check digit is wrong or missing.",
+                detail!("report-bad-number"),
+                detail!("report-kpi-bad-number-definition"),
             ),
-            Column::new(
+            Column::typed(
                 "hs_code",
-                "No HS code",
-                "There are no goods, or an item has no code of at least six digits.",
+                detail!("report-no-hs-code"),
+                detail!("report-kpi-no-hs-code-definition"),
             ),
-            Column::new(
+            Column::typed(
                 "origin",
-                "No origin",
-                "There are no goods, or an item has no country of origin.",
+                detail!("report-no-origin"),
+                detail!("report-kpi-no-origin-definition"),
             ),
-            Column::new("mass", "No mass", "No gross mass is declared."),
-            Column::new(
+            Column::typed(
+                "mass",
+                detail!("report-no-mass"),
+                detail!("report-kpi-no-mass-definition"),
+            ),
+            Column::typed(
                 "contradicted",
-                "Contradicted",
-                "A later declaration listed other goods, or came after the call-up.",
+                detail!("report-contradicted"),
+                detail!("report-kpi-contradicted-definition"),
             ),
         ],
         rows: rows.collect(),
         chart: chart(ChartKind::Bars, &["any"]),
-        ..section("sources", "Data quality by source", "Source", &[note])
+        ..Section::typed(
+            "sources",
+            detail!("report-data-quality-by-source"),
+            detail!("report-source"),
+            [note],
+        )
     }
 }
 
@@ -141,71 +171,83 @@ pub(super) fn sensors(tally: &Tally) -> Section {
     });
     Section {
         columns: vec![
-            Column::new(
+            Column::typed(
                 "measurements",
-                "Measurements",
-                "Pieces of evidence used in recommendations.",
+                detail!("report-measurements"),
+                detail!("report-kpi-measurements-definition"),
             ),
-            Column::new(
+            Column::typed(
                 "degraded",
-                "Degraded",
-                "The share of measurements with reduced quality.",
+                detail!("report-degraded"),
+                detail!("report-kpi-degraded-definition"),
             ),
-            Column::new(
+            Column::typed(
                 "shielded",
-                "Could not see",
-                "The share of measurements that were shielded or unusable.",
+                detail!("report-could-not-see"),
+                detail!("report-kpi-could-not-see-definition"),
             ),
         ],
         rows: rows.collect(),
-        ..section("sensors", "Data quality by sensor", "Sensor", &[])
+        ..Section::typed(
+            "sensors",
+            detail!("report-data-quality-by-sensor"),
+            detail!("report-sensor"),
+            [],
+        )
     }
 }
 
 pub(super) fn directions(tally: &Tally) -> Section {
     let rows = tally.directions.iter().map(|(direction, traffic)| {
         let id = direction.map_or("unknown", Direction::as_str);
-        Row::new(id, id.replace('_', " "), traffic_cells(traffic))
+        Row::typed(id, keyword(id.replace('_', " ")), traffic_cells(traffic))
     });
     Section {
         columns: traffic_columns(),
         rows: rows.collect(),
-        ..section("directions", "By direction", "Direction", &[])
+        ..Section::typed(
+            "directions",
+            detail!("report-by-direction"),
+            detail!("report-direction"),
+            [],
+        )
     }
 }
 
 pub(super) fn vessel_calls(tally: &Tally) -> Section {
     let mut calls = Vec::from_iter(&tally.vessel_calls);
     calls.sort_unstable_by_key(|(_, (latest, _))| Reverse(*latest));
-    let mut note =
-        "A container counts for the call that brings it, or else for the one that takes it away. Those without a call are left out."
-            .to_owned();
+    let mut note = detail!("report-vessel-calls-note");
     if calls.len() > MAX_VESSEL_CALL_ROWS {
         let call_count = calls.len();
-        note += &format!(
-            " These are the latest {MAX_VESSEL_CALL_ROWS} of {call_count} calls; choose a shorter period for the others."
+        note = detail!(
+            "report-vessel-calls-truncated-note",
+            note,
+            limit = MAX_VESSEL_CALL_ROWS,
+            total = call_count
         );
     }
     let rows = calls.into_iter().take(MAX_VESSEL_CALL_ROWS);
     Section {
         columns: traffic_columns(),
         rows: Vec::from_iter(rows.map(|(call, (_, traffic))| Row::new(call, call, traffic_cells(traffic)))),
-        ..section("calls", "By vessel call", "Vessel and voyage", &[&note])
+        ..Section::typed(
+            "calls",
+            detail!("report-by-vessel-call"),
+            detail!("report-vessel-and-voyage"),
+            [note],
+        )
     }
 }
 
 fn traffic_columns() -> Vec<Column> {
     vec![
-        Column::new("containers", "Containers", ""),
-        Column::new("scanned", "Scanned", ""),
-        Column::new(
-            "held",
-            "Held",
-            "Under review or held, and not only because of the random draw.",
-        ),
-        Column::new("examined", "Examined", ""),
-        Column::new("found", "With a find", ""),
-        Column::new("released", "Released", ""),
+        Column::typed("containers", detail!("report-containers"), None),
+        Column::typed("scanned", detail!("report-scanned"), None),
+        Column::typed("held", detail!("report-held"), detail!("report-kpi-held-definition")),
+        Column::typed("examined", detail!("report-examined"), None),
+        Column::typed("found", detail!("report-with-a-find"), None),
+        Column::typed("released", detail!("report-released"), None),
     ]
 }
 
