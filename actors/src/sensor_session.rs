@@ -9,6 +9,8 @@ use portcullis_detectors::algorithm::{self, Algorithm, Input};
 use portcullis_detectors::radiography::ImageScoring;
 use portcullis_detectors::{DeclaredContainer, Interpretation, Interpreter, Trajectory};
 use portcullis_domain::codec::to_bytes;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::evidence::{DetectionCapability, Evidence, Modality, ReadingRange, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo, Timestamp};
@@ -255,10 +257,10 @@ impl SensorSession {
         let skipped = sample.0.saturating_sub(self.last_sample.0) > 1;
         self.last_sample = sample;
         if skipped && self.modality == Modality::Radiation {
-            self.mark_degraded(Finding::new(
+            self.mark_degraded(Finding::typed(
                 FindingCode::SampleGap,
                 "sample",
-                format!("samples before {sample} are missing"),
+                detail!("pass-samples-missing", sample = sample.0),
             ));
         }
         let content = &reading.reading.content;
@@ -359,7 +361,13 @@ impl SensorSession {
                 detail: rejection.detail.clone(),
             }),
         }
-        let finding = |code| Finding::new(code, rejection.reason.as_str(), rejection.detail.clone());
+        let finding = |code| {
+            Finding::typed(
+                code,
+                rejection.reason.as_str(),
+                detail!("pass-reading-rejected", cause = rejection.detail),
+            )
+        };
         if rejection.reason == DeviceReason::ClockOff {
             self.add_finding(finding(FindingCode::ClockOff));
         }
@@ -404,13 +412,14 @@ impl SensorSession {
         let Some(first) = refused.filter(|_| self.trajectory.latest().is_none()) else {
             return Vec::new();
         };
-        let device_finding = |code, detail: String| Finding::new(code, self.device.as_str(), detail);
-        let detail = format!(
-            "none of its readings was accepted; one was rejected as {}: {}",
-            first.field, first.detail
+        let device_finding = |code, detail: Detail| Finding::typed(code, self.device.as_str(), detail);
+        let detail = detail!(
+            "pass-all-readings-rejected",
+            reason = first.field,
+            rejection = first.to_detail()
         );
         let clock_finding =
-            find_finding(&[FindingCode::ClockOff]).map(|finding| device_finding(finding.code, finding.detail.clone()));
+            find_finding(&[FindingCode::ClockOff]).map(|finding| device_finding(finding.code, finding.to_detail()));
         let all = [device_finding(FindingCode::ReadingRefused, detail)]
             .into_iter()
             .chain(clock_finding);

@@ -2,6 +2,8 @@
 //! evidence.
 
 use portcullis_domain::air::CarbonDioxideResult;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Value;
 use portcullis_domain::evidence::{DetectionCapability, Score, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::gas::{GASES_MAX, GasReading};
@@ -42,16 +44,16 @@ impl ScoreInterpreter {
                 None if self.gases.len() < GASES_MAX => self.gases.push(*reading),
                 None => {
                     ability = DetectionCapability::Degraded;
-                    let detail = format!("a pass has at most {GASES_MAX} gases; {} is beyond that", reading.gas);
-                    findings.push(Finding::new(FindingCode::ElementUnused, "gases", detail));
+                    let detail = detail!("gas-too-many", limit = GASES_MAX, gas = reading.gas);
+                    findings.push(Finding::typed(FindingCode::ElementUnused, "gases", detail));
                 }
             }
         }
         let carbon_dioxide = CarbonDioxideResult::assess(&self.gases, manifest);
         let score = carbon_dioxide.excess();
         if let Some(excess) = score.filter(|_| carbon_dioxide.suggests_people()) {
-            let detail = format!("at least {:.0} ppm above outdoor air", excess.to_f64());
-            findings.push(Finding::new(FindingCode::CarbonDioxideHigh, "people", detail));
+            let detail = detail!("gas-carbon-dioxide-high", excess_ppm = Value::fixed(excess.to_f64(), 0));
+            findings.push(Finding::typed(FindingCode::CarbonDioxideHigh, "people", detail));
         }
         if carbon_dioxide == CarbonDioxideResult::Explained {
             // The declared goods explain the carbon dioxide, so it cannot show whether people are inside. An earlier

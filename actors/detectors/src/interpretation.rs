@@ -1,7 +1,8 @@
 //! The output of an interpreter, and helpers for converting likelihood ratios into weights.
 
+use portcullis_domain::detail::Value;
 use portcullis_domain::evidence::{DetectionCapability, Weights};
-use portcullis_domain::finding::Finding;
+use portcullis_domain::finding::{DETAIL_MAX, Finding};
 
 /// Maximum absolute weight that any interpreter in this crate gives a threat family, in milli-decibans: a likelihood
 /// ratio of 10,000. The models are simple, so larger values would only reflect model error. The ledger, which records
@@ -40,6 +41,16 @@ pub(crate) fn log_sum_exp(terms: &[f64]) -> f64 {
         return largest;
     }
     largest + terms.iter().map(|term| (term - largest).exp()).sum::<f64>().ln()
+}
+
+/// Lists as many names as a finding's text can show, so that a long list does not exceed the size limit of its facts.
+pub(crate) fn leading_names(names: impl IntoIterator<Item = impl ToString>) -> Value {
+    let mut len = 0;
+    Value::names(names.into_iter().map(|name| name.to_string()).take_while(|name| {
+        let is_shown = len < DETAIL_MAX + ", ".len();
+        len += name.len() + ", ".len();
+        is_shown
+    }))
 }
 
 #[cfg(test)]

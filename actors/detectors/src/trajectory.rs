@@ -1,6 +1,8 @@
 //! Records how a detector's evidence develops while a container passes it. Changes in the weights or the data quality
 //! become steps, and the findings of all samples are collected.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Value, legacy};
 use portcullis_domain::evidence::{
     DetectionCapability, EVIDENCE_FINDINGS_MAX, STEPS_MAX, SampleFinding, Step, Weights,
 };
@@ -44,14 +46,18 @@ impl Trajectory {
     /// Returns the finding for an image file with a defect that could hide a threat. Once the finding is recorded, all
     /// later steps are inconclusive (`Shielded`), and their negative weights are replaced by zero.
     pub fn unusable_image(detail: String) -> Finding {
-        Finding::new(FindingCode::ImageUnusable, IMAGE_FILE, detail)
+        Finding::typed(
+            FindingCode::ImageUnusable,
+            IMAGE_FILE,
+            detail!("image-file-defective", cause = Value::Text(detail.into())),
+        )
     }
 
     /// Records a finding first observed at `sample`, deduplicated by code and field. If the size limits leave no room,
     /// the least important findings are evicted, newest first. For example, an alarm evicts data quality notes. The new
     /// finding is dropped if there is nothing less important to evict.
     pub fn add_finding(&mut self, sample: SampleNo, finding: Finding) {
-        self.is_unusable |= finding.code == FindingCode::ImageUnusable && finding.field == IMAGE_FILE;
+        self.is_unusable |= finding.marks_defective_image();
         let is_duplicate =
             |existing: &SampleFinding| existing.finding.code == finding.code && existing.finding.field == finding.field;
         if self.findings.iter().any(is_duplicate) {
@@ -122,9 +128,10 @@ impl Trajectory {
     }
 }
 
-/// Returns a finding's encoded size: its two strings plus the sample number, code and two length prefixes.
+/// Returns a finding's encoded size as text: its two strings plus the sample number, code and two length prefixes. The
+/// ledger stores findings as text if their typed form does not fit in a log entry.
 fn encoded_len(finding: &Finding) -> usize {
-    finding.field.len() + finding.detail.len() + 13
+    finding.field.len() + legacy::downgraded(finding).detail.len() + 13
 }
 
 fn importance(finding: &Finding) -> u8 {

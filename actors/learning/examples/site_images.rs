@@ -19,6 +19,7 @@ use image::{GrayImage, Luma};
 use portcullis_detectors::Interpretation;
 use portcullis_detectors::radiography::{Bounds, ImageScoring, RadiographyInterpreter, declared_heading};
 use portcullis_domain::evidence::{Modality, ThreatFamily};
+use portcullis_domain::explanation::ImageRegion;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{ImageStrip, ReadingContent, TRANSMISSION_FULL};
@@ -289,13 +290,8 @@ fn first_anomaly_bounds(result: &Interpretation) -> Option<Bounds> {
         .findings
         .iter()
         .find(|finding| finding.code == FindingCode::DensityAnomaly)?;
-    let numbers = mark
-        .detail
-        .split_once("(pixels ")?
-        .1
-        .split(|c: char| !c.is_ascii_digit());
-    let numbers: Vec<u32> = numbers.filter_map(|number| number.parse().ok()).collect();
-    numbers.try_into().ok()
+    let [left, top, width, height] = ImageRegion::from_finding(mark)?.pixels?;
+    Some([left, top, left + width, top + height])
 }
 
 fn overlap(a: Bounds, b: Bounds) -> bool {

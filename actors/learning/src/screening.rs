@@ -5,7 +5,7 @@ use portcullis_detectors::radiography::RadiographyInterpreter;
 use portcullis_detectors::{DeclaredContainer, LearnedModels, Trajectory, manifest};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{DetectionCapability, Evidence, Modality};
-use portcullis_domain::finding::FindingCode;
+use portcullis_domain::finding::Finding;
 use portcullis_domain::fusion::{FusionCase, FusionRule, Verdict};
 use portcullis_domain::id::{SampleNo, Timestamp};
 use portcullis_domain::manifest::Manifest;
@@ -104,7 +104,7 @@ pub(crate) fn shows_two_containers(evidence: &[Evidence]) -> bool {
         .iter()
         .flat_map(|item| &item.findings)
         .map(|recorded| &recorded.finding);
-    findings.any(|item| item.code == FindingCode::ContainerLocated && item.detail.starts_with("two containers"))
+    findings.any(Finding::shows_two_containers)
 }
 
 /// Returns separate image evidence for each container, if `evidence` shows two.

@@ -4,6 +4,7 @@
 use portcullis_detectors::DeclaredContainer;
 use portcullis_detectors::weighbridge::GROSS_MAX_KG;
 use portcullis_documents::tare;
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -152,16 +153,13 @@ impl Masses {
         }
         for item in findings.iter_mut().filter(|_| is_weighed_together) {
             let detail = match item.finding.code {
-                FindingCode::MassUnknown => format!(
-                    "{} containers were weighed together, and their declared total is unknown",
-                    subject.containers
-                ),
+                FindingCode::MassUnknown => detail!("weighing-shared-total-unknown", containers = subject.containers),
                 FindingCode::MassOverDeclared | FindingCode::MassUnderDeclared => {
-                    format!("both containers together: {}", item.finding.detail)
+                    detail!("weighing-shared", comparison = item.finding.to_detail())
                 }
                 _ => continue,
             };
-            item.finding = Finding::new(item.finding.code, "gross_mass_g", detail);
+            item.finding = Finding::typed(item.finding.code, "gross_mass_g", detail);
         }
         Some(measured)
     }

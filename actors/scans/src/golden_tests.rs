@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use portcullis_detectors::radiography::{ImageModel, ImageScoring, RadiographyInterpreter};
 use portcullis_domain::codec::from_bytes;
+use portcullis_domain::detail::legacy;
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{EnergyImage, ImageStrip, TRANSMISSION_FULL};
@@ -54,7 +55,12 @@ fn digest_of_results(files: impl IntoIterator<Item = PathBuf>) -> String {
             interpreter.interpret(manifest),
         );
         let by_model = interpreter.with_scoring(learned.clone()).interpret(manifest);
-        format!("{outline:?} {mass:.6?} {candidates:?} {by_rules:?} {by_model:?}")
+        // The digests cover the findings in the form that 0.5.0 had.
+        let [by_rules, by_model] = [by_rules, by_model].map(|mut result| {
+            legacy::downgrade(&mut result.findings);
+            format!("{result:?}").replace(", facts: None", "")
+        });
+        format!("{outline:?} {mass:.6?} {candidates:?} {by_rules} {by_model}")
     });
     Digest::of(String::from_iter(results).as_bytes()).to_string()
 }

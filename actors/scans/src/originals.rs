@@ -7,6 +7,8 @@ mod views;
 use portcullis_detectors::n42::SampleClass;
 use portcullis_detectors::radiography::SizeType;
 use portcullis_detectors::{DeclaredContainer, Trajectory, n42};
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, legacy};
 use portcullis_domain::evidence::{DetectionCapability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{FusionCase, FusionRule};
@@ -150,7 +152,8 @@ impl Originals {
                 failure = failure.or_else(|| self.findings.last().cloned());
             }
         }
-        let Some(Finding { field, detail, .. }) = failure else {
+        // The text becomes part of a reading, whose bytes are hashed.
+        let Some(Finding { field, detail, .. }) = failure.as_ref().map(legacy::downgraded) else {
             return;
         };
         for (image, file) in self
@@ -167,9 +170,10 @@ impl Originals {
 
     fn ok_or_add_finding<T>(&mut self, position: usize, result: Result<T, impl ToString>) -> Option<T> {
         let field = format!("file {}", position + 1);
-        let add_finding = |detail: String| {
+        let add_finding = |cause: String| {
+            let detail = detail!("scan-file-defective", cause, file = position + 1);
             self.findings
-                .push(Finding::new(FindingCode::ScanUnreadable, field, detail))
+                .push(Finding::typed(FindingCode::ScanUnreadable, field, detail))
         };
         result.map_err(|error| error.to_string()).map_err(add_finding).ok()
     }
@@ -383,7 +387,7 @@ impl Originals {
                 .steps
                 .iter_mut()
                 .for_each(|step| step.ability = DetectionCapability::Shielded);
-            let detail = format!("its {} containers could not be told apart", subject.containers);
+            let detail = detail!("image-shared-inseparable", containers = subject.containers);
             let evidence = with_shared_image_finding(evidence, detail);
             return Some((SensorResult { evidence, readings }, recipe));
         };
@@ -391,7 +395,11 @@ impl Originals {
             let is_right = (self.setup.order == Order::LeftToRight) == (subject.position == 1);
             recipe.columns = parts[usize::from(is_right)].clone();
             let readings = recipe.readings(all_strips);
-            let detail = format!("this container is the {} one", if is_right { "right" } else { "left" });
+            let detail = if is_right {
+                detail!("image-shared-right")
+            } else {
+                detail!("image-shared-left")
+            };
             let evidence = with_shared_image_finding(interpret(&readings, subject.declared)?, detail);
             return Some((SensorResult { evidence, readings }, recipe));
         }
@@ -410,7 +418,7 @@ impl Originals {
         };
         let orders = 0..if subject.neighbour.is_some() { 2 } else { 1 };
         let evidence = orders.filter_map(worse_part).min_by_key(severity)?;
-        let detail = "their order is unknown, so the more suspicious part counts for both".to_owned();
+        let detail = detail!("image-shared-order-unknown");
         let (evidence, readings) = (with_shared_image_finding(evidence, detail), recipe.readings(all_strips));
         Some((SensorResult { evidence, readings }, recipe))
     }
@@ -438,8 +446,8 @@ fn read_energies(
     Ok((high, Some(low)))
 }
 
-fn with_shared_image_finding(mut evidence: Evidence, detail: String) -> Evidence {
-    let finding = Finding::new(FindingCode::SharedImage, "image", detail);
+fn with_shared_image_finding(mut evidence: Evidence, detail: Detail) -> Evidence {
+    let finding = Finding::typed(FindingCode::SharedImage, "image", detail);
     if evidence.findings.len() < EVIDENCE_FINDINGS_MAX {
         let sample = SampleNo(0);
         evidence.findings.insert(0, SampleFinding { sample, finding });

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use portcullis_detectors::{DeclaredContainer, algorithm};
 use portcullis_domain::command::{AbortCause, ActorBody};
+use portcullis_domain::detail;
 use portcullis_domain::evidence::{Evidence, Modality};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo};
@@ -91,8 +92,8 @@ impl LaneActor {
             .filter(|device| matches!(device.kind, DeviceKind::Sensor(_)) && !sessions.contains_key(&device.id));
         let findings = absent
             .map(|device| {
-                let detail = format!("{} was not attached when the pass began", device.id);
-                Finding::new(FindingCode::DeviceLost, device.id.as_str(), detail)
+                let detail = detail!("pass-device-absent", device = device.id);
+                Finding::typed(FindingCode::DeviceLost, device.id.as_str(), detail)
             })
             .collect();
         debug!(inspection = %case.no, pass = pass_no.0, sensors = sessions.len(), "pass started");

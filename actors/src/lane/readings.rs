@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use portcullis_detectors::DeclaredContainer;
+use portcullis_domain::detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{DeviceId, InspectionNo, PassNo, SampleNo};
 use portcullis_domain::ledger::DeviceMark;
@@ -59,12 +60,12 @@ impl LaneActor {
         };
         time_bounds.check(&reading.reading)?;
         if let (Some(last), Some(session)) = (sequence_before_gap, self.active_session(id)) {
-            let detail = format!("sequence numbers {} to {} are missing", last + 1, header.sequence - 1);
+            let detail = detail!("pass-readings-missing", first = last + 1, last = header.sequence - 1);
             // `mutant!(name, bug, normal)` evaluates to `normal`. Only mutation tests run the deliberate `bug`.
             portcullis_domain::mutant!(
                 GapsOverlooked,
                 (),
-                session.mark_degraded(Finding::new(FindingCode::ReadingGap, "sequence", detail)),
+                session.mark_degraded(Finding::typed(FindingCode::ReadingGap, "sequence", detail)),
             );
         }
         if reading.reading.content.precedes_pass() {

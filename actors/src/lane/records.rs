@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_domain::command::ActorBody;
+use portcullis_domain::detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::ledger::{Ledger, RecordTask};
@@ -104,10 +105,10 @@ impl LaneActor {
 
 /// Marks a scan as unreadable and pairs it with an empty analysis. The scanner's own alarms still apply.
 fn mark_unreadable(ledger: &Ledger, mut task: RecordTask) -> (Scan, Analysis) {
-    let detail = "its files could not be interpreted; see the log of the node that runs its lane";
+    let detail = detail!("scan-lane-interpretation-failed");
     task.scan
         .findings
-        .push(Finding::new(FindingCode::ScanUnreadable, "files", detail));
+        .push(Finding::typed(FindingCode::ScanUnreadable, "files", detail));
     let manifest = ledger
         .inspection(task.inspection)
         .map_or(Digest([0; 32]), |case| case.manifest_digest());

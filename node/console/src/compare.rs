@@ -12,7 +12,7 @@ use crate::controls::{READ_AFTER_WRITE, url_with_query};
 use crate::formatting::{container_number, hex, modality_label, threat_family_label, time};
 use crate::frame::{Frame, View, bare_page, refusal_page};
 use crate::language::say;
-use crate::viewer::image_pane::finding_detail;
+use crate::viewer::location::container_outline;
 use crate::viewer::tools::Viewer;
 use crate::viewer::{self, images};
 use crate::{decision, inspection, station, verdict};
@@ -171,7 +171,7 @@ pub(crate) async fn candidate_thumbnails(api: ApiClient, frame: Frame, Path(insp
         ul.thumbnails {
             @if candidates.is_empty() { li.m { (say!("compare-none")) } }
             @for Candidate { case, image, reason } in &candidates {
-                @let pane_url = url_with_query("/image/pane", &[("digest", &hex(&image.digest)), ("located", finding_detail(image, "CONTAINER_LOCATED"))]);
+                @let pane_url = url_with_query("/image/pane", &[("digest", &hex(&image.digest)), ("located", &container_outline(image))]);
                 li {
                     a href=(images::digest_url(image)) data-film=(pane_url) {
                         img src=(format!("{}&thumbnail=1", images::digest_url(image))) loading="lazy" alt="";

@@ -8,7 +8,8 @@ use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::formatting::{container_number, format_number, full_timestamp, hex, modality_label};
 use crate::language::say;
-use crate::viewer::image_pane::{ViewerImage, finding_detail};
+use crate::viewer::image_pane::ViewerImage;
+use crate::viewer::location::shared_image_message;
 use crate::viewer::tools::error_placeholder;
 use crate::viewer::{self, MarkedScan, images};
 use crate::{declaration, notes, verdict};
@@ -67,12 +68,11 @@ pub(crate) async fn load_viewer_images(
 
 /// For an image of two containers, returns a hint about which one belongs to this case.
 fn shared_image_hint(evidence: &pb::Evidence) -> Option<String> {
-    match finding_detail(evidence, "SHARED_IMAGE") {
-        "" => None,
-        text if text.contains("the left one") => Some(say!("station-left")),
-        text if text.contains("the right one") => Some(say!("station-right")),
-        _ => Some(say!("station-either")),
-    }
+    Some(match shared_image_message(evidence)? {
+        "image-shared-left" => say!("station-left"),
+        "image-shared-right" => say!("station-right"),
+        _ => say!("station-either"),
+    })
 }
 
 /// Renders a checkbox that applies the verdict to both containers in an image. It is offered if it is unknown which

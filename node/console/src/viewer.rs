@@ -3,6 +3,7 @@
 
 pub(crate) mod image_pane;
 pub(crate) mod images;
+pub(crate) mod location;
 pub(crate) mod manual_marks;
 pub(crate) mod tools;
 
@@ -10,7 +11,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
-use self::image_pane::{ViewerImage, finding_detail, outline};
+use self::image_pane::{ViewerImage, outline};
 pub(crate) use self::images::image;
 use self::manual_marks::ManualMark;
 pub(crate) use self::manual_marks::officer_marks;
@@ -391,7 +392,7 @@ pub(crate) fn viewer_image_with_marks(
     notes: &[pb::CaseNote],
     url: String,
 ) -> ViewerImage {
-    let unmarked = ViewerImage::new(picture, finding_detail(scan.evidence, "CONTAINER_LOCATED"), url);
+    let unmarked = ViewerImage::new(picture, &location::container_outline(scan.evidence), url);
     let marks = html! {
         // The first mark is drawn last, over the others.
         @for mark in scan.marks.iter().rev() {

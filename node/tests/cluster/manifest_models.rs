@@ -122,7 +122,7 @@ async fn trained_model_scores_manifests_on_every_node_and_survives_a_crash() {
     // The weight of evidence for narcotics, in milli-decibans.
     let weight = model_evidence.total.unwrap().weights.unwrap().narcotics;
     let expected = format!(
-        "goods item 1: {}{}.{:03} dB by simulated trade = ",
+        "goods item 1: {}{}.{:03} dB (simulated model) = ",
         if weight < 0 { '-' } else { '+' },
         weight.abs() / 1000,
         weight.abs() % 1000

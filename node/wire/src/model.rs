@@ -4,15 +4,16 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::evidence::ThreatFamily;
-use portcullis_domain::finding::FindingCode;
+use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::model::{Model, SIMULATED_MODEL_MARKER};
+use portcullis_domain::model::Model;
 use portcullis_domain::policy::Policy;
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::encode_digest;
 use crate::context::decode_context;
+use crate::detail::decode_detail;
 use crate::invalid::{self, InvalidField};
 use crate::vocabulary::encode_family;
 
@@ -67,14 +68,14 @@ pub fn modalities_with_simulated_models(
     let mut manifest_models = policy.into_iter().flat_map(|policy| &policy.manifest_models);
     let policy_uses_simulated_model = manifest_models.any(|item| simulated.contains(&item.model));
     let is_simulated = |item: &&pb::Evidence| match item.modality() {
-        // Findings from 0.5.0 lack the `SIMULATED_MODEL_MARKER` marker, so also check the policy.
+        // Findings from 0.5.0 do not say whether the model is simulated, so also check the policy.
         pb::Modality::Manifest => item
             .findings
             .iter()
             .filter_map(|noted| noted.finding.as_ref())
             .any(|finding| {
                 finding.code == FindingCode::DeclarationWeighed.as_str()
-                    && (policy_uses_simulated_model || finding.detail.contains(SIMULATED_MODEL_MARKER))
+                    && (policy_uses_simulated_model || is_from_simulated_model(finding))
             }),
         // `interpreter` names the algorithm that scored the image. The part after the colon is the start of the model's
         // digest.
@@ -89,8 +90,15 @@ pub fn modalities_with_simulated_models(
     ))
 }
 
+fn is_from_simulated_model(score: &pb::Finding) -> bool {
+    let mut finding = Finding::new(FindingCode::DeclarationWeighed, &score.field, &score.detail);
+    finding.facts = score.facts.clone().and_then(decode_detail);
+    finding.is_from_simulated_model()
+}
+
 #[cfg(test)]
 mod tests {
+    use portcullis_domain::detail;
     use portcullis_domain::policy::ManifestModel;
     use portcullis_driver::{LedgerDriver, Version};
 
@@ -103,6 +111,19 @@ mod tests {
             context: Some(encode_context(&samples::context())),
             model: model.to_vec().into(),
         }
+    }
+
+    #[test]
+    fn recognises_a_simulated_model_by_facts_or_old_text() {
+        let typed = Finding::typed(
+            FindingCode::DeclarationWeighed,
+            "narcotics",
+            detail!("score-model-simulated"),
+        );
+        for finding in [detail::legacy::downgraded(&typed), typed] {
+            assert!(is_from_simulated_model(&crate::vocabulary::encode_finding(&finding)));
+        }
+        assert!(!is_from_simulated_model(&pb::Finding::default()));
     }
 
     #[test]

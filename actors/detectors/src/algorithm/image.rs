@@ -1,5 +1,7 @@
 //! Assembles the strips of a pass into one row-major image.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{EnergyImage, ImageStrip, TRANSMISSION_FULL};
 
@@ -84,7 +86,7 @@ impl Image {
 
     /// Describes a rectangle's size and position in the format shared by all image findings. Distances are measured
     /// from the image's edges if no container was located.
-    pub(super) fn describe_region(&self, [column, row, width, height]: [u32; 4]) -> String {
+    pub(super) fn describe_region(&self, [column, row, width, height]: [u32; 4]) -> Detail {
         let (right, bottom) = (column.saturating_add(width), row.saturating_add(height));
         let enclosing = self
             .containers
@@ -97,16 +99,17 @@ impl Image {
             false => (left + length).saturating_sub(right),
         };
         let metres = |pixels: u32, axis: usize| f64::from(pixels) * f64::from(self.pitch_um[axis]) / 1e6;
-        let row_label = match self.view {
-            View::Side => "below the roof",
-            View::Above => "from the left wall",
-        };
-        format!(
-            "{:.2} x {:.2} m at {:.2} m from the front, {:.2} m {row_label} (pixels {column},{row} to {right},{bottom})",
-            metres(width, 0),
-            metres(height, 1),
-            metres(from_front, 0),
-            metres(row.saturating_sub(roof), 1),
+        detail!(
+            "image-region",
+            width_m = Value::fixed(metres(width, 0), 2),
+            height_m = Value::fixed(metres(height, 1), 2),
+            from_front_m = Value::fixed(metres(from_front, 0), 2),
+            offset_m = Value::fixed(metres(row.saturating_sub(roof), 1), 2),
+            origin = self.view.row_origin(),
+            left_px = column,
+            top_px = row,
+            right_px = right,
+            bottom_px = bottom
         )
     }
 }

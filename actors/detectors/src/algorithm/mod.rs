@@ -11,6 +11,8 @@ mod tests;
 use std::fmt;
 use std::str::FromStr;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::evidence::{
     DetectionCapability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding, Score, Step, Weights,
 };
@@ -164,8 +166,10 @@ impl Algorithm {
             Ok((score, findings)) => (Some(score), sensor_ability, findings),
             Err(Failure { cause, detail }) => {
                 // Strip control characters: the text comes from another process and ends up in logs and terminals.
-                let detail = format!("{}: {detail}", self.model).replace(char::is_control, " ");
-                let failed = Finding::new(FindingCode::AlgorithmFailed, cause.as_str(), detail);
+                let [model, cause_text] =
+                    [self.model.to_string(), detail].map(|text| text.replace(char::is_control, " "));
+                let detail = detail!("algorithm-failed", model, cause = cause_text);
+                let failed = Finding::typed(FindingCode::AlgorithmFailed, cause.as_str(), detail);
                 (None, DetectionCapability::Shielded, vec![failed])
             }
         };
@@ -191,21 +195,24 @@ impl Algorithm {
 
     fn findings(&self, score: Score, input: &Input, regions: &[Region]) -> Vec<Finding> {
         let model = self.model.to_string();
-        let mut findings = vec![Finding::new(
+        let mut findings = vec![Finding::typed(
             FindingCode::AlgorithmScored,
             &model,
-            format!("score {score}"),
+            detail!("algorithm-score", score = Value::number(score)),
         )];
         if let Input::Image(image) = input {
             for (rank, region) in (1..=REGIONS_MAX).zip(regions) {
-                let score =
-                    Score::from_f64(region.score).map_or_else(|_| "beyond 1e9".to_owned(), |value| value.to_string());
-                let detail = format!(
-                    "marked by {}: score {score}, {}",
-                    self.model.name,
-                    image.describe_region(region.bounds)
+                let score = Score::from_f64(region.score).map_or_else(
+                    |_| Value::Detail(detail!("algorithm-score-out-of-range")),
+                    Value::number,
                 );
-                findings.push(Finding::new(
+                let detail = detail!(
+                    "algorithm-mark",
+                    model = self.model.name,
+                    score,
+                    region = image.describe_region(region.bounds)
+                );
+                findings.push(Finding::typed(
                     FindingCode::AlgorithmRegion,
                     format!("region {rank}"),
                     detail,

@@ -2,6 +2,8 @@
 //! field and the common mode (the signal that all sensors share). The removed components span the nuisance subspace,
 //! which dipole fits ignore.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::reading::{MAGNETIC_SENSORS_MAX, MAGNETIC_VALUES_MAX, MagneticProfile};
 
 use super::drift::DriftFilter;
@@ -62,10 +64,10 @@ impl Gradient {
     ///
     /// # Errors
     /// Returns the name of the invalid field and the reason.
-    pub(super) fn new(profile: &MagneticProfile) -> Result<Self, (&'static str, String)> {
+    pub(super) fn new(profile: &MagneticProfile) -> Result<Self, (&'static str, Detail)> {
         let metres = |mm: i32| f64::from(mm) / 1_000.0;
         if !(1_000..=20_000).contains(&profile.box_length_mm) {
-            let reason = format!("{} mm is not a plausible container length", profile.box_length_mm);
+            let reason = detail!("magnetic-length-implausible", length_mm = profile.box_length_mm);
             return Err(("box_length_mm", reason));
         }
         let earth_field_pt = profile
@@ -78,7 +80,10 @@ impl Gradient {
         if !(15e6..=80e6).contains(&earth_field_pt) {
             return Err((
                 "earth_pt",
-                format!("{earth_field_pt:.0} pT is implausible for the Earth's field"),
+                detail!(
+                    "magnetic-earth-field-implausible",
+                    field_pt = Value::fixed(earth_field_pt, 0)
+                ),
             ));
         }
         let samples = profile.positions_mm.len();
@@ -87,13 +92,16 @@ impl Gradient {
             || sensor_count > MAGNETIC_SENSORS_MAX
             || sensor_count.saturating_mul(samples) > MAGNETIC_VALUES_MAX
         {
-            return Err(("sensors", format!("{sensor_count} sensors with {samples} samples")));
+            return Err((
+                "sensors",
+                detail!("magnetic-size-unsupported", sensors = sensor_count, samples),
+            ));
         }
         if profile.sensors.iter().any(|sensor| sensor.field_pt.len() != samples) {
-            return Err(("sensors", "not every sensor has a value at each position".to_owned()));
+            return Err(("sensors", detail!("magnetic-values-missing")));
         }
         if !profile.positions_mm.is_sorted() {
-            return Err(("positions_mm", "the positions are not in ascending order".to_owned()));
+            return Err(("positions_mm", detail!("magnetic-positions-unsorted")));
         }
         let length = f64::from(profile.box_length_mm) / 1_000.0;
         let (min_x, max_x) = profile
@@ -107,10 +115,7 @@ impl Gradient {
             .filter(|index| is_in_range(metres(profile.positions_mm[*index])))
             .collect();
         if used.len() < SAMPLES_MIN {
-            let reason = format!(
-                "{} samples beside the container; at least {SAMPLES_MIN} are needed",
-                used.len()
-            );
+            let reason = detail!("magnetic-samples-too-few", samples = used.len(), min = SAMPLES_MIN);
             return Err(("positions_mm", reason));
         }
         // Even next to a tractor the field stays below a millitesla, and these sensors do not work above that.
@@ -120,7 +125,7 @@ impl Gradient {
             .iter()
             .any(|sensor| sensor.field_pt.iter().any(is_implausible))
         {
-            return Err(("field_pt", "a value is not between 0 and 1 mT".to_owned()));
+            return Err(("field_pt", detail!("magnetic-value-out-of-range")));
         }
         let decimation = (used.len() * sensor_count).div_ceil(TARGET_VALUES).max(1);
         let groups: Vec<&[usize]> = used.chunks(decimation).collect();

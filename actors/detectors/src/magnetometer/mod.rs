@@ -29,6 +29,8 @@ mod refine;
 mod solve;
 mod vehicle;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
@@ -74,31 +76,31 @@ const UNDECLARED_UNDETECTABLE_FRACTION: f64 = 0.6;
 
 /// Scores a magnetic profile against the declared goods.
 pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretation {
-    let inconclusive = |code, field: &str, reason: String| Interpretation {
+    let inconclusive = |code, field: &str, reason: Detail| Interpretation {
         weights: Weights::ZERO,
         ability: DetectionCapability::Shielded,
-        findings: vec![Finding::new(code, field, reason)],
+        findings: vec![Finding::typed(code, field, reason)],
     };
     let preprocessed = match Gradient::new(profile) {
         Ok(preprocessed) => preprocessed,
         Err((field, reason)) => return inconclusive(FindingCode::MagneticUnusable, field, reason),
     };
     if preprocessed.coverage < MIN_USABLE_COVERAGE {
-        let reason = format!(
-            "{:.0} % of the container passed the sensors",
-            100.0 * preprocessed.coverage
+        let reason = detail!(
+            "magnetic-coverage-low",
+            percent = Value::fixed(100.0 * preprocessed.coverage, 0)
         );
         return inconclusive(FindingCode::MagneticIncomplete, "positions_mm", reason);
     }
     let mut findings = Vec::new();
     let mut ability = DetectionCapability::Clear;
     if preprocessed.coverage < MIN_CLEAR_COVERAGE || preprocessed.sensors.len() < 2 {
-        let detail = format!(
-            "{:.0} % of the container passed {} sensors",
-            100.0 * preprocessed.coverage,
-            preprocessed.sensors.len()
+        let detail = detail!(
+            "magnetic-coverage-partial",
+            percent = Value::fixed(100.0 * preprocessed.coverage, 0),
+            sensors = preprocessed.sensors.len()
         );
-        findings.push(Finding::new(FindingCode::MagneticIncomplete, "sensors", detail));
+        findings.push(Finding::typed(FindingCode::MagneticIncomplete, "sensors", detail));
         ability = DetectionCapability::Degraded;
     }
     let candidates = dipole::candidates(&preprocessed);
@@ -119,20 +121,18 @@ pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretati
             continue;
         }
         let detail = if limit.is_finite() {
-            format!(
-                "in {} % of the container, a dipole of {limit:.0} A m2 does not exceed the noise",
-                100 - 10 * tenths
+            detail!(
+                "magnetic-noise-high",
+                percent = 100 - 10 * tenths,
+                moment_a_m2 = Value::fixed(limit, 0)
             )
         } else {
-            format!(
-                "in {} % of the container, the vehicle masks any signal",
-                100 - 10 * tenths
-            )
+            detail!("magnetic-masked-by-vehicle", percent = 100 - 10 * tenths)
         };
         if tenths == 5 {
             return inconclusive(FindingCode::MagneticBlind, "sensors", detail);
         }
-        findings.push(Finding::new(FindingCode::MagneticBlind, "sensors", detail));
+        findings.push(Finding::typed(FindingCode::MagneticBlind, "sensors", detail));
         ability = DetectionCapability::Degraded;
     }
     let expected_iron = goods::expected_iron(manifest);
@@ -147,14 +147,21 @@ pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretati
         .filter(|dipole| !dipole.is_single_sensor && dipole.magnitude() >= MIN_REPORTED_MOMENT);
     for (number, dipole) in reported.enumerate() {
         let [from_front, across, height] = dipole.position;
-        let side = if across < 0.0 { "right" } else { "left" };
-        let detail = format!(
-            "{:.1} A m2, {from_front:.1} m from the front, {:.1} m {side} of centre, {height:.1} m up, power {:.0}",
-            dipole.magnitude(),
-            across.abs(),
-            dipole.power
+        let side = if across < 0.0 {
+            detail!("magnetic-side-right")
+        } else {
+            detail!("magnetic-side-left")
+        };
+        let detail = detail!(
+            "magnetic-dipole",
+            moment_a_m2 = Value::fixed(dipole.magnitude(), 1),
+            from_front_m = Value::fixed(from_front, 1),
+            from_centre_m = Value::fixed(across.abs(), 1),
+            side,
+            height_m = Value::fixed(height, 1),
+            power = Value::fixed(dipole.power, 0)
         );
-        findings.push(Finding::new(code, format!("dipole {}", number + 1), detail));
+        findings.push(Finding::typed(code, format!("dipole {}", number + 1), detail));
     }
     Interpretation {
         weights: threat_weights(expected_iron, &log_ratios_by_scale(&fits, misfit)),

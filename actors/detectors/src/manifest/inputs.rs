@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value, legacy};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 
@@ -38,7 +40,7 @@ pub(super) struct InputFilter<'a> {
     manifest: &'a Manifest,
     exchange: CurrencyExchange<'a>,
     /// Maps each remark (finding code, input and detail text) to the sequence numbers of the goods items it applies to.
-    remarks: BTreeMap<(FindingCode, Input, String), BTreeSet<u32>>,
+    remarks: BTreeMap<(FindingCode, Input, Detail), BTreeSet<u32>>,
 }
 
 impl<'a> InputFilter<'a> {
@@ -61,7 +63,7 @@ impl<'a> InputFilter<'a> {
             && !model.training_data_covers(Input::Code, &item)
             && !model.handles_unseen_commodity_codes()
         {
-            let reason = "these goods are not in the training data, so rules were used instead of the model";
+            let reason = detail!("model-input-goods-unseen");
             self.add_remark(FindingCode::InputNotWeighed, Input::Code, goods, reason);
             return None;
         }
@@ -81,14 +83,19 @@ impl<'a> InputFilter<'a> {
         let declared = goods.amount.as_ref().filter(|_| item.price > 0);
         let declared = declared.map(|amount| amount.currency.as_str());
         let reason = match (declared, model.currency().or(self.exchange.base_currency())) {
-            (None, _) => "not stated".to_owned(),
-            (Some(_), None) => "the model records no currency, and the policy has no exchange rates".to_owned(),
+            (None, _) => detail!("model-input-not-stated"),
+            (Some(_), None) => detail!("model-input-currency-unknown"),
             (Some(from), Some(to)) if from == to => return,
             (Some(from), Some(to)) => match self.exchange.rate(from, to) {
-                None => format!("the policy has no valid exchange rate from {from} to {to}"),
+                None => detail!("model-input-exchange-rate-missing", from, to),
                 Some(rate) => {
                     item.price = rate.convert(item.price);
-                    let detail = format!("converted at 1 {from} = {:.6} {to}", rate.to_f64());
+                    let detail = detail!(
+                        "model-input-price-converted",
+                        from,
+                        rate = Value::fixed(rate.to_f64(), 6),
+                        to
+                    );
                     return self.add_remark(FindingCode::CurrencyConverted, Input::Price, goods, detail);
                 }
             },
@@ -97,20 +104,23 @@ impl<'a> InputFilter<'a> {
         self.add_remark(FindingCode::PriceNotWeighed, Input::Price, goods, reason);
     }
 
-    fn add_remark(&mut self, code: FindingCode, input: Input, goods: &GoodsItem, detail: impl Into<String>) {
-        let items = self.remarks.entry((code, input, detail.into())).or_default();
+    fn add_remark(&mut self, code: FindingCode, input: Input, goods: &GoodsItem, detail: Detail) {
+        let items = self.remarks.entry((code, input, detail)).or_default();
         items.insert(goods.sequence);
     }
 
     /// Returns one finding per distinct remark, merged across items and models.
     pub(super) fn findings(self) -> impl Iterator<Item = Finding> {
-        let findings = self.remarks.into_iter().filter_map(|((code, input, detail), items)| {
+        let mut remarks = Vec::from_iter(self.remarks);
+        // The order decides which findings are kept, so it is the same in every release.
+        remarks.sort_by_cached_key(|((code, input, detail), _)| (*code, *input, legacy::text(detail)));
+        let findings = remarks.into_iter().filter_map(|((code, input, detail), items)| {
             let first = items.first()?;
             let detail = match items.len() - 1 {
-                0 => format!("goods item {first}: {detail}"),
-                more => format!("goods item {first} and {more} more: {detail}"),
+                0 => detail!("model-input-of-item", item = first, remark = detail),
+                more => detail!("model-input-of-items", item = first, more, remark = detail),
             };
-            Some(Finding::new(code, input.name(), detail))
+            Some(Finding::typed(code, input.name(), detail))
         });
         findings.take(FINDINGS_MAX)
     }
@@ -118,12 +128,12 @@ impl<'a> InputFilter<'a> {
 
 /// Returns the reason to exclude `input`, if any. Earlier inputs in [`Input::ALL`] must already have been filtered. A
 /// missing price is reported separately.
-fn exclusion_reason(model: &RiskModel, input: Input, item: &DeclaredItem) -> Option<&'static str> {
+fn exclusion_reason(model: &RiskModel, input: Input, item: &DeclaredItem) -> Option<Detail> {
     let lacks = |needed: Input| model.uses_input(needed) && needed.is_missing(item);
     match input {
-        _ if input.is_missing(item) => (input != Input::Price).then_some("not stated"),
-        Input::Mass | Input::Price if lacks(Input::Code) => Some("it cannot be scored without a known commodity code"),
-        Input::Price if lacks(Input::Mass) => Some("it cannot be scored without a usable mass"),
-        _ => (!model.training_data_covers(input, item)).then_some("outside the training data"),
+        _ if input.is_missing(item) => (input != Input::Price).then(|| detail!("model-input-not-stated")),
+        Input::Mass | Input::Price if lacks(Input::Code) => Some(detail!("model-input-needs-commodity-code")),
+        Input::Price if lacks(Input::Mass) => Some(detail!("model-input-needs-mass")),
+        _ => (!model.training_data_covers(input, item)).then(|| detail!("model-input-outside-training")),
     }
 }

@@ -1,9 +1,10 @@
 //! Scores a manifest with a model trained on past outcomes.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Value;
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
-use portcullis_domain::model::SIMULATED_MODEL_MARKER;
 
 use super::inputs::InputFilter;
 use crate::risk::RiskModel;
@@ -50,28 +51,23 @@ pub(super) fn assess(
             .iter()
             .map(|(_, contribution)| i64::from(*contribution))
             .sum::<i64>();
-    let mut terms: Vec<String> = listed
+    let terms = listed
         .iter()
-        .map(|(feature, contribution)| format!("{feature} {}", decibans(i64::from(*contribution))))
-        .collect();
-    terms.push(format!("other factors {}", decibans(rest)));
-    let cap_note = if i64::from(weight) == log_ratio {
-        String::new()
-    } else {
-        format!(", capped at {} dB", decibans(i64::from(weight)))
-    };
-    let simulated_marker = if model.is_simulated() {
-        SIMULATED_MODEL_MARKER
-    } else {
-        ""
-    };
-    let detail = format!(
-        "{family}, goods item {}: {} dB{simulated_marker}{cap_note} = {}",
-        item.sequence,
-        decibans(log_ratio),
-        terms.join(", ")
+        .map(|(name, contribution)| (model.describe_feature(name), i64::from(*contribution)));
+    let terms = terms.chain([(detail!("factor-other"), rest)]);
+    let terms = terms.map(|(factor, milli)| detail!("score-term", factor, weight_db = decibans(milli)));
+    let cap = (i64::from(weight) != log_ratio).then(|| detail!("score-capped", weight_db = decibans(weight.into())));
+    let simulated = model.is_simulated().then(|| detail!("score-model-simulated"));
+    let detail = detail!(
+        "score-of-declaration",
+        family,
+        item = item.sequence,
+        weight_db = decibans(log_ratio),
+        simulated,
+        cap,
+        terms = Value::list(", ", terms)
     );
-    let finding = Finding::new(FindingCode::DeclarationWeighed, family.as_str(), detail);
+    let finding = Finding::typed(FindingCode::DeclarationWeighed, family.as_str(), detail);
     Some(ModelAssessment {
         weight,
         finding,
@@ -80,10 +76,10 @@ pub(super) fn assess(
 }
 
 /// Formats milli-decibans as signed decibans.
-fn decibans(milli: i64) -> String {
+fn decibans(milli: i64) -> Value {
     let sign = if milli < 0 { '-' } else { '+' };
     let magnitude = milli.unsigned_abs();
-    format!("{sign}{}.{:03}", magnitude / 1_000, magnitude % 1_000)
+    Value::number(format_args!("{sign}{}.{:03}", magnitude / 1_000, magnitude % 1_000))
 }
 
 #[cfg(test)]
@@ -244,9 +240,10 @@ mod tests {
         let result = interpret(&manifest(&["CO"]), &equipment_id(), &models);
         let detail = &result.findings.last().unwrap().detail;
         assert!(
-            detail.contains("+5.500 dB by simulated trade = origin: simulated risk +5.000"),
+            detail.contains("+5.500 dB (simulated model) = origin: simulated risk +5.000"),
             "{detail}"
         );
+        assert!(result.findings.last().unwrap().is_from_simulated_model());
         assert_eq!(models.remove_simulated(), [ThreatFamily::Undeclared]);
         assert_eq!(models.version(), narcotics_models(5_000).version());
     }

@@ -16,6 +16,7 @@ mod vague;
 
 use std::sync::Arc;
 
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{DetectionCapability, ThreatFamily};
 use portcullis_domain::exchange::ExchangeRates;
@@ -151,10 +152,10 @@ fn score_manifest(
         // The weight from the rules is still valid. The result is degraded because the policy expects this family to be
         // scored by the model.
         result.ability = result.ability.max(DetectionCapability::Degraded);
-        result.findings.push(Finding::new(
+        result.findings.push(Finding::typed(
             FindingCode::ModelUnreadable,
             family.as_str(),
-            "rules were used instead; upgrade all nodes to the same version, or retrain the model",
+            detail!("model-unreadable-rules-used"),
         ));
     }
     result

@@ -11,6 +11,8 @@
 //! the negative weight that a complete declaration earns.
 
 use portcullis_documents::dangerous_goods::{is_explosive, is_radioactive};
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -188,41 +190,37 @@ fn findings(manifest: &Manifest) -> Vec<Finding> {
     /// A manifest may have 999 items. Reporting the first few is enough.
     const MAX_FINDINGS_PER_CODE: usize = 10;
     let mut findings = Vec::new();
-    let mut report_items = |code, test: fn(&GoodsItem) -> bool, detail: &str| {
+    let mut report_items = |code, test: fn(&GoodsItem) -> bool, detail: fn() -> Detail| {
         findings.extend(
             manifest
                 .goods
                 .iter()
                 .filter(|item| test(item))
                 .take(MAX_FINDINGS_PER_CODE)
-                .map(|item| Finding::new(code, format!("goods item {}", item.sequence), detail)),
+                .map(|item| Finding::typed(code, format!("goods item {}", item.sequence), detail())),
         );
     };
     report_items(
         FindingCode::MassMissing,
         |item| item.gross_mass_g.is_none() && item.net_mass_g.is_none(),
-        "no mass is declared",
+        || detail!("goods-item-mass-missing"),
     );
     report_items(
         FindingCode::MassZero,
         |item| item.gross_mass_g == Some(0) || item.net_mass_g == Some(0),
-        "a mass of zero is declared",
+        || detail!("goods-item-mass-zero"),
     );
-    report_items(
-        FindingCode::MassInconsistent,
-        net_above_gross,
-        "the net mass exceeds the gross mass",
-    );
-    report_items(
-        FindingCode::CommodityCodeOdd,
-        has_invalid_code,
-        "the commodity code is missing or malformed",
-    );
+    report_items(FindingCode::MassInconsistent, net_above_gross, || {
+        detail!("goods-item-net-above-gross")
+    });
+    report_items(FindingCode::CommodityCodeOdd, has_invalid_code, || {
+        detail!("goods-item-code-malformed")
+    });
     if !manifest.empty && manifest.goods.is_empty() {
-        findings.push(Finding::new(
+        findings.push(Finding::typed(
             FindingCode::ElementMissing,
             "goods",
-            "a laden container without goods items",
+            detail!("goods-items-missing"),
         ));
     }
     findings

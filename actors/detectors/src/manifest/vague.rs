@@ -5,6 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Value;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 
@@ -78,19 +80,19 @@ impl VagueGoods {
     pub fn findings(&self, manifest: &Manifest) -> Vec<Finding> {
         let items = (1_usize..).zip(&manifest.goods);
         let vague = items.filter(|(_, item)| !manifest.empty && self.is_vague_item(item));
-        let vague = Vec::from_iter(vague.map(|(position, _)| position.to_string()));
+        let vague = Vec::from_iter(vague.map(|(position, _)| position));
         let item_list = match vague.as_slice() {
             [] => return Vec::new(),
-            [one] => format!("item {one}"),
-            few if few.len() <= MAX_LISTED_ITEMS => format!("items {}", few.join(", ")),
-            many => format!(
-                "items {} and {} more",
-                many[..MAX_LISTED_ITEMS].join(", "),
-                many.len() - MAX_LISTED_ITEMS
+            [one] => detail!("goods-vague-item", item = one),
+            few if few.len() <= MAX_LISTED_ITEMS => detail!("goods-vague-items", items = Value::list(", ", few)),
+            many => detail!(
+                "goods-vague-many-items",
+                items = Value::list(", ", &many[..MAX_LISTED_ITEMS]),
+                more = many.len() - MAX_LISTED_ITEMS
             ),
         };
-        let detail = format!("the description of {item_list} does not say what the goods are; ask for a precise one");
-        vec![Finding::new(FindingCode::GoodsVague, "goods.description", detail)]
+        let detail = detail!("goods-vague", items = item_list);
+        vec![Finding::typed(FindingCode::GoodsVague, "goods.description", detail)]
     }
 
     /// An empty description is acceptable if the item has a code, because some sources send only codes.

@@ -5,11 +5,13 @@
 
 use std::rc::Rc;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Value;
 use portcullis_domain::finding::FindingCode;
 
 use super::CHANNELS_MAX;
 use super::deviations::DeviationPairs;
-use super::notes::FindingCollector;
+use super::notes::{FindingCollector, escaped};
 use crate::xml::Element;
 
 /// Maximum number of polynomial coefficients.
@@ -96,7 +98,7 @@ impl EnergyScale {
             Some(unit) if unit.eq_ignore_ascii_case("MeV") => 1_000.0,
             Some(unit) => {
                 notes.add(FindingCode::CalibrationOdd, "EnergyUnits", || {
-                    format!("{:?} is not eV, keV or MeV; keV was assumed", shortened(unit))
+                    detail!("n42-energy-unit-unknown", unit = escaped(&shortened(unit)))
                 });
                 1.0
             }
@@ -125,7 +127,7 @@ impl EnergyScale {
                 false => {
                     if !(model.is_empty() || model_is("Polynomial")) {
                         notes.add(FindingCode::CalibrationOdd, "Model", || {
-                            format!("{:?} is unknown; a polynomial was assumed", shortened(model))
+                            detail!("n42-calibration-model-unknown", model = escaped(&shortened(model)))
                         });
                     }
                     Self::Polynomial(values)
@@ -201,18 +203,27 @@ impl EnergyScale {
                 // The model or unit may be mislabelled, so try the likely alternatives.
                 let fraction = from_full_range_fraction(values);
                 let from_mev: Vec<f64> = values.iter().map(|value| value * 1_000.0).collect();
-                for (candidate, label) in [(fraction, "fractions of the full range"), (from_mev, "MeV")] {
+                for (candidate, label) in [
+                    (fraction, detail!("n42-unit-range-fraction")),
+                    (from_mev, detail!("n42-unit-mev")),
+                ] {
                     if (300.0..=MAX_SPECTRUM_END_KEV).contains(&evaluate_polynomial(&candidate, size)) {
                         notes.add(FindingCode::CalibrationOdd, "Coefficients", || {
-                            format!(
-                                "a spectrum would end at {highest:.0} keV; the coefficients were interpreted as {label}"
+                            detail!(
+                                "n42-coefficients-reinterpreted",
+                                end_kev = Value::fixed(highest, 0),
+                                unit = label
                             )
                         });
                         return from_polynomial(candidate);
                     }
                 }
                 notes.add(FindingCode::CalibrationOdd, "Coefficients", || {
-                    format!("a spectrum of {channels} channels would end at {highest:.0} keV")
+                    detail!(
+                        "n42-spectrum-end-implausible",
+                        channels,
+                        end_kev = Value::fixed(highest, 0)
+                    )
                 });
                 from_polynomial(values.clone())
             }
@@ -237,10 +248,7 @@ impl EnergyScale {
                 }
                 if edges.len() != channels + 1 {
                     notes.add(FindingCode::CalibrationOdd, "edges", || {
-                        format!(
-                            "{} edges do not match {channels} channels and were ignored",
-                            edges.len()
-                        )
+                        detail!("n42-edges-mismatch", edges = edges.len(), channels)
                     });
                     return ResolvedScale::default();
                 }
@@ -355,7 +363,7 @@ fn parse_polynomial(text: &str, field: &str, notes: &mut FindingCollector) -> Op
     let values = parse_numbers(text, COEFFICIENTS_MAX, field, notes)?;
     if values.len() != 3 {
         notes.add(FindingCode::CalibrationOdd, field, || {
-            format!("{} coefficients; the standard specifies 3", values.len())
+            detail!("n42-coefficient-count", count = values.len())
         });
     }
     Some(values)
@@ -387,9 +395,7 @@ pub(super) fn parse_numbers(text: &str, max_len: usize, field: &str, notes: &mut
             false => read(text, is_list_separator),
         };
         if values.is_some() {
-            notes.add(FindingCode::ValueSpelling, field, || {
-                "numbers have commas in or between them".to_owned()
-            });
+            notes.add(FindingCode::ValueSpelling, field, || detail!("n42-numbers-with-commas"));
         }
     }
     let values = values.filter(|values| (1..=max_len).contains(&values.len()));
@@ -401,7 +407,7 @@ pub(super) fn parse_numbers(text: &str, max_len: usize, field: &str, notes: &mut
 
 fn report_unreadable(notes: &mut FindingCollector, field: &str) {
     notes.add(FindingCode::CalibrationOdd, field, || {
-        "the calibration is unreadable and was ignored".to_owned()
+        detail!("n42-calibration-unreadable")
     });
 }
 

@@ -5,9 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::finding::FindingCode;
 
-use super::notes::FindingCollector;
+use super::notes::{FindingCollector, escaped};
 use super::samples::{DetectorEntry, PendingSample};
 use super::{DetectorKind, SampleClass};
 
@@ -21,7 +23,7 @@ const CORROBORATED_THRESHOLD: f64 = 4.0;
 const NAMED_SUM_THRESHOLD: f64 = 1.0;
 
 /// Adds a finding that duplicated data was counted only once.
-pub(super) fn report_duplicate(notes: &mut FindingCollector, field: &str, detail: impl FnOnce() -> String) {
+pub(super) fn report_duplicate(notes: &mut FindingCollector, field: &str, detail: impl FnOnce() -> Detail) {
     notes.add(FindingCode::CountedOnce, field, detail);
 }
 
@@ -75,7 +77,9 @@ fn drop_copies(samples: &mut Vec<PendingSample<'_>>, notes: &mut FindingCollecto
         }
     }
     if !copies.is_empty() {
-        report_duplicate(notes, "sample", || format!("{} samples are duplicates", copies.len()));
+        report_duplicate(notes, "sample", || {
+            detail!("n42-samples-duplicated", count = copies.len())
+        });
         let mut index = 0..;
         samples.retain(|_| !index.next().is_some_and(|index| copies.contains(&index)));
     }
@@ -120,9 +124,7 @@ fn drop_exact_sums(samples: &mut Vec<PendingSample<'_>>, notes: &mut FindingColl
         sample_count > 2 && surprisal > threshold && duration_matches && sample.entries.iter().all(is_half_of_total)
     };
     if let Some(index) = samples.iter().position(is_sum) {
-        report_duplicate(notes, "sample", || {
-            "a sample is the sum of all others and was ignored".to_owned()
-        });
+        report_duplicate(notes, "sample", || detail!("n42-sample-sum-of-all"));
         samples.remove(index);
     }
 }
@@ -192,19 +194,19 @@ fn drop_overlapping_samples(samples: &mut [PendingSample<'_>], notes: &mut Findi
         }
         if parts_ms * 2 >= duration_ms {
             report_duplicate(notes, "sample", || {
-                format!(
-                    "sample {} is the sum of {} others and was ignored",
-                    whole.number,
-                    contained.len()
+                detail!(
+                    "n42-sample-sum-of-others",
+                    sample = whole.number,
+                    count = contained.len()
                 )
             });
             dropped.insert(*index);
         } else {
             report_duplicate(notes, "sample", || {
-                format!(
-                    "{} samples are parts of sample {} and were ignored",
-                    contained.len(),
-                    whole.number
+                detail!(
+                    "n42-samples-parts-of-another",
+                    count = contained.len(),
+                    sample = whole.number
                 )
             });
             dropped.extend(contained);
@@ -296,9 +298,7 @@ fn drop_sums_of_detectors(samples: &mut [PendingSample<'_>], notes: &mut Finding
         resolved_kinds.insert(*kind);
         if candidate.has_sole_spectrum {
             report_duplicate(notes, "Detector", || {
-                format!(
-                    "detector {name:?} has the spectrum of the other detectors' counts; those detectors were ignored"
-                )
+                detail!("n42-detector-combined-spectrum", detector = escaped(&name))
             });
             let others = candidates
                 .keys()
@@ -306,7 +306,7 @@ fn drop_sums_of_detectors(samples: &mut [PendingSample<'_>], notes: &mut Finding
             dropped.extend(others.cloned());
         } else {
             report_duplicate(notes, "Detector", || {
-                format!("detector {name:?} is the sum of the others and was ignored")
+                detail!("n42-detector-sum-of-others", detector = escaped(&name))
             });
             dropped.insert((*kind, name.clone()));
         }
@@ -325,7 +325,7 @@ fn drop_sums_of_detectors(samples: &mut [PendingSample<'_>], notes: &mut Finding
         };
         if suffix.is_some_and(has_total) {
             report_duplicate(notes, "Detector", || {
-                format!("detector {name:?} is derived from the total and was ignored")
+                detail!("n42-detector-derived", detector = escaped(&name))
             });
             dropped.insert((*kind, name.clone()));
             dropped.retain(|(_, name)| !name.to_ascii_lowercase().starts_with("total"));

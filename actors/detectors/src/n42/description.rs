@@ -1,6 +1,7 @@
 //! Extracts a gamma detector's material and its energy resolution from a document. The resolution is the full width at
 //! half maximum (FWHM) of a peak at 662 keV.
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::{DetectorDescription, DetectorMaterial};
 
@@ -165,7 +166,7 @@ fn interpolate_fwhm(pairs: impl Iterator<Item = (f64, f64)>) -> Option<f64> {
 fn report_if_none<T>(value: Option<T>, notes: &mut FindingCollector) -> Option<T> {
     if value.is_none() {
         notes.add(FindingCode::ElementUnused, "FWHM", || {
-            "the resolution calibration gives no usable width at 662 keV".to_owned()
+            detail!("n42-resolution-unusable")
         });
     }
     value

@@ -4,6 +4,7 @@
 //! stores the pairs in `NonlinearityCorrection` (an extension by the US Domestic Nuclear Detection Office), the 2012
 //! edition in `EnergyValues` and `EnergyDeviationValues`.
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 
 use super::calibration::parse_numbers;
@@ -52,7 +53,7 @@ impl DeviationPairs {
         let deviations = pairs.filter(|pairs| pairs.len() <= PAIRS_MAX).and_then(Self::new);
         if deviations.is_none() {
             notes.add(FindingCode::CalibrationOdd, field, || {
-                "the deviation pairs are incomplete or contradict each other; they were not applied".to_owned()
+                detail!("n42-deviation-pairs-invalid")
             });
         }
         deviations

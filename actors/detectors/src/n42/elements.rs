@@ -1,8 +1,9 @@
 //! Parses values that both N42 editions have under different names: durations, times, compression and flags.
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 
-use super::notes::FindingCollector;
+use super::notes::{FindingCollector, escaped};
 use super::{N42Error, location_of, values};
 use crate::xml::Element;
 
@@ -26,7 +27,11 @@ pub(super) fn parse_duration(
     if !parsed.is_standard {
         notes.add(FindingCode::ValueSpelling, child.name, || {
             let written = values::shortened(child.trimmed_text());
-            format!("{written:?} was read as {} s", parsed.us as f64 / 1e6)
+            detail!(
+                "n42-duration-nonstandard",
+                text = escaped(&written),
+                duration_s = parsed.us as f64 / 1e6
+            )
         });
     }
     Ok(Some(parsed.us))
@@ -62,7 +67,9 @@ impl InheritedTimes {
                 Ok(found) => *time = found,
                 Err(error) => {
                     if let N42Error::Value { element, why, .. } = &error {
-                        notes.add(FindingCode::ValueUnreadable, element, || why.clone());
+                        notes.add(FindingCode::ValueUnreadable, element, || {
+                            detail!("n42-value-unreadable", cause = why)
+                        });
                     }
                     *time = None;
                     self.deferred_error = Some(Box::new(error));
@@ -82,7 +89,9 @@ impl InheritedTimes {
         let live_us = parse_duration(counts, live_time_names, notes)?.or(self.live_us);
         let real_us = match parse_duration(counts, real_time_names, notes) {
             Err(N42Error::Value { element, why, .. }) if live_us.is_some() => {
-                notes.add(FindingCode::ValueUnreadable, &element, || why);
+                notes.add(FindingCode::ValueUnreadable, &element, || {
+                    detail!("n42-value-unreadable", cause = why)
+                });
                 None
             }
             result => result?,
@@ -102,15 +111,14 @@ pub(super) fn parse_start_time(element: &Element<'_>, names: &[&str], notes: &mu
         Ok(Some(start)) => Some(start),
         Ok(None) => {
             notes.add(FindingCode::TimesMixed, child.name, || {
-                format!(
-                    "{:?} has no time zone, so the absolute time is unknown",
-                    child.trimmed_text()
-                )
+                detail!("n42-time-zone-missing", text = escaped(&child.trimmed_text()))
             });
             None
         }
         Err(reason) => {
-            notes.add(FindingCode::ValueUnreadable, child.name, || reason);
+            notes.add(FindingCode::ValueUnreadable, child.name, || {
+                detail!("n42-value-unreadable", cause = reason)
+            });
             None
         }
     }
@@ -134,7 +142,7 @@ pub(super) fn uses_counted_zeros(
     let value = data.attribute(attribute_name).or_else(|| {
         let value = data.attribute(fallback_name)?;
         notes.add(FindingCode::AttributeSpelling, fallback_name, || {
-            format!("the attribute is called {attribute_name} in this edition")
+            detail!("n42-attribute-of-other-edition", expected = attribute_name)
         });
         Some(value)
     });
@@ -148,7 +156,7 @@ pub(super) fn uses_counted_zeros(
                 .any(|known| value.eq_ignore_ascii_case(known)) =>
         {
             notes.add(FindingCode::AttributeSpelling, attribute_name, || {
-                format!("{value} for CountedZeroes")
+                detail!("n42-compression-misspelled", text = value)
             });
             Ok(true)
         }
@@ -170,7 +178,7 @@ pub(super) fn parse_flag(text: &str, field: &str, notes: &mut FindingCollector) 
         "0" | "false" | "False" | "FALSE" => Some(false),
         other => {
             notes.add(FindingCode::ValueUnreadable, field, || {
-                format!("{other:?} is neither 0 nor 1")
+                detail!("n42-flag-invalid", text = escaped(&other))
             });
             None
         }

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::DetectorDescription;
 
@@ -14,7 +15,7 @@ use super::calibration::EnergyScale;
 use super::description::{self, Resolution};
 use super::deviations::DeviationPairs;
 use super::elements::{InheritedTimes, parse_flag, parse_local_start_time, parse_start_time, uses_counted_zeros};
-use super::notes::FindingCollector;
+use super::notes::{FindingCollector, escaped};
 use super::samples::{DetectorEntry, Interval, IntervalKey, SampleCollector, channel_text};
 use super::windows::WindowRanges;
 use super::{
@@ -165,7 +166,7 @@ pub(super) fn read<'e>(
                 None => instrument = Some(found),
                 Some(first) if *first != found => {
                     notes.add(FindingCode::ValueUnreadable, "InstrumentInformation", || {
-                        "the value differs between measurements; the first was kept".to_owned()
+                        detail!("n42-instruments-differ")
                     });
                 }
                 Some(_) => {}
@@ -194,9 +195,9 @@ pub(super) fn read<'e>(
     let mut corrected_detectors = calibrations.deviations.keys();
     if let Some(name) = corrected_detectors.find(|name| !name.is_empty() && samples.kind_of(name).is_none()) {
         notes.add(FindingCode::ElementUnused, "NonlinearityCorrection", || {
-            format!(
-                "it refers to detector {:?}, which has no spectrum",
-                values::shortened(name)
+            detail!(
+                "n42-correction-without-spectrum",
+                detector = escaped(&values::shortened(name))
             )
         });
     }
@@ -207,7 +208,7 @@ pub(super) fn read<'e>(
     }
     if instrument.is_none() {
         notes.add(FindingCode::ElementMissing, "InstrumentInformation", || {
-            "the instrument is not identified".to_owned()
+            detail!("n42-instrument-missing")
         });
     }
     Ok(instrument.unwrap_or_default())
@@ -305,10 +306,7 @@ fn inner_context(element: &Element<'_>, outer: &Context, notes: &mut FindingColl
         match number.parse() {
             Ok(number) => ctx.sample_number = Some(number),
             Err(_) => notes.add(FindingCode::ValueUnreadable, "SampleNumber", || {
-                format!(
-                    "{:?} is not a sample number; the position was used",
-                    values::shortened(number)
-                )
+                detail!("n42-sample-number-invalid", text = escaped(&values::shortened(number)))
             }),
         }
     }
@@ -336,20 +334,14 @@ fn read_spectrum<'e>(
         .filter(|data| !channel_text(data).trim().is_empty())
     else {
         notes.add(FindingCode::ElementMissing, "ChannelData", || {
-            format!(
-                "a spectrum of detector {:?} has no channel data and was ignored",
-                ctx.detector
-            )
+            detail!("n42-channel-data-missing", detector = escaped(&ctx.detector))
         });
         return Ok(());
     };
     let detector_type = element.text_at(&["DetectorType"]);
     if detector_type.is_some_and(|name| contains_ignore_case(name, "GMTube") || contains_ignore_case(name, "Geiger")) {
         notes.add(FindingCode::ValueUnreadable, "DetectorType", || {
-            format!(
-                "detector {:?} is a Geiger tube, which measures dose; it was ignored",
-                ctx.detector
-            )
+            detail!("n42-geiger-tube-ignored", detector = escaped(&ctx.detector))
         });
         return Ok(());
     }
@@ -436,13 +428,13 @@ fn find_energy_scale<'e>(
             .filter(|_| calibrations.scales_by_id.len() == 1);
         let found = calibrations.last_scale_by_detector.get(detector).or(sole_scale)?;
         notes.add(FindingCode::CalibrationOdd, "Calibration", || {
-            "a spectrum has no energy calibration; that of other spectra was used".to_owned()
+            detail!("n42-calibration-borrowed")
         });
         Some((Rc::clone(found), 1))
     });
     let Some((scale, sets)) = found else {
         notes.add(FindingCode::CalibrationOdd, "Coefficients", || {
-            "a spectrum has no energy calibration".to_owned()
+            detail!("n42-calibration-missing")
         });
         return (None, 1);
     };
@@ -480,7 +472,7 @@ fn read_gross_counts(
     if value.is_none() && rate.is_none() {
         if element.text_at(&["CountRate"]).is_some() {
             notes.add(FindingCode::ElementUnused, "CountRate", || {
-                "a rate without counts is used only for neutrons".to_owned()
+                detail!("n42-rate-without-counts")
             });
         }
         return Ok(());
@@ -510,7 +502,9 @@ fn read_gross_counts(
             match windows::parse_counts(&format!("{rate} cps"), kind, None, time, notes) {
                 Ok(counts) => counts,
                 Err(why) => {
-                    notes.add(FindingCode::ValueUnreadable, "CountRate", || why);
+                    notes.add(FindingCode::ValueUnreadable, "CountRate", || {
+                        detail!("n42-value-unreadable", cause = why)
+                    });
                     return Ok(());
                 }
             }
@@ -518,10 +512,7 @@ fn read_gross_counts(
     };
     if kind == DetectorKind::Other {
         notes.add(FindingCode::ElementMissing, "DetectorType", || {
-            format!(
-                "the type of detector {:?} is not stated; its counts were ignored",
-                ctx.detector
-            )
+            detail!("n42-detector-type-missing", detector = escaped(&ctx.detector))
         });
     }
     let mut entry = DetectorEntry::from_gross_counts(ctx.detector.clone(), kind, (real, live), counts);
@@ -588,7 +579,7 @@ fn parse_class(element: &Element<'_>, notes: &mut FindingCollector) -> SampleCla
         || {
             notes.add(FindingCode::ValueUnreadable, "SourceType", || {
                 let text = values::shortened(text);
-                format!("{text:?} is not Item, Background, Calibration or Stabilization")
+                detail!("n42-source-type-invalid", text = escaped(&text))
             });
             SampleClass::Unspecified
         },
@@ -602,7 +593,7 @@ fn detector_name<'e>(element: &'e Element<'_>, notes: &mut FindingCollector) -> 
     }
     let name = element.attribute("Sensor")?;
     notes.add(FindingCode::AttributeSpelling, "Sensor", || {
-        format!("detector {name:?} is named by the Sensor attribute instead of Detector")
+        detail!("n42-detector-named-as-sensor", detector = escaped(&name))
     });
     Some(name)
 }

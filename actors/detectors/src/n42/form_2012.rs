@@ -3,13 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::DetectorDescription;
 
 use super::calibration::EnergyScale;
 use super::description::{self, Resolution};
 use super::elements::{InheritedTimes, parse_flag, parse_local_start_time, parse_start_time, uses_counted_zeros};
-use super::notes::FindingCollector;
+use super::notes::{FindingCollector, escaped};
 use super::samples::{DetectorEntry, Interval, IntervalKey, SampleCollector, channel_text};
 use super::windows::WindowRanges;
 use super::{
@@ -85,7 +86,7 @@ pub(super) fn read<'e>(
         match windows.attribute("id").zip(WindowRanges::parse_2012(windows)) {
             Some((id, parsed)) => _ = references.windows.entry(id).or_insert(parsed),
             None => notes.add(FindingCode::ElementUnused, "EnergyWindows", || {
-                "the element was ignored: it lacks an id, or a window does not end above its start".to_owned()
+                detail!("n42-energy-windows-invalid")
             }),
         }
     }
@@ -114,13 +115,11 @@ pub(super) fn read<'e>(
             _ => has_non_background,
         };
         if has_original {
-            dedup::report_duplicate(notes, "DerivedData", || {
-                "the derived data was ignored because the original measurements are present".to_owned()
-            });
+            dedup::report_duplicate(notes, "DerivedData", || detail!("n42-derived-data-ignored"));
             continue;
         }
         notes.add(FindingCode::ElementMisplaced, "DerivedData", || {
-            "the record has no other measurements, so the derived counts were used".to_owned()
+            detail!("n42-derived-data-used")
         });
         // Derived results with the same start and duration describe one exposure, so they share a position.
         let times = (
@@ -208,9 +207,10 @@ fn read_spectrum<'e>(
         // If there is only one calibration, use it even though its id does not match.
         (None, Some((id, scale))) if references.scales.len() == 1 => {
             notes.add(FindingCode::CalibrationOdd, "energyCalibrationReference", || {
-                format!(
-                    "{:?} was not found; the only calibration, {id:?}, was used",
-                    values::shortened(reference)
+                detail!(
+                    "n42-calibration-reference-unknown",
+                    reference = escaped(&values::shortened(reference)),
+                    used = escaped(&id)
                 )
             });
             Some(scale)
@@ -218,7 +218,7 @@ fn read_spectrum<'e>(
         (None, _) => {
             if kind == DetectorKind::Gamma {
                 notes.add(FindingCode::CalibrationOdd, "Coefficients", || {
-                    "a spectrum has no energy calibration".to_owned()
+                    detail!("n42-calibration-missing")
                 });
             }
             None
@@ -287,7 +287,7 @@ fn read_gross_counts<'e>(
     };
     if kind == DetectorKind::Other {
         notes.add(FindingCode::ElementMissing, "RadDetectorCategoryCode", || {
-            format!("the type of detector {detector:?} is not stated; its counts were ignored")
+            detail!("n42-detector-type-missing", detector = escaped(&detector))
         });
     }
     let (real, live) = inherited.resolve(element, &REAL_TIME_NAMES, &LIVE_TIME_NAMES, notes)?;
@@ -319,7 +319,7 @@ fn data_element<'e, 'a>(
     let data = element.child(name).filter(|data| !channel_text(data).trim().is_empty());
     if data.is_none() {
         notes.add(FindingCode::ElementMissing, name, || {
-            format!("{} lacks this element and was ignored", element.name)
+            detail!("n42-data-element-missing", parent = element.name)
         });
     }
     data
@@ -345,7 +345,7 @@ fn parse_detector_kind(text: Option<&str>) -> DetectorKind {
 fn parse_class(measurement: &Element<'_>, notes: &mut FindingCollector) -> SampleClass {
     let Some(code) = measurement.text_at(&["MeasurementClassCode"]) else {
         notes.add(FindingCode::ElementMissing, "MeasurementClassCode", || {
-            "a measurement has no class code".to_owned()
+            detail!("n42-class-code-missing")
         });
         return SampleClass::Unspecified;
     };
@@ -360,7 +360,7 @@ fn parse_class(measurement: &Element<'_>, notes: &mut FindingCollector) -> Sampl
     found.map_or_else(
         || {
             notes.add(FindingCode::ValueUnreadable, "MeasurementClassCode", || {
-                format!("{:?} is not a measurement class", values::shortened(code))
+                detail!("n42-class-code-invalid", text = escaped(&values::shortened(code)))
             });
             SampleClass::Unspecified
         },

@@ -23,6 +23,7 @@ mod schema;
 mod values;
 mod windows;
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::reading::{
     DetectorCounts, DetectorDescription, EnergyWindow, RadiationKind, RadiationSample, Spectrum,
@@ -31,7 +32,7 @@ use thiserror::Error;
 
 use crate::file_type;
 use crate::xml::{Element, Limits, Source, XmlError, XmlLocation};
-use notes::FindingCollector;
+use notes::{FindingCollector, escaped};
 pub use packed::{PackedCounts, PackedSpectrum};
 use samples::SampleCollector;
 
@@ -269,7 +270,7 @@ fn read_record(bytes: &[u8], retention: SpectrumRetention) -> Result<RadiationRe
     let mut notes = FindingCollector::new(document.findings);
     if content.len() < bytes.len() {
         notes.add(FindingCode::ValueSpelling, "padding", || {
-            format!("{} bytes of padding follow the record", bytes.len() - content.len())
+            detail!("n42-padding", bytes = bytes.len() - content.len())
         });
     }
     let mut samples = SampleCollector::new(retention);
@@ -284,7 +285,7 @@ fn read_record(bytes: &[u8], retention: SpectrumRetention) -> Result<RadiationRe
     if !enveloped && !document.namespace.as_deref().is_some_and(|uri| uri.contains(namespace)) {
         let found = document.namespace.as_deref().unwrap_or("none");
         notes.add(FindingCode::NamespaceUnexpected, edition.root_element_name(), || {
-            format!("namespace {found}")
+            detail!("n42-namespace-unexpected", namespace = found)
         });
     }
     let instrument = match edition {
@@ -308,7 +309,7 @@ fn read_record(bytes: &[u8], retention: SpectrumRetention) -> Result<RadiationRe
         .map(str::to_owned);
     if edition == Edition::Form2012 && document_id.is_none() {
         notes.add(FindingCode::DocumentIdEmpty, "n42DocUUID", || {
-            "the document id is empty or missing".to_owned()
+            detail!("n42-document-id-missing")
         });
     }
     passes::report_multiple_vehicles(&samples, &records, &mut notes);
@@ -365,20 +366,20 @@ fn find_records<'e, 'a>(
         .collect();
     if all_elements().any(|element| edition_of(element).is_some_and(|other| other != edition)) {
         dedup::report_duplicate(notes, Edition::Form2006.root_element_name(), || {
-            "the file has both 2006 and 2012 records; the 2012 record was read".to_owned()
+            detail!("n42-editions-mixed")
         });
     }
     if edition_of(root) != Some(edition) {
         notes.add(FindingCode::ElementMisplaced, edition.root_element_name(), || {
-            format!(
-                "the record is nested in {}",
-                root.name.chars().take(80).collect::<String>()
+            detail!(
+                "n42-record-nested",
+                parent = root.name.chars().take(80).collect::<String>()
             )
         });
     }
     if records.len() > 1 {
         notes.add(FindingCode::ElementMisplaced, edition.root_element_name(), || {
-            format!("{} nested or consecutive records were read as one", records.len())
+            detail!("n42-records-merged", count = records.len())
         });
     }
     Ok((edition, records))
@@ -479,10 +480,7 @@ fn report_local_times(element: &Element<'_>, notes: &mut FindingCollector) {
     for child in &element.children {
         if child.name == "Remark" && child.text.contains("Local") && child.text.contains("Time") {
             notes.add(FindingCode::TimesMixed, "Remark", || {
-                format!(
-                    "{:?} was ignored because the start times have a time zone",
-                    child.trimmed_text()
-                )
+                detail!("n42-local-time-ignored", text = escaped(&child.trimmed_text()))
             });
         } else {
             report_local_times(child, notes);

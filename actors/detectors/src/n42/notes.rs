@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 
 /// Maximum distinct findings per document. A piece of evidence holds a limited number of findings, and this limit
@@ -12,7 +14,7 @@ const FINDINGS_MAX: usize = 48;
 pub(super) struct FindingCollector {
     xml_findings: Vec<Finding>,
     /// Maps a code and field to the detail text of the first occurrence and the number of occurrences.
-    occurrences: BTreeMap<(FindingCode, String), (String, usize)>,
+    occurrences: BTreeMap<(FindingCode, String), (Detail, usize)>,
 }
 
 impl FindingCollector {
@@ -24,7 +26,7 @@ impl FindingCollector {
     }
 
     /// Records a deviation. `detail` is called only for the first occurrence of each code and field.
-    pub(super) fn add(&mut self, code: FindingCode, field: &str, detail: impl FnOnce() -> String) {
+    pub(super) fn add(&mut self, code: FindingCode, field: &str, detail: impl FnOnce() -> Detail) {
         if let Some((_, count)) = self.occurrences.get_mut(&(code, field.to_owned())) {
             *count += 1;
         } else if self.occurrences.len() < FINDINGS_MAX {
@@ -38,10 +40,16 @@ impl FindingCollector {
             let detail = if count == 1 {
                 detail
             } else {
-                format!("{count} times; first: {detail}")
+                detail!("n42-repeated", count, first = detail)
             };
-            Finding::new(code, field, detail)
+            Finding::typed(code, field, detail)
         }));
         findings
     }
+}
+
+/// Escapes quotes and control characters in a string, for a sentence that puts it in double quotes.
+pub(super) fn escaped(text: &impl AsRef<str>) -> String {
+    let quoted = format!("{:?}", text.as_ref());
+    quoted[1..quoted.len() - 1].to_owned()
 }

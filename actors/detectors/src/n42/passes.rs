@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 
 use super::notes::FindingCollector;
@@ -40,7 +41,7 @@ impl RadiationRecord {
 pub(super) fn report_multiple_vehicles(samples: &[Sample], records: &[&Element<'_>], notes: &mut FindingCollector) {
     for Break { next_sample, .. } in find_breaks(samples) {
         notes.add(FindingCode::SampleGap, "passes", || {
-            format!("the pass is interrupted before sample {next_sample}, so the record may hold several vehicles")
+            detail!("n42-pass-interrupted", sample = next_sample)
         });
     }
     let all = || records.iter().flat_map(|record| record.self_and_descendants());
@@ -54,9 +55,7 @@ pub(super) fn report_multiple_vehicles(samples: &[Sample], records: &[&Element<'
         ("RadItemInformation", items.count()),
     ] {
         if count > 1 {
-            notes.add(FindingCode::SampleGap, field, || {
-                format!("the record names {count} vehicles or items, which were read as one pass")
-            });
+            notes.add(FindingCode::SampleGap, field, || detail!("n42-several-vehicles", count));
         }
     }
 }

@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::DetectorDescription;
 
 use super::calibration::{EnergyScale, ResolvedScale};
 use super::counts::{self, ChannelDataError, ChannelSummary};
-use super::notes::FindingCollector;
+use super::notes::{FindingCollector, escaped};
 use super::packed::{PackedCounts, PackedSpectrum};
 use super::windows::GrossCounts;
 use super::{
@@ -297,7 +298,7 @@ impl<'e> SampleCollector<'e> {
         self.channels_left -= parsed.len;
         if parsed.fractional {
             notes.add(FindingCode::CountsFractional, "ChannelData", || {
-                format!("detector {detector:?} has fractional counts; they were rounded")
+                detail!("n42-counts-fractional", detector = escaped(&detector))
             });
         }
         let mut counted_zeros = counted_zeros;
@@ -312,7 +313,11 @@ impl<'e> SampleCollector<'e> {
             };
             (self.counts_buffer, counted_zeros) = (counts, false);
             dedup::report_duplicate(notes, "ChannelData", || {
-                format!("detector {detector:?} has one exposure on {scale_count} energy scales in one list")
+                detail!(
+                    "n42-several-energy-scales",
+                    detector = escaped(&detector),
+                    scales = scale_count
+                )
             });
         }
         let calibration = match scale {
@@ -382,10 +387,7 @@ impl<'e> SampleCollector<'e> {
                 }
                 Some(existing) if interval.key_is_unique || existing.is_same_exposure(&entry) => {
                     dedup::report_duplicate(notes, element.name, || {
-                        format!(
-                            "detector {detector:?} reports one interval several times; the fullest spectrum was \
-                             used"
-                        )
+                        detail!("n42-interval-repeated", detector = escaped(&detector))
                     });
                     if entry.quality_rank() > existing.quality_rank() {
                         *existing = entry;
@@ -393,7 +395,7 @@ impl<'e> SampleCollector<'e> {
                     return Ok(());
                 }
                 Some(_) => notes.add(FindingCode::SampleGap, "SampleNumber", || {
-                    format!("detector {detector:?} sent one sample number twice; both were kept")
+                    detail!("n42-sample-number-repeated", detector = escaped(&detector))
                 }),
             }
         }
@@ -459,20 +461,20 @@ impl<'e> SampleCollector<'e> {
         self.complete_descriptions();
         for name in self.declared_detectors.difference(&self.detectors_with_data) {
             notes.add(FindingCode::DetectorSilent, "Detector", || {
-                format!("detector {name:?} is declared but sent no data")
+                detail!("n42-detector-silent", detector = escaped(&name))
             });
         }
         if !self.declared_detectors.is_empty() {
             for name in self.detectors_with_data.difference(&self.declared_detectors) {
                 notes.add(FindingCode::DetectorUndeclared, "Detector", || {
-                    format!("detector {name:?} sent data but is not declared")
+                    detail!("n42-detector-undeclared", detector = escaped(&name))
                 });
             }
         }
         let entries = || self.samples.iter().flat_map(|sample| &sample.entries);
         if !entries().any(|entry| entry.sample.kind == DetectorKind::Neutron) {
             notes.add(FindingCode::NeutronsAbsent, "Detector", || {
-                "no neutron detector sent data".to_owned()
+                detail!("n42-neutrons-absent")
             });
         }
         let mut channels_by_detector: BTreeMap<&str, usize> = BTreeMap::new();
@@ -486,9 +488,11 @@ impl<'e> SampleCollector<'e> {
                 let first_channel_count = *channels_by_detector.entry(detector).or_insert(entry.channels);
                 if first_channel_count != entry.channels {
                     notes.add(FindingCode::ChannelsDiffer, "ChannelData", || {
-                        format!(
-                            "detector {detector:?} has {first_channel_count} channels and then {}",
-                            entry.channels
+                        detail!(
+                            "n42-channels-differ",
+                            detector = escaped(&detector),
+                            first = first_channel_count,
+                            later = entry.channels
                         )
                     });
                 }
@@ -501,7 +505,7 @@ impl<'e> SampleCollector<'e> {
             .collect();
         if occupancy_values.len() == 1 {
             notes.add(FindingCode::OccupancyUnusable, "Occupied", || {
-                "the flag is the same in every sample, so it cannot separate background from vehicle".to_owned()
+                detail!("n42-occupancy-constant")
             });
         }
         let out_of_sequence = self
@@ -511,7 +515,11 @@ impl<'e> SampleCollector<'e> {
             .find(|pair| pair[0].number.checked_add(1) != Some(pair[1].number));
         if let Some(pair) = out_of_sequence {
             notes.add(FindingCode::SampleGap, "SampleNumber", || {
-                format!("sample {} follows sample {}", pair[1].number, pair[0].number)
+                detail!(
+                    "n42-sample-out-of-sequence",
+                    sample = pair[1].number,
+                    previous = pair[0].number
+                )
             });
         }
         let sample = |pending: PendingSample<'_>| Sample {
@@ -540,19 +548,29 @@ fn check_times(interval: Interval, sample: &DetectorSample, notes: &mut FindingC
     let real = sample.real_time_us.or(interval.real_time_us);
     match (sample.live_time_us, real) {
         (None, _) => notes.add(FindingCode::LiveTimeMissing, "LiveTime", || {
-            format!("detector {detector:?} reports no live time; rates fall back to real time")
+            detail!("n42-live-time-missing", detector = escaped(&detector))
         }),
         (Some(0), _) => notes.add(FindingCode::LiveTimeMissing, "LiveTime", || {
-            format!("detector {detector:?} reports a live time of zero (100 % dead time)")
+            detail!("n42-live-time-zero", detector = escaped(&detector))
         }),
         (Some(live), Some(real)) if live > real => {
             notes.add(FindingCode::LiveTimeImpossible, "LiveTime", || {
-                format!("detector {detector:?} reports a live time of {live} us in a real time of {real} us")
+                detail!(
+                    "n42-live-time",
+                    detector = escaped(&detector),
+                    live_us = live,
+                    real_us = real
+                )
             });
         }
         (Some(live), Some(real)) if live < real - real / 10 => {
             notes.add(FindingCode::DeadTimeHigh, "LiveTime", || {
-                format!("detector {detector:?} reports a live time of {live} us in a real time of {real} us")
+                detail!(
+                    "n42-live-time",
+                    detector = escaped(&detector),
+                    live_us = live,
+                    real_us = real
+                )
             });
         }
         _ => {}

@@ -7,6 +7,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::finding::FindingCode;
 
 use super::notes::FindingCollector;
@@ -309,10 +311,10 @@ impl<'e, 'a> SchemaChecker<'e, 'a, '_> {
             };
             let outcome = match *role {
                 Irrelevant => continue,
-                Unused => Err("is not used"),
+                Unused => Err(detail!("n42-element-unsupported")),
                 Each(inner) => Ok(inner),
                 One(inner) if seen.insert((row, String::new())) => Ok(inner),
-                One(_) => Err("repeats another element; only one was used"),
+                One(_) => Err(detail!("n42-element-repeated")),
                 Calibration(inner) => self
                     .check_calibration(child, parent, |kind| seen.insert((row, kind)))
                     .map(|()| inner),
@@ -332,8 +334,7 @@ impl<'e, 'a> SchemaChecker<'e, 'a, '_> {
                     .is_some_and(|mode| !["", "0", "false"].contains(&mode)))
         {
             self.notes.add(FindingCode::ElementUnused, "ChannelData", || {
-                "the Start or ListMode attribute was ignored; values were read as channels, starting at the first"
-                    .to_owned()
+                detail!("n42-channel-offset-ignored")
             });
         }
     }
@@ -343,7 +344,7 @@ impl<'e, 'a> SchemaChecker<'e, 'a, '_> {
             OnUnknown::Descend if !element.children.is_empty() => self.check(element, scope),
             OnUnknown::ReportIfData if !has_data(element) => {}
             _ if element.children.is_empty() && element.attributes.is_empty() && element.trimmed_text().is_empty() => {}
-            _ => self.report(element, parent, "is not expected there and was not used"),
+            _ => self.report(element, parent, detail!("n42-element-unexpected")),
         }
     }
 
@@ -354,19 +355,19 @@ impl<'e, 'a> SchemaChecker<'e, 'a, '_> {
         calibration: &'e Element<'a>,
         parent: &Element<'a>,
         is_first: impl FnOnce(String) -> bool,
-    ) -> Result<(), &'static str> {
+    ) -> Result<(), Detail> {
         let kind = calibration.attribute("Type").filter(|kind| !kind.is_empty());
         let kind = kind.unwrap_or("Energy").to_ascii_lowercase();
         if kind != "energy" && kind != "fwhm" {
-            return Err("is neither an energy nor a resolution calibration and is not used");
+            return Err(detail!("n42-calibration-type-unknown"));
         }
         if parent.name == "Spectrum" {
             return is_first(kind)
                 .then_some(())
-                .ok_or("repeats another of its type; only one was used");
+                .ok_or_else(|| detail!("n42-calibration-repeated"));
         }
         let id = match (calibration.attribute("id"), self.edition) {
-            (None, Edition::Form2006) => return Err("has no ID that a spectrum could refer to and was not used"),
+            (None, Edition::Form2006) => return Err(detail!("n42-calibration-id-missing")),
             (id, _) => id.unwrap_or_default(),
         };
         let existing = *self
@@ -375,10 +376,10 @@ impl<'e, 'a> SchemaChecker<'e, 'a, '_> {
             .or_insert(calibration);
         same_content(existing, calibration)
             .then_some(())
-            .ok_or("has the same id as a different calibration; only the first was used")
+            .ok_or_else(|| detail!("n42-calibration-id-reused"))
     }
 
-    fn report(&mut self, element: &Element<'a>, parent: &Element<'a>, reason: &str) {
+    fn report(&mut self, element: &Element<'a>, parent: &Element<'a>, reason: Detail) {
         if self.reported_names.len() < REPORTED_NAMES_MAX {
             self.reported_names.insert(element.name);
         }
@@ -389,7 +390,12 @@ impl<'e, 'a> SchemaChecker<'e, 'a, '_> {
             "element"
         };
         self.notes.add(FindingCode::ElementUnused, field, || {
-            format!("{name} in {} {reason}", shortened(parent.name))
+            detail!(
+                "n42-element-unused",
+                element = name,
+                parent = shortened(parent.name),
+                reason = Value::Detail(reason)
+            )
         });
     }
 }

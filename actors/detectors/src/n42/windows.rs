@@ -1,10 +1,11 @@
 //! Parses gross counts: either one total per interval, or one count per energy window. Windows may overlap.
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::{EnergyWindow, WINDOWS_MAX};
 
 use super::counts;
-use super::notes::FindingCollector;
+use super::notes::{FindingCollector, escaped};
 use super::values::shortened;
 use super::{DetectorKind, dedup};
 use crate::xml::Element;
@@ -182,7 +183,7 @@ pub(super) fn parse_counts(
             return Err(format!("{:?} is not a rate with a known duration", shortened(text)));
         };
         notes.add(FindingCode::ValueSpelling, "CountData", || {
-            format!("{:?} is a rate; counts were calculated from it", shortened(text))
+            detail!("n42-counts-from-rate", text = escaped(&shortened(text)))
         });
         return Ok(GrossCounts::from_total((rate * time_us as f64 / 1e6).round() as u64));
     }
@@ -206,14 +207,12 @@ pub(super) fn parse_counts(
     }
     // Unless they refer to energy windows, the values of a neutron detector are those of its counter tubes.
     if kind == DetectorKind::Neutron && windows.is_none() {
-        dedup::report_duplicate(notes, "CountData", || {
-            format!("{} per-tube values were summed", parsed.len)
-        });
+        dedup::report_duplicate(notes, "CountData", || detail!("n42-tubes-summed", count = parsed.len));
         return Ok(GrossCounts::from_total(parsed.total));
     }
     dedup::report_duplicate(notes, "CountData", || {
         let values = parsed.len;
-        format!("{values} values belong to undefined energy windows; the largest was used as their total")
+        detail!("n42-energy-windows-undefined", count = values)
     });
     // A value that is half the sum of all values equals the sum of the others, so it is their total.
     let total = values.iter().position(|counts| 2 * counts == parsed.total);

@@ -1,6 +1,7 @@
 //! Checks one package, unloaded from a container, by nuclear quadrupole resonance (NQR). Reports the substances found,
 //! and detection limits for the others.
 
+use portcullis_domain::detail;
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
@@ -10,6 +11,7 @@ use portcullis_domain::visit::NqrStatus;
 use super::line_table::LineTable;
 use super::quality::assess_reading;
 use super::search::{SearchResults, Signal};
+use crate::interpretation::leading_names;
 
 /// A detection limit above this mass is meaningless for a package, so the substance is reported as not checked.
 const LIMIT_MAX_KG: f64 = 100.0;
@@ -108,11 +110,8 @@ impl PackageCheck {
             .filter(|(result, jammed)| *jammed && is_unchecked_threat(result));
         let jammed_threats = Vec::from_iter(jammed_threats.map(|(result, _)| result.name.as_str()));
         if !jammed_threats.is_empty() {
-            let detail = format!(
-                "interference covers the lines of {}; repeat the check",
-                jammed_threats.join(", ")
-            );
-            findings.push(Finding::new(FindingCode::NqrInterference, "echo_train", detail));
+            let detail = detail!("nqr-lines-jammed", substances = leading_names(jammed_threats));
+            findings.push(Finding::typed(FindingCode::NqrInterference, "echo_train", detail));
         }
         findings.sort_by_key(|finding| finding.code);
         findings.dedup_by_key(|finding| finding.code);

@@ -30,6 +30,8 @@ mod search;
 mod statistic;
 mod train;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Value;
 use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
@@ -165,23 +167,27 @@ impl NqrInterpreter {
         let threats: Vec<&LineSearch> = searches.lines.iter().filter(is_threat).collect();
         let excluded_hz: Vec<f64> = threats.iter().flat_map(|search| &search.excluded_hz).copied().collect();
         if let Some(first) = excluded_hz.first() {
-            let detail = format!(
-                "{} frequencies, the first at {:.2} kHz",
-                excluded_hz.len(),
-                first / 1_000.0
+            let detail = detail!(
+                "nqr-frequencies-excluded",
+                count = excluded_hz.len(),
+                first_khz = Value::fixed(first / 1_000.0, 2)
             );
-            findings.push(Finding::new(FindingCode::NqrInterference, "echo_train", detail));
+            findings.push(Finding::typed(FindingCode::NqrInterference, "echo_train", detail));
         }
         let score_per_kg2 = threats.iter().map(|search| search.score_per_kg2).fold(0.0, f64::max);
         let reference_score = score_per_kg2 * REFERENCE_MASS_KG * REFERENCE_MASS_KG;
         // A large mass can produce a signal even if the reference mass would not.
         if reference_score < MIN_USABLE_SCORE && threats.iter().all(|search| matches!(search.signal, Signal::Nothing)) {
             let detail = if threats.is_empty() {
-                "no target line can be near this carrier frequency".to_owned()
+                detail!("nqr-no-line-near-carrier")
             } else {
-                format!("{REFERENCE_MASS_KG:.0} kg would have a score of {reference_score:.1}")
+                detail!(
+                    "nqr-sensitivity-low",
+                    mass_kg = Value::fixed(REFERENCE_MASS_KG, 0),
+                    score = Value::fixed(reference_score, 1)
+                )
             };
-            findings.push(Finding::new(FindingCode::NqrBlind, "carrier_hz", detail));
+            findings.push(Finding::typed(FindingCode::NqrBlind, "carrier_hz", detail));
             return DetectionCapability::Shielded;
         }
         let mut masked = false;
@@ -193,8 +199,12 @@ impl NqrInterpreter {
                 Signal::Nothing => ratios.summed += search.log_ratio,
                 Signal::MaskedBy(other) => {
                     masked = true;
-                    let detail = format!("{} is masked by {}", substance.name, substances[other].name);
-                    findings.push(Finding::new(FindingCode::NqrInterference, "echo_train", detail));
+                    let detail = detail!(
+                        "nqr-line-masked",
+                        substance = substance.name,
+                        masked_by = substances[other].name
+                    );
+                    findings.push(Finding::typed(FindingCode::NqrInterference, "echo_train", detail));
                 }
                 Signal::Line(fit) => {
                     let code = if declared {
@@ -206,13 +216,13 @@ impl NqrInterpreter {
                             Some(ratios.best_line.map_or(line_ratio, |previous| previous.max(line_ratio)));
                         FindingCode::NqrLineFound
                     };
-                    let detail = format!(
-                        "at {:.2} kHz, score {:.1}, threshold {:.1}",
-                        fit.hertz / 1_000.0,
-                        fit.score,
-                        searches.threshold
+                    let detail = detail!(
+                        "nqr-line-found",
+                        frequency_khz = Value::fixed(fit.hertz / 1_000.0, 2),
+                        score = Value::fixed(fit.score, 1),
+                        threshold = Value::fixed(searches.threshold, 1)
                     );
-                    findings.push(Finding::new(code, substance.name.as_str(), detail));
+                    findings.push(Finding::typed(code, substance.name.as_str(), detail));
                 }
             }
         }

@@ -1,5 +1,7 @@
 //! Classifies an NQR reading as clear, degraded or unusable.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Value;
 use portcullis_domain::evidence::DetectionCapability;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::reading::NqrWaveform;
@@ -20,33 +22,33 @@ pub(super) fn assess_reading(
     let train = match EchoTrain::new(waveform) {
         Ok(train) => train,
         Err((field, reason)) => {
-            findings.push(Finding::new(FindingCode::NqrUnusable, field, reason));
+            findings.push(Finding::typed(FindingCode::NqrUnusable, field, reason));
             return None;
         }
     };
     let mut ability = DetectionCapability::Clear;
     if train.relative_quality < QUALITY_DEGRADED {
-        let detail = format!(
-            "the Q factor is {:.0} % of that of the empty coil",
-            100.0 * train.relative_quality
+        let detail = detail!(
+            "nqr-quality-factor-low",
+            percent = Value::fixed(100.0 * train.relative_quality, 0)
         );
-        findings.push(Finding::new(FindingCode::NqrMetalLoad, "quality_factor", detail));
+        findings.push(Finding::typed(FindingCode::NqrMetalLoad, "quality_factor", detail));
         if train.relative_quality < QUALITY_SHIELDED {
             return None;
         }
         ability = DetectionCapability::Degraded;
     }
     if train.ringing_fraction > RINGING_DEGRADED {
-        let detail = format!("{:.0} % of each window", 100.0 * train.ringing_fraction);
-        findings.push(Finding::new(FindingCode::NqrRinging, "echo_train", detail));
+        let detail = detail!("nqr-ringing", percent = Value::fixed(100.0 * train.ringing_fraction, 0));
+        findings.push(Finding::typed(FindingCode::NqrRinging, "echo_train", detail));
         if train.ringing_fraction > 2.0 * RINGING_DEGRADED {
             return None;
         }
         ability = DetectionCapability::Degraded;
     }
     if train.reference.is_empty() {
-        let detail = "interference can be detected only in the echoes themselves";
-        findings.push(Finding::new(FindingCode::NqrReferenceMissing, "reference", detail));
+        let detail = detail!("nqr-reference-missing");
+        findings.push(Finding::typed(FindingCode::NqrReferenceMissing, "reference", detail));
         ability = DetectionCapability::Degraded;
     }
     Some((train, ability))

@@ -1,5 +1,7 @@
 //! Validates an NQR echo train, converts it to picovolts and trims the coil's ringing.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::reading::{Iq, NQR_SAMPLES_MAX, NqrWaveform};
 
 use super::complex::Complex;
@@ -36,12 +38,12 @@ impl EchoTrain {
     ///
     /// # Errors
     /// Fails if a field is invalid, returning its name and the reason.
-    pub(super) fn new(waveform: &NqrWaveform) -> Result<Self, (&'static str, String)> {
+    pub(super) fn new(waveform: &NqrWaveform) -> Result<Self, (&'static str, Detail)> {
         let check_range = |field: &'static str, value: u32, low: u32, high: u32| {
             if (low..=high).contains(&value) {
                 Ok(f64::from(value))
             } else {
-                Err((field, format!("{value} is not between {low} and {high}")))
+                Err((field, detail!("nqr-value-out-of-range", value, min = low, max = high)))
             }
         };
         let carrier_hz = check_range("carrier_hz", waveform.carrier_hz, 10_000, 100_000_000)?;
@@ -59,19 +61,20 @@ impl EchoTrain {
             .map(|millikelvin| millikelvin / 1_000.0);
         let relative_quality = loaded_quality / empty_quality;
         if relative_quality > 1.25 {
-            let reason =
-                format!("the loaded Q factor {loaded_quality} exceeds that of the empty coil, {empty_quality}");
+            let reason = detail!(
+                "nqr-quality-factor-implausible",
+                loaded = loaded_quality,
+                empty = empty_quality
+            );
             return Err(("quality_factor", reason));
         }
         let samples = waveform.echo_train.len();
         if samples.saturating_add(waveform.reference.len()) > NQR_SAMPLES_MAX {
-            return Err(("echo_train", format!("more than {NQR_SAMPLES_MAX} samples")));
+            return Err(("echo_train", detail!("nqr-samples-too-many", limit = NQR_SAMPLES_MAX)));
         }
         let count = waveform.echoes as usize;
         if count < ECHOES_MIN || !samples.is_multiple_of(count) {
-            let reason = format!(
-                "{samples} samples do not divide into {count} windows of equal length, or there are fewer than {ECHOES_MIN} windows"
-            );
+            let reason = detail!("nqr-windows-uneven", samples, windows = count, min_windows = ECHOES_MIN);
             return Err(("echoes", reason));
         }
         let length = samples / count;
@@ -79,14 +82,14 @@ impl EchoTrain {
             let (low, high) = (WINDOW_SAMPLES.start(), WINDOW_SAMPLES.end());
             return Err((
                 "echo_train",
-                format!("windows of {length} samples; {low} to {high} are supported"),
+                detail!("nqr-window-length-unsupported", samples = length, min = low, max = high),
             ));
         }
         let start_s = f64::from(waveform.window_start_us) * 1e-6;
         let end_s = start_s + (length - 1) as f64 / rate_hz;
         let middle_s = spacing_s / 2.0;
         if start_s >= middle_s || end_s <= middle_s || end_s > spacing_s {
-            let reason = format!("windows from {start_s} s to {end_s} s do not fit echoes every {spacing_s} s");
+            let reason = detail!("nqr-windows-miss-echoes", start_s, end_s, spacing_s);
             return Err(("window_start_us", reason));
         }
         let to_picovolts = |samples: &[Iq]| -> Vec<Complex> {

@@ -27,6 +27,7 @@ mod differences;
 mod numbers;
 mod seal;
 
+use portcullis_domain::detail;
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
 use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -183,12 +184,12 @@ fn interpret_number(recognitions: &[Recognition], announced: &EquipmentId) -> In
     });
     if reads.is_empty() {
         let count: usize = recognitions.iter().map(|read| read.candidates.len()).sum();
-        let detail = format!("{count} candidates, none readable with enough confidence");
+        let detail = detail!("ocr-unreadable", candidates = count);
         return Interpretation {
             weights: Weights::ZERO,
             // `Shielded` marks the result as inconclusive.
             ability: DetectionCapability::Shielded,
-            findings: vec![Finding::new(FindingCode::OcrUnreadable, "ocr", detail)],
+            findings: vec![Finding::typed(FindingCode::OcrUnreadable, "ocr", detail)],
         };
     }
     let announced_ratio = announced_log_ratio(&reads, &model);
@@ -256,35 +257,34 @@ fn assess_reads(
     }
     let mut findings = Vec::new();
     if let Some(digit) = read.check_digit.filter(|digit| !digit.is_valid) {
-        let detail = format!("read {read}, whose check digit should be {}", digit.expected);
-        findings.push(Finding::new(FindingCode::CheckDigitWrong, "ocr", detail));
+        let detail = detail!("ocr-check-digit-wrong", read, expected = digit.expected);
+        findings.push(Finding::typed(FindingCode::CheckDigitWrong, "ocr", detail));
     }
-    let mut detail = format!("read {read}, announced {announced}");
-    let (ability, code) = match mismatch {
+    let differences = || {
+        let difference = describe_differences(&read.symbols, model.symbols());
+        detail!("ocr-number-differs", read, announced, difference)
+    };
+    let (ability, code, detail) = match mismatch {
         Some(_) if exact || ratio >= DECISIVE_RATIO => {
-            detail.push_str("; reads of this container disagree, so check the images");
-            (DetectionCapability::Degraded, FindingCode::OcrUncertain)
+            let detail = detail!("ocr-reads-disagree", read, announced);
+            (DetectionCapability::Degraded, FindingCode::OcrUncertain, detail)
         }
         Some(_) if !is_iso_number => {
-            detail.push_str(", which is not an ISO 6346 number and cannot be compared");
-            (DetectionCapability::Degraded, FindingCode::OcrMismatch)
+            let detail = detail!("ocr-number-not-comparable", read, announced);
+            (DetectionCapability::Degraded, FindingCode::OcrMismatch, detail)
         }
         Some(_) => {
             let decisive = ratio <= 1.0 / DECISIVE_RATIO;
-            detail.push_str(&describe_differences(&read.symbols, model.symbols()));
             let ability = if decisive {
                 DetectionCapability::Clear
             } else {
                 DetectionCapability::Degraded
             };
-            (ability, FindingCode::OcrMismatch)
+            (ability, FindingCode::OcrMismatch, differences())
         }
-        None => {
-            detail.push_str(&describe_differences(&read.symbols, model.symbols()));
-            (DetectionCapability::Degraded, FindingCode::OcrUncertain)
-        }
+        None => (DetectionCapability::Degraded, FindingCode::OcrUncertain, differences()),
     };
-    findings.push(Finding::new(code, "ocr", detail));
+    findings.push(Finding::typed(code, "ocr", detail));
     (ability, findings)
 }
 

@@ -7,6 +7,8 @@
 //!
 //! Reads of the same seal have correlated errors, so only the most suspicious read is used.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
@@ -16,6 +18,7 @@ use super::alignment::likelihood;
 use super::confusion::{ReadQuality, Symbol, SymbolDistribution};
 use super::numbers::OcrText;
 use super::{DECISIVE_RATIO, rank_candidates};
+use crate::interpretation::leading_names;
 use crate::interpretation::{WEIGHT_CAP, milli_decibans};
 
 /// Probability that a compliant container's seal differs from those declared.
@@ -86,32 +89,29 @@ pub(super) fn interpret(recognitions: &[Recognition], manifest: &Manifest) -> Se
 }
 
 fn evaluate_read(seal: &SealReading, declared: &[OcrText]) -> SealEvidence {
-    let seal_numbers = || {
-        let seal_numbers: Vec<String> = declared.iter().map(OcrText::to_string).collect();
-        seal_numbers.join(", ")
-    };
-    let open_seal_evidence = |code, problem: &str| SealEvidence {
+    let seal_numbers = || leading_names(declared.iter().map(OcrText::to_string));
+    let open_seal_evidence = |code, problem: Detail| SealEvidence {
         weights: weights(|rates| rates.open / P_COMPLIANT_OPEN),
-        findings: vec![Finding::new(
+        findings: vec![Finding::typed(
             code,
             "seal",
-            format!("{problem}; declared {}", seal_numbers()),
+            detail!("seal-read-not-intact", problem, declared = seal_numbers()),
         )],
     };
     match seal.state {
-        SealState::Broken => return open_seal_evidence(FindingCode::SealBroken, "the seal is broken or open"),
-        SealState::Absent => return open_seal_evidence(FindingCode::SealAbsent, "there is no seal on the doors"),
+        SealState::Broken => return open_seal_evidence(FindingCode::SealBroken, detail!("seal-read-broken")),
+        SealState::Absent => return open_seal_evidence(FindingCode::SealAbsent, detail!("seal-read-absent")),
         SealState::Intact => {}
     }
     let Some((candidates, residual)) = rank_candidates(&seal.candidates) else {
-        let detail = format!(
-            "{} candidates, none readable; declared {}",
-            seal.candidates.len(),
-            seal_numbers()
+        let detail = detail!(
+            "seal-read-illegible",
+            candidates = seal.candidates.len(),
+            declared = seal_numbers()
         );
         return SealEvidence {
             weights: Vec::new(),
-            findings: vec![Finding::new(FindingCode::SealUnreadable, "seal", detail)],
+            findings: vec![Finding::typed(FindingCode::SealUnreadable, "seal", detail)],
         };
     };
     // Likelihood ratio of a declared seal against any other seal. `residual` is the probability that none of the
@@ -125,8 +125,8 @@ fn evaluate_read(seal: &SealReading, declared: &[OcrText]) -> SealEvidence {
     if candidate_ratio <= (1.0 - residual) / DECISIVE_RATIO
         && let Some((text, _)) = candidates.first()
     {
-        let detail = format!("read {text}, declared {}", seal_numbers());
-        findings.push(Finding::new(FindingCode::SealDiffers, "seal", detail));
+        let detail = detail!("seal-read-differs", read = text, declared = seal_numbers());
+        findings.push(Finding::typed(FindingCode::SealDiffers, "seal", detail));
     }
     SealEvidence {
         weights: weights(|rates| {

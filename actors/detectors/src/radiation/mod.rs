@@ -37,6 +37,8 @@ mod portal;
 mod scan;
 pub mod spectral;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
@@ -166,7 +168,7 @@ impl RadiationInterpreter {
         if let Some(explanation @ Ok(_)) = &mut verdict.explanation
             && self.neutron_alarm().is_some()
         {
-            *explanation = Err("natural radioactivity does not explain the neutrons".to_owned());
+            *explanation = Err(detail!("gamma-natural-with-neutrons"));
         }
         self.verdict = Some(verdict);
         self.progress()
@@ -236,7 +238,7 @@ impl RadiationInterpreter {
             && verdict.dead_panels.is_empty()
     }
 
-    fn neutron_alarm(&self) -> Option<String> {
+    fn neutron_alarm(&self) -> Option<Detail> {
         let scan = self.analysis.stats.neutron.as_ref()?;
         (scan.any_source_log_ratio() > NEUTRON_ALARM_LOG_RATIO).then(|| scan.describe_peak())
     }
@@ -256,8 +258,8 @@ impl RadiationInterpreter {
     pub fn findings(&self) -> Vec<Finding> {
         let stats = &self.analysis.stats;
         let mut findings = Vec::new();
-        let mut report = |code, field: &str, detail: String| {
-            findings.push(Finding::new(code, field, detail));
+        let mut report = |code, field: &str, detail: Detail| {
+            findings.push(Finding::typed(code, field, detail));
         };
         // A background estimated from the pass is final only once the pass has ended.
         let finished = self.verdict.is_some();
@@ -266,7 +268,7 @@ impl RadiationInterpreter {
             None if finished => report(
                 FindingCode::BackgroundMissing,
                 "background",
-                "no background was measured, and the pass has no empty-lane samples".to_owned(),
+                detail!("radiation-background-missing"),
             ),
             Some(Background {
                 origin: BackgroundOrigin::Pass,
@@ -275,9 +277,9 @@ impl RadiationInterpreter {
             }) => report(
                 FindingCode::BackgroundFromPass,
                 "background",
-                format!(
-                    "estimated from the quieter end of the pass: {:.0} gamma counts/s",
-                    gamma.map_or(0.0, |rate| rate.cps)
+                detail!(
+                    "gamma-background-estimated",
+                    counts_per_s = Value::fixed(gamma.map_or(0.0, |rate| rate.cps), 0)
                 ),
             ),
             _ => {}
@@ -293,46 +295,48 @@ impl RadiationInterpreter {
             report(
                 FindingCode::NeutronsAbsent,
                 "neutron",
-                "no neutron counts were received".to_owned(),
+                detail!("neutron-counts-missing"),
             );
         }
         if finished && stats.neutron_seen && stats.neutron.is_none() && self.background().is_some() {
-            let detail = "neutrons were counted, but the neutron background is unknown".to_owned();
+            let detail = detail!("neutron-background-missing");
             report(FindingCode::BackgroundMissing, "neutron", detail);
         }
         if stats.samples > 0 && !stats.gamma_seen {
-            report(
-                FindingCode::DetectorSilent,
-                "gamma",
-                "no gamma counts were received".to_owned(),
-            );
+            report(FindingCode::DetectorSilent, "gamma", detail!("gamma-counts-missing"));
         }
         if let Some((found, expected)) = stats.detector_count_mismatch {
             report(
                 FindingCode::DetectorSilent,
                 "detectors",
-                format!("{found} detectors reported counts; the background covers {expected} and was scaled"),
+                detail!("radiation-detector-count-differs", count = found, expected),
             );
         }
         if let Some(name) = self.verdict.as_ref().and_then(|verdict| verdict.dead_panels.first()) {
             report(
                 FindingCode::DetectorSilent,
                 "panel",
-                format!("panel {name:.40} reported no counts"),
+                detail!("gamma-panel-silent", panel = format!("{name:.40}")),
             );
         }
         if stats.min_live_fraction < 0.9 {
             report(
                 FindingCode::DeadTimeHigh,
                 "live_time",
-                format!("live time was {:.0} % of a sample", stats.min_live_fraction * 100.0),
+                detail!(
+                    "radiation-live-time-low",
+                    percent = Value::fixed(stats.min_live_fraction * 100.0, 0)
+                ),
             );
         }
         if let Some(fraction) = stats.gamma.as_ref().and_then(|scan| scan.suppression()) {
             report(
                 FindingCode::BackgroundSuppressed,
                 "gamma",
-                format!("counts fell to {:.0} % of the background", fraction * 100.0),
+                detail!(
+                    "gamma-background-suppressed",
+                    percent = Value::fixed(fraction * 100.0, 0)
+                ),
             );
         }
         findings.extend(self.alarm_findings());
@@ -342,23 +346,27 @@ impl RadiationInterpreter {
     /// Returns findings for the alarms so far. After the pass ends, also reports whether the gamma alarm is explained.
     fn alarm_findings(&self) -> Vec<Finding> {
         let verdict = self.verdict.as_ref();
-        let gamma = verdict.map_or(self.monitor.alarm(), |verdict| verdict.alarm.as_deref());
+        let gamma = verdict.map_or(self.monitor.alarm(), |verdict| verdict.alarm.as_ref());
         let explanation = verdict.and_then(|verdict| verdict.explanation.as_ref());
         let conclusion = gamma.zip(explanation).map(|(alarm, explanation)| match explanation {
-            Ok(detail) => Finding::new(FindingCode::NaturalExplained, "commodity_code", detail.as_str()),
-            Err(reason) => Finding::new(FindingCode::GammaUnexplained, "gamma", format!("{alarm}: {reason}")),
+            Ok(detail) => Finding::typed(FindingCode::NaturalExplained, "commodity_code", detail.clone()),
+            Err(reason) => Finding::typed(
+                FindingCode::GammaUnexplained,
+                "gamma",
+                detail!("gamma-unexplained", alarm, reason),
+            ),
         });
-        let gamma = gamma.map(|alarm| Finding::new(FindingCode::GammaAlarm, "gamma", alarm));
+        let gamma = gamma.map(|alarm| Finding::typed(FindingCode::GammaAlarm, "gamma", alarm.clone()));
         let neutron = self
             .neutron_alarm()
-            .map(|alarm| Finding::new(FindingCode::NeutronAlarm, "neutron", alarm));
+            .map(|alarm| Finding::typed(FindingCode::NeutronAlarm, "neutron", alarm));
         [gamma, conclusion, neutron].into_iter().flatten().collect()
     }
 }
 
 /// Formats the finding detail for a neutron background estimated from the pass.
-fn estimated_neutron_detail(cps: f64) -> String {
-    format!("estimated from the quieter end of the pass: {cps:.1} neutrons/s")
+fn estimated_neutron_detail(cps: f64) -> Detail {
+    detail!("neutron-background-estimated", counts_per_s = Value::fixed(cps, 1))
 }
 
 #[cfg(test)]

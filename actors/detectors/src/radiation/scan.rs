@@ -5,6 +5,9 @@
 
 use std::collections::VecDeque;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
+
 use super::{Rate, SummedCounts};
 use crate::interpretation::log_sum_exp;
 
@@ -286,9 +289,13 @@ impl WindowScan {
     }
 
     /// Describes the sample with the highest rate, for a finding.
-    pub(super) fn describe_peak(&self) -> String {
+    pub(super) fn describe_peak(&self) -> Detail {
         let (ratio, sample) = self.peak_ratio_and_sample;
-        format!("{ratio:.1} times the background at sample {sample}")
+        detail!(
+            "radiation-peak",
+            ratio = Value::fixed(ratio, 1),
+            sample = Value::number(sample)
+        )
     }
 
     /// Returns the lowest rate in a multi-sample window as a fraction of the background, if it is significantly

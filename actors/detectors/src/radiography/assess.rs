@@ -17,6 +17,8 @@ use analysis::ImageAnalysis;
 use assessment::ImageAssessment;
 use machinery::Machinery;
 use marks::Marks;
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
@@ -68,15 +70,15 @@ impl RadiographyInterpreter {
                 result
             }
             None if self.finished && !self.reports.is_empty() => {
-                let detail = "a threat report was received without its image";
-                findings.push(Finding::new(FindingCode::ImageUnusable, "image", detail));
+                let detail = detail!("image-missing-for-report");
+                findings.push(Finding::typed(FindingCode::ImageUnusable, "image", detail));
                 (ImageWeights::default(), DetectionCapability::Shielded)
             }
             _ => (ImageWeights::default(), DetectionCapability::Shielded),
         };
         if let Some(reason) = &self.first_rejection {
-            let detail = format!("{} strips were rejected; the first: {reason}", self.strips_rejected);
-            findings.push(Finding::new(FindingCode::ImageUnusable, "image_strip", detail));
+            let detail = detail!("image-strips-rejected", count = self.strips_rejected, first = reason);
+            findings.push(Finding::typed(FindingCode::ImageUnusable, "image_strip", detail));
         }
         // An inconclusive view cannot rule out a threat, so its weights are never negative.
         let min_weight = if ability == DetectionCapability::Shielded {
@@ -93,10 +95,10 @@ impl RadiographyInterpreter {
             }
         }
         if matches!(self.scoring, ImageScoring::Unreadable) {
-            findings.push(Finding::new(
+            findings.push(Finding::typed(
                 FindingCode::ModelUnreadable,
                 "image",
-                "rules were used instead; upgrade all nodes to the same version, or retrain the model",
+                detail!("model-unreadable-rules-used"),
             ));
             ability = ability.max(DetectionCapability::Degraded);
         }
@@ -183,8 +185,18 @@ impl RadiographyInterpreter {
         let load = Load::find(grid, self.view, manifest, &DeclaredGoods::from_manifest(manifest))?;
         let assessment = match load.split_twins(grid, self.view, manifest) {
             Some([left, right]) => ImageAssessment::worse_of([
-                self.assess_container(&left.0, &left.1, manifest, Some("left")),
-                self.assess_container(&right.0, &right.1, manifest, Some("right")),
+                self.assess_container(
+                    &left.0,
+                    &left.1,
+                    manifest,
+                    Some(&detail!("image-mark-in-left-container")),
+                ),
+                self.assess_container(
+                    &right.0,
+                    &right.1,
+                    manifest,
+                    Some(&detail!("image-mark-in-right-container")),
+                ),
             ]),
             None => self.assess_container(grid, &load, manifest, None),
         };
@@ -199,7 +211,13 @@ impl RadiographyInterpreter {
     }
 
     /// Assesses one container. `side` labels it if the trailer carries two.
-    fn assess_container(&self, grid: &Grid, load: &Load, manifest: &Manifest, side: Option<&str>) -> ImageAssessment {
+    fn assess_container(
+        &self,
+        grid: &Grid,
+        load: &Load,
+        manifest: &Manifest,
+        side: Option<&Detail>,
+    ) -> ImageAssessment {
         let grey_depth = match &self.scoring {
             ImageScoring::Learned(model) if model.export_model().unwrap_or(model).site_parts().is_some() => {
                 GreyDepth::detect_for_site_model(grid, load)
@@ -278,7 +296,7 @@ impl RadiographyInterpreter {
                         mark_machinery_and_load(analysis, marks);
                     }
                     Some(reason) => {
-                        findings.push(Finding::new(FindingCode::ModelAbstained, "image", reason));
+                        findings.push(Finding::typed(FindingCode::ModelAbstained, "image", reason));
                         mark_by_rules(analysis, marks);
                     }
                 }
@@ -352,7 +370,7 @@ fn apply_whole_image_model(
 ) {
     let scores = match model.score_families(analysis.scene.view, &ImageFeatures::extract(analysis)) {
         Ok(scores) => scores,
-        Err(reason) => return findings.push(Finding::new(FindingCode::ModelAbstained, "image", reason)),
+        Err(reason) => return findings.push(Finding::typed(FindingCode::ModelAbstained, "image", reason)),
     };
     // The model needs a mass comparison to detect undeclared goods. Without it, keep the rule-based weight, which only
     // covers containers declared empty.
@@ -384,8 +402,8 @@ fn whole_load_finding(analysis: &ImageAnalysis<'_>, has_no_marks: bool) -> Optio
     let ImageAnalysis { load, manifest, .. } = analysis;
     if let Some(contents) = &analysis.contents {
         if contents.is_load() {
-            let detail = format!("about {:.0} kg in the image", contents.kg);
-            return Some(Finding::new(FindingCode::LoadInEmpty, "image", detail));
+            let detail = detail!("image-load-in-empty", mass_kg = Value::fixed(contents.kg, 0));
+            return Some(Finding::typed(FindingCode::LoadInEmpty, "image", detail));
         }
         let complete = !load.truncated && analysis.grid.row_counts(load.columns).lost == 0;
         let verified = has_no_marks
@@ -393,14 +411,14 @@ fn whole_load_finding(analysis: &ImageAnalysis<'_>, has_no_marks: bool) -> Optio
             && load.coverage >= MIN_CLEAR_COVERAGE
             && load.dark_fraction <= 5.0 * MAX_CLEAR_DARK_FRACTION;
         let detail = match load.reefer_unit_columns {
-            Some(_) => "no load and no object in the cargo space; this does not cover the reefer unit's machinery",
-            None => "no load and no object in the cargo space",
+            Some(_) => detail!("image-empty-except-reefer-unit"),
+            None => detail!("image-empty"),
         };
-        return verified.then(|| Finding::new(FindingCode::EmptyVerified, "image", detail));
+        return verified.then(|| Finding::typed(FindingCode::EmptyVerified, "image", detail));
     }
     if load.mass_comparable && analysis::declared_kg(manifest).is_none() {
-        let detail = "the manifest declares no mass to compare with the mass in the image";
-        return Some(Finding::new(FindingCode::MassUnknown, "gross_mass_g", detail));
+        let detail = detail!("image-declared-mass-missing");
+        return Some(Finding::typed(FindingCode::MassUnknown, "gross_mass_g", detail));
     }
     let mass = analysis.mass_comparison.as_ref().filter(|mass| mass.is_significant())?;
     let code = if mass.excess_kg > 0.0 {
@@ -408,9 +426,11 @@ fn whole_load_finding(analysis: &ImageAnalysis<'_>, has_no_marks: bool) -> Optio
     } else {
         FindingCode::MassUnderDeclared
     };
-    let detail = format!(
-        "{:.0} kg in the image, {:.0} kg declared for the scanned part, sigma {:.0} kg",
-        load.goods_kg, mass.declared_kg, mass.sigma_kg
+    let detail = detail!(
+        "image-mass-differs",
+        measured_kg = Value::fixed(load.goods_kg, 0),
+        declared_kg = Value::fixed(mass.declared_kg, 0),
+        sigma_kg = Value::fixed(mass.sigma_kg, 0)
     );
-    Some(Finding::new(code, "image", detail))
+    Some(Finding::typed(code, "image", detail))
 }

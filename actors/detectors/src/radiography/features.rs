@@ -1,5 +1,8 @@
 //! Feature extraction: the inputs that a trained model receives for an X-ray image.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
+
 use super::anomaly::greys::GreyDepth;
 use super::anomaly::search::{Sign, WINDOW_SIZES_MM};
 use super::anomaly::{Anomaly, AnomalyResults};
@@ -66,16 +69,16 @@ impl FeatureGroup {
         Self::GoodsMismatch,
     ];
 
-    pub(super) fn label(self) -> &'static str {
+    pub(super) fn label(self) -> Detail {
         match self {
-            Self::Denser => "dense anomaly",
-            Self::Lighter => "low-density anomaly",
-            Self::Load => "load distribution",
-            Self::Dark => "dark areas",
-            Self::Silhouettes => "human shapes",
-            Self::Machinery => "reefer unit",
-            Self::Mass => "cargo mass",
-            Self::GoodsMismatch => "mismatch with declared goods",
+            Self::Denser => detail!("factor-dense-anomaly"),
+            Self::Lighter => detail!("factor-low-density-anomaly"),
+            Self::Load => detail!("factor-load-distribution"),
+            Self::Dark => detail!("factor-dark-areas"),
+            Self::Silhouettes => detail!("factor-human-shapes"),
+            Self::Machinery => detail!("factor-reefer-unit"),
+            Self::Mass => detail!("factor-cargo-mass"),
+            Self::GoodsMismatch => detail!("factor-goods-mismatch"),
         }
     }
 
@@ -116,13 +119,13 @@ impl ImageCondition {
     ];
 
     /// Returns the condition's name, its unit and its tolerance beyond the training range.
-    pub(super) fn describe(self) -> (&'static str, &'static str, f64) {
+    pub(super) fn describe(self) -> (Detail, &'static str, f64) {
         match self {
-            Self::BitDepth => ("grey depth", "bits", 0.0),
-            Self::PixelSize => ("pixel size", "mm", 1.0),
-            Self::Thickness => ("load thickness", "g/cm2", 10.0),
-            Self::Dark => ("unpenetrated area", "%", 2.0),
-            Self::Misfit => ("load irregularity", "g/cm2", 1.0),
+            Self::BitDepth => (detail!("image-condition-grey-depth"), "bits", 0.0),
+            Self::PixelSize => (detail!("image-condition-pixel-size"), "mm", 1.0),
+            Self::Thickness => (detail!("image-condition-load-thickness"), "g/cm2", 10.0),
+            Self::Dark => (detail!("image-condition-unpenetrated-area"), "%", 2.0),
+            Self::Misfit => (detail!("image-condition-load-irregularity"), "g/cm2", 1.0),
         }
     }
 

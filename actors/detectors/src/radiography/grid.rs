@@ -6,6 +6,7 @@
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
+use portcullis_domain::detail::Detail;
 use portcullis_domain::reading::ImageStrip;
 
 use super::View;
@@ -94,7 +95,7 @@ fn sample(raster: &Raster, frame: Frame, column: usize, row: usize) -> Option<Ce
 
 impl Grid {
     /// Creates an empty grid with the geometry of `strip`. The caller must still push the strip.
-    pub(super) fn new(strip: &ImageStrip, view: View) -> Result<Self, String> {
+    pub(super) fn new(strip: &ImageStrip, view: View) -> Result<Self, Detail> {
         Ok(Self {
             raster: Arc::new(Raster::new(strip)?),
             view,

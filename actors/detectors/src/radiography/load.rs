@@ -5,6 +5,8 @@
 //! each column. The declared tare is not used, because most of it (such as the ends and corner posts) lies outside the
 //! region.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::manifest::Manifest;
 
 use super::View;
@@ -317,7 +319,7 @@ impl Load {
 
     /// Formats a region's size and position for a finding. `bounds_mm` is left, top, width and height, relative to the
     /// grid's origin.
-    pub(super) fn describe_region(&self, grid: &Grid, view: View, bounds_mm: [f64; 4]) -> String {
+    pub(super) fn describe_region(&self, grid: &Grid, view: View, bounds_mm: [f64; 4]) -> Detail {
         let (cell_width, cell_height) = grid.cell_mm();
         let [left, top, width, height] = bounds_mm;
         let (from, to) = (left / cell_width, (left + width) / cell_width);
@@ -330,15 +332,17 @@ impl Load {
             Side::Right => columns.end as f64 - to,
         };
         let [from_front, width] = [from_front.max(0.0) * cell_width, width].map(|mm| mm * self.length_scale / 1_000.0);
-        format!(
-            "{width:.2} x {:.2} m at {from_front:.2} m from the front, {:.2} m {} (pixels {},{} to {},{})",
-            height / 1_000.0,
-            top / 1_000.0,
-            view.row_origin_label(),
-            top_left.0.min(bottom_left.0),
-            top_left.1.min(top_right.1),
-            top_right.0.max(bottom_right.0),
-            bottom_right.1.max(bottom_left.1),
+        detail!(
+            "image-region",
+            width_m = Value::fixed(width, 2),
+            height_m = Value::fixed(height / 1_000.0, 2),
+            from_front_m = Value::fixed(from_front, 2),
+            offset_m = Value::fixed(top / 1_000.0, 2),
+            origin = view.row_origin(),
+            left_px = top_left.0.min(bottom_left.0),
+            top_px = top_left.1.min(top_right.1),
+            right_px = top_right.0.max(bottom_right.0),
+            bottom_px = bottom_right.1.max(bottom_left.1)
         )
     }
 }

@@ -61,6 +61,8 @@ mod sorted_window;
 
 use std::sync::Arc;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{ImageStrip, ThreatReport};
 
@@ -111,10 +113,10 @@ pub enum View {
 
 impl View {
     /// Returns the words that say where rows are measured from, as in "0.60 m below the roof".
-    fn row_origin_label(self) -> &'static str {
+    pub(crate) fn row_origin(self) -> Detail {
         match self {
-            Self::Side => "below the roof",
-            Self::Above => "from the left wall",
+            Self::Side => detail!("image-origin-roof"),
+            Self::Above => detail!("image-origin-left-wall"),
         }
     }
 }
@@ -140,7 +142,7 @@ pub struct RadiographyInterpreter {
     /// The number of columns received when image growth last triggered an update.
     columns_at_last_update: usize,
     strips_rejected: u32,
-    first_rejection: Option<String>,
+    first_rejection: Option<Detail>,
     strips_out_of_order: u32,
     finished: bool,
     scoring: ImageScoring,

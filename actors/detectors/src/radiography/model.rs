@@ -18,6 +18,8 @@ mod training;
 use std::sync::OnceLock;
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader, to_bytes};
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
@@ -396,10 +398,10 @@ impl ImageModel {
     }
 
     /// Returns the reason why the model abstains on an image, if any.
-    pub(super) fn abstention_reason(&self, view: View, features: &ImageFeatures) -> Option<String> {
+    pub(super) fn abstention_reason(&self, view: View, features: &ImageFeatures) -> Option<Detail> {
         match &self.training_ranges {
             Some([side, above]) => if view == View::Side { side } else { above }.out_of_range_reason(features),
-            None => Some("the model does not record its training data; retrain it".to_owned()),
+            None => Some(detail!("image-model-training-unknown")),
         }
     }
 
@@ -452,7 +454,7 @@ impl ImageModel {
     }
 
     /// Scores an image for each family that the model covers. Fails with the reason if the model abstains.
-    pub(super) fn score_families(&self, view: View, features: &ImageFeatures) -> Result<Vec<FamilyScore>, String> {
+    pub(super) fn score_families(&self, view: View, features: &ImageFeatures) -> Result<Vec<FamilyScore>, Detail> {
         let ViewParameters {
             customary: baseline,
             ways: methods,
@@ -541,16 +543,24 @@ impl Score<'_> {
         let mut terms = Vec::new();
         for (group, sum) in listed {
             rest -= sum;
-            terms.push(format!("{} {:+.1}", group.label(), f64::from(*sum) / 1_000.0));
+            terms.push(detail!(
+                "score-term",
+                factor = group.label(),
+                weight_db = Value::signed(f64::from(*sum) / 1_000.0, 1)
+            ));
         }
-        terms.push(format!("other factors {:+.1}", f64::from(rest) / 1_000.0));
-        let detail = format!(
-            "{}: {:+.1} dB = {}",
-            self.method.name,
-            f64::from(weight) / 1_000.0,
-            terms.join(", ")
+        terms.push(detail!(
+            "score-term",
+            factor = detail!("factor-other"),
+            weight_db = Value::signed(f64::from(rest) / 1_000.0, 1)
+        ));
+        let detail = detail!(
+            "score-of-image",
+            method = self.method.name,
+            weight_db = Value::signed(f64::from(weight) / 1_000.0, 1),
+            terms = Value::list(", ", terms)
         );
-        let finding = Finding::new(FindingCode::ImageWeighed, self.method.family.as_str(), detail);
+        let finding = Finding::typed(FindingCode::ImageWeighed, self.method.family.as_str(), detail);
         (finding, sums[0].0)
     }
 }

@@ -1,5 +1,7 @@
 //! Rates the quality of an image and reports its defects as findings.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::evidence::DetectionCapability;
 use portcullis_domain::finding::{Finding, FindingCode};
 
@@ -53,7 +55,7 @@ impl RadiographyInterpreter {
     }
 
     pub(super) fn report_quality(&self, grid: &Grid, load: &Load, findings: &mut Vec<Finding>) {
-        let mut report = |code, field: &str, detail: String| findings.push(Finding::new(code, field, detail));
+        let mut report = |code, field: &str, detail: Detail| findings.push(Finding::typed(code, field, detail));
         match grid.vehicle() {
             Some(vehicle) => report(
                 FindingCode::ContainerLocated,
@@ -61,35 +63,41 @@ impl RadiographyInterpreter {
                 describe_containers(vehicle, grid, load),
             ),
             None => {
-                let detail = "no container was found in the image".to_owned();
+                let detail = detail!("image-container-not-found");
                 report(FindingCode::OutlineUnknown, "container_rows", detail);
             }
         }
         if self.finished && is_missing_end(grid, load) {
-            let detail = "an end of the container is outside the image; scan it again".to_owned();
+            let detail = detail!("image-container-cut-off");
             report(FindingCode::ColumnsMissing, "image", detail);
         } else if let LengthCheck::Mismatch { imaged_mm, declared_mm } = load.length {
             let (imaged_m, declared_m) = (imaged_mm / 1_000.0, declared_mm / 1_000.0);
-            let detail = format!(
-                "the container is {imaged_m:.1} m long in the image, but {declared_m:.1} m according to its size code"
+            let detail = detail!(
+                "image-length-differs",
+                imaged_m = Value::fixed(imaged_m, 1),
+                declared_m = Value::fixed(declared_m, 1)
             );
             report(FindingCode::OutlineUnknown, "size_type", detail);
         } else if grid.raster().has_column_gap()
             || load.truncated
             || (grid.is_located() && load.coverage < MIN_CLEAR_COVERAGE)
         {
-            let detail = format!("{:.0} % of the load was scanned", load.coverage * 100.0);
+            let detail = detail!(
+                "image-coverage-partial",
+                percent = Value::fixed(load.coverage * 100.0, 0)
+            );
             report(FindingCode::ColumnsMissing, "image", detail);
         }
         if self.strips_out_of_order > 0 {
-            let detail = format!(
-                "{} strips did not start where the previous one ended",
-                self.strips_out_of_order
-            );
+            let detail = detail!("image-strips-out-of-order", count = self.strips_out_of_order);
             report(FindingCode::ColumnsDisordered, "first_column", detail);
         }
         if let unsteady @ 1.. = grid.count_unsteady_columns() {
-            report(FindingCode::BeamUnsteady, "image", format!("in {unsteady} columns"));
+            report(
+                FindingCode::BeamUnsteady,
+                "image",
+                detail!("image-beam-unsteady", columns = unsteady),
+            );
         }
         let RowCounts {
             total,
@@ -100,15 +108,18 @@ impl RadiographyInterpreter {
             report(
                 FindingCode::RowsDead,
                 "image",
-                format!("{interpolated} of {total} rows"),
+                detail!("image-rows-interpolated", rows = interpolated, total),
             );
         }
         if lost > 0 {
-            let detail = format!("the references of {lost} rows show no beam");
+            let detail = detail!("image-rows-without-beam", rows = lost);
             report(FindingCode::ImageUnusable, "references", detail);
         }
         if load.dark_fraction > MAX_CLEAR_DARK_FRACTION {
-            let detail = format!("{:.0} % of the scanned load", load.dark_fraction * 100.0);
+            let detail = detail!(
+                "image-not-penetrated",
+                percent = Value::fixed(load.dark_fraction * 100.0, 0)
+            );
             report(FindingCode::NotPenetrated, "image", detail);
         }
     }
@@ -121,7 +132,7 @@ fn is_missing_end(grid: &Grid, load: &Load) -> bool {
 }
 
 /// Describes the located containers, for example `12.2 m container with a reefer unit (pixels 10,35 to 438,228)`.
-fn describe_containers(vehicle: &Vehicle, grid: &Grid, load: &Load) -> String {
+fn describe_containers(vehicle: &Vehicle, grid: &Grid, load: &Load) -> Detail {
     let (left, top) = vehicle
         .bodies
         .first()
@@ -131,21 +142,26 @@ fn describe_containers(vehicle: &Vehicle, grid: &Grid, load: &Load) -> String {
         .last()
         .map_or((0, 0), |body| grid.span_corners(&body.columns)[2]);
     let containers = match vehicle.bodies.as_slice() {
-        [body] => format!(
-            "{:.1} m container",
-            body.columns.len() as f64 * grid.cell_mm().0 / 1_000.0
+        [body] => detail!(
+            "image-one-container",
+            length_m = Value::fixed(body.columns.len() as f64 * grid.cell_mm().0 / 1_000.0, 1)
         ),
-        _ => "two containers".to_owned(),
+        _ => detail!("image-two-containers"),
     };
-    let reefer_suffix = match (load.reefer_unit_columns, load.reefer_declared) {
-        (None, _) => "",
-        (Some(_), true) => " with a reefer unit",
-        (Some(_), false) => " with an undeclared reefer unit",
+    let reefer = match (load.reefer_unit_columns, load.reefer_declared) {
+        (None, _) => None,
+        (Some(_), true) => Some(detail!("image-with-reefer-unit")),
+        (Some(_), false) => Some(detail!("image-with-undeclared-reefer-unit")),
     };
-    let front_suffix = if load.front == Side::Left {
-        ""
-    } else {
-        ", front at the right"
-    };
-    format!("{containers}{reefer_suffix} (pixels {left},{top} to {right},{bottom}){front_suffix}")
+    let mirrored = (load.front != Side::Left).then(|| detail!("image-front-at-right"));
+    detail!(
+        "image-container-located",
+        containers,
+        reefer,
+        left_px = left,
+        top_px = top,
+        right_px = right,
+        bottom_px = bottom,
+        mirrored
+    )
 }

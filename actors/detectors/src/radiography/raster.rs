@@ -8,6 +8,8 @@ use std::borrow::Cow;
 use std::ops::{Range, RangeInclusive};
 
 use multiversion::multiversion;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::reading::{EnergyImage, ImageStrip, RowRange, TRANSMISSION_FULL};
 
 use super::beam::{Beam, ENDPOINTS_KEV, PENETRATION_LIMIT};
@@ -58,31 +60,43 @@ struct Geometry {
 }
 
 impl Geometry {
-    fn from_strip(strip: &ImageStrip) -> Result<Self, String> {
+    fn from_strip(strip: &ImageStrip) -> Result<Self, Detail> {
         let pitches = [strip.column_um, strip.row_um];
         if !pitches.iter().all(|pitch| PITCH_UM.contains(pitch)) {
-            return Err(format!(
-                "the pixel size is {pitches:?} micrometres; {PITCH_UM:?} is supported"
+            return Err(detail!(
+                "strip-pixel-size-unsupported",
+                column_um = strip.column_um,
+                row_um = strip.row_um,
+                min_um = PITCH_UM.start(),
+                max_um = PITCH_UM.end()
             ));
         }
         if u64::from(strip.height) * u64::from(strip.row_um) > HEIGHT_MAX_UM {
-            return Err(format!("{} rows exceed the height of any portal", strip.height));
+            return Err(detail!("strip-too-high", rows = strip.height));
         }
         let rows = strip
             .container_rows
             .map_or((0, strip.height), |rows| (rows.first, rows.end));
         if rows.0 >= rows.1 || rows.1 > strip.height {
-            return Err(format!("rows {} to {} are not within {}", rows.0, rows.1, strip.height));
+            return Err(detail!(
+                "strip-container-rows-invalid",
+                first = rows.0,
+                end = rows.1,
+                rows = strip.height
+            ));
         }
         let mut endpoints_kev = [0; 2];
         if strip.energies.is_empty() || strip.energies.len() > endpoints_kev.len() {
-            return Err(format!("{} energies; 1 or 2 are supported", strip.energies.len()));
+            return Err(detail!("strip-energy-count-unsupported", count = strip.energies.len()));
         }
         for (endpoint, energy) in endpoints_kev.iter_mut().zip(&strip.energies) {
             *endpoint = energy.endpoint_kev;
             if !ENDPOINTS_KEV.contains(endpoint) {
-                return Err(format!(
-                    "the beam energy is {endpoint} keV; {ENDPOINTS_KEV:?} keV is supported"
+                return Err(detail!(
+                    "strip-energy-unsupported",
+                    energy_kev = energy.endpoint_kev,
+                    min_kev = ENDPOINTS_KEV.start(),
+                    max_kev = ENDPOINTS_KEV.end()
                 ));
             }
         }
@@ -147,7 +161,7 @@ pub(super) enum PushOutcome {
     /// The strip does not start where the previous strip ended, or repeats columns.
     OutOfOrder,
     /// The strip is unusable, for the given reason.
-    Rejected(String),
+    Rejected(Detail),
 }
 
 /// The binned, uncropped image received so far.
@@ -183,7 +197,7 @@ pub(super) struct Raster {
 
 impl Raster {
     /// Creates an empty raster with the geometry of `strip`. The caller must still push the strip.
-    pub(super) fn new(strip: &ImageStrip) -> Result<Self, String> {
+    pub(super) fn new(strip: &ImageStrip) -> Result<Self, Detail> {
         let geometry = Geometry::from_strip(strip)?;
         let beams = geometry.endpoints_kev[..geometry.energies]
             .iter()
@@ -275,25 +289,26 @@ impl Raster {
         }
     }
 
-    fn check(&self, strip: &ImageStrip) -> Result<(), String> {
+    fn check(&self, strip: &ImageStrip) -> Result<(), Detail> {
         if Geometry::from_strip(strip)? != self.geometry {
-            return Err("its geometry differs from that of the previous strips".to_owned());
+            return Err(detail!("strip-geometry-differs"));
         }
         let pixels = u64::from(strip.width) * u64::from(strip.height);
         if strip.width == 0 || strip.energies.iter().any(|energy| energy.pixels.len() as u64 != pixels) {
-            return Err(format!(
-                "its pixel count does not match {} x {}",
-                strip.width, strip.height
+            return Err(detail!(
+                "strip-pixel-count-wrong",
+                columns = strip.width,
+                rows = strip.height
             ));
         }
         let end = u64::from(strip.first_column) + u64::from(strip.width);
         if end * u64::from(strip.column_um) > LENGTH_MAX_UM {
-            return Err(format!("column {end} exceeds the maximum vehicle length"));
+            return Err(detail!("strip-beyond-vehicle", column = end));
         }
         let rows = strip.height as usize;
         let mut references = strip.energies.iter().filter_map(|energy| energy.references.as_ref());
         if references.any(|references| references.dark.len() != rows || references.air.len() != rows) {
-            return Err(format!("its references do not have {rows} rows"));
+            return Err(detail!("strip-references-mismatch", rows));
         }
         Ok(())
     }

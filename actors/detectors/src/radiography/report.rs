@@ -9,6 +9,8 @@
 //! the image, that is no evidence against a threat family for which it reports no object, because reports do not list
 //! the threats that were searched for.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::evidence::{DetectionCapability, ThreatFamily};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::reading::{
@@ -53,15 +55,15 @@ impl VendorAssessment {
 
     fn add(&mut self, report: &ThreatReport) {
         let recognizer = format!("{} {} {}", report.maker, report.algorithm, report.version);
-        let mut mark_incomplete = |reason: String| {
+        let mut mark_incomplete = |reason: Detail| {
             self.ability = self.ability.max(DetectionCapability::Degraded);
-            let finding = Finding::new(FindingCode::RecognitionIncomplete, "threat_report", reason);
+            let finding = Finding::typed(FindingCode::RecognitionIncomplete, "threat_report", reason);
             self.findings.push(finding);
         };
         if let Some(abort) = &report.abort {
-            mark_incomplete(format!("{recognizer} aborted: {abort}"));
+            mark_incomplete(detail!("recognition-aborted", recognizer, cause = abort));
         } else if report.decision == AlarmDecision::Unknown {
-            mark_incomplete(format!("{recognizer} could not decide"));
+            mark_incomplete(detail!("recognition-undecided", recognizer));
         }
         let count = |visibility| {
             report
@@ -72,8 +74,11 @@ impl VendorAssessment {
         };
         let (shielded, unknown) = (count(AbilityAssessment::Shield), count(AbilityAssessment::Unknown));
         if shielded + unknown > 0 {
-            mark_incomplete(format!(
-                "{recognizer}: {shielded} objects are shielded, {unknown} were not assessed"
+            mark_incomplete(detail!(
+                "recognition-objects-unassessed",
+                recognizer,
+                shielded,
+                unassessed = unknown
             ));
         }
         if report.objects.is_empty() && report.decision == AlarmDecision::Alarm {
@@ -93,8 +98,8 @@ impl VendorAssessment {
             }
         }
         if report.decision == AlarmDecision::Alarm {
-            let detail = format!("{recognizer}: alarm, {} objects", report.objects.len());
-            let finding = Finding::new(FindingCode::RecognitionAlarm, "threat_report", detail);
+            let detail = detail!("recognition-alarm", recognizer, objects = report.objects.len());
+            let finding = Finding::typed(FindingCode::RecognitionAlarm, "threat_report", detail);
             self.findings.push(finding);
         }
     }

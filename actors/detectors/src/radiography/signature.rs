@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 
 use super::anomaly::field::{Field, quantile};
@@ -131,19 +132,21 @@ impl LoadSignature {
 
     /// Parses the signature recorded in a scan's findings, if any.
     pub fn from_findings<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<Self> {
-        let found = findings
-            .into_iter()
-            .find(|finding| finding.code == FindingCode::LoadSignature)?;
+        let hex = findings.into_iter().find_map(Finding::load_signature)?;
         let mut bytes = [0; SIGNATURE_COMPONENTS];
         for (at, byte) in bytes.iter_mut().enumerate() {
-            *byte = u8::from_str_radix(found.detail.get(2 * at..2 * at + 2)?, 16).ok()?;
+            *byte = u8::from_str_radix(hex.get(2 * at..2 * at + 2)?, 16).ok()?;
         }
         Some(Self(bytes))
     }
 
     /// Encodes the signature as a finding.
     pub fn finding(&self) -> Finding {
-        Finding::new(FindingCode::LoadSignature, "image", self.to_string())
+        Finding::typed(
+            FindingCode::LoadSignature,
+            "image",
+            detail!("image-load-signature", signature = self),
+        )
     }
 
     /// Returns the similarity of two loads: 1,000 for equal signatures, about 350 for unrelated goods.

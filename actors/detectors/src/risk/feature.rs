@@ -1,5 +1,8 @@
 //! The numeric features that the risk model's trees split on.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
+
 use super::input::{Input, Inputs};
 use super::item::{DeclaredItem, Field};
 use super::tables::{Category, CategoryTable, MISSING, PriceTable, log_quantity, log_unit_price};
@@ -71,20 +74,20 @@ impl Feature {
     }
 
     /// Returns the feature's name in explanations, which is stable for a given model.
-    pub(super) fn label(self, categories: &[CategoryTable], prices: &[PriceTable], is_simulated: bool) -> String {
+    pub(super) fn label(self, categories: &[CategoryTable], prices: &[PriceTable], is_simulated: bool) -> Detail {
         let key_label = join_labels(self.fields(categories, prices));
         match self {
-            Self::Odds(_) if is_simulated => format!("{key_label}: simulated risk"),
-            Self::CriticalOdds(_) if is_simulated => format!("{key_label}: simulated critical risk"),
-            Self::Odds(_) => format!("{key_label}: past finds"),
-            Self::CriticalOdds(_) => format!("{key_label}: past critical finds"),
-            Self::Count(_) => format!("{key_label}: how often seen"),
-            Self::Unseen(_) => format!("{key_label}: never seen"),
-            Self::TaxRate => "tax rate".to_owned(),
-            Self::Price => "price".to_owned(),
-            Self::Mass => "mass".to_owned(),
-            Self::UnitPrice => "unit price".to_owned(),
-            Self::Overprice(_) => format!("unit price against the usual for {key_label}"),
+            Self::Odds(_) if is_simulated => detail!("factor-simulated-risk", key = key_label),
+            Self::CriticalOdds(_) if is_simulated => detail!("factor-simulated-critical-risk", key = key_label),
+            Self::Odds(_) => detail!("factor-past-finds", key = key_label),
+            Self::CriticalOdds(_) => detail!("factor-past-critical-finds", key = key_label),
+            Self::Count(_) => detail!("factor-frequency", key = key_label),
+            Self::Unseen(_) => detail!("factor-unseen", key = key_label),
+            Self::TaxRate => detail!("factor-tax-rate"),
+            Self::Price => detail!("factor-price"),
+            Self::Mass => detail!("factor-mass"),
+            Self::UnitPrice => detail!("factor-unit-price"),
+            Self::Overprice(_) => detail!("factor-relative-unit-price", key = key_label),
         }
     }
 

@@ -24,6 +24,7 @@ mod training_data;
 mod tests;
 
 use portcullis_domain::codec::to_bytes;
+use portcullis_domain::detail::{Detail, legacy};
 use portcullis_domain::id::Digest;
 use portcullis_domain::model::is_simulated_name;
 use thiserror::Error;
@@ -111,6 +112,7 @@ impl RiskModel {
             .features
             .iter()
             .map(|feature| feature.label(&parts.categories, &parts.prices, is_simulated_name(&parts.name)))
+            .map(|label| legacy::text(&label))
             .collect();
         Ok(Self {
             coverage: FeatureCoverage::for_features(&parts),
@@ -223,6 +225,16 @@ impl RiskModel {
         terms.sort_by_key(|(_, weight)| std::cmp::Reverse(weight.unsigned_abs()));
         terms.truncate(limit);
         terms
+    }
+
+    /// Returns the typed form of a feature name from [`Self::explain`].
+    pub(crate) fn describe_feature(&self, name: &str) -> Detail {
+        let parts = self.parts();
+        let mut features = self.feature_names.iter().zip(&parts.features);
+        match features.find(|(candidate, _)| *candidate == name) {
+            Some((_, feature)) => feature.label(&parts.categories, &parts.prices, self.is_simulated()),
+            None => Detail::verbatim(name),
+        }
     }
 }
 

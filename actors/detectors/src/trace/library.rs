@@ -8,6 +8,8 @@
 
 use std::borrow::Cow;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::reading::{CalibratedIon, Polarity};
 
@@ -27,13 +29,13 @@ pub(super) struct Ion {
 
 impl Ion {
     /// Converts an entry of a device's calibration. The error explains why the entry is unusable.
-    pub(super) fn from_calibration(ion: &CalibratedIon, polarity: Polarity) -> Result<Self, &'static str> {
+    pub(super) fn from_calibration(ion: &CalibratedIon, polarity: Polarity) -> Result<Self, Detail> {
         let mobility = Some(f64::from(ion.reduced_mobility) / 1e4).filter(|mobility| MOBILITIES.contains(mobility));
         Ok(Self {
             substance: ion.substance.clone().into(),
-            family: family_of(&ion.substance).ok_or("it is not a known narcotic or explosive")?,
+            family: family_of(&ion.substance).ok_or_else(|| detail!("trace-substance-unknown"))?,
             polarity,
-            reduced_mobility: mobility.ok_or("its reduced mobility is not between 3,000 and 40,000")?,
+            reduced_mobility: mobility.ok_or_else(|| detail!("trace-mobility-out-of-range"))?,
             calibrated: true,
         })
     }

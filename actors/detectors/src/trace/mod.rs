@@ -22,6 +22,8 @@ mod library;
 mod likelihood;
 mod spectrum;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::reading::{CALIBRATED_IONS_MAX, DriftSpectrum, IonMobility, Polarity, SwabPurpose, TraceAlarm};
@@ -103,7 +105,7 @@ impl TraceInterpreter {
             SwabPurpose::Blank => {
                 for alarm in &analysis.alarms {
                     self.degraded = true;
-                    let detail = format!("the instrument reports an alarm for {} on a blank", alarm.substance);
+                    let detail = detail!("trace-alarm-on-blank", substance = alarm.substance);
                     self.add_finding(FindingCode::BlankContaminated, &alarm.substance, detail);
                 }
             }
@@ -117,15 +119,15 @@ impl TraceInterpreter {
             match Ion::from_calibration(entry, polarity) {
                 Ok(ion) => ions.push(ion),
                 Err(reason) => {
-                    let detail = format!("the calibration of {} was not used: {reason}", entry.substance);
+                    let detail = detail!("trace-calibration-unused", substance = entry.substance, reason);
                     self.add_finding(FindingCode::ElementUnused, &entry.substance, detail);
                 }
             }
         }
         if ions.is_empty() {
             self.degraded = true;
-            let detail = "the spectrum has no calibration; send the mobilities that this device measures for reference standards";
-            self.add_finding(FindingCode::TraceUncalibrated, "calibration", detail.to_owned());
+            let detail = detail!("trace-calibration-missing");
+            self.add_finding(FindingCode::TraceUncalibrated, "calibration", detail);
         }
         for published in PUBLISHED_IONS {
             if published.polarity == polarity
@@ -161,13 +163,13 @@ impl TraceInterpreter {
             self.add_finding(
                 FindingCode::BlankMissing,
                 &analysis.swab,
-                "no blank confirms that the instrument was clean".to_owned(),
+                detail!("trace-blank-missing"),
             );
         }
         for ion in ions {
             let Some(peaks) = scaled.peaks(ion.reduced_mobility, MIN_PEAK_SNR) else {
                 self.degraded = true;
-                let detail = format!("the drift time of {} is outside the spectrum", ion.substance);
+                let detail = detail!("trace-drift-time-outside", substance = ion.substance);
                 self.add_finding(FindingCode::TraceUnusable, &ion.substance, detail);
                 continue;
             };
@@ -187,7 +189,7 @@ impl TraceInterpreter {
         let is_match = likelihood::is_match(ion, peak);
         if peak.saturated && is_match {
             self.degraded = true;
-            let detail = format!("at the peak of {}", ion.substance);
+            let detail = detail!("trace-saturated", substance = ion.substance);
             self.add_finding(FindingCode::SpectrumSaturated, &ion.substance, detail);
         }
         let carryover = self.carryover.iter().find(|carryover| carryover.ion.is_same(ion));
@@ -195,9 +197,11 @@ impl TraceInterpreter {
             carryover.filter(|carryover| is_match && peak.height <= MAX_CARRYOVER_RATIO * carryover.height)
         {
             self.degraded = true;
-            let detail = format!(
-                "{}: {:.0} on the swab, {:.0} on the blank before it",
-                ion.substance, peak.height, carryover.height
+            let detail = detail!(
+                "trace-carryover",
+                substance = ion.substance,
+                swab_height = Value::fixed(peak.height, 0),
+                blank_height = Value::fixed(carryover.height, 0)
             );
             self.add_finding(FindingCode::BlankContaminated, &ion.substance, detail);
             // The substance may still be present, so the absence of the family's other ions must not yield a negative
@@ -206,13 +210,18 @@ impl TraceInterpreter {
             return;
         }
         if is_match {
-            let detail = format!(
-                "{}: reduced mobility {:.3} cm2/(V s), {:+.2} % from {}, {:.0} times the noise",
-                ion.substance,
-                ion.reduced_mobility * (1.0 + peak.offset),
-                peak.offset * 100.0,
-                if ion.calibrated { "calibrated" } else { "published" },
-                peak.significance
+            let reference = if ion.calibrated {
+                detail!("trace-mobility-calibrated")
+            } else {
+                detail!("trace-mobility-published")
+            };
+            let detail = detail!(
+                "trace-peak",
+                substance = ion.substance,
+                mobility_cm2_per_v_s = Value::fixed(ion.reduced_mobility * (1.0 + peak.offset), 3),
+                offset_percent = Value::signed(peak.offset * 100.0, 2),
+                reference,
+                signal_to_noise = Value::fixed(peak.significance, 0)
             );
             let code = if ion.calibrated {
                 FindingCode::SubstanceFound
@@ -227,8 +236,11 @@ impl TraceInterpreter {
     fn process_alarm(&mut self, alarm: &TraceAlarm) {
         self.has_alarms = true;
         let family = library::family_of(&alarm.substance);
-        let family_name = family.map_or("not a known threat", ThreatFamily::as_str);
-        let detail = format!("{} ({family_name}), channel {}", alarm.substance, alarm.channel);
+        let (substance, channel) = (&alarm.substance, &alarm.channel);
+        let detail = match family {
+            Some(family) => detail!("trace-alarm", substance, family = family.as_str(), channel),
+            None => detail!("trace-alarm-unknown-substance", substance, channel),
+        };
         self.add_finding(FindingCode::TraceAlarm, &alarm.substance, detail);
         if let Some(family) = family {
             self.record_log_ratio(family, likelihood::alarm_log_ratio(family, alarm));
@@ -242,8 +254,8 @@ impl TraceInterpreter {
         *slot = Some(slot.map_or(log_ratio, |current| current.max(log_ratio)));
     }
 
-    fn add_finding(&mut self, code: FindingCode, field: &str, detail: String) {
-        let finding = Finding::new(code, field, detail);
+    fn add_finding(&mut self, code: FindingCode, field: &str, detail: Detail) {
+        let finding = Finding::typed(code, field, detail);
         let is_duplicate = |existing: &Finding| existing.code == finding.code && existing.field == finding.field;
         if !self.findings.iter().any(is_duplicate) {
             self.findings.push(finding);
@@ -260,12 +272,11 @@ impl TraceInterpreter {
         let mut findings = self.findings.clone();
         let single_polarity = self.usable_polarities.len() == 1;
         if let ([only_polarity], true) = (self.analysed_polarities.as_slice(), self.finished) {
-            let (sign, untested_family) = match only_polarity {
-                Polarity::Positive => ("positive", ThreatFamily::Explosives),
-                Polarity::Negative => ("negative", ThreatFamily::Narcotics),
+            let detail = match only_polarity {
+                Polarity::Positive => detail!("trace-positive-ions-only"),
+                Polarity::Negative => detail!("trace-negative-ions-only"),
             };
-            let detail = format!("{sign} ions only: {} were not tested for", untested_family.as_str());
-            findings.push(Finding::new(FindingCode::ElementMissing, "polarity", detail));
+            findings.push(Finding::typed(FindingCode::ElementMissing, "polarity", detail));
         }
         // How well the swabs could be analysed. `Shielded` means inconclusive.
         let ability = match (self.usable_polarities.is_empty(), self.has_alarms) {

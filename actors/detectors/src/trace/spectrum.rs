@@ -4,6 +4,8 @@
 //! is constant (E. A. Mason and E. W. McDaniel, Transport Properties of Ions in Gases, 1988). The calibrant, a
 //! reference ion of known mobility, determines this constant, which compensates for ambient conditions.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::reading::{DRIFT_POINTS_MAX, DriftSpectrum};
 
 /// Minimum number of points in a spectrum.
@@ -38,9 +40,9 @@ const NOISE_SAMPLES_MIN: usize = 12;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum SpectrumError {
     /// The spectrum is malformed.
-    Spectrum(String),
+    Spectrum(Detail),
     /// The calibrant was not found.
-    Calibrant(String),
+    Calibrant(Detail),
 }
 
 /// A peak near an ion.
@@ -73,29 +75,29 @@ impl<'a> ScaledSpectrum<'a> {
     pub(super) fn new(spectrum: &'a DriftSpectrum) -> Result<Self, SpectrumError> {
         let points = &spectrum.intensities;
         if !(POINTS_MIN..=DRIFT_POINTS_MAX).contains(&points.len()) {
-            let reason = format!(
-                "{} points; {POINTS_MIN} to {DRIFT_POINTS_MAX} are supported",
-                points.len()
+            let reason = detail!(
+                "trace-points-unsupported",
+                points = points.len(),
+                min = POINTS_MIN,
+                max = DRIFT_POINTS_MAX
             );
             return Err(SpectrumError::Spectrum(reason));
         }
         let end = spectrum.start_ns as f64 + f64::from(spectrum.step_ns) * points.len() as f64;
         if spectrum.step_ns == 0 || end > DRIFT_MAX_NS {
-            let reason = format!(
-                "drift times up to {:.1} ms in steps of {} ns",
-                end / 1e6,
-                spectrum.step_ns
+            let reason = detail!(
+                "trace-drift-times-invalid",
+                end_ms = Value::fixed(end / 1e6, 1),
+                step_ns = spectrum.step_ns
             );
             return Err(SpectrumError::Spectrum(reason));
         }
         let Some(calibrant) = &spectrum.calibrant else {
-            return Err(SpectrumError::Calibrant(
-                "the instrument reports no calibrant".to_owned(),
-            ));
+            return Err(SpectrumError::Calibrant(detail!("trace-calibrant-missing")));
         };
         let mobility = f64::from(calibrant.reduced_mobility) / 1e4;
         if !MOBILITIES.contains(&mobility) {
-            let reason = format!("no ion has a reduced mobility of {mobility} cm2/(V s)");
+            let reason = detail!("trace-calibrant-mobility-implausible", mobility_cm2_per_v_s = mobility);
             return Err(SpectrumError::Calibrant(reason));
         }
         let mut scaled = Self {
@@ -104,17 +106,17 @@ impl<'a> ScaledSpectrum<'a> {
             drift_constant: 0.0,
             resolving_power: 0.0,
         };
-        let (time, width) = scaled
-            .highest_peak(calibrant.expected_ns as f64)
-            .map_err(|reason| SpectrumError::Calibrant(format!("{}: {reason}", calibrant.name)))?;
+        let (time, width) = scaled.highest_peak(calibrant.expected_ns as f64).map_err(|reason| {
+            SpectrumError::Calibrant(detail!("trace-calibrant-not-found", calibrant = calibrant.name, reason))
+        })?;
         scaled.drift_constant = mobility * time;
         scaled.resolving_power = time / width;
         let peak = scaled.fit_peak_at_offset(mobility, 0.0, scaled.filtered_noise(mobility));
         if peak.is_some_and(|peak| peak.significance < CALIBRANT_SNR) {
-            let reason = format!(
-                "{}: the peak near {:.2} ms is within the noise",
-                calibrant.name,
-                time / 1e6
+            let reason = detail!(
+                "trace-calibrant-in-noise",
+                calibrant = calibrant.name,
+                time_ms = Value::fixed(time / 1e6, 2)
             );
             return Err(SpectrumError::Calibrant(reason));
         }
@@ -136,7 +138,7 @@ impl<'a> ScaledSpectrum<'a> {
     }
 
     /// Returns the drift time and FWHM of the highest peak near the `expected` drift time.
-    fn highest_peak(&self, expected: f64) -> Result<(f64, f64), String> {
+    fn highest_peak(&self, expected: f64) -> Result<(f64, f64), Detail> {
         let range = self.index_range(
             expected * (1.0 - CALIBRANT_TOLERANCE),
             expected * (1.0 + CALIBRANT_TOLERANCE),
@@ -146,12 +148,15 @@ impl<'a> ScaledSpectrum<'a> {
             range.clone().max_by_key(|index| points[*index]),
             points[range].iter().min(),
         ) else {
-            return Err(format!("no drift times near {:.2} ms", expected / 1e6));
+            return Err(detail!(
+                "trace-no-drift-times",
+                time_ms = Value::fixed(expected / 1e6, 2)
+            ));
         };
         let base = f64::from(*min_intensity);
         let height = f64::from(points[peak_index]) - base;
         if height < CALIBRANT_SNR * self.noise {
-            return Err(format!("no peak near {:.2} ms", expected / 1e6));
+            return Err(detail!("trace-no-peak", time_ms = Value::fixed(expected / 1e6, 2)));
         }
         let is_above_half_height = |index: &usize| f64::from(points[*index]) - base >= height / 2.0;
         let first = (0..=peak_index)
@@ -171,10 +176,10 @@ impl<'a> ScaledSpectrum<'a> {
         }
         let (time, width) = (moment / sum, self.drift_time_ns(last + 1) - self.drift_time_ns(first));
         if !RESOLVING_POWER.contains(&(time / width)) {
-            return Err(format!(
-                "the peak near {:.2} ms is {:.2} ms wide",
-                time / 1e6,
-                width / 1e6
+            return Err(detail!(
+                "trace-peak-width-implausible",
+                time_ms = Value::fixed(time / 1e6, 2),
+                width_ms = Value::fixed(width / 1e6, 2)
             ));
         }
         Ok((time, width))

@@ -1,5 +1,7 @@
 //! Per-axle analysis: consistency checks, overload detection and load position.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::reading::Weighing;
 
 use super::scale::{AXLE_ERROR_FACTOR, Tare, relative_sigma, sigma_kg, speed_kmh};
@@ -17,7 +19,7 @@ pub(super) enum AxleCheck {
     /// The axle loads add up to the gross mass.
     Consistent(AxleLoads),
     /// An axle reports zero, or all report exactly the same load.
-    Implausible(String),
+    Implausible(Detail),
     /// The sum of the axle loads minus the gross mass, in kilograms.
     SumMismatch(f64),
 }
@@ -40,14 +42,11 @@ impl AxleCheck {
             return Self::None;
         }
         if let Some(index) = axles_kg.iter().position(|kg| *kg <= 0.0) {
-            return Self::Implausible(format!(
-                "axle {} reports no load: it is lifted, or its sensor has failed",
-                index + 1
-            ));
+            return Self::Implausible(detail!("weighing-axle-silent", axle = index + 1));
         }
         // Three or more identical loads indicate a repeated value, not measurements.
         if axles_kg.len() >= 3 && axles_kg.windows(2).all(|pair| pair.first() == pair.last()) {
-            return Self::Implausible(format!("all {} axles weigh exactly the same", axles_kg.len()));
+            return Self::Implausible(detail!("weighing-axles-identical", axles = axles_kg.len()));
         }
         let gross = weighing.gross_mass_kg as f64;
         let sigma = AXLE_ERROR_FACTOR * relative_sigma(speed_kmh(weighing)).max(sigma_kg(weighing) / gross.max(1.0));
@@ -84,7 +83,7 @@ const VEHICLE_MAX_KG: [(usize, f64); 3] = [(4, 38_000.0), (5, 42_000.0), (6, 44_
 
 impl AxleLoads {
     /// Returns a message for the officer if a legal limit is exceeded by more than the scale's error.
-    pub(super) fn describe_overload(&self) -> Option<String> {
+    pub(super) fn describe_overload(&self) -> Option<Detail> {
         let exceeds =
             |kg: f64, limit: f64, axles: f64| kg * (1.0 - THRESHOLD_SIGMAS * self.sigma / axles.sqrt()) > limit;
         if let Some((index, kg)) = self
@@ -93,23 +92,34 @@ impl AxleLoads {
             .enumerate()
             .find(|(_, kg)| exceeds(**kg, SINGLE_MAX_KG, 1.0))
         {
-            return Some(format!(
-                "axle {} carries {kg:.0} kg; the limit is {SINGLE_MAX_KG:.0} kg",
-                index + 1
+            return Some(detail!(
+                "weighing-axle-overloaded",
+                axle = index + 1,
+                load_kg = Value::fixed(*kg, 0),
+                limit_kg = Value::fixed(SINGLE_MAX_KG, 0)
             ));
         }
         let (trailer_kg, count) = self.trailer_load()?;
         let limit = if count == 2 { TANDEM_MAX_KG } else { TRIPLE_MAX_KG };
         if exceeds(trailer_kg, limit, count as f64) {
-            return Some(format!(
-                "{count} axles of the trailer carry {trailer_kg:.0} kg; the limit is {limit:.0} kg"
+            return Some(detail!(
+                "weighing-trailer-overloaded",
+                axles = count,
+                load_kg = Value::fixed(trailer_kg, 0),
+                limit_kg = Value::fixed(limit, 0)
             ));
         }
         let gross: f64 = self.axles_kg.iter().sum();
         let count = self.axles_kg.len();
         let (_, limit) = VEHICLE_MAX_KG.into_iter().find(|(axles, _)| *axles == count)?;
-        exceeds(gross, limit, count as f64)
-            .then(|| format!("a vehicle of {count} axles weighs {gross:.0} kg; the limit is {limit:.0} kg"))
+        exceeds(gross, limit, count as f64).then(|| {
+            detail!(
+                "weighing-vehicle-overloaded",
+                axles = count,
+                gross_kg = Value::fixed(gross, 0),
+                limit_kg = Value::fixed(limit, 0)
+            )
+        })
     }
 
     /// Returns the trailer axles' total load in kilograms, and their count.
@@ -268,7 +278,7 @@ mod tests {
             (&[6_000, 9_000, 8_600, 8_600, 8_620], "3 axles of the trailer"),
             (&[9_000, 11_400, 7_900, 7_900, 7_880], "weighs"),
         ] {
-            let found = valid_loads(axles).describe_overload().unwrap();
+            let found = valid_loads(axles).describe_overload().unwrap().to_string();
             assert!(found.contains(expected_text), "{found}");
         }
     }

@@ -23,6 +23,8 @@ mod mass;
 mod scale;
 
 use portcullis_documents::tare;
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
@@ -52,7 +54,7 @@ const DUNNAGE_SIGMA_KG: f64 = 80.0;
 pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
     let mut findings = Vec::new();
     if let Some(reason) = invalid_reason(weighing) {
-        findings.push(Finding::new(FindingCode::WeighingImpossible, "gross_mass_kg", reason));
+        findings.push(Finding::typed(FindingCode::WeighingImpossible, "gross_mass_kg", reason));
         return Interpretation {
             weights: Weights::ZERO,
             // `Shielded` means inconclusive.
@@ -63,8 +65,12 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
     let mut ability = DetectionCapability::Clear;
     let speed = speed_kmh(weighing);
     if speed > SPEED_MAX_KMH {
-        let detail = format!("{speed:.0} km/h; above {SPEED_MAX_KMH:.0} km/h the error grows to 6 %");
-        findings.push(Finding::new(FindingCode::WeighingTooFast, "speed_mm_s", detail));
+        let detail = detail!(
+            "weighing-too-fast",
+            speed_kmh = Value::fixed(speed, 0),
+            limit_kmh = Value::fixed(SPEED_MAX_KMH, 0)
+        );
+        findings.push(Finding::typed(FindingCode::WeighingTooFast, "speed_mm_s", detail));
         ability = DetectionCapability::Degraded;
     }
     let (axle_loads, extra_sigma_kg, axle_finding) = assess_axles(AxleCheck::from_weighing(weighing));
@@ -73,7 +79,7 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
         ability = DetectionCapability::Degraded;
     }
     if let Some(detail) = axle_loads.as_ref().and_then(AxleLoads::describe_overload) {
-        findings.push(Finding::new(FindingCode::AxleOverloaded, "axles_kg", detail));
+        findings.push(Finding::typed(FindingCode::AxleOverloaded, "axles_kg", detail));
     }
     let (vehicle, container) = (vehicle_tare(weighing), container_tare(manifest));
     let container_gross_sigma = sigma_kg(weighing).hypot(vehicle.sigma_kg).hypot(extra_sigma_kg);
@@ -91,18 +97,22 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
         }
     };
     if let Some(grams) = manifest.tare_mass_g.filter(|grams| !tare::is_plausible(*grams)) {
-        let detail = format!(
-            "a tare of {} kg is implausible; {:.0} kg was assumed",
-            grams / 1_000,
-            container.kg
+        let detail = detail!(
+            "weighing-tare-implausible",
+            tare_kg = grams / 1_000,
+            assumed_kg = Value::fixed(container.kg, 0)
         );
         // "Not weighed" means that the input was not used as evidence. It does not refer to the scale.
-        findings.push(Finding::new(FindingCode::InputNotWeighed, "tare_mass_g", detail));
+        findings.push(Finding::typed(FindingCode::InputNotWeighed, "tare_mass_g", detail));
     }
     if weighing.vehicle_mass_kg.is_none() {
         let axles = weighing.axles_kg.len();
-        let detail = format!("a vehicle of {axles} axles was assumed to weigh {:.0} kg", vehicle.kg);
-        findings.push(Finding::new(FindingCode::ElementMissing, "vehicle_mass_kg", detail));
+        let detail = detail!(
+            "weighing-vehicle-mass-assumed",
+            axles,
+            assumed_kg = Value::fixed(vehicle.kg, 0)
+        );
+        findings.push(Finding::typed(FindingCode::ElementMissing, "vehicle_mass_kg", detail));
         ability = DetectionCapability::Degraded;
     }
     let goods_kg = container_gross_kg - container.kg;
@@ -136,23 +146,29 @@ pub fn tare_g(manifest: &Manifest) -> u64 {
 fn declared_kg(manifest: &Manifest) -> Result<f64, Finding> {
     let detail = match manifest.declared_mass_g().map(|grams| grams as f64 / 1_000.0) {
         Some(kg) if kg > GROSS_MAX_KG as f64 => {
-            format!("the declared {kg:.0} kg exceeds any container's capacity, so the weighing is inconclusive")
+            detail!("weighing-declared-mass-implausible", declared_kg = Value::fixed(kg, 0))
         }
         Some(kg) if kg > 0.0 => return Ok(kg),
         _ if manifest.empty => return Ok(0.0),
-        _ => "the manifest declares no mass, so the weighing is inconclusive".to_owned(),
+        _ => detail!("weighing-declared-mass-missing"),
     };
-    Err(Finding::new(FindingCode::MassUnknown, "gross_mass_g", detail))
+    Err(Finding::typed(FindingCode::MassUnknown, "gross_mass_g", detail))
 }
 
-fn invalid_reason(weighing: &Weighing) -> Option<String> {
+fn invalid_reason(weighing: &Weighing) -> Option<Detail> {
     let gross = weighing.gross_mass_kg;
     if gross <= 0 || gross > GROSS_MAX_KG {
-        return Some(format!("{gross} kg is not between 1 and {GROSS_MAX_KG} kg"));
+        return Some(detail!(
+            "weighing-gross-out-of-range",
+            gross_kg = gross,
+            max_kg = GROSS_MAX_KG
+        ));
     }
     match weighing.vehicle_mass_kg {
-        Some(vehicle) if vehicle < 0 || vehicle > gross => Some(format!(
-            "a vehicle mass of {vehicle} kg is inconsistent with a gross mass of {gross} kg"
+        Some(vehicle) if vehicle < 0 || vehicle > gross => Some(detail!(
+            "weighing-vehicle-mass-inconsistent",
+            vehicle_kg = vehicle,
+            gross_kg = gross
         )),
         _ => None,
     }
@@ -165,14 +181,15 @@ fn assess_axles(axles: AxleCheck) -> (Option<AxleLoads>, f64, Option<Finding>) {
         AxleCheck::None => (None, 0.0, None),
         AxleCheck::Consistent(loads) => (Some(loads), 0.0, None),
         AxleCheck::Implausible(detail) => {
-            let finding = Finding::new(FindingCode::AxleSilent, "axles_kg", detail);
+            let finding = Finding::typed(FindingCode::AxleSilent, "axles_kg", detail);
             (None, 0.0, Some(finding))
         }
         AxleCheck::SumMismatch(difference_kg) => {
-            let detail = format!(
-                "the sum of the axle loads differs from the gross mass by {difference_kg:+.0} kg; have the scale checked"
+            let detail = detail!(
+                "weighing-axle-sum-differs",
+                difference_kg = Value::signed(difference_kg, 0)
             );
-            let finding = Finding::new(FindingCode::AxlesDiffer, "axles_kg", detail);
+            let finding = Finding::typed(FindingCode::AxlesDiffer, "axles_kg", detail);
             // Either the sum or the gross mass could be the wrong value.
             (None, difference_kg.abs() / 2.0, Some(finding))
         }
@@ -181,15 +198,23 @@ fn assess_axles(axles: AxleCheck) -> (Option<AxleLoads>, f64, Option<Finding>) {
 
 fn check_container_rating(container_gross_kg: f64, sigma: f64) -> Option<Finding> {
     let lower_bound = container_gross_kg - 2.0 * sigma;
-    let comparison = if lower_bound > RATING_MAX_KG {
-        format!("more than the maximum container rating of {RATING_MAX_KG:.0} kg")
+    let gross_kg = Value::fixed(container_gross_kg, 0);
+    let detail = if lower_bound > RATING_MAX_KG {
+        detail!(
+            "weighing-over-maximum-rating",
+            gross_kg,
+            rating_kg = Value::fixed(RATING_MAX_KG, 0)
+        )
     } else if lower_bound > RATING_USUAL_KG {
-        format!("more than the usual rating of {RATING_USUAL_KG:.0} kg; check the CSC plate")
+        detail!(
+            "weighing-over-usual-rating",
+            gross_kg,
+            rating_kg = Value::fixed(RATING_USUAL_KG, 0)
+        )
     } else {
         return None;
     };
-    let detail = format!("container and goods weigh {container_gross_kg:.0} kg, {comparison}");
-    Some(Finding::new(FindingCode::MassOverRating, "gross_mass_kg", detail))
+    Some(Finding::typed(FindingCode::MassOverRating, "gross_mass_kg", detail))
 }
 
 fn mass_mismatch(goods_kg: f64, declared_kg: f64, sigma: f64) -> Option<Finding> {
@@ -202,8 +227,13 @@ fn mass_mismatch(goods_kg: f64, declared_kg: f64, sigma: f64) -> Option<Finding>
     } else {
         return None;
     };
-    let detail = format!("measured {goods_kg:.0} kg, declared {declared_kg:.0} kg, sigma {sigma:.0} kg");
-    Some(Finding::new(code, "gross_mass_g", detail))
+    let detail = detail!(
+        "weighing-mass-differs",
+        measured_kg = Value::fixed(goods_kg, 0),
+        declared_kg = Value::fixed(declared_kg, 0),
+        sigma_kg = Value::fixed(sigma, 0)
+    );
+    Some(Finding::typed(code, "gross_mass_g", detail))
 }
 
 /// Returns the natural-log likelihood ratio of the load's position, and a finding if it is far off centre.
@@ -221,11 +251,13 @@ fn assess_position(
         return (0.0, None);
     };
     let finding = offset.is_uneven(geometry).then(|| {
-        let (metres, sigma) = (offset.metres.abs(), offset.sigma_m);
-        let end = if offset.metres > 0.0 { "doors" } else { "front" };
-        let detail =
-            format!("the centre of mass is {metres:.1} m (sigma {sigma:.1} m) from the middle, towards the {end}");
-        Finding::new(FindingCode::LoadUneven, "axles_kg", detail)
+        let (offset_m, sigma_m) = (Value::fixed(offset.metres.abs(), 1), Value::fixed(offset.sigma_m, 1));
+        let detail = if offset.metres > 0.0 {
+            detail!("weighing-load-towards-doors", offset_m, sigma_m)
+        } else {
+            detail!("weighing-load-towards-front", offset_m, sigma_m)
+        };
+        Finding::typed(FindingCode::LoadUneven, "axles_kg", detail)
     });
     (offset.log_ratio(geometry), finding)
 }

@@ -238,7 +238,7 @@ fn best_observation(source: &SourceSummary, family: ThreatFamily, manifest: Opti
         |candidate: &&Finding| candidate.code == FindingCode::DeclarationWeighed && candidate.field == family.name();
     let from_declaration = source.findings.iter().find(is_model_score).and_then(|finding| {
         Some(CitedEvidence {
-            observed: declaration_fact(&finding.detail, manifest?)?,
+            observed: declaration_fact(finding, manifest?)?,
             ..CitedEvidence::from_source(source, Some(finding))
         })
     });
@@ -284,7 +284,7 @@ fn relevance_rank(finding: &Finding, family: ThreatFamily) -> Option<u8> {
         return None;
     }
     let suspects_undeclared_goods = family == ThreatFamily::Undeclared;
-    if let Some(region) = ImageRegion::parse(&finding.detail) {
+    if let Some(region) = ImageRegion::from_finding(finding) {
         return Some(match (family, region.appearance) {
             _ if refers_to(family) => 1,
             (ThreatFamily::Undeclared, _) => 5,
@@ -311,7 +311,7 @@ fn parse_observation(finding: &Finding, source: &SourceSummary) -> SourceObserva
     let same_code = source.findings.iter().filter(|other| other.code == finding.code);
     let specific = match finding.code {
         FindingCode::MassOverDeclared | FindingCode::MassUnderDeclared => {
-            excess_kg(&finding.detail).map(SourceObservation::ExcessMass)
+            finding.excess_kg().map(SourceObservation::ExcessMass)
         }
         FindingCode::NuclideFound => Some(parse_nuclides(same_code))
             .filter(|named| !named.is_empty())
@@ -319,17 +319,9 @@ fn parse_observation(finding: &Finding, source: &SourceSummary) -> SourceObserva
         FindingCode::SubstanceFound | FindingCode::NqrLineFound => Some(SourceObservation::Substances(distinct(
             same_code.map(|other| other.field.clone()),
         ))),
-        _ => ImageRegion::parse(&finding.detail).map(SourceObservation::Object),
+        _ => ImageRegion::from_finding(finding).map(SourceObservation::Object),
     };
     specific.unwrap_or(SourceObservation::Finding(finding.code))
-}
-
-/// Parses a detail such as `measured 21400 kg, declared 18600 kg` and returns the first mass minus the second.
-fn excess_kg(detail: &str) -> Option<i32> {
-    let mut masses = detail
-        .split(" kg")
-        .map(|text| text.rsplit(' ').next()?.parse::<i32>().ok());
-    masses.next()??.checked_sub(masses.next()??)
 }
 
 fn distinct(names: impl Iterator<Item = String>) -> Vec<String> {

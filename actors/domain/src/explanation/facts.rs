@@ -1,12 +1,11 @@
-//! Extracts facts about declarations and opaque images by parsing finding details. The wording of those details is part
-//! of the log format.
+//! Extracts facts about declarations and opaque images from findings.
 
 use super::SourceSummary;
 use super::decisive::SourceObservation;
+use crate::base::detail::{Detail, Value, legacy};
 use crate::evidence::{DetectionCapability, Modality};
-use crate::finding::FindingCode;
+use crate::finding::{Finding, FindingCode};
 use crate::manifest::{GoodsItem, Manifest};
-use crate::model::SIMULATED_MODEL_MARKER;
 
 pub(super) fn is_image(modality: Modality) -> bool {
     matches!(modality, Modality::Radiography | Modality::RadiographyAbove)
@@ -16,37 +15,39 @@ pub(super) fn is_image(modality: Modality) -> bool {
 /// conclusive.
 pub(super) fn opaque_percent(sources: &[SourceSummary]) -> Option<u32> {
     let images = sources.iter().filter(|source| is_image(source.modality));
-    let percent = |source: &SourceSummary| -> Option<u32> {
-        source
-            .finding(FindingCode::NotPenetrated)?
-            .detail
-            .split_once(" %")?
-            .0
-            .parse()
-            .ok()
-    };
+    let percent = |source: &SourceSummary| source.finding(FindingCode::NotPenetrated)?.opaque_percent();
     let all_inconclusive = images
         .clone()
         .all(|source| source.ability == DetectionCapability::Shielded);
     images.filter_map(percent).min().filter(|_| all_inconclusive)
 }
 
-/// Derives a fact from the largest positive factor in a model's score detail, such as
-/// `undeclared, goods item 1: +7.378 dB = unit price +4.224, mass -0.329`. Models trained on simulated data are
-/// ignored, because their factors do not describe this port.
-pub(super) fn declaration_fact(detail: &str, manifest: &Manifest) -> Option<SourceObservation> {
-    let (head, terms) = detail
-        .split_once(" = ")
-        .filter(|(head, _)| !head.contains(SIMULATED_MODEL_MARKER))?;
-    let mut terms = terms.split(", ").filter_map(|term| term.rsplit_once(' '));
-    let (factor, _) = terms.find(|(_, contribution)| contribution.starts_with('+'))?;
-    if factor.ends_with(" finds") {
-        return Some(SourceObservation::PastFinds);
-    }
-    let sequence: u32 = head.split_once("goods item ")?.1.split_once(':')?.0.parse().ok()?;
+/// Returns the message id of the largest positive factor in a declaration's score, and the goods item.
+fn leading_factor(score: &Detail) -> Option<(&str, Option<u32>)> {
+    let mut terms = score.get("terms")?.items().iter().filter_map(Value::as_detail);
+    let factor = terms.find_map(|term| match term.get("weight_db")? {
+        Value::Number(weight) if !weight.as_str().starts_with('-') => term.get("factor")?.as_detail(),
+        _ => None,
+    })?;
+    Some((factor.id(), score.get("item").and_then(Value::as_number)))
+}
+
+/// Derives a fact from the largest positive factor in a model's score. Models trained on simulated data are ignored,
+/// because their factors do not describe this port.
+pub(super) fn declaration_fact(finding: &Finding, manifest: &Manifest) -> Option<SourceObservation> {
+    let factor = match &finding.facts {
+        _ if finding.is_from_simulated_model() => None,
+        Some(facts) => leading_factor(facts),
+        None => legacy::evidence::leading_factor(&finding.detail),
+    };
+    let sequence = match factor? {
+        ("factor-past-finds" | "factor-past-critical-finds", _) => return Some(SourceObservation::PastFinds),
+        ("factor-unit-price" | "factor-relative-unit-price", sequence) => sequence?,
+        _ => return None,
+    };
     let mut items = manifest.goods.iter().filter(|item| item.sequence == sequence);
     match (items.next(), items.next()) {
-        (Some(item), None) if factor.starts_with("unit price") => unit_price(item),
+        (Some(item), None) => unit_price(item),
         _ => None,
     }
 }
@@ -67,6 +68,7 @@ fn unit_price(item: &GoodsItem) -> Option<SourceObservation> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::detail;
     use crate::manifest::Amount;
 
     #[test]
@@ -84,15 +86,32 @@ mod tests {
             goods: vec![item],
             ..Manifest::default()
         };
-        for factor in ["origin: past finds", "unit price"] {
-            let fact = |suffix| {
-                declaration_fact(
-                    &format!("undeclared, goods item 1: +4.000 dB{suffix} = {factor} +4.000"),
-                    &manifest,
-                )
-            };
-            assert!(fact("").is_some());
-            assert_eq!(fact(SIMULATED_MODEL_MARKER), None);
+        for factor in [
+            detail!("factor-past-finds", key = "origin"),
+            detail!("factor-unit-price"),
+        ] {
+            let terms = Value::list(
+                ", ",
+                [
+                    detail!("score-term", factor = detail!("factor-mass"), weight_db = -5),
+                    detail!("score-term", factor, weight_db = Value::signed(4, 3)),
+                ],
+            );
+            for simulated in [None, Some(detail!("score-model-simulated"))] {
+                let score = detail!(
+                    "score-of-declaration",
+                    family = "undeclared",
+                    item = 1,
+                    weight_db = -1,
+                    simulated,
+                    cap = None::<Detail>,
+                    terms
+                );
+                let typed = Finding::typed(FindingCode::DeclarationWeighed, "undeclared", score);
+                let fact = declaration_fact(&typed, &manifest);
+                assert_eq!(fact.is_some(), simulated.is_none());
+                assert_eq!(fact, declaration_fact(&legacy::downgraded(&typed), &manifest));
+            }
         }
     }
 }

@@ -1,5 +1,7 @@
-//! Parses the location of a region in an X-ray image. Findings store the location in their detail text, which is part
-//! of the log format.
+//! The location of a region that a finding marks in an X-ray image.
+
+use crate::base::detail::{Detail, Value, legacy};
+use crate::base::finding::Finding;
 
 /// The appearance of a marked region.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,6 +22,21 @@ pub enum Appearance {
     InReeferUnit,
     /// A region that a model or an external algorithm marked.
     Other,
+}
+
+impl Appearance {
+    fn from_message_id(id: &str) -> Self {
+        match id {
+            "image-object-dense" => Self::Dense,
+            "image-object-opaque" => Self::Opaque,
+            "image-object-denser" => Self::Denser,
+            "image-object-lighter" => Self::Lighter,
+            "image-object-person" => Self::Person,
+            "image-object-load" => Self::Load,
+            "image-object-in-reefer-unit" | "image-object-in-air-duct" => Self::InReeferUnit,
+            _ => Self::Other,
+        }
+    }
 }
 
 /// A rectangle in an image of a container.
@@ -44,33 +61,48 @@ pub struct ImageRegion {
 }
 
 impl ImageRegion {
-    /// Parses a detail such as `denser: +21 kg, ... 0.32 x 0.26 m at 4.96 m from the front, 1.66 m below the roof`.
-    pub fn parse(detail: &str) -> Option<Self> {
-        let (before, after) = detail.rsplit_once(" m at ")?;
-        let (left, after) = after.split_once(" m from the front, ")?;
-        let side_view_parts = after.split_once(" m below the roof");
-        let (top, _) = side_view_parts.or_else(|| after.split_once(" m from the left wall"))?;
-        let (before, height) = before.rsplit_once(" x ")?;
-        let width = before.rsplit(' ').next()?;
-        let mass = before.split_once(" kg").and_then(|(mass, _)| mass.rsplit(' ').next());
+    /// Returns the region that a finding marks, if any.
+    pub fn from_finding(finding: &Finding) -> Option<Self> {
+        let Some(facts) = &finding.facts else {
+            return Self::parse(&finding.detail);
+        };
+        let region = facts.find("image-region")?;
+        let millimetres = |name| match region.get(name)? {
+            Value::Number(metres) => parse_metres_as_mm(metres.as_str()),
+            _ => None,
+        };
+        let object = facts
+            .find("image-mark")
+            .and_then(|mark| mark.get("object")?.as_detail());
+        let mass = facts
+            .find("image-contrast")
+            .or(object)
+            .and_then(|detail| detail.get("mass_kg"));
         Some(Self {
-            appearance: match detail.split(':').next() {
-                Some("dense") => Appearance::Dense,
-                Some("not penetrated") => Appearance::Opaque,
-                Some("denser") => Appearance::Denser,
-                Some("lighter") => Appearance::Lighter,
-                Some("possible person") => Appearance::Person,
-                Some("load") => Appearance::Load,
-                Some("in the reefer unit") => Appearance::InReeferUnit,
-                _ => Appearance::Other,
-            },
-            from_front_mm: parse_metres_as_mm(left)?,
-            below_roof_mm: parse_metres_as_mm(top)?,
-            width_mm: parse_metres_as_mm(width)?,
-            height_mm: parse_metres_as_mm(height)?,
-            mass_kg: mass.and_then(|mass| mass.parse().ok()).unwrap_or(0),
-            from_above: side_view_parts.is_none(),
-            pixels: parse_pixels(after),
+            appearance: Appearance::from_message_id(object.map_or("", Detail::id)),
+            from_front_mm: millimetres("from_front_m")?,
+            below_roof_mm: millimetres("offset_m")?,
+            width_mm: millimetres("width_m")?,
+            height_mm: millimetres("height_m")?,
+            mass_kg: mass.and_then(Value::as_number).unwrap_or(0),
+            from_above: region.find("image-origin-left-wall").is_some(),
+            pixels: pixels(region),
+        })
+    }
+
+    /// Parses the text of a finding from before cluster version 7. Prefer [`Self::from_finding`].
+    pub fn parse(detail: &str) -> Option<Self> {
+        let mark = legacy::evidence::image_mark(detail)?;
+        let [from_front, below_roof, width, height] = mark.metres.map(parse_metres_as_mm);
+        Some(Self {
+            appearance: Appearance::from_message_id(mark.object),
+            from_front_mm: from_front?,
+            below_roof_mm: below_roof?,
+            width_mm: width?,
+            height_mm: height?,
+            mass_kg: mark.mass_kg.unwrap_or(0),
+            from_above: mark.from_above,
+            pixels: mark.pixels,
         })
     }
 }
@@ -84,15 +116,9 @@ fn parse_metres_as_mm(metres: &str) -> Option<u32> {
     Some(if unsigned == metres { length } else { 0 })
 }
 
-/// Parses the pixel rectangle after a location, such as `(pixels 120,40 to 160,66)`.
-fn parse_pixels(text: &str) -> Option<[u32; 4]> {
-    let (corners, _) = text.split_once("(pixels ")?.1.split_once(')')?;
-    let (first, last) = corners.split_once(" to ")?;
-    let corner = |text: &str| -> Option<(u32, u32)> {
-        let (column, row) = text.split_once(',')?;
-        Some((column.parse().ok()?, row.parse().ok()?))
-    };
-    let ((column, row), (right, bottom)) = (corner(first)?, corner(last)?);
+fn pixels(region: &Detail) -> Option<[u32; 4]> {
+    let edge = |name| region.get(name)?.as_number::<u32>();
+    let (column, row, right, bottom) = (edge("left_px")?, edge("top_px")?, edge("right_px")?, edge("bottom_px")?);
     Some([column, row, right.checked_sub(column)?, bottom.checked_sub(row)?])
 }
 
@@ -101,6 +127,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::base::finding::FindingCode;
+    use crate::detail;
 
     const DETAIL: &str =
         "lighter: -22 kg, -18.4 g/cm2 over 134.8, 0.54 x 0.26 m at 1.92 m from the front, 2.18 m below the roof";
@@ -135,6 +163,50 @@ mod tests {
             ImageRegion::parse("x m at y m from the front, z m below the roof"),
             None
         );
+    }
+
+    #[test]
+    fn typed_marks_have_the_same_region_as_their_old_text() {
+        let excess = detail!(
+            "image-contrast",
+            mass_kg = Value::signed(21, 0),
+            contrast_g_cm2 = 4,
+            background_g_cm2 = 9
+        );
+        let objects = [
+            detail!("image-object-dense", excess),
+            detail!("image-object-opaque", excess),
+            detail!("image-object-denser", excess),
+            detail!("image-object-lighter", excess),
+            detail!("image-object-load", mass_kg = 900),
+            detail!("image-object-person", mass_kg = 70, areal_mass_g_cm2 = 20),
+            detail!("image-object-in-reefer-unit", mass_kg = 7, areal_mass_g_cm2 = 2),
+            detail!("image-object-in-air-duct", mass_kg = 7, areal_mass_g_cm2 = 2),
+        ];
+        let container = detail!("image-mark-in-left-container");
+        for origin in [detail!("image-origin-roof"), detail!("image-origin-left-wall")] {
+            let region = detail!(
+                "image-region",
+                width_m = 0.54,
+                height_m = 0.26,
+                from_front_m = 1.92,
+                offset_m = 2.18,
+                origin,
+                left_px = 120,
+                top_px = 40,
+                right_px = 160,
+                bottom_px = 66
+            );
+            let marks = objects
+                .iter()
+                .map(|object| detail!("image-mark", object, container, region));
+            for mark in marks.chain([detail!("algorithm-mark", model = "cargo", score = 1, region)]) {
+                let mut typed = Finding::typed(FindingCode::DensityAnomaly, "image.1", mark);
+                let expected = ImageRegion::from_finding(&legacy::downgraded(&typed)).unwrap();
+                typed.detail.clear();
+                assert_eq!(ImageRegion::from_finding(&typed), Some(expected));
+            }
+        }
     }
 
     proptest! {

@@ -35,7 +35,7 @@ pub(crate) fn is_from_defective_file(evidence: &Evidence) -> bool {
     evidence
         .findings
         .iter()
-        .any(|item| item.finding.code == FindingCode::ImageUnusable && item.finding.field == "file")
+        .any(|item| item.finding.marks_defective_image())
 }
 
 /// Returns whether an image is unusable because of a faulty file or faulty strips (batches of image columns), rather
@@ -63,9 +63,8 @@ pub(crate) fn image_key(scan: &Scan) -> Digest {
     let mut identity = to_bytes(&(scan.id, (sizes_and_fingerprint, container_position)));
     // A low-contrast file can have the same size and fingerprint as its good replacement, so an extra byte gives the
     // defective file a different id.
-    let is_file_defect =
-        |finding: &Finding| finding.code == FindingCode::ScanUnreadable && finding.field.starts_with("file ");
-    identity.extend((scan.origin.lane().is_some() && scan.findings.iter().any(is_file_defect)).then_some(1));
+    let has_defective_file = scan.findings.iter().any(Finding::marks_defective_scan_file);
+    identity.extend((scan.origin.lane().is_some() && has_defective_file).then_some(1));
     Digest::of(&identity)
 }
 

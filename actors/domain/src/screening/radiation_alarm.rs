@@ -2,7 +2,9 @@
 
 use std::fmt;
 
+use crate::base::detail::{Detail, Value};
 use crate::base::finding::{Finding, FindingCode};
+use crate::detail;
 use crate::screening::fusion::Reason;
 use crate::screening::inspection::Inspection;
 use crate::sensing::evidence::{Modality, ThreatFamily};
@@ -66,13 +68,10 @@ impl Inspection {
     }
 }
 
-/// Parses nuclide names from finding details such as `Cs137 5120 counts, K40 310 counts`. Returns them deduplicated and
-/// hyphenated.
+/// Returns the nuclides that the findings identify, deduplicated and hyphenated.
 pub(crate) fn parse_nuclides<'a>(findings: impl Iterator<Item = &'a Finding>) -> Vec<String> {
-    let found = findings.filter(|finding| finding.code == FindingCode::NuclideFound);
-    let parts = found.flat_map(|finding| finding.detail.split(", "));
     let mut names = Vec::new();
-    for (name, _) in parts.filter_map(|part| part.strip_suffix(" counts")?.rsplit_once(' ')) {
+    for name in findings.flat_map(Finding::nuclides) {
         let name = match name.find(|c: char| c.is_ascii_digit()) {
             Some(at @ 1..=2) if !name.contains('-') => format!("{}-{}", &name[..at], &name[at..]),
             _ => name.to_owned(),
@@ -84,13 +83,21 @@ pub(crate) fn parse_nuclides<'a>(findings: impl Iterator<Item = &'a Finding>) ->
     names
 }
 
+impl RadiationAlarm {
+    /// Returns what was detected, as a phrase.
+    pub(crate) fn to_detail(&self) -> Detail {
+        let nuclides = Value::names(&self.nuclides);
+        match (self.nuclides.is_empty(), self.neutrons) {
+            (true, true) => detail!("detected-neutrons"),
+            (true, false) => detail!("detected-unidentified-gamma"),
+            (false, true) => detail!("detected-nuclides-and-neutrons", nuclides),
+            (false, false) => detail!("detected-nuclides", nuclides),
+        }
+    }
+}
+
 impl fmt::Display for RadiationAlarm {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (self.nuclides.join(", ").as_str(), self.neutrons) {
-            ("", true) => f.write_str("neutrons"),
-            ("", false) => f.write_str("an unidentified gamma source"),
-            (nuclides, true) => write!(f, "{nuclides} and neutrons"),
-            (nuclides, false) => f.write_str(nuclides),
-        }
+        self.to_detail().fmt(f)
     }
 }

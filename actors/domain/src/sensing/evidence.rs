@@ -1,5 +1,7 @@
 //! Evidence about a container from one source (a sensor or the manifest), as fixed-point weights.
 
+mod facts;
+
 use std::fmt;
 
 use crate::base::codec::{Canonical, CodecError, Reader, canonical, skip_field};

@@ -18,9 +18,9 @@ const SIMULATED_NAME_MARKERS: [&str; 3] = [
     " images of simulated lanes,",
     " simulated exports",
 ];
-/// This text appears in the detail of a `DECLARATION_WEIGHED` finding if the model that scored the declaration was
-/// trained on simulated data. It is part of the log format.
-pub const SIMULATED_MODEL_MARKER: &str = " by simulated trade";
+/// Before cluster version 7, this text in a `DECLARATION_WEIGHED` finding marks a model trained on simulated data.
+/// Prefer [`Finding::is_from_simulated_model`](crate::finding::Finding::is_from_simulated_model).
+pub const SIMULATED_MODEL_MARKER: &str = crate::base::detail::legacy::evidence::SIMULATED_MODEL_MARKER;
 
 /// Whether a model of this name was trained on simulated data.
 pub fn is_simulated_name(name: &str) -> bool {

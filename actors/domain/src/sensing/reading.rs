@@ -301,7 +301,8 @@ pub struct SourceDocument {
     pub digest: Digest,
     /// Its format, such as `n42-2006`.
     pub format: String,
-    /// Irregularities found while parsing.
+    /// Irregularities found while parsing. Readings are signed and hashed, so encode these only in their
+    /// [`downgraded`](crate::detail::legacy::downgraded) form.
     pub findings: Vec<Finding>,
 }
 

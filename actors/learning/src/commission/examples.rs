@@ -87,15 +87,10 @@ fn example(
         size: picture.size(),
         threat,
         marks: marks
-            .filter_map(|finding| parse_bounds(&finding.detail))
+            .filter_map(|finding| ImageRegion::from_finding(finding)?.pixels)
+            .map(|[left, top, width, height]| [left, top, left + width, top + height])
             .take(ANOMALY_BOXES_MAX)
             .collect(),
         jpeg: picture.report_jpeg(),
     })
-}
-
-/// Parses the bounding box from a finding's detail text.
-fn parse_bounds(detail: &str) -> Option<[u32; 4]> {
-    let [left, top, width, height] = ImageRegion::parse(detail)?.pixels?;
-    Some([left, top, left + width, top + height])
 }

@@ -158,9 +158,6 @@ fn parse_file<T, E: Error>(
 fn to_scored_file(label: &Label, screening: &Screening) -> ScoredFile {
     let recorded = screening.evidence.iter().flat_map(|evidence| &evidence.findings);
     let findings: Vec<&Finding> = recorded.map(|recorded| &recorded.finding).collect();
-    let identified = findings
-        .iter()
-        .filter(|finding| finding.code == FindingCode::NuclideFound);
     ScoredFile {
         file: label.file.clone(),
         class: label.class.clone(),
@@ -170,23 +167,13 @@ fn to_scored_file(label: &Label, screening: &Screening) -> ScoredFile {
         alarm: findings
             .iter()
             .any(|finding| matches!(finding.code, FindingCode::GammaAlarm | FindingCode::NeutronAlarm)),
-        nuclides: identified
-            .flat_map(|finding| nuclides_in(&finding.detail))
+        nuclides: findings
+            .iter()
+            .flat_map(|finding| finding.nuclides())
             .map(str::to_owned)
             .collect(),
         findings: findings.iter().map(|finding| finding.code.as_str()).collect(),
     }
-}
-
-/// Returns the words in `text` that look like nuclide names, such as `Co60` or `Tc99m`.
-fn nuclides_in(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| {
-        let mass_number = word.trim_start_matches(|c: char| c.is_ascii_alphabetic());
-        let digits = mass_number.strip_suffix('m').unwrap_or(mass_number);
-        word.starts_with(|c: char| c.is_ascii_uppercase())
-            && word.len() - mass_number.len() <= 2
-            && digits.parse::<u16>().is_ok()
-    })
 }
 
 // Former names, kept for compatibility with earlier releases.
@@ -194,14 +181,3 @@ fn nuclides_in(text: &str) -> impl Iterator<Item = &str> {
 pub use self::{
     GroupRates as Group, ScoredFile as Scored, UnreadableFile as Unreadable, evaluate_with_scorer as evaluate_with,
 };
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn extracts_nuclide_names_from_text() {
-        let found: Vec<&str> = nuclides_in("Tc99m with K40, 12 sigma at 140 keV; Sample3, NaI").collect();
-        assert_eq!(found, ["Tc99m", "K40"]);
-    }
-}

@@ -8,6 +8,7 @@
 use std::ops::Range;
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
+use portcullis_domain::detail::legacy;
 use portcullis_domain::reading::{ImageStrip, ReadingContent, SourceDocument};
 use portcullis_domain::scan::ImageSetup;
 
@@ -97,7 +98,7 @@ impl Canonical for ImageRecipe {
         (self.columns.start, self.columns.end).put(out);
         let document = self.document.clone();
         document
-            .map(|source| (source.digest, (source.format, source.findings)))
+            .map(|source| (source.digest, (source.format, legacy::downgraded(&source.findings))))
             .put(out);
     }
 

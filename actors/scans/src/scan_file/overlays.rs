@@ -2,6 +2,7 @@
 //! finding.
 
 use image::DynamicImage;
+use portcullis_domain::detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 
 use super::{AIR_BRIGHTNESS_RATIO_MIN, Scan, ScanError, estimate_air_level};
@@ -28,8 +29,8 @@ pub(super) enum Edge {
 /// Converts an image to 16-bit grey values in row-major order, removing coloured marks.
 pub(super) fn to_greyscale(image: DynamicImage, findings: &mut Vec<Finding>) -> Result<Vec<u16>, ScanError> {
     if has_varying_alpha(&image) {
-        let detail = "the alpha channel was not read; if it holds a second energy, export that as a file of its own";
-        findings.push(Finding::new(FindingCode::ElementUnused, "alpha", detail));
+        let detail = detail!("image-alpha-ignored");
+        findings.push(Finding::typed(FindingCode::ElementUnused, "alpha", detail));
     }
     if !image.color().has_color() {
         return Ok(image.into_luma16().into_raw());
@@ -57,12 +58,17 @@ pub(super) fn to_greyscale(image: DynamicImage, findings: &mut Vec<Finding>) -> 
     }
     if let Some((first, last)) = coloured_indices().next().zip(coloured_indices().next_back()) {
         let (top, bottom) = (first / width, last / width);
-        let detail = format!(
-            "coloured marks cover {count} pixels in columns {left} to {right}, rows {top} to {bottom}: {} in lines were \
-             interpolated, {solid_pixels} in areas count as dense; export the scan without marks",
-            count - solid_pixels
+        let detail = detail!(
+            "image-coloured-marks",
+            pixels = count,
+            left_px = left,
+            right_px = right,
+            top_px = top,
+            bottom_px = bottom,
+            line_pixels = count - solid_pixels,
+            area_pixels = solid_pixels
         );
-        findings.push(Finding::new(FindingCode::ValueUnreadable, "colour", detail));
+        findings.push(Finding::typed(FindingCode::ValueUnreadable, "colour", detail));
     }
     Ok(pixels)
 }
@@ -127,11 +133,11 @@ impl Scan {
             return;
         };
         let (width, height) = (self.width as usize, self.height as usize);
-        let (columns, rows, name) = match edge {
-            Edge::Top => (0..width, thickness..height, "top"),
-            Edge::Bottom => (0..width, 0..height - thickness, "bottom"),
-            Edge::Left => (thickness..width, 0..height, "left"),
-            Edge::Right => (0..width - thickness, 0..height, "right"),
+        let (columns, rows, name, side) = match edge {
+            Edge::Top => (0..width, thickness..height, "top", detail!("image-edge-top")),
+            Edge::Bottom => (0..width, 0..height - thickness, "bottom", detail!("image-edge-bottom")),
+            Edge::Left => (thickness..width, 0..height, "left", detail!("image-edge-left")),
+            Edge::Right => (0..width - thickness, 0..height, "right", detail!("image-edge-right")),
         };
         (self.width, self.height) = (columns.len() as u32, rows.len() as u32);
         self.cropped_rows += rows.start as u32;
@@ -139,8 +145,12 @@ impl Scan {
         let kept = rows.flat_map(|row| &self.pixels[row * width..][columns.clone()]);
         self.pixels = kept.copied().collect();
         let pixels = thickness * self.binning as usize;
-        let detail = format!("a caption bar or border of {pixels} pixels at the {name} was cut off and not screened");
-        findings.push(Finding::new(FindingCode::ElementUnused, format!("{name} edge"), detail));
+        let detail = detail!("image-border-cropped", thickness_px = pixels, edge = side);
+        findings.push(Finding::typed(
+            FindingCode::ElementUnused,
+            format!("{name} edge"),
+            detail,
+        ));
     }
 
     pub(super) fn bar_thickness(&self, edge: Edge) -> Option<usize> {

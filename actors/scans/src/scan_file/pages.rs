@@ -1,6 +1,7 @@
 //! Detects content beyond the first image in a file, which the decoders would silently ignore.
 
 use image::ImageFormat;
+use portcullis_domain::detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 
 use super::decode::decompress;
@@ -32,8 +33,8 @@ pub(super) fn check_extra_content(
     if is_pnm || contains_image_header(rest) || rest.windows(JPEG_MAGIC.len()).any(|window| window == JPEG_MAGIC) {
         return Err(ScanError::SeveralImages);
     }
-    let detail = format!("{} bytes after the image were not read", rest.len());
-    Ok(Some(Finding::new(FindingCode::ElementUnused, "file", detail)))
+    let detail = detail!("image-trailing-bytes", bytes = rest.len());
+    Ok(Some(Finding::typed(FindingCode::ElementUnused, "file", detail)))
 }
 
 /// Returns whether `bytes` contains a PNG or TIFF header at any offset. These headers are too long to occur in pixel
@@ -123,8 +124,8 @@ fn check_tiff_pages(bytes: &[u8]) -> Result<Option<Finding>, ScanError> {
         return Err(ScanError::SeveralImages);
     }
     Ok((visited > 1).then(|| {
-        let detail = format!("pages that are marked as previews were not read: {}", visited - 1);
-        Finding::new(FindingCode::ElementUnused, "pages", detail)
+        let detail = detail!("image-previews-ignored", pages = visited - 1);
+        Finding::typed(FindingCode::ElementUnused, "pages", detail)
     }))
 }
 

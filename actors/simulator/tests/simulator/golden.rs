@@ -1,6 +1,7 @@
 //! Golden test that pins the digests of one small port, to detect any change in the simulation.
 
 use portcullis_domain::codec::to_bytes;
+use portcullis_domain::detail::legacy;
 use portcullis_domain::id::Digest;
 use portcullis_domain::reading::{RadiationSample, ReadingContent};
 use portcullis_simulator::{PortPlan, ReadingSource, SensorSet};
@@ -71,7 +72,7 @@ fn announcements_digest(plan: &PortPlan) -> Digest {
     let mut out = Vec::new();
     for visit in plan.visits() {
         put_u64(&mut out, visit.ready_after_ms);
-        out.extend_from_slice(&to_bytes(&visit.announcement));
+        out.extend_from_slice(&to_bytes(&legacy::downgraded(&visit.announcement)));
     }
     Digest::of(&out)
 }

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
+use super::location::MIRRORED;
 use crate::formatting::format_one_decimal;
 use crate::language::say;
 use crate::readings::XrayPicture;
@@ -33,22 +34,15 @@ pub(crate) struct ViewerImage {
     pub(crate) caption: Markup,
 }
 
-/// Returns the detail of the finding with `code`, or an empty string if there is none.
-pub(crate) fn finding_detail<'a>(evidence: &'a pb::Evidence, code: &str) -> &'a str {
-    let mut findings = evidence.findings.iter().filter_map(|item| item.finding.as_ref());
-    findings.find(|item| item.code == code).map_or("", |item| &item.detail)
-}
-
-fn parse_corners(location_detail: &str) -> Option<[f64; 4]> {
-    let (pixels, _) = location_detail.split_once("(pixels ")?.1.split_once(')')?;
-    let numbers = pixels.split([',', ' ']).filter_map(|word| word.parse::<u32>().ok());
+fn parse_corners(outline: &str) -> Option<[f64; 4]> {
+    let numbers = outline.split(',').filter_map(|word| word.parse::<u32>().ok());
     let corners: [f64; 4] = Vec::from_iter(numbers.map(f64::from)).try_into().ok()?;
     (corners[0] < corners[2] && corners[1] < corners[3]).then_some(corners)
 }
 
 impl Geometry {
-    /// `location_detail` is the detail text of the `CONTAINER_LOCATED` finding.
-    fn new(picture: &XrayPicture, location_detail: &str) -> Self {
+    /// `outline` comes from [`container_outline`](super::location::container_outline).
+    fn new(picture: &XrayPicture, outline: &str) -> Self {
         let ((width, height), (scale_x, scale_y)) = (picture.rendered_size(), picture.scale_factors());
         let to_png_bounds = |[left, top, right, bottom]: [f64; 4]| {
             [
@@ -61,8 +55,8 @@ impl Geometry {
         Self {
             size: [width as f64, height as f64],
             pitch: [picture.column_mm / scale_x, picture.row_mm / scale_y],
-            container: parse_corners(location_detail).map(to_png_bounds),
-            mirrored: location_detail.contains("front at the right"),
+            container: parse_corners(outline).map(to_png_bounds),
+            mirrored: outline.ends_with(MIRRORED),
         }
     }
 
@@ -107,10 +101,10 @@ impl Geometry {
 }
 
 impl ViewerImage {
-    pub(crate) fn new(picture: &XrayPicture, location_detail: &str, url: String) -> Self {
+    pub(crate) fn new(picture: &XrayPicture, outline: &str, url: String) -> Self {
         Self {
             url,
-            geometry: Geometry::new(picture, location_detail),
+            geometry: Geometry::new(picture, outline),
             dual_energy: picture.dual_energy_endpoints_mev().is_some(),
             ..Self::default()
         }
@@ -210,9 +204,9 @@ mod tests {
 
     #[test]
     fn rejects_incomplete_or_empty_outline() {
-        let located = "6.1 m container (pixels 399,60 to 1008,297), front at the right";
+        let located = "399,60,1008,297,mirrored";
         assert_eq!(parse_corners(located), Some([399.0, 60.0, 1008.0, 297.0]));
-        for other in ["", "(pixels 1,2 to 3)", "(pixels 0,0 to 0,0)"] {
+        for other in ["", "1,2,3", "0,0,0,0"] {
             assert_eq!(parse_corners(other), None, "{other}");
         }
     }

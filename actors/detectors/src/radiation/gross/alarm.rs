@@ -5,6 +5,9 @@
 
 use std::ops::Range;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
+
 use super::baseline::Baseline;
 use super::profile::{CountSubset, Profile, Tally, TotalSeries};
 use crate::radiation::background::MEASURED_SYSTEMATIC_ERROR;
@@ -31,7 +34,7 @@ const RATIO_SYSTEMATIC_ERROR: f64 = 0.02;
 pub(super) const POINT_SOURCE_SECONDS: [f64; 2] = [1.0, 2.0];
 
 /// Returns an officer-facing description of the first criterion that triggers, if any.
-pub(super) fn find(profile: &Profile, baseline: &Baseline) -> Option<String> {
+pub(super) fn find(profile: &Profile, baseline: &Baseline) -> Option<Detail> {
     total_excess(profile, baseline)
         .or_else(|| single_panel_excess(profile, baseline))
         .or_else(|| peak_in_shadow(profile, baseline))
@@ -39,7 +42,7 @@ pub(super) fn find(profile: &Profile, baseline: &Baseline) -> Option<String> {
 }
 
 /// Applies the five-sigma rule to the most recent second. Used while the vehicle is still passing.
-pub(super) fn check_last_second(total: &TotalSeries, baseline: &Baseline) -> Option<String> {
+pub(super) fn check_last_second(total: &TotalSeries, baseline: &Baseline) -> Option<Detail> {
     let run = total.one_second_run_ending_at(total.len());
     exceeds_five_sigma(total, &run, baseline).then(|| gross_detail(total, &run))
 }
@@ -68,7 +71,7 @@ fn sigmas_above(tally: Tally, ceiling: f64, dispersion: f64, variance: f64) -> f
 
 /// Tests the total of all panels with the five-sigma rule. Also tests runs of several seconds, because small detectors
 /// collect few counts in one second.
-fn total_excess(profile: &Profile, baseline: &Baseline) -> Option<String> {
+fn total_excess(profile: &Profile, baseline: &Baseline) -> Option<Detail> {
     let total = &profile.total;
     let one_second_runs = (1..=total.len()).map(|end| total.one_second_run_ending_at(end));
     let longer_runs = [2.0, 4.0, 8.0]
@@ -91,13 +94,17 @@ fn total_excess(profile: &Profile, baseline: &Baseline) -> Option<String> {
     Some(gross_detail(total, &highest))
 }
 
-fn gross_detail(total: &TotalSeries, run: &Range<usize>) -> String {
+fn gross_detail(total: &TotalSeries, run: &Range<usize>) -> Detail {
     let level = total.series.sum_over(run).level().unwrap_or(0.0);
-    format!("{level:.2} times the background {}", format_time(total, run))
+    detail!(
+        "gamma-excess",
+        ratio = Value::fixed(level, 2),
+        time_s = midpoint_s(total, run)
+    )
 }
 
 /// Detects a source near one panel that is hidden in the total by the shadow on the other panels.
-fn single_panel_excess(profile: &Profile, baseline: &Baseline) -> Option<String> {
+fn single_panel_excess(profile: &Profile, baseline: &Baseline) -> Option<Detail> {
     let all = profile.all_samples();
     profile.panels.iter().find_map(|(name, panel)| {
         let variance = panel.variance + PANEL_SYSTEMATIC_ERROR.powi(2);
@@ -122,16 +129,18 @@ fn single_panel_excess(profile: &Profile, baseline: &Baseline) -> Option<String>
             .find(is_sustained)?;
         let level = panel.series.sum_over(&run).level()?;
         let name: String = name.chars().take(40).collect();
-        Some(format!(
-            "{level:.2} times the background in panel {name} {}",
-            format_time(&profile.total, &run)
+        Some(detail!(
+            "gamma-excess-in-panel",
+            ratio = Value::fixed(level, 2),
+            panel = name,
+            time_s = midpoint_s(&profile.total, &run)
         ))
     })
 }
 
 /// Detects a peak that stays near or below the empty-lane background, but rises above the shadow on both sides by more
 /// than a gap in the vehicle can explain.
-fn peak_in_shadow(profile: &Profile, baseline: &Baseline) -> Option<String> {
+fn peak_in_shadow(profile: &Profile, baseline: &Baseline) -> Option<Detail> {
     let (all, series) = (profile.all_samples(), &profile.total.series);
     let rise = |run: &Range<usize>| {
         let peak = series.sum_over(run);
@@ -153,9 +162,10 @@ fn peak_in_shadow(profile: &Profile, baseline: &Baseline) -> Option<String> {
         .flat_map(|seconds| profile.sliding_runs(&all, seconds));
     runs.find_map(|run| {
         let percent = 100.0 * rise(&run)?;
-        Some(format!(
-            "a peak of {percent:.0} % of the background within the vehicle's shadow {}",
-            format_time(&profile.total, &run)
+        Some(detail!(
+            "gamma-peak-in-shadow",
+            percent = Value::fixed(percent, 0),
+            time_s = midpoint_s(&profile.total, &run)
         ))
     })
 }
@@ -164,7 +174,7 @@ fn peak_in_shadow(profile: &Profile, baseline: &Baseline) -> Option<String> {
 /// the ratio unchanged or lower it, while most man-made sources raise it (Ely et al., Nucl. Instrum. Methods A 560
 /// (2006) 373). The ratio must also exceed that of both flanks, so that gain drift since the background measurement
 /// does not alarm.
-fn low_energy_excess(profile: &Profile) -> Option<String> {
+fn low_energy_excess(profile: &Profile) -> Option<Detail> {
     let all = profile.all_samples();
     let significant_ratio = |subset: CountSubset<'_>, run: &Range<usize>| {
         let (ratio, variance) = subset.log_ratio(run)?;
@@ -182,9 +192,10 @@ fn low_energy_excess(profile: &Profile) -> Option<String> {
                 .low_energy_subsets()
                 .find_map(|subset| significant_ratio(subset, &run))?,
         );
-        Some(format!(
-            "{factor:.2} times the background's ratio of low to high energies {}",
-            format_time(&profile.total, &run)
+        Some(detail!(
+            "gamma-low-energy-excess",
+            ratio = Value::fixed(factor, 2),
+            time_s = midpoint_s(&profile.total, &run)
         ))
     })
 }
@@ -220,6 +231,6 @@ fn flanks(run: &Range<usize>, length: usize, span: &Range<usize>) -> Option<[Ran
     flanks.iter().all(|flank| !flank.is_empty()).then_some(flanks)
 }
 
-fn format_time(total: &TotalSeries, run: &Range<usize>) -> String {
-    format!("at {:.1} s", total.start_s(run.start).midpoint(total.start_s(run.end)))
+fn midpoint_s(total: &TotalSeries, run: &Range<usize>) -> Value {
+    Value::fixed(total.start_s(run.start).midpoint(total.start_s(run.end)), 1)
 }

@@ -3,13 +3,15 @@
 
 use std::ops::Range;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 
 use super::alarm::{POINT_SOURCE_SECONDS, RATIO_SIGMAS, sigmas_above_flanks};
 use super::baseline::SHADOW_MAX;
 use super::profile::{CountSubset, Profile};
 use super::shape::{self, Shape};
-use crate::radiation::spectral::goods::find_radioactive_goods;
+use crate::radiation::spectral::goods::{describe_radioactivity, find_radioactive_goods};
 
 /// Above this mass in grams, self-absorption means that more cargo adds little radiation.
 const THICK_LOAD_G: f64 = 10e6;
@@ -31,8 +33,6 @@ const PANEL_SYSTEMATIC_ERROR: f64 = 0.05;
 pub(super) struct NaturallyRadioactiveGoods {
     /// Harmonised System heading (four-digit commodity code) of the item with the highest expected emission.
     heading: &'static str,
-    /// Describes why goods of that heading are radioactive.
-    radioactivity: &'static str,
     /// Maximum count rate that the goods add, as a multiple of the empty-lane background.
     excess_max: f64,
     /// Minimum fraction of the pass that the goods span.
@@ -47,11 +47,11 @@ impl NaturallyRadioactiveGoods {
                 goods: vec![item.clone()],
                 ..Manifest::default()
             };
-            let (heading, radioactivity) = find_radioactive_goods(&single_item)?;
+            let (heading, _) = find_radioactive_goods(&single_item)?;
             let mass_g = item.net_mass_g.or(item.gross_mass_g).or(manifest.gross_mass_g);
             // If no mass is declared, assume a full load.
             let load_fraction = mass_g.map_or(1.0, |mass_g| mass_g as f64 / THICK_LOAD_G);
-            Some((heading, radioactivity, load_fraction))
+            Some((heading, load_fraction))
         };
         let items: Vec<_> = manifest
             .goods
@@ -59,13 +59,12 @@ impl NaturallyRadioactiveGoods {
             .filter(|_| !manifest.empty)
             .filter_map(classify_item)
             .collect();
-        let excess = |(heading, _, load_fraction): &(&str, &str, f64)| full_load_excess(heading) * load_fraction;
-        let (heading, radioactivity, _) = *items.iter().max_by(|a, b| excess(a).total_cmp(&excess(b)))?;
-        let load_fraction: f64 = items.iter().map(|(_, _, load_fraction)| load_fraction).sum();
+        let excess = |(heading, load_fraction): &(&str, f64)| full_load_excess(heading) * load_fraction;
+        let (heading, _) = *items.iter().max_by(|a, b| excess(a).total_cmp(&excess(b)))?;
+        let load_fraction: f64 = items.iter().map(|(_, load_fraction)| load_fraction).sum();
         let fills_40_feet = manifest.size_type.starts_with(['4', 'L']) && items.len() == manifest.goods.len();
         Some(Self {
             heading,
-            radioactivity,
             excess_max: items.iter().map(excess).sum::<f64>() / load_fraction.max(1.0),
             pass_fraction_min: if fills_40_feet {
                 PASS_FRACTION_40_FOOT
@@ -76,42 +75,45 @@ impl NaturallyRadioactiveGoods {
     }
 
     /// Returns `Ok` if the goods explain the alarm and `Err` otherwise, each with a message for the officer.
-    pub(super) fn explain_alarm(&self, profile: &Profile) -> Result<String, String> {
-        let Self {
-            heading, radioactivity, ..
-        } = self;
-        let reject = |reason: &str| Err(format!("{reason} for the declared goods of heading {heading}"));
+    pub(super) fn explain_alarm(&self, profile: &Profile) -> Result<Detail, Detail> {
+        let heading = self.heading;
+        let reject = |reason: Detail| Err(detail!("gamma-unlike-goods", reason, heading));
         let levels = profile
             .sliding_runs(&profile.all_samples(), 1.0)
             .filter_map(|run| profile.total.series.sum_over(&run).level());
         if levels.fold(0.0, f64::max) > 1.0 + self.excess_max {
-            return reject("too intense");
+            return reject(detail!("gamma-too-intense"));
         }
         let load = match shape::classify(profile, self.pass_fraction_min) {
             Shape::Load(samples) => samples,
-            Shape::Point => return reject("too localised"),
-            Shape::PeakOnLoad => return reject("too strong a peak within the load"),
-            Shape::Irregular => return reject("too uneven along the vehicle"),
+            Shape::Point => return reject(detail!("gamma-too-localised")),
+            Shape::PeakOnLoad => return reject(detail!("gamma-peak-in-load")),
+            Shape::Irregular => return reject(detail!("gamma-uneven-along-vehicle")),
         };
         let has_panel_anomaly = |subset| has_local_anomaly(profile, subset, &load, PANEL_SYSTEMATIC_ERROR);
         if !even_across_panels(profile, &load) || profile.panel_subsets().any(has_panel_anomaly) {
-            return reject("too uneven across the panels");
+            return reject(detail!("gamma-uneven-across-panels"));
         }
         let has_energy_anomaly = |subset| {
             softer_than_natural(profile, subset, &load)
                 || has_local_anomaly(profile, subset, &load, ENERGY_SYSTEMATIC_ERROR)
         };
         if profile.low_energy_subsets().any(has_energy_anomaly) {
-            return reject("the wrong energy distribution");
+            return reject(detail!("gamma-energy-wrong"));
         }
         let summary = match profile
             .low_energy_subsets()
             .any(|subset| subset.log_ratio(&load).is_some())
         {
-            true => "intensity, extent and energy are consistent",
-            false => "intensity and extent are consistent, energy is not measured",
+            true => detail!("gamma-consistent"),
+            false => detail!("gamma-consistent-without-energy"),
         };
-        Ok(format!("heading {heading} is known for {radioactivity}; {summary}"))
+        Ok(detail!(
+            "gamma-explained-by-goods",
+            heading,
+            radioactivity = describe_radioactivity(heading),
+            consistency = summary
+        ))
     }
 }
 

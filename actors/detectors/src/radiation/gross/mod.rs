@@ -12,6 +12,8 @@ mod profile;
 mod shape;
 mod slice;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::RadiationSample;
 
@@ -37,16 +39,16 @@ pub(super) struct GammaMonitor {
     slices: Vec<TimeSlice>,
     /// Running observed and expected counts, based on the measured background.
     total: TotalSeries,
-    alarm: Option<String>,
+    alarm: Option<Detail>,
 }
 
 /// The gamma result for a complete pass.
 #[derive(Debug, Clone)]
 pub(super) struct GammaVerdict {
     /// A description of the alarm, if there is one.
-    pub(super) alarm: Option<String>,
+    pub(super) alarm: Option<Detail>,
     /// `Ok` if the declared goods explain the alarm, `Err` if they do not, and `None` if there is no alarm.
-    pub(super) explanation: Option<Result<String, String>>,
+    pub(super) explanation: Option<Result<Detail, Detail>>,
     /// Whether the background was measured, or the pass includes an empty lane before and after the vehicle.
     pub(super) background_known: bool,
     /// Panels that reported zero counts.
@@ -92,8 +94,8 @@ impl GammaMonitor {
 
     /// Returns the alarm raised so far. Only the five-sigma rule (one second of counts, five standard deviations above
     /// the background) applies here, because most criteria need the whole pass.
-    pub(super) fn alarm(&self) -> Option<&str> {
-        self.alarm.as_deref()
+    pub(super) fn alarm(&self) -> Option<&Detail> {
+        self.alarm.as_ref()
     }
 
     /// Returns whether the background was measured.
@@ -124,10 +126,8 @@ impl GammaMonitor {
         let profile = Profile::new(self.slices.clone(), &baseline);
         let alarm = alarm::find(&profile, &baseline).or_else(|| self.alarm.clone());
         let explanation = alarm.as_ref().map(|_| match &self.goods {
-            None => Err("none of the declared goods is known to be naturally radioactive".to_owned()),
-            Some(_) if !background_known => {
-                Err("the alarm cannot be attributed to the declared goods without a background".to_owned())
-            }
+            None => Err(detail!("gamma-goods-not-radioactive")),
+            Some(_) if !background_known => Err(detail!("gamma-goods-need-background")),
             Some(goods) => goods.explain_alarm(&profile),
         });
         GammaVerdict {

@@ -7,6 +7,9 @@
 
 use std::f64::consts::LN_10;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
+
 use super::fit::{Fit, Observation, half_deviance};
 use super::nuclides::NuclideClass;
 use crate::interpretation::{WEIGHT_CAP, log_sum_exp, milli_decibans};
@@ -103,12 +106,21 @@ impl Explanation {
 
     /// Returns a one-line summary of the nuclides and their counts.
     pub fn summary(&self) -> String {
-        let names: Vec<String> = self
-            .nuclides
-            .iter()
-            .map(|identified| format!("{} {:.0} counts", identified.nuclide, identified.counts))
-            .collect();
-        names.join(", ")
+        self.to_detail().to_string()
+    }
+
+    pub(super) fn to_detail(&self) -> Detail {
+        let describe = |found: &IdentifiedNuclide| {
+            detail!(
+                "nuclide-counts",
+                nuclide = found.nuclide,
+                counts = Value::fixed(found.counts, 0)
+            )
+        };
+        detail!(
+            "nuclides-found",
+            nuclides = Value::list(", ", self.nuclides.iter().map(describe))
+        )
     }
 }
 

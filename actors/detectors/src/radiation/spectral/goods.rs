@@ -1,42 +1,60 @@
 //! Goods that are known to be naturally radioactive.
 
+use std::sync::LazyLock;
+
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::manifest::Manifest;
 
 /// Harmonised System (HS) headings, which are four-digit commodity codes, whose goods often trigger radiation alarms,
 /// with the usual nuclide (IAEA-TECDOC-1312, Detection of radioactive materials at borders, 2002, annex on innocent
 /// alarms).
-const RADIOACTIVE_HEADINGS: &[(&str, &str)] = &[
-    ("0803", "potassium in bananas, weak"),
-    ("2508", "uranium and thorium in bentonite and other clays"),
-    ("2515", "uranium and thorium in stone"),
-    ("2516", "uranium, thorium and potassium in granite"),
-    ("2530", "thorium and uranium in mineral sands"),
-    ("2612", "thorium and uranium in monazite"),
-    ("2614", "thorium in titanium ores"),
-    ("2615", "uranium and thorium in zircon, niobium and tantalum ores"),
-    ("2834", "potassium nitrate"),
-    ("3103", "uranium in phosphate fertiliser"),
-    ("3104", "potash"),
-    ("3105", "potassium and uranium in mixed fertiliser"),
-    ("6802", "worked granite and other stone"),
-    ("6804", "thorium and uranium in abrasives"),
-    ("6902", "thorium and uranium in refractory bricks"),
-    ("6903", "thorium and uranium in refractories"),
-    ("6905", "clay in roof tiles"),
-    ("6907", "zircon glaze on tiles"),
-    ("6908", "zircon glaze on tiles"),
-    ("6910", "zircon glaze on sanitary ware"),
-    ("8311", "thorium in welding rods"),
+const RADIOACTIVE_HEADINGS: &[(&str, Describe)] = &[
+    ("0803", || detail!("natural-bananas")),
+    ("2508", || detail!("natural-clays")),
+    ("2515", || detail!("natural-stone")),
+    ("2516", || detail!("natural-granite")),
+    ("2530", || detail!("natural-mineral-sands")),
+    ("2612", || detail!("natural-monazite")),
+    ("2614", || detail!("natural-titanium-ores")),
+    ("2615", || detail!("natural-zircon-ores")),
+    ("2834", || detail!("natural-potassium-nitrate")),
+    ("3103", || detail!("natural-phosphate-fertiliser")),
+    ("3104", || detail!("natural-potash")),
+    ("3105", || detail!("natural-mixed-fertiliser")),
+    ("6802", || detail!("natural-worked-stone")),
+    ("6804", || detail!("natural-abrasives")),
+    ("6902", || detail!("natural-refractory-bricks")),
+    ("6903", || detail!("natural-refractories")),
+    ("6905", || detail!("natural-roof-tiles")),
+    ("6907", || detail!("natural-glazed-tiles")),
+    ("6908", || detail!("natural-glazed-tiles")),
+    ("6910", || detail!("natural-sanitary-ware")),
+    ("8311", || detail!("natural-welding-rods")),
 ];
+
+type Describe = fn() -> Detail;
 
 /// Returns the HS heading and a description of the first naturally radioactive item in `manifest`, if any.
 pub fn find_radioactive_goods(manifest: &Manifest) -> Option<(&'static str, &'static str)> {
+    static ENGLISH: LazyLock<Vec<(&str, String)>> = LazyLock::new(|| {
+        let headings = RADIOACTIVE_HEADINGS.iter();
+        headings
+            .map(|(heading, describe)| (*heading, describe().to_string()))
+            .collect()
+    });
     manifest.goods.iter().find_map(|item| {
-        RADIOACTIVE_HEADINGS
+        ENGLISH
             .iter()
-            .copied()
+            .map(|(heading, reason)| (*heading, reason.as_str()))
             .find(|(heading, _)| item.commodity_code.starts_with(heading))
     })
+}
+
+/// Returns why the goods of a heading from [`find_radioactive_goods`] are radioactive.
+pub(crate) fn describe_radioactivity(heading: &str) -> Option<Detail> {
+    let mut headings = RADIOACTIVE_HEADINGS.iter();
+    headings.find_map(|(known, describe)| (*known == heading).then(describe))
 }
 
 // Former names, kept for compatibility with earlier releases.

@@ -1,5 +1,6 @@
 //! The common energy grid, and rebinning of spectra onto it.
 
+use portcullis_domain::detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 
 use super::rebinning::Rebinning;
@@ -103,8 +104,12 @@ impl Grid {
     /// the energy ranges do not overlap. The finding names the field.
     pub fn rebin<C: Copy + Into<f64>>(&self, edges_kev: &[f64], counts: &[C]) -> Result<Binned, Finding> {
         if counts.is_empty() || edges_kev.len() != counts.len() + 1 {
-            let detail = format!("{} edges for {} channels", edges_kev.len(), counts.len());
-            return Err(Finding::new(FindingCode::CalibrationOdd, "calibration", detail));
+            let detail = detail!(
+                "spectrum-edges-mismatch",
+                edges = edges_kev.len(),
+                channels = counts.len()
+            );
+            return Err(Finding::typed(FindingCode::CalibrationOdd, "calibration", detail));
         }
         Rebinning::new(self, edges_kev)?.rebin(counts)
     }
@@ -125,8 +130,8 @@ pub(super) fn cumulative_sums(counts: &[f64]) -> Vec<f64> {
 /// Fails if there are fewer than two coefficients, or one is not finite.
 pub fn channel_edges(calibration_kev: &[f64], channels: usize) -> Result<Vec<f64>, Finding> {
     if calibration_kev.len() < 2 || calibration_kev.iter().any(|term| !term.is_finite()) {
-        let detail = "no usable energy calibration; the spectrum was ignored";
-        return Err(Finding::new(FindingCode::CalibrationOdd, "calibration", detail));
+        let detail = detail!("spectrum-calibration-unusable");
+        return Err(Finding::typed(FindingCode::CalibrationOdd, "calibration", detail));
     }
     let edge = |channel: usize| {
         let channel = channel as f64;

@@ -40,6 +40,7 @@ mod transport;
 
 use std::sync::OnceLock;
 
+use portcullis_domain::detail::Detail;
 use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::RadiationSample;
@@ -285,7 +286,7 @@ impl SpectralInterpreter {
     }
 
     /// Describes the peak neutron counts if the evidence exceeds the alarm threshold.
-    fn neutron_alarm(&self) -> Option<String> {
+    fn neutron_alarm(&self) -> Option<Detail> {
         let scan = self.neutrons.stats.neutron.as_ref()?;
         (scan.any_source_log_ratio() > NEUTRON_ALARM_THRESHOLD).then(|| scan.describe_peak())
     }

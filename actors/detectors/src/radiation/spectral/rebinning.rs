@@ -5,6 +5,8 @@
 
 use std::ops::Range;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::finding::{Finding, FindingCode};
 
 use super::grid::{Binned, ENERGY_MAX_KEV, ENERGY_MIN_KEV, Grid};
@@ -37,17 +39,17 @@ impl Rebinning {
     /// finding names the field.
     pub fn new(grid: &Grid, edges_kev: &[f64]) -> Result<Self, Finding> {
         // `CalibrationOdd` is the finding code for an unusable or suspect energy calibration.
-        let invalid = |detail: String| Finding::new(FindingCode::CalibrationOdd, "calibration", detail);
+        let invalid = |detail: Detail| Finding::typed(FindingCode::CalibrationOdd, "calibration", detail);
         let (lowest, highest) = match edges_kev {
             [lowest, .., highest] => (*lowest, *highest),
-            _ => return Err(invalid(format!("{} edges do not define a channel", edges_kev.len()))),
+            _ => return Err(invalid(detail!("spectrum-edges-too-few", edges = edges_kev.len()))),
         };
         let invalid_channel = edges_kev.windows(2).position(|pair| match pair {
             [low, high] => !(low.is_finite() && high.is_finite() && low < high),
             _ => true,
         });
         if let Some(channel) = invalid_channel {
-            let detail = format!("energies do not increase at channel {channel}; the spectrum was ignored");
+            let detail = detail!("spectrum-energies-unsorted", channel);
             return Err(invalid(detail));
         }
         let first_bin = grid.edges_kev().partition_point(|edge| *edge < lowest);
@@ -56,7 +58,11 @@ impl Rebinning {
             .partition_point(|edge| *edge <= highest)
             .saturating_sub(1);
         if first_bin >= end_bin {
-            let detail = format!("{lowest:.0} to {highest:.0} keV is outside the analysed range");
+            let detail = detail!(
+                "spectrum-out-of-range",
+                lowest_kev = Value::fixed(lowest, 0),
+                highest_kev = Value::fixed(highest, 0)
+            );
             return Err(invalid(detail));
         }
         let mut rebinning = Self {
@@ -116,16 +122,20 @@ impl Rebinning {
     /// field.
     pub fn rebin<C: Copy + Into<f64>>(&self, counts: &[C]) -> Result<Binned, Finding> {
         if counts.len() != self.channels {
-            let detail = format!("{} edges for {} channels", self.channels + 1, counts.len());
-            return Err(Finding::new(FindingCode::CalibrationOdd, "calibration", detail));
+            let detail = detail!(
+                "spectrum-edges-mismatch",
+                edges = self.channels + 1,
+                channels = counts.len()
+            );
+            return Err(Finding::typed(FindingCode::CalibrationOdd, "calibration", detail));
         }
         let invalid_channel = counts.iter().position(|count| {
             let count: f64 = (*count).into();
             !(count.is_finite() && count >= 0.0)
         });
         if let Some(channel) = invalid_channel {
-            let detail = format!("channel {channel} has a negative or invalid count; the spectrum was ignored");
-            return Err(Finding::new(FindingCode::ValueUnreadable, "counts", detail));
+            let detail = detail!("spectrum-count-invalid", channel);
+            return Err(Finding::typed(FindingCode::ValueUnreadable, "counts", detail));
         }
         let mut binned = vec![0.0; self.whole_channels.len()];
         let sum = |counts: &[C]| counts.iter().map(|count| -> f64 { (*count).into() }).sum::<f64>();

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::reading::{DETECTORS_MAX, DetectorCounts, RadiationKind, RadiationSample};
 
@@ -121,8 +123,8 @@ impl SpectrumReader {
                 continue;
             };
             if detector.live_time_us == 0 {
-                let detail = "a spectrum has no live time and was ignored";
-                self.reject(Finding::new(
+                let detail = detail!("spectrum-live-time-missing");
+                self.reject(Finding::typed(
                     FindingCode::LiveTimeMissing,
                     detector.name.as_str(),
                     detail,
@@ -133,7 +135,7 @@ impl SpectrumReader {
             match cached.map(|index| self.calibrations.get(index)) {
                 Err(finding) => {
                     let field = format!("{} {}", detector.name, finding.field);
-                    self.reject(Finding::new(finding.code, field, finding.detail));
+                    self.reject(Finding::typed(finding.code, field, finding.to_detail()));
                 }
                 Ok(None) => {}
                 Ok(Some(CachedCalibration { rebinning, .. })) => {
@@ -160,14 +162,14 @@ impl SpectrumReader {
     }
 
     /// Returns the reason, if any, why a source could have been missed even though spectra arrived.
-    pub(super) fn blind_reason(&self) -> Option<String> {
+    pub(super) fn blind_reason(&self) -> Option<Detail> {
         /// Roughly the time that a source spends in front of the detectors.
         const MAX_MISSING_SPECTRA_US: u64 = 1_000_000;
         match self.missing_spectra_us {
-            _ if self.accepted > 0 && !self.has_counts => Some("every gamma spectrum is empty".to_owned()),
-            MAX_MISSING_SPECTRA_US.. => Some(format!(
-                "no usable spectrum was received for {:.1} s",
-                self.missing_spectra_us as f64 / 1e6
+            _ if self.accepted > 0 && !self.has_counts => Some(detail!("spectrum-all-empty")),
+            MAX_MISSING_SPECTRA_US.. => Some(detail!(
+                "spectrum-gap",
+                duration_s = Value::fixed(self.missing_spectra_us as f64 / 1e6, 1)
             )),
             _ => None,
         }

@@ -1,5 +1,6 @@
 //! The assessment of a container's image, and the merging of two containers on one trailer.
 
+use portcullis_domain::detail::Detail;
 use portcullis_domain::evidence::DetectionCapability;
 use portcullis_domain::finding::{Finding, FindingCode};
 
@@ -11,7 +12,7 @@ pub(super) struct ImageAssessment {
     pub(super) ability: DetectionCapability,
     pub(super) findings: Vec<Finding>,
     /// The descriptions of the image regions that are highlighted for an officer, most important first.
-    pub(super) marks: Vec<String>,
+    pub(super) marks: Vec<Detail>,
 }
 
 impl ImageAssessment {
@@ -49,7 +50,7 @@ impl ImageAssessment {
     }
 
     pub(super) fn into_findings(self) -> impl Iterator<Item = Finding> {
-        let mark = |(number, detail)| Finding::new(FindingCode::DensityAnomaly, format!("image.{number}"), detail);
+        let mark = |(number, detail)| Finding::typed(FindingCode::DensityAnomaly, format!("image.{number}"), detail);
         self.findings.into_iter().chain((1..).zip(self.marks).map(mark))
     }
 }

@@ -1,5 +1,9 @@
 //! Collects the image regions (marks) that are highlighted for an officer, one per object.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
+use portcullis_domain::explanation::Appearance;
+
 use super::analysis::ImageAnalysis;
 use super::empty::Contents;
 use super::machinery::Block;
@@ -17,17 +21,28 @@ pub(super) const MARKS_MAX: usize = 12;
 pub(super) struct Marks<'a> {
     analysis: &'a ImageAnalysis<'a>,
     /// Each mark's bounds (left, top, width and height in millimetres) and label.
-    entries: Vec<([f64; 4], String)>,
+    entries: Vec<([f64; 4], Detail)>,
     limit: usize,
 }
 
-fn describe_denser(opaque: bool, kg: f64, contrast: f32, background: f32) -> String {
-    let prefix = if opaque { "not penetrated: at least" } else { "denser:" };
-    format!(
-        "{prefix} {:+.0} kg, {contrast:+.1} g/cm2 over {:.1}",
-        kg.max(1.0),
-        background.max(0.0)
-    )
+fn describe_denser(opaque: bool, kg: f64, contrast: f32, background: f32) -> Detail {
+    let appearance = if opaque { Appearance::Opaque } else { Appearance::Denser };
+    describe_contrast(appearance, kg.max(1.0), contrast, background)
+}
+
+fn describe_contrast(appearance: Appearance, kg: f64, contrast: f32, background: f32) -> Detail {
+    let excess = detail!(
+        "image-contrast",
+        mass_kg = Value::signed(kg, 0),
+        contrast_g_cm2 = Value::signed(contrast, 1),
+        background_g_cm2 = Value::fixed(background.max(0.0), 1)
+    );
+    match appearance {
+        Appearance::Opaque => detail!("image-object-opaque", excess),
+        Appearance::Dense => detail!("image-object-dense", excess),
+        Appearance::Lighter => detail!("image-object-lighter", excess),
+        _ => detail!("image-object-denser", excess),
+    }
 }
 
 impl<'a> Marks<'a> {
@@ -40,11 +55,11 @@ impl<'a> Marks<'a> {
     }
 
     pub(crate) fn add_anomaly(&mut self, anomaly: &Anomaly) {
-        let prefix = match () {
-            () if anomaly.opaque => "not penetrated: at least",
-            () if anomaly.is_dense() => "dense:",
-            () if anomaly.excess_kg < 0.0 => "lighter:",
-            () => "denser:",
+        let appearance = match () {
+            () if anomaly.opaque => Appearance::Opaque,
+            () if anomaly.is_dense() => Appearance::Dense,
+            () if anomaly.excess_kg < 0.0 => Appearance::Lighter,
+            () => Appearance::Denser,
         };
         let Anomaly {
             excess_kg,
@@ -53,10 +68,7 @@ impl<'a> Marks<'a> {
             ..
         } = anomaly;
         let kg = excess_kg.abs().max(1.0).copysign(*excess_kg);
-        let label = format!(
-            "{prefix} {kg:+.0} kg, {contrast:+.1} g/cm2 over {:.1}",
-            background.max(0.0)
-        );
+        let label = describe_contrast(appearance, kg, *contrast, *background);
         self.add(self.analysis.scene.bounds_mm(&anomaly.window), label);
     }
 
@@ -91,9 +103,10 @@ impl<'a> Marks<'a> {
     }
 
     pub(crate) fn add_silhouette(&mut self, silhouette: &Silhouette) {
-        let label = format!(
-            "possible person: {:+.0} kg, {:.1} g/cm2",
-            silhouette.kg, silhouette.areal_mass
+        let label = detail!(
+            "image-object-person",
+            mass_kg = Value::signed(silhouette.kg, 0),
+            areal_mass_g_cm2 = Value::fixed(silhouette.areal_mass, 1)
         );
         self.add(self.analysis.scene.bounds_mm(&silhouette.window), label);
     }
@@ -102,7 +115,7 @@ impl<'a> Marks<'a> {
         if let Some(largest) = &contents.largest_part {
             self.add(
                 self.analysis.scene.bounds_mm(largest),
-                format!("load: {:+.0} kg in total", contents.kg),
+                detail!("image-object-load", mass_kg = Value::signed(contents.kg, 0)),
             );
         }
     }
@@ -112,10 +125,10 @@ impl<'a> Marks<'a> {
         if SizeType(&self.analysis.manifest.size_type).is_reefer() == Some(false) {
             return self.add_block(block);
         }
-        let label = format!(
-            "in the reefer unit: {:+.0} kg, {:.1} g/cm2",
-            block.kg(),
-            block.areal_mass
+        let label = detail!(
+            "image-object-in-reefer-unit",
+            mass_kg = Value::signed(block.kg(), 0),
+            areal_mass_g_cm2 = Value::fixed(block.areal_mass, 1)
         );
         self.add(block.bounds_mm, label);
     }
@@ -132,21 +145,21 @@ impl<'a> Marks<'a> {
 
     /// Marks a slab in the air duct. The mark is listed first, because slabs are easy to overlook.
     pub(crate) fn add_in_duct(&mut self, slab: &Block) {
-        let label = format!(
-            "in the reefer unit: {:+.0} kg, {:.1} g/cm2 in its air duct",
-            slab.kg().max(1.0),
-            slab.areal_mass
+        let label = detail!(
+            "image-object-in-air-duct",
+            mass_kg = Value::signed(slab.kg().max(1.0), 0),
+            areal_mass_g_cm2 = Value::fixed(slab.areal_mass, 1)
         );
         self.entries.insert(0, (slab.bounds_mm, label));
     }
 
     fn add_block(&mut self, block: &Block) {
-        let label = format!("denser: {:+.0} kg, {:+.1} g/cm2 over 0.0", block.kg(), block.areal_mass);
+        let label = describe_contrast(Appearance::Denser, block.kg(), block.areal_mass, 0.0);
         self.add(block.bounds_mm, label);
     }
 
     /// Adds a mark, unless it overlaps an existing mark or the limit is reached.
-    fn add(&mut self, bounds_mm: [f64; 4], label: String) {
+    fn add(&mut self, bounds_mm: [f64; 4], label: Detail) {
         if self.entries.len() < self.limit && !self.overlaps(bounds_mm) {
             self.entries.push((bounds_mm, label));
         }
@@ -159,14 +172,16 @@ impl<'a> Marks<'a> {
         self.entries.iter().any(|(existing, _)| intersect(*existing, bounds_mm))
     }
 
-    /// Returns each mark's description. `container` is "left" or "right" if the trailer carries two.
-    pub(crate) fn into_descriptions(self, container: Option<&str>) -> Vec<String> {
+    /// Returns each mark's description. `container` says which one is meant if the trailer carries two.
+    pub(crate) fn into_descriptions(self, container: Option<&Detail>) -> Vec<Detail> {
         let ImageAnalysis { grid, load, scene, .. } = self.analysis;
-        let suffix = container
-            .map(|side| format!(" in the {side} container"))
-            .unwrap_or_default();
         Vec::from_iter(self.entries.into_iter().map(|(bounds_mm, label)| {
-            format!("{label}{suffix}, {}", load.describe_region(grid, scene.view, bounds_mm))
+            detail!(
+                "image-mark",
+                object = label,
+                container,
+                region = load.describe_region(grid, scene.view, bounds_mm)
+            )
         }))
     }
 }

@@ -1,6 +1,8 @@
 //! Applies a site model (a model trained on one site's own scans, or on simulated ones) to an image. Produces a weight
 //! of evidence for each threat family, findings, and marks, which are the image regions highlighted for an officer.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Value;
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
 
@@ -158,8 +160,8 @@ pub(super) fn find_objects(
         .for_each(|object| marks.add_object(object));
     (object_log_ratio(top_score) >= MARK_THRESHOLD).then(|| {
         let decibans = f64::from(log_ratio_to_weight(object_log_ratio(top_score))) / 1_000.0;
-        let detail = format!("an object that the model's honest scans do not show: {decibans:+.1} dB");
-        Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
+        let detail = detail!("image-object-unfamiliar", weight_db = Value::signed(decibans, 1));
+        Finding::typed(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
     })
 }
 
@@ -200,8 +202,8 @@ pub(super) fn corroborate_with_rules(
     }
     raised_weight.map(|rule_weight| {
         let decibans = f64::from(rule_weight) / 1_000.0;
-        let detail = format!("an object that the model and the rules both find: {decibans:+.1} dB");
-        Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
+        let detail = detail!("image-object-confirmed", weight_db = Value::signed(decibans, 1));
+        Finding::typed(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
     })
 }
 
@@ -263,22 +265,26 @@ pub(super) fn match_structures(
             };
             Some((block, log_ratio))
         };
-        let (structure, name) = (baseline.structure, baseline.structure.name());
+        let (structure, name) = (baseline.structure, baseline.structure.to_detail());
         let compared = locations
             .iter()
             .filter(|part| part.structure == structure)
             .filter_map(compare);
         let Some((block, log_ratio)) = compared.max_by(|a, b| a.1.total_cmp(&b.1)) else {
-            let detail = format!("the {name} was not located, so it was not compared with this site's honest ones");
-            return Some(Finding::new(FindingCode::InputNotWeighed, "image", detail));
+            let detail = detail!("image-structure-not-located", structure = name);
+            return Some(Finding::typed(FindingCode::InputNotWeighed, "image", detail));
         };
         (log_ratio >= STRUCTURE_THRESHOLD).then(|| {
             let narcotics = &mut weights[ThreatFamily::Narcotics.index()];
             *narcotics = (*narcotics).max(Some(log_ratio_to_weight(log_ratio)));
             marks.add_in_structure(structure, &block);
             let decibans = f64::from(log_ratio_to_weight(log_ratio)) / 1_000.0;
-            let detail = format!("mass that this site's honest {name}s do not have: {decibans:+.1} dB");
-            Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
+            let detail = detail!(
+                "image-structure-excess-mass",
+                structure = name,
+                weight_db = Value::signed(decibans, 1)
+            );
+            Finding::typed(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
         })
     };
     baselines.iter().filter(is_expected).filter_map(finding).collect()
@@ -295,10 +301,7 @@ pub(super) fn match_goods(
     if analysis.manifest.empty {
         return None;
     }
-    let goods_matcher = site
-        .goods
-        .as_ref()
-        .ok_or_else(|| "the model has too few scans with an HS heading".to_owned());
+    let goods_matcher = site.goods.as_ref().ok_or_else(|| detail!("image-goods-untrained"));
     match goods_matcher.and_then(|goods_matcher| goods_matcher.assess(signature, analysis.manifest)) {
         Ok((log_ratio, finding)) => {
             let undeclared = weights[ThreatFamily::Undeclared.index()].get_or_insert(0);
@@ -306,8 +309,8 @@ pub(super) fn match_goods(
             finding
         }
         Err(reason) => {
-            let detail = format!("the image was not compared with the declared goods: {reason}");
-            Some(Finding::new(FindingCode::InputNotWeighed, "commodity_code", detail))
+            let detail = detail!("image-goods-not-compared", reason);
+            Some(Finding::typed(FindingCode::InputNotWeighed, "commodity_code", detail))
         }
     }
 }

@@ -1,6 +1,8 @@
 //! Searches for multiple similar objects and for slabs in a reefer's air duct. No model is trained to find either kind
 //! of object, so these searches run whether the image is scored by rules or by a model.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
 
@@ -54,7 +56,7 @@ pub(super) fn search_blobs(
             .iter()
             .all(|existing| *existing < Some(log_ratio_to_weight(MULTIPLE_BLOBS_RATIO.ln())))
     {
-        let reason = format!("{prominent_count} objects that are denser than the goods around them");
+        let reason = detail!("image-several-objects", count = prominent_count);
         raise_narcotics(MULTIPLE_BLOBS_RATIO.ln(), &reason, weights, findings);
     }
     if suspicious || !marks.is_empty() {
@@ -69,13 +71,17 @@ pub(super) fn search_blobs(
 
 /// Raises the narcotics weight to `log_ratio` if that is higher. Replaces earlier narcotics findings, because a case
 /// stores only one reason.
-fn raise_narcotics(log_ratio: f64, reason: &str, weights: &mut ImageWeights, findings: &mut Vec<Finding>) {
+fn raise_narcotics(log_ratio: f64, reason: &Detail, weights: &mut ImageWeights, findings: &mut Vec<Finding>) {
     let (family, new_weight) = (ThreatFamily::Narcotics, log_ratio_to_weight(log_ratio));
     if Some(new_weight) > weights[family.index()] {
         weights[family.index()] = Some(new_weight);
         findings.retain(|finding| finding.code != FindingCode::ImageWeighed || finding.field != family.as_str());
-        let detail = format!("{reason}: {:+.1} dB", f64::from(new_weight) / 1_000.0);
-        findings.push(Finding::new(FindingCode::ImageWeighed, family.as_str(), detail));
+        let detail = detail!(
+            "image-rule-score",
+            reason,
+            weight_db = Value::signed(f64::from(new_weight) / 1_000.0, 1)
+        );
+        findings.push(Finding::typed(FindingCode::ImageWeighed, family.as_str(), detail));
     }
 }
 
@@ -96,18 +102,13 @@ pub(super) fn search_duct(
     {
         Some(bulkhead) => {
             if let Some(slab) = Slab::find(bulkhead, grid.cell_mm().1) {
-                raise_narcotics(
-                    slab.log_ratio,
-                    "a slab in the air duct of the reefer unit",
-                    weights,
-                    findings,
-                );
+                raise_narcotics(slab.log_ratio, &detail!("image-slab-in-air-duct"), weights, findings);
                 marks.add_in_duct(&slab.block);
             }
         }
         None if load.reefer_declared => {
-            let detail = "the air duct of the reefer unit was not located, so it was not searched";
-            findings.push(Finding::new(FindingCode::InputNotWeighed, "air_duct", detail));
+            let detail = detail!("image-air-duct-not-located");
+            findings.push(Finding::typed(FindingCode::InputNotWeighed, "air_duct", detail));
         }
         None => {}
     }

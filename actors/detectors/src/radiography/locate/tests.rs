@@ -435,7 +435,7 @@ fn positions_are_measured_from_front_in_either_direction() {
             .describe_region(pass.interpreter.grid.as_ref().unwrap(), View::Side, bounds_mm);
         let pixels = format!("pixels {first_pixel},120 to {},144", first_pixel + 30);
         assert_eq!(
-            description,
+            description.to_string(),
             format!("0.30 x 0.24 m at 1.50 m from the front, 0.60 m below the roof ({pixels})")
         );
     }

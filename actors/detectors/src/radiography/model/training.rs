@@ -1,6 +1,8 @@
 //! Records the range of a model's training images, to detect out-of-distribution inputs.
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 
 use crate::radiography::features::{CONDITION_COUNT, ImageCondition, ImageFeatures};
 
@@ -49,7 +51,7 @@ impl TrainingRanges {
     }
 
     /// Describes the first condition that is outside its range, if any.
-    pub(crate) fn out_of_range_reason(&self, features: &ImageFeatures) -> Option<String> {
+    pub(crate) fn out_of_range_reason(&self, features: &ImageFeatures) -> Option<Detail> {
         ImageCondition::ALL
             .into_iter()
             .enumerate()
@@ -59,11 +61,23 @@ impl TrainingRanges {
                 let (name, unit, margin) = condition.describe();
                 let in_range = (min - margin..=max + margin).contains(&value);
                 let range = if max - min < 0.5 {
-                    format!("{max:.0}")
+                    Value::fixed(max, 0)
                 } else {
-                    format!("{min:.0} to {max:.0}")
+                    Value::Detail(detail!(
+                        "image-training-range",
+                        min = Value::fixed(min, 0),
+                        max = Value::fixed(max, 0)
+                    ))
                 };
-                (!in_range).then(|| format!("{name} {value:.0} {unit}; the model was trained on {range} {unit}"))
+                (!in_range).then(|| {
+                    detail!(
+                        "image-outside-training",
+                        condition = name,
+                        value = Value::fixed(value, 0),
+                        unit,
+                        range
+                    )
+                })
             })
     }
 }

@@ -5,6 +5,8 @@
 use std::collections::BTreeMap;
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 
@@ -112,8 +114,8 @@ impl GoodsMatcher {
         &self,
         load: &LoadSignature,
         manifest: &Manifest,
-    ) -> Result<(f64, Option<Finding>), String> {
-        let heading = declared_heading(manifest).ok_or("the goods are mixed or have no HS heading")?;
+    ) -> Result<(f64, Option<Finding>), Detail> {
+        let heading = declared_heading(manifest).ok_or_else(|| detail!("image-goods-mixed"))?;
         let count = self
             .references
             .iter()
@@ -123,15 +125,23 @@ impl GoodsMatcher {
             .score(load, heading, &|_| true)
             .filter(|_| count >= MIN_SCANS_PER_HEADING);
         let (score, nearest) = scored.ok_or_else(|| {
-            format!("the model has {count} scans of HS heading {heading:04} and needs {MIN_SCANS_PER_HEADING}")
+            detail!(
+                "image-goods-too-few-scans",
+                scans = count,
+                heading = format!("{heading:04}"),
+                min = MIN_SCANS_PER_HEADING
+            )
         })?;
         let ratio = self.calibration.likelihood_ratio(score, RATIO_MAX);
         let mismatch_threshold = f64::from(self.mismatch);
         let finding = (score * 1_000.0 >= mismatch_threshold).then(|| {
-            let detail = format!(
-                "the load is unlike {count} earlier scans of HS heading {heading:04}, and looks most like heading {nearest:04}"
+            let detail = detail!(
+                "image-goods-mismatch",
+                scans = count,
+                heading = format!("{heading:04}"),
+                nearest_heading = format!("{nearest:04}")
             );
-            Finding::new(FindingCode::GoodsMismatch, "undeclared", detail)
+            Finding::typed(FindingCode::GoodsMismatch, "undeclared", detail)
         });
         Ok((libm::log(1.0 - SUBSTITUTED_SHARE + SUBSTITUTED_SHARE * ratio), finding))
     }

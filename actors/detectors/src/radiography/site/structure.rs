@@ -1,6 +1,8 @@
 //! Extracts pictures of standard container parts from a scan, normalised to a fixed size and orientation.
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 
 use crate::radiography::anomaly::field::{Field, Window, quantile};
 use crate::radiography::anomaly::greys::GreyDepth;
@@ -51,6 +53,14 @@ impl Structure {
             Self::ReeferUnit => "reefer unit",
             Self::Floor => "floor",
             Self::EndWall => "end wall",
+        }
+    }
+
+    pub(in crate::radiography) fn to_detail(self) -> Detail {
+        match self {
+            Self::ReeferUnit => detail!("image-structure-reefer-unit"),
+            Self::Floor => detail!("image-structure-floor"),
+            Self::EndWall => detail!("image-structure-end-wall"),
         }
     }
 }

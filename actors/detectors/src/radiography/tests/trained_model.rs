@@ -98,7 +98,7 @@ fn model_score_is_explained_by_breakdown_and_one_mark() {
             panic!("{result:?}");
         };
         assert!((2.7..2.9).contains(&metres_from_front(mark)), "{mark}");
-        assert!(mark.contains(view.row_origin_label()), "{mark}");
+        assert!(mark.contains(&view.row_origin().to_string()), "{mark}");
     }
 }
 
