@@ -70,8 +70,7 @@ impl Ledger {
                     !open.is_unannounced() && !self.is_bound_for_announcing_terminal(open, announcement)
                 });
                 let affected = affected.filter(|open| {
-                    open.terminal == announcement.terminal
-                        || !(self.is_for_ended_visit(announcement) || self.is_unrelated_arrival(open, announcement))
+                    open.terminal == announcement.terminal || !self.bypasses_open_visit(open, announcement)
                 });
                 [Some(&announcement.terminal), affected.map(|open| &open.terminal)]
             }

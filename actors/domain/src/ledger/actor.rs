@@ -7,7 +7,6 @@
 use super::validation::invalid_field;
 use super::{CACHED_OUTCOMES_PER_ACTOR, Decision, Ledger, SequenceWindow};
 use crate::base::id::{CommandNo, Digest, Epoch, InspectionNo, LaneId, PassNo, SampleNo};
-use crate::base::version::Rule;
 use crate::cluster::placement::{ActorKey, shard_of};
 use crate::log::command::{AbortCause, ActorBody, ActorCommand};
 use crate::log::event::Event;
@@ -16,7 +15,6 @@ use crate::screening::drift::ChartKey;
 use crate::screening::fusion::Verdict;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Policy;
-use crate::screening::scans::FIRST_SCAN_PASS;
 use crate::screening::selection::Ground;
 use crate::sensing::evidence::{Evidence, Modality};
 use crate::sensing::lane::{DeviceKind, Lane};
@@ -199,18 +197,25 @@ impl Ledger {
                 "profiling weighs the manifest and nothing else, before the first sample",
             ));
         }
-        if self.is_rule_active(Rule::DeclarationsAreJudged) && evidence.digest != case.manifest_digest() {
+        if let Some(event) = self.legacy_profile(case, evidence) {
+            return Decision::event(event);
+        }
+        if evidence.digest != case.manifest_digest() {
             return Err(Refusal::new(
                 RefusalReason::StalePlan,
                 "evidence.digest",
                 format!("what is declared about {no} has changed since it was weighed"),
             ));
         }
-        Decision::event(Event::Profiled {
-            inspection: no,
+        Decision::event(self.profiled_event(case, evidence))
+    }
+
+    pub(super) fn profiled_event(&self, case: &Inspection, evidence: &Evidence) -> Event {
+        Event::Profiled {
+            inspection: case.no,
             evidence: evidence.clone(),
             queued: case.ready_at <= self.now && !self.is_subject_to_selection(case),
-        })
+        }
     }
 
     fn assign(
@@ -278,10 +283,10 @@ impl Ledger {
     }
 
     /// Returns whether a pass on `lane` would let the container evade a required X-ray scan that another lane can make.
-    /// Observe-only lanes do not count as that other lane. Always false before cluster version 6. Also false if `lane`
+    /// Observe-only lanes do not count as that other lane. False if `lane`
     /// itself is observe-only, because such a lane must not stop ordinary cargo.
     fn would_bypass_x_ray(&self, lane: &Lane, case: &Inspection) -> bool {
-        let Some((_, policy)) = self.policy().filter(|_| self.is_rule_active(Rule::AllPassesCount)) else {
+        let Some((_, policy)) = self.policy() else {
             return false;
         };
         if self.is_observe_only(lane.spec.id) || self.lane_has_sensors(lane, &[Modality::Radiography]) {
@@ -309,15 +314,7 @@ impl Ledger {
         )?;
         require_stage(case, !self.awaits_selection(case), "selected")?;
         self.check_lane_accepts(lane, case)?;
-        // A container that was selected for a scan must use a lane with the required sensors. Otherwise its driver
-        // could choose a lane without them, and get an officer's review instead of the scan.
-        let is_targeted = case.targeting.selection.as_ref().is_some_and(|selection| {
-            let has_specific_ground = selection.grounds.iter().any(|ground| *ground != Ground::Everything);
-            selection.draw.is_some()
-                || !selection.controls.sensors.is_empty()
-                || (has_specific_ground && self.is_rule_active(Rule::AllPassesCount))
-        });
-        if is_targeted || self.would_bypass_x_ray(lane, case) {
+        if self.claim_needs_sensors(lane, case) {
             self.check_lane_sensors(lane, case)?;
         }
         if mutant!(LaneTakenTwice, false, lane.is_busy()) {
@@ -328,6 +325,19 @@ impl Ledger {
             lane: id,
             claimed: true,
         })
+    }
+
+    fn claim_needs_sensors(&self, lane: &Lane, case: &Inspection) -> bool {
+        if let Some(needs_sensors) = self.legacy_claim_needs_sensors(case) {
+            return needs_sensors;
+        }
+        // A container that was selected for a scan must use a lane with the required sensors. Otherwise its driver
+        // could choose a lane without them, and get an officer's review instead of the scan.
+        let is_targeted = case.targeting.selection.as_ref().is_some_and(|selection| {
+            let has_specific_ground = selection.grounds.iter().any(|ground| *ground != Ground::Everything);
+            selection.draw.is_some() || !selection.controls.sensors.is_empty() || has_specific_ground
+        });
+        is_targeted || self.would_bypass_x_ray(lane, case)
     }
 
     /// Checks that the lane may accept the container, regardless of its sensors.
@@ -378,9 +388,7 @@ impl Ledger {
         completes_pass: bool,
     ) -> Result<Decision, Refusal> {
         let (id, lane) = self.actor_lane(key)?;
-        // Ordinary passes are numbered from 1. A repeat pass is stored as a scan, and scans have their own number
-        // range.
-        let is_repeat_pass = pass >= FIRST_SCAN_PASS && self.is_rule_active(Rule::ScansAreRecorded);
+        let is_repeat_pass = self.is_repeat_pass(pass);
         let recorded_count = match self.require_inspection(no) {
             Err(_) if is_repeat_pass => 0,
             case => case?.evidence.len(),
@@ -543,8 +551,10 @@ impl Ledger {
                 format!("{no} has to be looked at again first, by {}", rescan.with.instrument()),
             ));
         }
-        let is_suspicious = self.is_rule_active(Rule::AllPassesCount) && case.is_flagged_by_sensors(&recomputed);
-        if self.is_conclusion_advisory(case) && !is_suspicious {
+        let is_advisory = self
+            .legacy_is_conclusion_advisory(case)
+            .unwrap_or_else(|| self.is_conclusion_advisory(case) && !case.is_flagged_by_sensors(&recomputed));
+        if is_advisory {
             return Decision::event(Event::Observed {
                 inspection: no,
                 equipment: case.equipment.clone(),
@@ -609,12 +619,11 @@ impl Ledger {
     }
 
     pub(super) fn verdict_with_drift(&self, case: &Inspection, policy: &Policy, drifting: &[ChartKey]) -> Verdict {
-        let verdict = case.compute_verdict(self.fusion_rule(), policy, &case.evidence_set(), self.now, drifting);
-        if self.is_rule_active(Rule::AllPassesCount) {
-            case.with_mandatory_findings(verdict)
-        } else {
-            verdict
+        if let Some(verdict) = self.legacy_verdict_with_drift(case, policy, drifting) {
+            return verdict;
         }
+        let verdict = case.compute_verdict(self.fusion_rule(), policy, &case.evidence_set(), self.now, drifting);
+        case.with_mandatory_findings(verdict)
     }
 
     pub(super) fn require_policy(&self) -> Result<(Digest, &Policy), Refusal> {

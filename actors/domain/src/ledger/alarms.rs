@@ -4,7 +4,6 @@
 use super::validation::check_reason;
 use super::{Decision, Ledger};
 use crate::base::id::{EntryNo, Principal, Timestamp};
-use crate::base::version::Rule;
 use crate::cluster::alarm::{Alarm, AlarmKey, SHELVED_MAX_MS};
 use crate::freight::manifest::TEXT_MAX;
 use crate::log::event::Event;
@@ -14,24 +13,18 @@ impl Ledger {
     /// Returns whether the alarm must be raised for `cause`, because the alarm is inactive or is active only for other
     /// causes. `cause` is the alarm's detail text or a part of it.
     pub fn is_new_cause(&self, key: &AlarmKey, cause: &str) -> bool {
-        let may_add_cause = self.is_rule_active(Rule::AlarmsAreRenewed) && key.can_have_multiple_causes();
+        if let Some(is_new) = self.legacy_is_new_cause(key) {
+            return is_new;
+        }
+        let may_add_cause = key.can_have_multiple_causes();
         // An alarm is active until its condition has returned to normal.
         let active = self.alarms.get(key).filter(|alarm| alarm.returned_at.is_none());
         active.is_none_or(|alarm| may_add_cause && !alarm.detail.contains(cause))
     }
 
     pub(super) fn raise_or_renew_alarm(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, detail: String) {
-        match self.is_rule_active(Rule::AlarmsAreRenewed) {
-            true => self.alarms.renew(key, entry, at, detail),
-            false => self.alarms.raise(key, entry, at, detail),
-        }
-    }
-
-    /// Removes the alarm if the cluster version is below 4. Call this before raising the alarm again: in those
-    /// versions, an alarm that is still active would stay shelved and keep its old text.
-    pub(super) fn remove_alarm_before_v4(&mut self, key: &AlarmKey) {
-        if !self.is_rule_active(Rule::AlarmsAreRenewed) {
-            self.alarms.remove(key);
+        if self.legacy_raise_alarm(&key, entry, at, &detail).is_none() {
+            self.alarms.renew(key, entry, at, detail);
         }
     }
 

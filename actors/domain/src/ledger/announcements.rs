@@ -4,29 +4,25 @@
 //! details than the original as it is to have more. The response lists the differences instead. There are two
 //! exceptions: an additional declaration, identified by its own reference, adds its goods, and goods that differ from
 //! those already assessed send the container back to an officer.
-//!
-//! Each `Rule` is a feature gate that a cluster version enables.
 
 use super::validation::{check_reason, invalid_field};
 use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, PassNo, SourceId, TerminalId};
-use crate::base::version::Rule;
 use crate::freight::consignments::{has_house_bill, merge_as_one_load};
 use crate::freight::declarations::{
-    are_different_consignments, change_of_goods, change_of_load, contradiction, declarant_differences, declares_goods,
-    has_unchanged_content, lacks_cargo_info, mass_difference, merge_declarations, plan_differences,
-    revise_declarations, undeclared_dangerous_goods,
+    are_different_consignments, change_of_goods, declares_goods, has_unchanged_content, lacks_cargo_info,
+    merge_declarations, revise_declarations,
 };
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::house_bills;
 use crate::freight::manifest::packed::PackedManifest;
-use crate::freight::manifest::{Announcement, FINDINGS_MAX, Party};
+use crate::freight::manifest::{Announcement, FINDINGS_MAX};
 use crate::freight::routing::Direction;
 use crate::log::command::Revision;
 use crate::log::event::{Amendment, Event};
-use crate::log::outcome::{AnnouncedField, Answer, Outcome, Refusal, RefusalReason};
+use crate::log::outcome::{AnnouncedField, Answer, Refusal, RefusalReason};
 use crate::screening::comparison::VisitDocuments;
 use crate::screening::gate::{is_contradiction, needs_review};
 use crate::screening::inspection::{Inspection, Stage};
@@ -36,7 +32,10 @@ use crate::screening::policy::Tier;
 const DECLARATIONS_MAX: usize = 64;
 /// Maximum number of findings that announcements can add to an inspection. It leaves room for one document's
 /// `FINDINGS_MAX`, and for as many that the ledger generates.
-const ANNOUNCEMENT_FINDINGS_MAX: usize = 2 * FINDINGS_MAX;
+pub(super) const ANNOUNCEMENT_FINDINGS_MAX: usize = 2 * FINDINGS_MAX;
+
+/// Returns whether two references identify the same declaration.
+type ReferenceMatcher = fn(&str, &str) -> bool;
 
 impl Ledger {
     pub(super) fn announce(&self, source: &SourceId, announcement: Announcement) -> Result<Decision, Refusal> {
@@ -51,43 +50,39 @@ impl Ledger {
                 format!("more than {FINDINGS_MAX} findings"),
             ));
         }
+        if let Some(decision) = self.legacy_announcement(source, &announcement) {
+            return decision;
+        }
         if let Some(open_case) = self.open_inspection(&announcement.equipment) {
             check_exercise(open_case, &announcement)?;
             if open_case.is_unannounced() {
                 return self.announce_scanned_visit(open_case, announcement);
-            } else if self.uses_v5_visit_rules() {
-                return self.decide_additional_document(open_case, source, announcement, Revision::Original);
             }
-            if self.is_rule_active(Rule::DocumentsAreCombined)
-                && let Some(slot) = self.manifest_slot(open_case, &announcement.manifest)
-            {
-                return self.place_manifest(open_case, source, announcement, slot);
-            }
-            return match self.is_rule_active(Rule::DeclarationsAreJudged) {
-                true => self.announce_again(open_case, source, announcement),
-                false => announce_again_in_version_1(open_case, source, &announcement),
-            };
+            return self.decide_additional_document(open_case, source, announcement, Revision::Original);
         }
         if self.needs_no_visit(&announcement) {
             return Decision::no_change(Answer::Done);
         }
-        let inspection = InspectionNo(self.command_no.0);
-        let mut ledger_findings = match self.is_rule_active(Rule::SwapBodiesHaveNumbers) {
-            true => announcement.equipment.findings(),
-            false => announcement.equipment.findings_of_version_1(),
-        };
-        if self.is_rule_active(Rule::DeclarationsAreJudged) {
-            ledger_findings.extend(self.unknown_terminal_finding(&announcement.terminal));
-        }
+        let mut ledger_findings = announcement.equipment.findings();
+        ledger_findings.extend(self.unknown_terminal_finding(&announcement.terminal));
         ledger_findings.extend(self.conflict_with_history(&announcement));
-        if self.uses_v5_visit_rules() && announcement.manifest.is_empty_container() {
+        if announcement.manifest.is_empty_container() {
             ledger_findings.extend(self.findings_for_differences(
                 VisitDocuments::default().compare_revision(Some(&announcement.manifest), None),
                 false,
             ));
         }
+        self.open_announced_visit(announcement, ledger_findings)
+    }
+
+    pub(super) fn open_announced_visit(
+        &self,
+        announcement: Announcement,
+        ledger_findings: Vec<Finding>,
+    ) -> Result<Decision, Refusal> {
+        let inspection = InspectionNo(self.command_no.0);
         // Use the smaller `Answer::Inspection` in the common case, because millions of these responses may be stored.
-        let answer = match ledger_findings.is_empty() || !self.is_rule_active(Rule::DeclarationsAreJudged) {
+        let answer = match ledger_findings.is_empty() {
             true => Answer::Inspection {
                 inspection,
                 known: false,
@@ -126,7 +121,7 @@ impl Ledger {
 
     /// Returns a finding if the terminal has no lane or scanner. A port without any lanes is still being set up, so it
     /// gets no finding.
-    fn unknown_terminal_finding(&self, terminal: &TerminalId) -> Option<Finding> {
+    pub(super) fn unknown_terminal_finding(&self, terminal: &TerminalId) -> Option<Finding> {
         // Installed scanners also serve other terminals, so their lanes do not indicate which terminals exist.
         let is_known = self.lanes.values().any(|lane| lane.spec.terminal == *terminal)
             || self.lanes.values().all(|lane| self.has_only_scanners(lane));
@@ -141,96 +136,19 @@ impl Ledger {
         })
     }
 
-    fn announce_again(
-        &self,
-        open: &Inspection,
-        source: &SourceId,
-        announcement: Announcement,
-    ) -> Result<Decision, Refusal> {
-        let mut findings = Vec::from_iter(other_source_finding(open, source));
-        let is_stored_by_kind = self.is_rule_active(Rule::DocumentsAreCombined)
-            && DocumentKind::of(&announcement.manifest) != DocumentKind::Declaration;
-        if !is_stored_by_kind && self.is_additional_declaration(open, &announcement.manifest) {
-            let change = AnnouncementChange {
-                unchanged: ignored_field_changes(open, &announcement, false),
-                amendment: Amendment::default(),
-                declaration: Some(announcement.manifest.sealed()),
-                replaces: lacks_cargo_info(&open.manifest).then_some(0),
-                document_findings: announcement.findings,
-            };
-            return self.change_announcement(open, change, findings);
-        }
-        let manifest = &announcement.manifest;
-        let cargo_differs =
-            !(lacks_cargo_info(manifest) || manifest.same_cargo(&open.manifest) || is_declared(open, manifest));
-        if cargo_differs {
-            findings.push(Finding::new(
-                FindingCode::ManifestDiffers,
-                "announcement.manifest",
-                format!("{source} declares other contents than {} did", open.source),
-            ));
-        }
-        let contradiction = contradiction(manifest, &open.manifest)
-            .or_else(|| {
-                self.changed_goods(manifest, &open.manifest)
-                    .filter(|_| declares_goods(manifest))
-            })
-            .filter(|_| cargo_differs);
-        findings.extend(contradiction.as_ref().map(|difference| {
-            let detail = format!("{source} declares {difference}");
-            Finding::new(FindingCode::GoodsDiffer, "announcement.manifest", detail)
-        }));
-        findings.extend(filter_unread_text_findings(&announcement.findings));
-        if self.is_rule_active(Rule::VisitsAreTracked) {
-            findings.extend(unstored_declaration_finding(open, manifest));
-        }
-        let mut new_findings: Vec<Finding> = findings
-            .iter()
-            .filter(|finding| !open.findings.contains(finding))
-            .cloned()
-            .collect();
-        let revokes_release = self.is_revocable(open) && new_findings.iter().any(needs_review);
-        self.limit_findings(open, &mut new_findings);
-        let answer = Answer::Announced {
-            inspection: open.no,
-            known: true,
-            stage: match revokes_release {
-                true => Stage::UnderReview,
-                false => open.stage,
-            },
-            findings,
-            unchanged: ignored_field_changes(open, &announcement, cargo_differs),
-        };
-        let (inspection, equipment, findings) = (open.no, open.equipment.clone(), new_findings);
-        if revokes_release {
-            let event = Event::Disputed {
-                inspection,
-                equipment,
-                findings,
-            };
-            return Decision::with_response(event, answer);
-        }
-        if findings.is_empty() {
-            return Decision::no_change(answer);
-        }
-        let event = Event::AnnouncedAgain {
-            inspection,
-            equipment,
-            findings,
-        };
-        Decision::with_response(event, answer)
-    }
-
     /// Returns whether `manifest` is an additional declaration. It needs a new reference, and the existing declarations
     /// must either all have references or contain no cargo information.
-    pub(super) fn is_additional_declaration(&self, open: &Inspection, manifest: &PackedManifest) -> bool {
+    pub(super) fn is_additional_declaration(
+        &self,
+        open: &Inspection,
+        manifest: &PackedManifest,
+        is_match: ReferenceMatcher,
+    ) -> bool {
         let Some(reference) = document_reference(manifest).filter(|_| !lacks_cargo_info(manifest)) else {
             return false;
         };
-        let allow_tags = self.is_rule_active(Rule::ReferencesHaveTags);
-        let has_other_reference = |known: &PackedManifest| {
-            self::document_reference(known).is_some_and(|known| !references_match(known, reference, allow_tags))
-        };
+        let has_other_reference =
+            |known: &PackedManifest| self::document_reference(known).is_some_and(|known| !is_match(known, reference));
         let known = open.individual_declarations();
         let repeats = known
             .iter()
@@ -241,17 +159,15 @@ impl Ledger {
     /// Returns whether two documents with different references declare the same consignment, as opposed to two separate
     /// consignments that happen to have identical cargo.
     pub(super) fn is_same_consignment(&self, first: &PackedManifest, second: &PackedManifest) -> bool {
+        if let Some(is_same) = self.legacy_is_same_consignment(first, second) {
+            return is_same;
+        }
         let is_other_leg = || {
             first.routing.inbound.is_some() != second.routing.inbound.is_some()
                 && first.routing.is_outbound() != second.routing.is_outbound()
         };
-        let is_master_and_house =
-            || (first.is_consolidated() || second.is_consolidated()) && has_house_bill(first) != has_house_bill(second);
-        let are_separate = || {
-            is_master_and_house()
-                || (self.uses_v5_visit_rules() && is_other_leg())
-                || (self.is_rule_active(Rule::VisitsAreTracked) && are_different_consignments(first, second))
-        };
+        let are_separate =
+            || is_master_and_house(first, second) || is_other_leg() || are_different_consignments(first, second);
         first.same_cargo(second) && !are_separate()
     }
 
@@ -296,30 +212,10 @@ impl Ledger {
             .and_then(|terminal| self.unknown_terminal_finding(terminal));
         let (declaration, replaces) = match declaration.map(PackedManifest::sealed) {
             None => (None, None),
-            Some(declaration) => {
-                let at = self::replaced_index(
-                    case,
-                    &declaration,
-                    replaces,
-                    self.is_rule_active(Rule::ReferencesHaveTags),
-                );
-                let at = at.or_else(|refusal| {
-                    let may_infer_target = self.is_rule_active(Rule::DocumentsAreCombined) && replaces.is_none();
-                    sole_manifest_index(case).filter(|_| may_infer_target).ok_or(refusal)
-                })?;
-                let stored = usize::try_from(at)
-                    .ok()
-                    .and_then(|at| case.individual_declarations().get(at));
-                // Party names are stored as salted hashes. From cluster version 3, a node reuses the hash of an
-                // unchanged name, so a different hash means a different party.
-                let compare_parties = self.is_rule_active(Rule::PersonalDataIsErasable);
-                let same_parties =
-                    |stored: &PackedManifest| !compare_parties || stored.parties() == declaration.parties();
-                match stored.is_some_and(|stored| has_same_content(stored, &declaration) && same_parties(stored)) {
-                    true => (None, None),
-                    false => (Some(declaration), Some(at)),
-                }
-            }
+            Some(declaration) => self
+                .amended_index(case, &declaration, replaces)?
+                .map(|at| (declaration, at))
+                .unzip(),
         };
         let change = AnnouncementChange {
             amendment: changes,
@@ -329,6 +225,25 @@ impl Ledger {
             unchanged: Vec::new(),
         };
         self.change_announcement(case, change, Vec::from_iter(findings))
+    }
+
+    /// Returns the index of the declaration that `declaration` replaces, or `None` if the two are equal.
+    fn amended_index(
+        &self,
+        case: &Inspection,
+        declaration: &PackedManifest,
+        replaces: Option<&str>,
+    ) -> Result<Option<u32>, Refusal> {
+        if let Some(index) = self.legacy_amended_index(case, declaration, replaces) {
+            return index;
+        }
+        let at = replaced_index(case, declaration, replaces, references_match)
+            .or_else(|refusal| sole_manifest_index(case).filter(|_| replaces.is_none()).ok_or(refusal))?;
+        // Party names are stored as salted hashes. A node reuses the hash of an unchanged name, so a different hash
+        // means a different party.
+        let is_unchanged = declaration_at(case, Some(at))
+            .is_some_and(|stored| has_same_content(stored, declaration) && stored.parties() == declaration.parties());
+        Ok((!is_unchanged).then_some(at))
     }
 
     /// Decides a change to an open container's announcement.
@@ -380,67 +295,19 @@ impl Ledger {
             }
             let merged = merge_declarations(&declarations);
             merged.check().map_err(|error| invalid_field("manifest", &error))?;
-            if self.uses_v5_visit_rules() {
-                let context = self.comparison_context(case);
-                findings.extend(self.findings_for_differences(
-                    context.compare_revision(declaration.as_ref(), replaces),
-                    context.is_selection_final,
-                ));
-                let new = declaration
-                    .as_ref()
-                    .filter(|_| !case.is_exercise() && !findings.iter().any(is_contradiction));
-                let superseded =
-                    replaces.filter(|_| self.is_rule_active(Rule::ReleasesCoverOneLoad) && !context.is_selection_final);
-                let in_force = revise_declarations(case.individual_declarations(), None, superseded);
-                findings.extend(
-                    new.and_then(|new| self.conflict_with_retracted_documents(&case.equipment, new, &in_force)),
-                );
-                // Removing all declared goods, or declaring that the container remains on board, leaves a release
-                // condition unmet. Flag these changes however the policy responds to differences between documents.
-                let loses_all_goods = !merged.empty
-                    && !declarations.iter().any(|item| declares_goods(item))
-                    && !case.lacks_goods_declaration();
-                let [remains_on_board, remained_on_board] =
-                    [merged.routing(), case.routing()].map(|item| item.direction == Some(Direction::RemainingOnBoard));
-                if context.is_selection_final
-                    && !case.is_exercise()
-                    && (loses_all_goods || (remains_on_board && !remained_on_board))
-                    && !findings.iter().any(is_contradiction)
-                {
-                    findings.push(Finding::new(
-                        FindingCode::GoodsLate,
-                        "manifest",
-                        "no goods are declared for this port any more",
-                    ));
-                }
-                if context.is_selection_final
-                    && house_bills::are_missing(&declarations)
-                    && !case.lacks_house_bills()
-                    && !case.is_exercise()
-                {
-                    let detail = "a later document leaves a master bill without all its house bills";
-                    findings.push(Finding::new(FindingCode::GoodsLate, "manifest", detail));
-                }
-                if merge_as_one_load(&declarations) != merged {
-                    let detail = "house bills and their master bill, or the legs of a transhipment";
-                    findings.push(Finding::new(FindingCode::SameLoad, "manifest", detail));
-                }
-            } else {
-                self.compare_in_version_4(
-                    case,
-                    (declaration.as_ref(), replaces),
-                    (&declarations, &merged),
-                    &mut findings,
-                );
+            let (change, result) = ((declaration.as_ref(), replaces), (&declarations[..], &merged));
+            if self
+                .legacy_compare_declarations(case, change, result, &mut findings)
+                .is_none()
+            {
+                let superseded = replaces.filter(|_| is_changeable(case));
+                self.compare_declarations(case, change, result, superseded, &mut findings);
             }
         }
         findings.extend(unread_findings);
-        let requires_review = findings
-            .iter()
-            .any(|item| match self.is_rule_active(Rule::ReleasesAreGated) {
-                true => needs_review(item),
-                false => item.code == FindingCode::GoodsLate,
-            });
+        let requires_review = self
+            .legacy_amendment_needs_review(&findings)
+            .unwrap_or_else(|| findings.iter().any(needs_review));
         let content_unchanged = has_unchanged_content(case.individual_declarations(), declaration.as_ref(), replaces);
         // This is the first announcement of a container that was known only from a scan.
         let is_first_announcement = declaration.is_some() && case.is_unannounced() && is_changeable(case);
@@ -479,80 +346,62 @@ impl Ledger {
         )
     }
 
-    /// Compares changed declarations by the rules up to cluster version 4, in which the policy cannot configure the
-    /// response to each kind of difference.
-    fn compare_in_version_4(
+    /// Adds the findings for a change that results in `declarations`, which combine to `merged`. The declaration at
+    /// index `superseded` no longer stands in for a retracted document.
+    pub(super) fn compare_declarations(
         &self,
         case: &Inspection,
         (declaration, replaces): (Option<&PackedManifest>, Option<u32>),
         (declarations, merged): (&[PackedManifest], &PackedManifest),
+        superseded: Option<u32>,
         findings: &mut Vec<Finding>,
     ) {
-        let has_release_gate = self.is_rule_active(Rule::ReleasesAreGated);
-        let has_goods = |documents: &[PackedManifest]| documents.iter().any(|document| declares_goods(document));
-        let goods_retracted = has_release_gate && has_goods(case.individual_declarations()) && !has_goods(declarations);
-        let goods_retracted = goods_retracted.then(|| "the retraction of all declared goods".to_owned());
-        let is_plan = |document: &PackedManifest| DocumentKind::of(document) == DocumentKind::Plan;
-        if let Some((new, old)) = declaration.zip(declaration_at(case, replaces))
-            && has_release_gate
-            && is_plan(old)
-            && !is_plan(new)
-        {
-            findings.extend(
-                plan_differences(old, new).map(|detail| Finding::new(FindingCode::PlanDiffers, "manifest", detail)),
-            );
-        }
-        if !is_changeable(case)
-            && let Some(difference) = change_of_load(merged, &case.manifest).or(goods_retracted)
+        let context = self.comparison_context(case);
+        findings.extend(self.findings_for_differences(
+            context.compare_revision(declaration, replaces),
+            context.is_selection_final,
+        ));
+        let new = declaration.filter(|_| !case.is_exercise() && !findings.iter().any(is_contradiction));
+        let in_force = revise_declarations(case.individual_declarations(), None, superseded);
+        findings.extend(new.and_then(|new| self.conflict_with_retracted_documents(&case.equipment, new, &in_force)));
+        // Removing all declared goods, or declaring that the container remains on board, leaves a release
+        // condition unmet. Flag these changes however the policy responds to differences between documents.
+        let loses_all_goods =
+            !merged.empty && !declarations.iter().any(|item| declares_goods(item)) && !case.lacks_goods_declaration();
+        let [remains_on_board, remained_on_board] =
+            [merged.routing(), case.routing()].map(|item| item.direction == Some(Direction::RemainingOnBoard));
+        if context.is_selection_final
+            && !case.is_exercise()
+            && (loses_all_goods || (remains_on_board && !remained_on_board))
+            && !findings.iter().any(is_contradiction)
         {
             findings.push(Finding::new(
                 FindingCode::GoodsLate,
                 "manifest",
-                format!("{difference} came when the container was {}", case.stage),
+                "no goods are declared for this port any more",
             ));
-        } else if let Some((new, old)) = declaration.zip(declaration_at(case, replaces))
-            && let Some(difference) = self.changed_goods(new, old)
+        }
+        if context.is_selection_final
+            && house_bills::are_missing(declarations)
+            && !case.lacks_house_bills()
+            && !case.is_exercise()
         {
-            let detail = format!("an amendment declares {difference}");
-            findings.push(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
+            let detail = "a later document leaves a master bill without all its house bills";
+            findings.push(Finding::new(FindingCode::GoodsLate, "manifest", detail));
         }
-        if has_release_gate && !findings.iter().any(is_contradiction) && !merged.same_cargo(&case.manifest) {
-            findings.extend(self.cross_check(case, declaration, declarations, merged));
+        if merge_as_one_load(declarations) != *merged {
+            let detail = "house bills and their master bill, or the legs of a transhipment";
+            findings.push(Finding::new(FindingCode::SameLoad, "manifest", detail));
         }
-    }
-
-    /// Looks for a contradiction after the declared load has changed. Compares the load with the plan (such as a
-    /// stowage plan), the carrier's manifest with the customs declarations, and `new` with earlier documents. `merged`
-    /// combines all `declarations`.
-    fn cross_check(
-        &self,
-        case: &Inspection,
-        new: Option<&PackedManifest>,
-        declarations: &[PackedManifest],
-        merged: &PackedManifest,
-    ) -> Option<Finding> {
-        let plan = declarations
-            .iter()
-            .find(|document| DocumentKind::of(document) == DocumentKind::Plan);
-        let plan_difference = plan
-            .and_then(|plan| undeclared_dangerous_goods(plan, merged))
-            .or_else(|| mass_difference(case.planned_mass_g()?, merged))
-            .filter(|_| declarations.iter().any(|document| declares_goods(document)));
-        if let Some(detail) = plan_difference {
-            return Some(Finding::new(FindingCode::PlanDiffers, "manifest", detail));
-        } else if let Some(detail) = declarant_differences(declarations) {
-            return Some(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
-        }
-        let new = new.filter(|_| !case.is_exercise())?;
-        self.conflict_with_ended_visit(&case.equipment, new)
-            .or_else(|| self.conflict_with_retracted_documents(&case.equipment, new, case.individual_declarations()))
     }
 
     /// Truncates new findings to the inspection's remaining capacity. The first finding that needs a review is retained
     /// even beyond that capacity, because it must block the release.
     pub(super) fn limit_findings(&self, case: &Inspection, findings: &mut Vec<Finding>) {
-        let must_keep_review_finding =
-            self.is_rule_active(Rule::ReleasesAreGated) && !case.findings.iter().any(needs_review);
+        if let Some(limit) = self.legacy_findings_limit(case) {
+            return findings.truncate(limit);
+        }
+        let must_keep_review_finding = !case.findings.iter().any(needs_review);
         let first_review_index = findings
             .iter()
             .position(needs_review)
@@ -565,7 +414,7 @@ impl Ledger {
     /// the declared goods determine whether a container is inspected, so a change counts as a contradiction.
     pub(super) fn changed_goods(&self, new: &PackedManifest, old: &PackedManifest) -> Option<String> {
         let selective = self.policy().is_some_and(|(_, policy)| policy.selection.is_some());
-        (selective && self.is_rule_active(Rule::ReleasesAreGated)).then(|| change_of_goods(new, old))?
+        selective.then(|| change_of_goods(new, old))?
     }
 
     pub(super) fn withdraw(&self, equipment: EquipmentId, reason: String) -> Result<Decision, Refusal> {
@@ -611,31 +460,6 @@ impl Ledger {
             )
         })
     }
-
-    /// Stores personal values outside the log, where they can be erased. An open inspection retains only the values
-    /// whose hashes are in its manifest.
-    pub(super) fn store_personal_values(&mut self, parties: Vec<Party>, outcome: &Outcome) {
-        let Outcome::Applied(applied) = outcome else { return };
-        // The boolean is true if the inspection already existed.
-        match applied.answer.announced() {
-            Some((no, false)) if !parties.is_empty() => {
-                self.legacy_parties.insert(no, parties);
-            }
-            Some((no, true)) if !parties.is_empty() && applied.entry.is_some() => {
-                let Some(declared) = self.cases.get(no).map(|case| case.manifest.parties()) else {
-                    return;
-                };
-                let mut known = self.legacy_parties.get(&no).cloned().unwrap_or_default();
-                known.extend(parties);
-                known.retain(|party| declared.contains(&party.sealed()));
-                match known.is_empty() {
-                    true => drop(self.legacy_parties.remove(&no)),
-                    false => drop(self.legacy_parties.insert(no, known)),
-                }
-            }
-            _ => {}
-        }
-    }
 }
 
 /// A requested change to an announcement.
@@ -657,7 +481,11 @@ pub(super) fn is_changeable(case: &Inspection) -> bool {
     case.is_waiting() || case.is_decided_without_lane_or_officer()
 }
 
-fn declaration_at(case: &Inspection, index: Option<u32>) -> Option<&PackedManifest> {
+pub(super) fn is_master_and_house(first: &PackedManifest, second: &PackedManifest) -> bool {
+    (first.is_consolidated() || second.is_consolidated()) && has_house_bill(first) != has_house_bill(second)
+}
+
+pub(super) fn declaration_at(case: &Inspection, index: Option<u32>) -> Option<&PackedManifest> {
     case.individual_declarations().get(usize::try_from(index?).ok()?)
 }
 
@@ -667,22 +495,6 @@ pub(super) fn filter_unread_text_findings(findings: &[Finding]) -> impl Iterator
         .iter()
         .filter(|finding| finding.code == FindingCode::TextUnread)
         .cloned()
-}
-
-/// Returns a finding if a declaration that will not be stored names a new party, or says that the container remains on
-/// board. Such information must not be dropped silently.
-pub(super) fn unstored_declaration_finding(open: &Inspection, manifest: &PackedManifest) -> Option<Finding> {
-    let on_board = Some(Direction::RemainingOnBoard);
-    if manifest.routing().direction == on_board && open.routing().direction != on_board {
-        let detail = "a further document says that it remains on board";
-        return Some(Finding::new(FindingCode::PlanDiffers, "manifest.routing", detail));
-    }
-    let known = Vec::from_iter(open.individual_declarations().iter().flat_map(PackedManifest::parties));
-    let is_known = |party: &Party| known.iter().any(|stored| stored.identity == party.identity.sealed());
-    let detail =
-        "a further announcement names another party, which was not stored or screened; send it as an amendment";
-    (!manifest.parties().iter().all(is_known))
-        .then(|| Finding::new(FindingCode::TextUnread, "manifest.parties", detail))
 }
 
 /// Refuses to merge an exercise with a real container.
@@ -700,7 +512,7 @@ pub(super) fn check_exercise(open: &Inspection, announcement: &Announcement) -> 
 }
 
 /// Returns whether two declarations are equal. Parties are compared only by count, because their salts may differ.
-fn has_same_content(first: &PackedManifest, second: &PackedManifest) -> bool {
+pub(super) fn has_same_content(first: &PackedManifest, second: &PackedManifest) -> bool {
     let bytes = |manifest: &PackedManifest| {
         let mut bytes = Vec::new();
         manifest.put_without_parties(&mut bytes);
@@ -714,26 +526,19 @@ pub(super) fn document_reference(manifest: &PackedManifest) -> Option<&str> {
     Some(reference).filter(|reference| !reference.is_empty())
 }
 
-/// Returns whether two references could identify the same declaration. With `allow_tags`, a reference with a
+/// Returns whether two references could identify the same declaration. A reference with a
 /// declarant's tag, such as `R-1@3f`, also matches the untagged `R-1`, which is the form that release 0.2.0 stored.
-pub(super) fn references_match(first: &str, second: &str, allow_tags: bool) -> bool {
+pub(super) fn references_match(first: &str, second: &str) -> bool {
     let is_tagged = |long: &str, short: &str| long.rsplit_once('@').is_some_and(|(stem, _)| stem == short);
-    first == second || (allow_tags && (is_tagged(first, second) || is_tagged(second, first)))
-}
-
-/// Returns whether `manifest` has the same cargo as one of the inspection's declarations.
-fn is_declared(open: &Inspection, manifest: &PackedManifest) -> bool {
-    open.individual_declarations()
-        .iter()
-        .any(|known| known.same_cargo(manifest))
+    first == second || is_tagged(first, second) || is_tagged(second, first)
 }
 
 /// Returns the index of the declaration that `declaration` replaces.
-fn replaced_index(
+pub(super) fn replaced_index(
     case: &Inspection,
     declaration: &PackedManifest,
     explicit_reference: Option<&str>,
-    allow_tags: bool,
+    is_match: ReferenceMatcher,
 ) -> Result<u32, Refusal> {
     let known = case.individual_declarations();
     let index = explicit_reference
@@ -742,9 +547,8 @@ fn replaced_index(
             let exact = known
                 .iter()
                 .position(|stored| document_reference(stored) == Some(wanted));
-            let mut candidates = (0..known.len()).filter(|index| {
-                document_reference(&known[*index]).is_some_and(|stored| references_match(stored, wanted, allow_tags))
-            });
+            let mut candidates = (0..known.len())
+                .filter(|index| document_reference(&known[*index]).is_some_and(|stored| is_match(stored, wanted)));
             exact.or_else(|| candidates.next().filter(|_| candidates.next().is_none()))
         });
     match index {
@@ -811,36 +615,4 @@ pub(super) fn ignored_field_changes(
     .into_iter()
     .filter_map(|(field, differs)| differs.then_some(field))
     .collect()
-}
-
-/// Handles a repeated announcement in cluster version 1, where it can only add findings.
-fn announce_again_in_version_1(
-    open: &Inspection,
-    source: &SourceId,
-    announcement: &Announcement,
-) -> Result<Decision, Refusal> {
-    let answer = Answer::Inspection {
-        inspection: open.no,
-        known: true,
-    };
-    let mut findings = Vec::from_iter(other_source_finding(open, source));
-    if !announcement.manifest.same_cargo(&open.manifest) {
-        findings.push(Finding::new(
-            FindingCode::ManifestDiffers,
-            "announcement.manifest",
-            format!("{source} declares other contents than {} did", open.source),
-        ));
-    }
-    findings.retain(|finding| !open.findings.contains(finding));
-    if findings.is_empty() {
-        return Decision::no_change(answer);
-    }
-    Decision::with_response(
-        Event::AnnouncedAgain {
-            inspection: open.no,
-            equipment: open.equipment.clone(),
-            findings,
-        },
-        answer,
-    )
 }

@@ -5,7 +5,6 @@ use super::{Decision, Ledger, Scope};
 use crate::auth::access::{Name, Role};
 use crate::base::id::{Digest, EntryNo, InspectionNo, Principal};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::outcome::Answer;
@@ -164,8 +163,7 @@ impl Ledger {
         let stopped = self.cases.get(no).filter(|case| {
             matches!(case.stage, Stage::UnderReview | Stage::Held | Stage::Observed) || case.suspicion() > Tier::Release
         });
-        if let Some(case) =
-            stopped.filter(|case| self.is_rule_active(Rule::RadiationRaisesAlarm) && !case.is_exercise())
+        if let Some(case) = stopped.filter(|case| !case.is_exercise())
             && let Some(alarm) = case.radiation_alarm()
         {
             // A notice links the container to a portal alarm or scan that has no valid container number. A candidate

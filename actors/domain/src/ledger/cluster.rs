@@ -2,7 +2,6 @@
 
 use super::{Decision, Ledger};
 use crate::base::id::{BootId, Epoch, InspectionNo, NodeId};
-use crate::base::version::{Rule, Version, outdated_binary_refusal};
 use crate::cluster::placement::{ActorKey, FUSION_SHARDS};
 use crate::cluster::roster::{node_id_used_refusal, node_removed_refusal};
 use crate::log::command::ClusterCommand;
@@ -166,9 +165,7 @@ impl Ledger {
                 if self.roster.get(node).is_some_and(|enrolment| enrolment.removed) {
                     return Err(node_removed_refusal(*node));
                 }
-                if self.is_rule_active(Rule::OutdatedStayDown) && *version < self.version {
-                    return Err(outdated_binary_refusal(self.version));
-                }
+                self.check_binary_supported(*version)?;
                 let known = self.nodes.get(node);
                 if known.is_some_and(|known| known.up && known.boot == *boot) {
                     return Decision::no_change(Answer::Done);
@@ -214,25 +211,7 @@ impl Ledger {
                 node,
                 boot,
             } => self.place_actor(key, *expected, *node, *boot, true),
-            ClusterCommand::ActivateVersion { version } => {
-                if *version == self.version {
-                    return Decision::no_change(Answer::Done);
-                }
-                let outdated_node = self.nodes().find(|(_, node)| node.version < *version);
-                if *version != self.version + 1 || *version > Version::NEWEST.number() || outdated_node.is_some() {
-                    return Err(Refusal::new(
-                        RefusalReason::VersionNotActive,
-                        "version",
-                        match outdated_node {
-                            Some((node, _)) => {
-                                format!("{node} does not know version {version} yet")
-                            }
-                            None => format!("version {} is active; the next one comes first", self.version),
-                        },
-                    ));
-                }
-                Decision::event(Event::VersionActivated { version: *version })
-            }
+            ClusterCommand::ActivateVersion { version } => self.activate_next_version(*version),
         }
     }
 

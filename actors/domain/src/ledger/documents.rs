@@ -3,23 +3,18 @@
 //! Every change is handled as an amendment or a withdrawal. A sender therefore cannot use a document to remove a
 //! container's hold, repeat its random sampling, or cancel a check that it was selected for.
 //!
-//! A *plan* is a stowage plan, a discharge or loading list, an arrival report, or a list row without goods. Each `Rule`
-//! is a feature gate that a cluster version enables.
+//! A *plan* is a stowage plan, a discharge or loading list, an arrival report, or a list row without goods.
 
-use super::announcements::{
-    AnnouncementChange, check_exercise, document_reference, filter_unread_text_findings, ignored_field_changes,
-    is_changeable, other_source_finding, references_match, unstored_declaration_finding,
-};
+use super::announcements::{AnnouncementChange, check_exercise, document_reference, is_changeable, references_match};
 use super::idempotency::Fingerprint;
 use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{Principal, RequestId, SourceId, Timestamp};
-use crate::base::version::Rule;
-use crate::freight::declarations::{corrects_plan, lacks_cargo_info, merge_declarations, plan_differences};
+use crate::freight::declarations::lacks_cargo_info;
 use crate::freight::document::{DocumentKind, MessageReference};
 use crate::freight::equipment::EquipmentId;
+use crate::freight::manifest::Announcement;
 use crate::freight::manifest::packed::PackedManifest;
-use crate::freight::manifest::{Announcement, FINDINGS_MAX};
 use crate::freight::routing::{ArrivalMode, Routing};
 use crate::log::command::{DocumentCommand, Revision};
 use crate::log::event::{Amendment, Event};
@@ -84,12 +79,7 @@ impl Ledger {
         }
     }
 
-    fn declare(
-        &self,
-        source: &SourceId,
-        mut announcement: Announcement,
-        revision: Revision,
-    ) -> Result<Decision, Refusal> {
+    fn declare(&self, source: &SourceId, announcement: Announcement, revision: Revision) -> Result<Decision, Refusal> {
         let open = self
             .open_inspection(&announcement.equipment)
             .filter(|case| !case.is_unannounced());
@@ -98,26 +88,8 @@ impl Ledger {
             return self.announce(source, announcement);
         };
         check_exercise(open, &announcement)?;
-        // From cluster version 5, every document is stored and reconciled with the container's other documents. The
-        // rest of this function handles earlier versions.
-        if self.uses_v5_visit_rules() {
-            return self.decide_additional_document(open, source, announcement, revision);
-        }
-        let kind = DocumentKind::of(&announcement.manifest);
-        let Some(index) = earlier_version_index(open, &announcement.manifest).filter(|_| kind != DocumentKind::Plan)
-        else {
-            return match self.manifest_slot(open, &announcement.manifest) {
-                Some(slot) => self.place_manifest(open, source, announcement, slot),
-                None => self.announce(source, announcement),
-            };
-        };
-        if revision == Revision::Addition {
-            let document = announcement.manifest.document.clone();
-            announcement.manifest =
-                merge_declarations(&[open.individual_declarations()[index].clone(), announcement.manifest]);
-            announcement.manifest.document = document;
-        }
-        self.place_manifest(open, source, announcement, ManifestSlot::At(Some(index)))
+        self.legacy_revision(open, source, &announcement, revision)
+            .unwrap_or_else(|| self.decide_additional_document(open, source, announcement, revision))
     }
 
     /// Returns where to store a manifest when documents of several kinds are involved. `None` means that the rules for
@@ -162,152 +134,48 @@ impl Ledger {
         )
     }
 
-    pub(super) fn place_manifest(
-        &self,
-        open: &Inspection,
-        source: &SourceId,
-        announcement: Announcement,
-        mut slot: ManifestSlot,
-    ) -> Result<Decision, Refusal> {
-        let ignored_changes = ignored_field_changes(open, &announcement, false);
-        let manifest = announcement.manifest.sealed();
-        let stored = open.individual_declarations();
-        let plan_difference = match DocumentKind::of(&manifest) {
-            DocumentKind::Plan if has_manifest(open) => plan_differences(&manifest, &open.manifest),
-            DocumentKind::Plan => None,
-            _ if has_manifest(open) => None,
-            _ => plan_differences(&open.manifest, &manifest),
-        };
-        let empty_to_full_detail = || {
-            changes_empty_to_full(open, &manifest).then(|| "an earlier document says empty, this one full".to_owned())
-        };
-        let mut findings = Vec::from_iter(
-            plan_difference
-                .or_else(empty_to_full_detail)
-                .map(|detail| Finding::new(FindingCode::PlanDiffers, "manifest", detail)),
-        );
-        if self.is_rule_active(Rule::VisitsAreTracked) {
-            findings.extend(unused_description_finding(open, &manifest));
-        }
-        if self.is_rule_active(Rule::ReleasesAreGated) {
-            if let index @ Some(_) = rolled_manifest_index(open, &manifest) {
-                // The container was rebooked ("rolled") onto another voyage. Replace the old voyage's manifest, so that
-                // its later cancellation does not withdraw the container.
-                slot = ManifestSlot::At(index);
-            } else if let ManifestSlot::At(Some(index)) = slot
-                && DocumentKind::of(&manifest) == DocumentKind::Plan
-            {
-                let earlier = &stored[index];
-                if manifest.empty && !earlier.empty && (earlier.routing.full || !lacks_cargo_info(earlier)) {
-                    // Flag the change, because an empty container could be released without a manifest.
-                    let detail = "an earlier plan says full, this one empty";
-                    findings.push(Finding::new(FindingCode::PlanDiffers, "manifest", detail));
-                } else if omits_dangerous_goods(&manifest, earlier)
-                    && !is_revision_of(earlier, &manifest)
-                    && !changes_empty_to_full(open, &manifest)
-                {
-                    // Keep the earlier plan: the manifest must still be checked against its dangerous goods.
-                    slot = ManifestSlot::Ignored;
-                } else if manifest.routing.arrived.is_some() && !corrects_plan(&manifest, earlier) {
-                    slot = ManifestSlot::Ignored;
-                }
-            } else if is_for_another_voyage(open, &manifest) {
-                // The container may have left unreported and come back, and must not inherit a release.
-                let number = document_reference(&manifest).unwrap_or_default();
-                let detail = format!(
-                    "manifest {number} is of another voyage, and no loading or gate-out has ended the earlier visit"
-                );
-                findings.push(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
-            }
-        }
-        match slot {
-            ManifestSlot::At(index) if index.is_none_or(|index| !is_copy(&stored[index], &manifest)) => {
-                let change = AnnouncementChange {
-                    amendment: Amendment::default(),
-                    declaration: Some(manifest),
-                    replaces: index.and_then(|index| u32::try_from(index).ok()),
-                    document_findings: announcement.findings,
-                    unchanged: ignored_changes,
-                };
-                self.change_announcement(open, change, findings)
-            }
-            _ => {
-                // Record a second sender, so that it is notified of holds and releases.
-                findings.extend(other_source_finding(open, source));
-                findings.extend(filter_unread_text_findings(&announcement.findings));
-                if self.is_rule_active(Rule::VisitsAreTracked) {
-                    findings.extend(unstored_declaration_finding(open, &manifest));
-                }
-                let mut new_findings = findings.iter().filter(|finding| !open.findings.contains(finding));
-                let contradicts = self.is_rule_active(Rule::ReleasesAreGated) && new_findings.clone().any(needs_review);
-                let revokes = contradicts && self.is_revocable(open);
-                // The limit on findings must not drop a contradiction that blocks the release.
-                let has_room = open.findings.len() < FINDINGS_MAX
-                    || revokes
-                    || (contradicts && !open.findings.iter().any(needs_review));
-                let answer = Answer::Announced {
-                    inspection: open.no,
-                    known: true,
-                    stage: if revokes { Stage::UnderReview } else { open.stage },
-                    findings: findings.clone(),
-                    unchanged: ignored_changes,
-                };
-                if new_findings.next().is_none() || !has_room {
-                    return Decision::no_change(answer);
-                }
-                let (inspection, equipment) = (open.no, open.equipment.clone());
-                let event = match revokes {
-                    true => Event::Disputed {
-                        inspection,
-                        equipment,
-                        findings,
-                    },
-                    false => Event::AnnouncedAgain {
-                        inspection,
-                        equipment,
-                        findings,
-                    },
-                };
-                Decision::with_response(event, answer)
-            }
-        }
-    }
-
     pub(super) fn cancel(&self, equipment: EquipmentId, message_reference: &str) -> Result<Decision, Refusal> {
         let case = self.announced_inspection(&equipment)?;
-        let answer = |stage| Answer::Announced {
-            inspection: case.no,
-            known: true,
-            stage,
-            findings: Vec::new(),
-            unchanged: Vec::new(),
-        };
         let stored = case.individual_declarations();
         let index = stored
             .iter()
             .position(|document| is_from_message(document, message_reference));
         // The container is still expected if another document announced it, or if a manifest superseded the cancelled
         // plan.
-        let Some(index) =
-            index.filter(|index| DocumentKind::of(&stored[*index]) != DocumentKind::Plan || !has_manifest(case))
-        else {
-            // Only cluster version 5 and later record that a plan was cancelled.
-            let plan = index.filter(|_| self.uses_v5_visit_rules());
+        let removable =
+            index.filter(|index| DocumentKind::of(&stored[*index]) != DocumentKind::Plan || !has_manifest(case));
+        if let Some(decision) = self.legacy_cancellation(case, removable, message_reference) {
+            return decision;
+        }
+        let Some(index) = removable else {
             let event =
-                plan.and_then(|index| self.new_findings_event(case, vec![cancelled_plan_finding(&stored[index])]));
+                index.and_then(|index| self.new_findings_event(case, vec![cancelled_plan_finding(&stored[index])]));
             return Ok(Decision {
                 event,
-                response: answer(case.stage),
+                response: cancellation_response(case, case.stage),
             });
         };
-        let is_cancelled = |other: usize| {
-            self.uses_v5_visit_rules() && case.findings.contains(&cancelled_plan_finding(&stored[other]))
-        };
-        if (0..stored.len()).all(|other| other == index || is_cancelled(other)) {
+        let is_cancelled = |other: usize| case.findings.contains(&cancelled_plan_finding(&stored[other]));
+        let is_last = (0..stored.len()).all(|other| other == index || is_cancelled(other));
+        self.remove_document(case, index, is_last, message_reference)
+    }
+
+    /// Removes a cancelled document. Cancelling the last one withdraws the visit.
+    pub(super) fn remove_document(
+        &self,
+        case: &Inspection,
+        index: usize,
+        is_last: bool,
+        message_reference: &str,
+    ) -> Result<Decision, Refusal> {
+        if is_last {
             let event = self
-                .withdraw(equipment, format!("message {message_reference} was cancelled"))?
+                .withdraw(
+                    case.equipment.clone(),
+                    format!("message {message_reference} was cancelled"),
+                )?
                 .event;
-            let answer = answer(Stage::Withdrawn);
+            let answer = cancellation_response(case, Stage::Withdrawn);
             return Ok(Decision {
                 event,
                 response: answer,
@@ -371,15 +239,20 @@ impl Ledger {
         };
         let can_skip = match routing.arrived {
             None => return false,
-            Some(ArrivalMode::GateIn) if self.uses_v5_visit_rules() => self.is_empty_without_held_bill(manifest),
-            Some(ArrivalMode::GateIn) => manifest.empty,
+            Some(ArrivalMode::GateIn) => self.is_empty_without_held_bill(manifest),
             Some(ArrivalMode::Discharge) => {
                 self.recent_departure_routing(equipment).is_some_and(matches_last_visit)
                     && self.conflict_with_ended_visit(equipment, manifest).is_none()
             }
         };
-        let can_skip = can_skip && !self.has_pending_controls(equipment);
-        can_skip && DocumentKind::of(manifest) == DocumentKind::Plan && !announcement.findings.iter().any(needs_review)
+        can_skip && self.is_routine_plan(announcement)
+    }
+
+    /// Returns whether an announcement is a plan, and neither it nor its container needs a control.
+    pub(super) fn is_routine_plan(&self, announcement: &Announcement) -> bool {
+        !self.has_pending_controls(&announcement.equipment)
+            && DocumentKind::of(&announcement.manifest) == DocumentKind::Plan
+            && !announcement.findings.iter().any(needs_review)
     }
 }
 
@@ -388,6 +261,16 @@ impl Ledger {
 fn cancelled_plan_finding(plan: &PackedManifest) -> Finding {
     let detail = format!("plan {} was cancelled", document_reference(plan).unwrap_or_default());
     Finding::new(FindingCode::ElementUnused, "plan", detail)
+}
+
+pub(super) fn cancellation_response(case: &Inspection, stage: Stage) -> Answer {
+    Answer::Announced {
+        inspection: case.no,
+        known: true,
+        stage,
+        findings: Vec::new(),
+        unchanged: Vec::new(),
+    }
 }
 
 /// Returns the short hash of the voyage from a cargo manifest's reference.
@@ -431,30 +314,9 @@ fn is_same_leg(left: &PackedManifest, right: &PackedManifest) -> bool {
     left.routing.is_outbound() == right.routing.is_outbound()
 }
 
-/// Returns a finding if a plan describes the cargo differently from the manifest. The case and the rules use the
-/// manifest's description.
-fn unused_description_finding(open: &Inspection, new: &PackedManifest) -> Option<Finding> {
-    let all = || open.individual_declarations().iter().chain([new]);
-    let (plans, manifests): (Vec<_>, Vec<_>) =
-        all().partition(|document| DocumentKind::of(document) == DocumentKind::Plan);
-    let declared = Vec::from_iter(
-        manifests
-            .iter()
-            .flat_map(|document| &document.goods)
-            .map(|item| &item.description),
-    );
-    let mut planned = plans
-        .iter()
-        .flat_map(|document| &document.goods)
-        .map(|item| &item.description);
-    let unused = !declared.is_empty() && planned.any(|text| !text.is_empty() && !declared.contains(&text));
-    let detail = "a plan describes the cargo in other words than the manifest; rules and the case use the manifest's";
-    unused.then(|| Finding::new(FindingCode::ElementUnused, "plan.description", detail))
-}
-
 /// Returns whether `new` declares the container full although earlier documents declared it empty. An empty container
 /// needs no manifest.
-fn changes_empty_to_full(open: &Inspection, new: &PackedManifest) -> bool {
+pub(super) fn changes_empty_to_full(open: &Inspection, new: &PackedManifest) -> bool {
     open.manifest.empty && new.routing.full && !new.empty
 }
 
@@ -463,7 +325,7 @@ pub(super) fn omits_dangerous_goods(plan: &PackedManifest, earlier: &PackedManif
     numbers.any(|number| plan.goods.iter().all(|item| item.dangerous_goods != Some(number)))
 }
 
-fn has_manifest(case: &Inspection) -> bool {
+pub(super) fn has_manifest(case: &Inspection) -> bool {
     let is_manifest =
         |document: &PackedManifest| DocumentKind::of(document) != DocumentKind::Plan && !lacks_cargo_info(document);
     case.individual_declarations().iter().any(is_manifest)
@@ -492,7 +354,7 @@ pub(super) fn earlier_version_index(open: &Inspection, manifest: &PackedManifest
     let kind = DocumentKind::of(manifest);
     let has_same_reference = |known: &PackedManifest| match (document_reference(known), document_reference(manifest)) {
         _ if kind == DocumentKind::CargoManifest => is_revision_of(known, manifest),
-        (Some(known), Some(wanted)) if kind == DocumentKind::Declaration => references_match(known, wanted, true),
+        (Some(known), Some(wanted)) if kind == DocumentKind::Declaration => references_match(known, wanted),
         (known, wanted) => known == wanted,
     };
     let mut known = open.individual_declarations().iter();

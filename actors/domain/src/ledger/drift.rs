@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 
 use super::{Decision, Ledger, Scanner};
 use crate::base::id::InspectionNo;
-use crate::base::version::Rule;
 use crate::freight::manifest::TEXT_MAX;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
@@ -73,10 +72,7 @@ impl Ledger {
     /// Removes the charts of devices that no lane or scanner has any more, which bounds the number of charts.
     pub(super) fn prune_charts(&mut self) {
         let lanes = &self.lanes;
-        let scanners = self
-            .scanners()
-            .filter(|_| self.is_rule_active(Rule::ScannersBelongToLanes));
-        let scanner_devices = BTreeSet::from_iter(scanners.flat_map(Scanner::devices));
+        let scanner_devices = BTreeSet::from_iter(self.scanners_with_charts().flat_map(Scanner::devices));
         self.drift_charts.retain_devices(|device| {
             scanner_devices.contains(device) || lanes.values().any(|lane| lane.spec.device(device).is_some())
         });

@@ -6,7 +6,6 @@
 use super::validation::check_reason;
 use super::{Decision, Ledger};
 use crate::base::id::{EntryNo, Principal, Timestamp};
-use crate::base::version::Rule;
 use crate::cluster::alarm::{Alarm, AlarmKey};
 use crate::cluster::drill::{
     APPROVAL_TTL_MS, APPROVALS_MAX, DURATION_MAX_MS, Drill, DrillVerdict, Drills, NAME_MAX, PLAN_MAX, plan_digest,
@@ -28,9 +27,8 @@ impl Ledger {
 
     /// Returns the reason why a drill cannot start now, or `None` if it can.
     pub fn drill_blocker(&self, now: Timestamp) -> Option<String> {
-        // `PortsPractise` is the feature gate for drills.
-        if !self.is_rule_active(Rule::PortsPractise) {
-            return Some("drills need cluster version 2 (`cluster upgrade`)".to_owned());
+        if let blocker @ Some(_) = self.legacy_drill_blocker() {
+            return blocker;
         }
         if let Some(drill) = self.drill(now) {
             return Some(format!("{:?} is under way, led by {}", drill.name, drill.by));

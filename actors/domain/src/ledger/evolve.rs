@@ -81,10 +81,12 @@ impl Ledger {
             Event::WebhookChanged { name, change } => self.evolve_webhook(position, name, change),
             Event::WebhooksAdvanced { cursors } => self.evolve_webhook_cursors(cursors),
         }
-        if may_add_recovery_checks {
+        if may_add_recovery_checks && self.is_rule_active(Rule::RecoveryCoversScans) {
             self.add_missing_recovery_checks();
         }
-        self.check_candidates(candidate_check);
+        if self.is_rule_active(Rule::CandidatesAreStopped) {
+            self.check_candidates(candidate_check);
+        }
         Vec::new()
     }
 
@@ -98,14 +100,20 @@ impl Ledger {
         let is_emergency_ruling =
             matches!(event, Event::Ruled { first: None, .. }) && self.is_rule_active(Rule::ReleasesAreGated);
         self.record_clearance_change(position, no, &event);
-        self.raise_if_late(position, no, &event);
+        if self.is_rule_active(Rule::ReleasesAreGated) {
+            self.raise_if_late(position, no, &event);
+        }
         self.recheck_reviews(no);
-        self.track_load(no, &event);
-        self.track_exit(no, &event);
-        let may_void_permit = self.track_permit(no, &event);
+        if self.is_rule_active(Rule::ReleasesCoverOneLoad) {
+            self.track_load(no, &event);
+        }
+        if self.is_rule_active(Rule::ExitsSpendReleases) {
+            self.track_exit(no, &event);
+        }
+        let may_void_permit = self.track_permit(no, &event) && self.is_rule_active(Rule::ScansCancelPermits);
         let may_add_bills = matches!(event, Event::Amended { .. } | Event::Moved { .. });
         let (mut case_with_find, mut hold_to_deliver, mut permit_superseded) = (None, None, false);
-        let blockers_cancel_permits = self.uses_v5_visit_rules();
+        let blockers_cancel_permits = self.is_rule_active(Rule::ReportsAreReconciled);
         let is_hold = matches!(event, Event::HoldPlaced { .. } | Event::StopApplied { .. });
         self.cases.update(no, |case| {
             let is_cleared = |case: &Inspection| matches!(case.stage, Stage::Released | Stage::Observed);
@@ -135,13 +143,13 @@ impl Ledger {
         if may_void_permit {
             self.cancel_permit_if_voided(no);
         }
-        if is_ruling {
+        if is_ruling && self.is_rule_active(Rule::ReportsAreReconciled) {
             self.record_accepted_blockers(no);
         }
-        if let Some((case, is_new)) = case_with_find {
+        if let Some((case, is_new)) = case_with_find.filter(|_| self.is_rule_active(Rule::VisitsAreTracked)) {
             self.register_find(position, &case, is_new);
         }
-        if is_sensor_result {
+        if is_sensor_result && self.is_rule_active(Rule::RadiationRaisesAlarm) {
             self.raise_radiation_alarm(position, no);
         } else if is_emergency_ruling {
             self.require_radiation_alarm_acknowledgement(no, by);

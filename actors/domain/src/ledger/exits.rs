@@ -1,9 +1,6 @@
 //! Container exits: authorised departures, unreleased exits and duplicate reports.
 //!
-//! In an `Answer::Exit`, `free` means that the container was cleared to leave. Each `Rule` is a feature gate that a
-//! cluster version enables.
-
-use std::sync::Arc;
+//! In an `Answer::Exit`, `free` means that the container was cleared to leave.
 
 use imbl::{OrdMap, Vector};
 
@@ -12,7 +9,6 @@ use super::{Decision, Ledger, RESPONSE_RETENTION_MS, Scope};
 use crate::auth::access::{Name, Role};
 use crate::base::codec::canonical;
 use crate::base::id::{InspectionNo, Principal, Timestamp};
-use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::TEXT_MAX;
@@ -115,10 +111,10 @@ fn other_agency_with_hold(case: &Inspection) -> Option<Agency> {
 }
 
 impl Ledger {
-    /// Returns whether a case is seized without an authorized removal, so that its exit would raise an alarm.
-    pub fn awaits_removal_order(&self, case: &Inspection) -> bool {
+    /// Implements [`Self::awaits_removal_order`].
+    pub(super) fn awaits_removal_order_ungated(&self, case: &Inspection) -> bool {
         let seized = case.stage == Stage::Seized && !case.is_exercise();
-        seized && self.is_rule_active(Rule::RemovalsAreAuthorized) && !self.authorized_removals.contains_key(&case.no)
+        seized && !self.authorized_removals.contains_key(&case.no)
     }
 
     /// Returns the officer who seized the case, unless its removal has been authorized.
@@ -191,10 +187,9 @@ impl Ledger {
             };
         };
         if !is_exit_allowed(self, case) {
-            let advice = match self.is_rule_active(Rule::AlarmsStand) {
-                true => "if it has left, record its exit",
-                false => "if it has left, alert customs",
-            };
+            let advice = self
+                .legacy_departure_advice()
+                .unwrap_or("if it has left, record its exit");
             return Err(Refusal::new(
                 RefusalReason::NotReleased,
                 "equipment_id",
@@ -219,12 +214,12 @@ impl Ledger {
             self.grant_for(&name, EXIT_REPORTER_ROLES, None).is_some()
                 && self.grant_for(&name, EXIT_REPORTER_ROLES, Some(&case_scope)).is_none()
         };
-        self.is_rule_active(Rule::ExitsAreScoped) && by.as_str().parse().is_ok_and(is_limited)
+        by.as_str().parse().is_ok_and(is_limited)
     }
 
     /// Raises an alarm for an exit reported by another terminal. The inspection is unchanged, and the response is the
     /// same as for an unannounced container.
-    fn record_exit_from_other_terminal(
+    pub(super) fn record_exit_from_other_terminal(
         &self,
         by: &Principal,
         case: &Inspection,
@@ -292,67 +287,88 @@ impl Ledger {
             ));
         }
         // A container seen at a gate is real, so ignore any exercise with the same number.
-        let case = self.open_inspection(&equipment).filter(|case| !case.is_exercise());
+        let case = self
+            .open_inspection(&equipment)
+            .map(|case| &**case)
+            .filter(|case| !case.is_exercise());
+        if let Some(decision) = self.legacy_exit(by, case, &equipment, &gate, by_land) {
+            return decision;
+        }
         if let Some(case) = case.filter(|case| self.is_limited_to_other_terminals(by, case)) {
             return self.record_exit_from_other_terminal(by, case, &gate);
         }
-        if let Some(permitted_move) = case.filter(|_| by_land).and_then(|case| self.start_move(case, &gate)) {
-            return Ok(permitted_move);
+        let allowed = match case {
+            Some(case) => self.allowed_exit(case, &gate, by_land),
+            None if self.has_pending_controls(&equipment) => None,
+            None => self.repeated_departure(&equipment),
+        };
+        if let Some(decision) = allowed {
+            return Ok(decision);
         }
-        let inspection = case.map(|case| case.no);
-        match (
-            case,
-            self.departures
-                .departed_within(&equipment, DUPLICATE_EXIT_WINDOW_MS, self.now),
-        ) {
-            (Some(case), _) if is_exit_allowed(self, case) && !self.awaits_removal_order(case) => {
-                Decision::with_response(
-                    Event::Departed {
-                        inspection: case.no,
-                        equipment,
-                    },
-                    Answer::Exit { inspection, free: true },
-                )
-            }
-            (None, departed @ Some(_)) if !(self.uses_v5_visit_rules() && self.has_pending_controls(&equipment)) => {
-                Decision::no_change(Answer::Exit {
-                    inspection: departed,
-                    free: true,
-                })
-            }
-            _ => {
-                let answer = Answer::Exit {
-                    inspection,
-                    free: false,
-                };
-                // Several cameras and guards report the same exit. Record it only once until the alarm is handled.
-                let is_recorded = |case: &Arc<Inspection>| match self.is_rule_active(Rule::ExitsSpendReleases) {
-                    true => self.is_outside_port(case.no),
-                    false => case.left_unreleased(),
-                };
-                // Record the exit in the inspection even if an exit alarm exists. That alarm may concern another visit
-                // or another terminal's report, and only the inspection's own finding blocks its release.
-                let needs_recording =
-                    self.is_rule_active(Rule::ReleasesAreGated) && case.is_some_and(|case| !is_recorded(case));
-                let cause = if case.is_some() {
-                    "left and is"
-                } else {
-                    "was never announced"
-                };
-                let already_alarmed = !needs_recording && !self.is_new_cause(&AlarmKey::Exit(equipment.clone()), cause);
-                let raises_no_alarm = self.alarms.is_full() || case.is_some_and(|case| self.is_exit_expected(case));
-                if already_alarmed || raises_no_alarm && case.is_some_and(is_recorded) {
-                    return Decision::no_change(answer);
-                }
-                Decision::with_response(
-                    Event::LeftUnreleased {
-                        inspection,
-                        equipment,
-                        gate,
-                    },
-                    answer,
-                )
-            }
+        // Several cameras and guards report the same exit. Record it only once until the alarm is handled.
+        let is_alarmed = self.has_exit_alarm(case, &equipment);
+        // Record the exit in the inspection even if an exit alarm exists. That alarm may concern another visit or
+        // another terminal's report, and only the inspection's own finding blocks its release.
+        let is_duplicate = case.map_or(is_alarmed, |case| {
+            self.is_outside_port(case.no) && (is_alarmed || self.alarms.is_full() || self.is_exit_expected(case))
+        });
+        Ok(unreleased_exit(case, equipment, gate, is_duplicate))
+    }
+
+    /// Returns the permitted move or the departure of a container that may pass the gate.
+    pub(super) fn allowed_exit(&self, case: &Inspection, gate: &str, by_land: bool) -> Option<Decision> {
+        if by_land && let permitted_move @ Some(_) = self.start_move(case, gate) {
+            return permitted_move;
         }
+        (is_exit_allowed(self, case) && !self.awaits_removal_order(case)).then(|| Decision {
+            event: Some(Event::Departed {
+                inspection: case.no,
+                equipment: case.equipment.clone(),
+            }),
+            response: Answer::Exit {
+                inspection: Some(case.no),
+                free: true,
+            },
+        })
+    }
+
+    /// Answers a further report of a departure that has just been recorded.
+    pub(super) fn repeated_departure(&self, equipment: &EquipmentId) -> Option<Decision> {
+        let inspection = self
+            .departures
+            .departed_within(equipment, DUPLICATE_EXIT_WINDOW_MS, self.now);
+        inspection.is_some().then_some(Decision {
+            event: None,
+            response: Answer::Exit { inspection, free: true },
+        })
+    }
+
+    /// Returns whether an active alarm already reports this kind of exit.
+    pub(super) fn has_exit_alarm(&self, case: Option<&Inspection>, equipment: &EquipmentId) -> bool {
+        let cause = match case {
+            Some(_) => "left and is",
+            None => "was never announced",
+        };
+        !self.is_new_cause(&AlarmKey::Exit(equipment.clone()), cause)
+    }
+}
+
+pub(super) fn unreleased_exit(
+    case: Option<&Inspection>,
+    equipment: EquipmentId,
+    gate: String,
+    is_duplicate: bool,
+) -> Decision {
+    let inspection = case.map(|case| case.no);
+    Decision {
+        event: (!is_duplicate).then_some(Event::LeftUnreleased {
+            inspection,
+            equipment,
+            gate,
+        }),
+        response: Answer::Exit {
+            inspection,
+            free: false,
+        },
     }
 }

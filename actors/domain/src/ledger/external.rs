@@ -4,7 +4,6 @@ use super::rulings::RulingRequest;
 use super::validation::{check_reason, invalid_field};
 use super::{Decision, Ledger};
 use crate::base::id::{CommandNo, Incarnation, InspectionNo, LaneId, NodeId, Principal, SourceId};
-use crate::base::version::Rule;
 use crate::cluster::roster::{ADDRESS_MAX, node_id_used_refusal, node_removed_refusal};
 use crate::log::command::ExternalBody;
 use crate::log::event::Event;
@@ -270,9 +269,10 @@ impl Ledger {
             if lane.spec.terminal != spec.terminal {
                 self.check_no_scanners(spec.id, "change the lane's terminal")?;
             }
-            let may_change_while_busy =
-                self.is_rule_active(Rule::LanesChange) && lane.spec.is_pass_compatible_with(&spec);
-            if lane.is_busy() && !may_change_while_busy {
+            if let Some(refusal) = self.legacy_lane_change_refusal(lane) {
+                return Err(refusal);
+            }
+            if lane.is_busy() && !lane.spec.is_pass_compatible_with(&spec) {
                 return Err(lane_busy_refusal(spec.id, "define"));
             }
         }
@@ -325,7 +325,7 @@ impl Ledger {
 }
 
 /// The text must not change, because it is part of the outcomes of existing logs.
-fn lane_busy_refusal(lane: LaneId, action: &str) -> Refusal {
+pub(super) fn lane_busy_refusal(lane: LaneId, action: &str) -> Refusal {
     let detail = format!("{lane} has a container; close it, wait, and {action} it then");
     Refusal::new(RefusalReason::LaneBusy, "lane.id", detail)
 }

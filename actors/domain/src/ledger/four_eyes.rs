@@ -13,7 +13,6 @@ use crate::auth::access::Name;
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::log::event::{Actor, Event, Leaf};
@@ -83,9 +82,8 @@ impl Ledger {
     }
 
     /// Refuses a second officer who has a different name from the first but could be the same person.
-    pub(super) fn check_two_people(&self, first: &Principal, second: &Principal) -> Result<(), Refusal> {
-        let applies = first != second && self.is_rule_active(Rule::AccountsAreLocal);
-        let Some(origin) = self.shared_origin(first, second).filter(|_| applies) else {
+    pub(super) fn check_two_people_ungated(&self, first: &Principal, second: &Principal) -> Result<(), Refusal> {
+        let Some(origin) = self.shared_origin(first, second).filter(|_| first != second) else {
             return Ok(());
         };
         let detail = format!(
@@ -132,45 +130,42 @@ impl Ledger {
 
     /// Refuses to let a person involved in an alarm acknowledge or shelve it.
     pub(super) fn check_uninvolved(&self, alarm: &AlarmKey, by: &Principal) -> Result<(), Refusal> {
+        if let Some(result) = self.legacy_check_uninvolved(alarm, by) {
+            return result;
+        }
         // Root may always respond, as a last resort. Root invites the first administrator and so is an origin of most
         // unconfirmed accounts. Without this exemption, it would count as involved in all their alarms.
-        if by.as_str() == ROOT && self.is_rule_active(Rule::AccountsAreLocal) {
+        if by.as_str() == ROOT {
             return Ok(());
         }
-        let involved = self.origins.involved.get(alarm).map_or(&[][..], Vec::as_slice);
-        let detail = match self.origins_of(by).into_iter().find(|origin| involved.contains(origin)) {
-            None => return Ok(()),
-            Some(origin) if self.is_rule_active(Rule::AccountsAreLocal) => {
-                let subject = if origin == by.as_str() {
-                    origin
-                } else {
-                    format!("{by} counts as {origin}, who")
-                };
-                format!(
-                    "{subject} is involved in {alarm}; another person has to answer it. If nobody is left, root on a node runs \
-                     `alarm ack`, with that node's certificate as --identity unless `setup` installed it"
-                )
-            }
-            Some(origin) if origin == by.as_str() => {
-                format!("{by} is involved in {alarm}; another person has to answer it")
-            }
-            Some(origin) => format!(
-                "{by} logged in through {origin}, who is involved in {alarm}; another person has to answer it, with a certificate \
-                 or an account of their own"
-            ),
+        let Some(origin) = self.involved_origin(alarm, by) else {
+            return Ok(());
         };
+        let subject = if origin == by.as_str() {
+            origin
+        } else {
+            format!("{by} counts as {origin}, who")
+        };
+        let detail = format!(
+            "{subject} is involved in {alarm}; another person has to answer it. If nobody is left, root on a node runs \
+             `alarm ack`, with that node's certificate as --identity unless `setup` installed it"
+        );
         Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", detail))
     }
 
+    /// Returns an identity that is involved in `alarm` and could have acted as `by`.
+    pub(super) fn involved_origin(&self, alarm: &AlarmKey, by: &Principal) -> Option<String> {
+        let involved = self.origins.involved.get(alarm).map_or(&[][..], Vec::as_slice);
+        self.origins_of(by).into_iter().find(|origin| involved.contains(origin))
+    }
+
     pub(super) fn record_link_creator(&mut self, link: Digest, creator: &Principal) {
-        if self.is_rule_active(Rule::FourEyesAreIndependent) {
-            let creators = std::mem::take(&mut self.origins.link_creators).into_iter();
-            self.origins.link_creators = creators
-                .filter(|(link, _)| self.sessions.link(link).is_some())
-                .collect();
-            let origins = self.origins_of(creator);
-            self.origins.link_creators.insert(link, origins);
-        }
+        let creators = std::mem::take(&mut self.origins.link_creators).into_iter();
+        self.origins.link_creators = creators
+            .filter(|(link, _)| self.sessions.link(link).is_some())
+            .collect();
+        let origins = self.origins_of(creator);
+        self.origins.link_creators.insert(link, origins);
     }
 
     pub(super) fn record_login_origins(&mut self, name: &Name, link: Option<Digest>, session_end: Timestamp) {
@@ -216,8 +211,8 @@ impl Ledger {
         detail: String,
     ) {
         let key = AlarmKey::Alone(equipment.clone());
-        if !self.is_rule_active(Rule::FourEyesAreIndependent) {
-            return self.raise_or_renew_alarm(key, position.entry, position.at, detail);
+        if self.legacy_single_officer_alarm(position, &key, &detail).is_some() {
+            return;
         }
         self.raise_or_renew_alarm(
             key.clone(),

@@ -2,13 +2,11 @@
 //! after a container has left.
 //!
 //! The *release gate* is not a physical gate. It is the check that no *blocker*, such as a hold or an outstanding
-//! examination, prevents a release. *Selection* decides which checks a container needs. Each `Rule` is a feature gate
-//! that a cluster version enables.
+//! examination, prevents a release. *Selection* decides which checks a container needs.
 
 use super::{Decision, Ledger};
 use crate::base::id::{CommandNo, InspectionNo, Principal};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::routing::Direction;
@@ -30,29 +28,27 @@ impl Ledger {
 
     /// Like `release_blockers`, but ignores the freeze on releases that follows a restore from backup.
     pub(super) fn case_blockers(&self, case: &Inspection) -> Vec<Blocker> {
-        if case.stage == Stage::Released && self.uses_v5_visit_rules() && !case.is_exercise() {
+        if let Some(blockers) = self.legacy_case_blockers(case) {
+            return blockers;
+        }
+        if case.stage == Stage::Released && !case.is_exercise() {
             return self.blockers_since_release(case);
         }
-        let pending = match self.awaits_selection(case) {
+        let mut blockers = case.blockers(self.pending_selection(case));
+        if case.stage == Stage::UnderReview && case.awaits_late_evidence() {
+            blockers.retain(|blocker| *blocker != Blocker::Decision);
+            blockers.push(Blocker::MissingEvidence);
+        }
+        blockers
+    }
+
+    pub(super) fn pending_selection(&self, case: &Inspection) -> PendingSelection {
+        match self.awaits_selection(case) {
             _ if self.awaits_manifest(case) => PendingSelection::Manifest,
             true if self.awaits_arrival(case) => PendingSelection::Arrival,
             true => PendingSelection::Selection,
             false => PendingSelection::Nothing,
-        };
-        let mut blockers = case.blockers(pending);
-        blockers.retain(|blocker| *blocker != Blocker::Unscreened || self.uses_v5_visit_rules());
-        if self.is_rule_active(Rule::EvidenceIsAwaited)
-            && case.stage == Stage::UnderReview
-            && case.awaits_late_evidence()
-        {
-            blockers.retain(|blocker| *blocker != Blocker::Decision);
-            blockers.push(Blocker::MissingEvidence);
         }
-        if !self.is_rule_active(Rule::ReleasesAreGated) && !blockers.is_empty() {
-            blockers.retain(|blocker| !blocker.is_overridable_in_emergency());
-            blockers.extend((blockers.is_empty() && case.stage != Stage::Observed).then_some(Blocker::Decision));
-        }
-        blockers
     }
 
     /// Returns whether customs allows the container to leave. Used by barriers, webhooks, EDIFACT customs responses
@@ -68,7 +64,7 @@ impl Ledger {
 
     /// Returns the blockers that the container's release did not resolve. A new blocker should revoke the release, so
     /// the result is empty unless the ledger failed to do that.
-    fn blockers_since_release(&self, case: &Inspection) -> Vec<Blocker> {
+    pub(super) fn blockers_since_release(&self, case: &Inspection) -> Vec<Blocker> {
         let accepted = self
             .reconciliation
             .accepted_blockers
@@ -87,10 +83,7 @@ impl Ledger {
 
     /// Records the blockers resolved by an officer's release, or by a release under an earlier cluster version.
     pub(super) fn record_accepted_blockers(&mut self, no: InspectionNo) {
-        let released = self
-            .cases
-            .get(no)
-            .filter(|case| case.stage == Stage::Released && self.uses_v5_visit_rules());
+        let released = self.cases.get(no).filter(|case| case.stage == Stage::Released);
         let counts = released.into_iter().flat_map(|case| case.blocker_counts());
         let counts = Vec::from_iter(counts.map(|(blocker, count)| (blocker.as_str().to_owned(), count)));
         match counts.is_empty() {
@@ -117,9 +110,8 @@ impl Ledger {
 
     /// Returns whether a scanned export is waiting for its declaration. Concluding earlier would make the declaration
     /// count as a late change of goods.
-    pub(super) fn is_undeclared_export(&self, case: &Inspection) -> bool {
-        self.is_rule_active(Rule::ExportsAwaitDeclaration)
-            && matches!(case.stage, Stage::Profiled | Stage::Queued)
+    pub(super) fn is_undeclared_export_ungated(&self, case: &Inspection) -> bool {
+        matches!(case.stage, Stage::Profiled | Stage::Queued)
             && case.passes.0 == 0
             && case.usable_scans().next().is_some()
             && case.lacks_goods_declaration()
@@ -153,9 +145,8 @@ impl Ledger {
             || (self.has_record_in_inbox(case.no) && self.awaits_selection(case))
     }
 
-    fn may_defer_selection(&self, case: &Inspection) -> bool {
-        self.is_rule_active(Rule::ReleasesAreGated)
-            && self.awaits_selection(case)
+    pub(super) fn may_defer_selection_ungated(&self, case: &Inspection) -> bool {
+        self.awaits_selection(case)
             && self.policy().is_some_and(|(_, policy)| policy.selection.is_some())
             && self.hold_on(&case.equipment).is_none()
     }
@@ -178,19 +169,12 @@ impl Ledger {
                 "has a new scanner record that is not interpreted yet; wait for its result, then decide".to_owned()
             }
             None => return Ok(()),
-            Some(_) if self.is_rule_active(Rule::ReleasesAreGated) => {
+            Some(first) => self.legacy_release_refusal(*first).unwrap_or_else(|| {
                 let sentences = blockers
                     .iter()
                     .map(|blocker| [blocker.description(), blocker.next_step()]);
                 format!("cannot be released. {}", Vec::from_iter(sentences.flatten()).join(" "))
-            }
-            // These responses are stored in snapshots, so the text must match that of replicas on earlier versions.
-            Some(Blocker::Hold) => "is on hold; two officers have to lift the hold first (`hold lift`)".to_owned(),
-            Some(_) => {
-                "is selected for an examination; record it (`inspection examine`), or have two officers waive it \
-                        (`selection waive`)"
-                    .to_owned()
-            }
+            }),
         };
         let detail = format!("{} ({}) {detail}", case.equipment, case.no);
         Err(Refusal::new(RefusalReason::ControlOutstanding, "ruling", detail))
@@ -229,20 +213,17 @@ impl Ledger {
     /// Returns whether a new contradiction would revoke the container's clearance, including a clearance that only
     /// awaits an image analyst's verdict.
     pub(super) fn is_revocable(&self, case: &Inspection) -> bool {
-        case.stage == Stage::Released
-            || case.awaits_only_analyst()
-            || (case.stage == Stage::Observed && self.is_rule_active(Rule::ReleasesAreGated))
+        if let Some(is_revocable) = self.legacy_is_revocable(case) {
+            return is_revocable;
+        }
+        case.stage == Stage::Released || case.awaits_only_analyst() || case.stage == Stage::Observed
     }
 
     /// Raises an alarm if `event` adds a watch-list hit or a contradiction for a container that has left. Must be
     /// called before the event is applied. A document that arrives after a departure opens a new inspection, unless it
     /// is filed with the ended visit.
     pub(super) fn raise_if_late(&mut self, position: LogPosition, no: InspectionNo, event: &Event) {
-        let Some(case) = self
-            .cases
-            .get(no)
-            .filter(|_| self.is_rule_active(Rule::ReleasesAreGated))
-        else {
+        let Some(case) = self.cases.get(no) else {
             return;
         };
         let cause = match event {

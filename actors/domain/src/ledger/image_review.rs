@@ -15,7 +15,6 @@ use super::validation::refuse;
 use super::{Decision, Ledger};
 use crate::base::id::{EntryNo, Principal, TerminalId};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::log::command::ImageReviewCommand;
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
@@ -140,9 +139,11 @@ impl Ledger {
             earlier.report.verdict == ImageVerdict::Clear && self.shared_origin(&earlier.by, by).is_none()
         };
         let may_arbitrate_own_dispute = round == Round::Arbitration
-            && self.is_rule_active(Rule::OfficersConcede)
             && (report.verdict != ImageVerdict::Clear || open.review.all_readings().any(is_cleared_by_other));
-        if !may_arbitrate_own_dispute && open.review.all_readings().any(|earlier| earlier.by == *by) {
+        let is_repeat = self.legacy_is_repeat_reading(by, open).unwrap_or_else(|| {
+            !may_arbitrate_own_dispute && open.review.all_readings().any(|earlier| earlier.by == *by)
+        });
+        if is_repeat {
             let detail = format!("{by} has read the image of review {review} already; somebody else has to");
             return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }

@@ -3,7 +3,6 @@
 
 use super::Ledger;
 use crate::base::id::{EntryNo, InspectionNo, LaneId, Timestamp};
-use crate::base::version::Rule;
 use crate::log::event::Event;
 use crate::log::transitions::LogPosition;
 use crate::screening::inspection::{Inspection, Ruling, Stage};
@@ -64,7 +63,7 @@ impl Ledger {
     /// Records that the container's pass through the lane has a result, so the container is now at the barrier. Does
     /// nothing if `lane` is `None`.
     pub(super) fn record_at_barrier(&mut self, lane: Option<LaneId>, no: InspectionNo) {
-        if let Some(lane) = lane.filter(|_| self.is_rule_active(Rule::BarriersFollowClearance)) {
+        if let Some(lane) = lane {
             self.scans.traffic.at_barrier.insert(lane, (no, None));
         }
     }

@@ -23,6 +23,8 @@ mod evolve;
 mod exit_preview;
 mod exits;
 mod external;
+mod feature_gates;
+mod follow_ups;
 mod four_eyes;
 mod freeze;
 mod gate;
@@ -32,6 +34,7 @@ mod image_review;
 mod instructions;
 mod jobs;
 mod leaves;
+mod legacy;
 mod log_keys;
 mod policies;
 mod recovery;
@@ -63,7 +66,6 @@ use self::idempotency::Fingerprint;
 use crate::base::codec::{canonical, from_bytes};
 use crate::base::id::{CommandNo, EntryNo, Epoch, Sequence, Timestamp};
 use crate::base::merkle::leaf_hash;
-use crate::base::version::Rule;
 use crate::log::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
 use crate::log::event::{Actor, Event, LEAF_MAX, Leaf};
 use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
@@ -264,10 +266,12 @@ impl Ledger {
     }
 
     /// Returns the log time after a command with timestamp `at`. Log time never goes back, except to correct a faulty
-    /// clock (`Rule::TimeComesBack`, from cluster version 2).
+    /// clock.
     fn next_log_time(&self, at: Timestamp) -> Timestamp {
-        let is_too_far_ahead =
-            self.is_rule_active(Rule::TimeComesBack) && self.now.millis_since(at) > LOG_TIME_RESET_THRESHOLD_MS;
+        if let Some(time) = self.legacy_next_log_time(at) {
+            return time;
+        }
+        let is_too_far_ahead = self.now.millis_since(at) > LOG_TIME_RESET_THRESHOLD_MS;
         if is_too_far_ahead { at } else { self.now.max(at) }
     }
 
@@ -285,15 +289,7 @@ impl Ledger {
             principal,
             body,
         } = command;
-        let parties = match &body {
-            _ if self.is_rule_active(Rule::PersonalDataIsErasable) => Vec::new(),
-            ExternalBody::Announce(announcement) => announcement.manifest.parties(),
-            ExternalBody::Amend {
-                declaration: Some(declaration),
-                ..
-            } => declaration.parties(),
-            _ => Vec::new(),
-        };
+        let parties = self.legacy_parties_to_store(&body).unwrap_or_default();
         let model = match &body {
             ExternalBody::AddModel(model) => Some(model.clone()),
             _ => None,

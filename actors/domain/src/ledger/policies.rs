@@ -10,7 +10,6 @@ use std::sync::Arc;
 use super::{Decision, Ledger};
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, EntryNo, Principal, TerminalId, Timestamp};
-use crate::base::version::Rule;
 use crate::freight::manifest::TEXT_MAX;
 use crate::log::event::{Actor, Event};
 use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
@@ -90,45 +89,6 @@ impl Ledger {
                 format!("no model has the digest {model}; add it first: `risk add`"),
             )),
         }
-    }
-
-    /// Refuses the legacy commands that add and activate a policy in separate steps. They occur only in logs of cluster
-    /// version 1.
-    fn check_two_step_activation_allowed(&self) -> Result<(), Refusal> {
-        match self.is_rule_active(Rule::PoliciesAreAdopted) {
-            false => Ok(()),
-            true => Err(Refusal::new(
-                RefusalReason::InvalidArgument,
-                "policy",
-                "a policy is brought in and activated in one step, with its reason",
-            )),
-        }
-    }
-
-    pub(super) fn add_policy(&self, policy: Arc<Policy>) -> Result<Decision, Refusal> {
-        self.check_two_step_activation_allowed()?;
-        policy.check().map_err(invalid_policy_refusal)?;
-        if self.policies.contains_key(&policy.digest()) {
-            return Decision::no_change(Answer::Done);
-        }
-        Decision::event(Event::PolicyAdded { policy })
-    }
-
-    pub(super) fn activate_policy(&self, digest: Digest) -> Result<Decision, Refusal> {
-        self.check_two_step_activation_allowed()?;
-        let Some(policy) = self.policies.get(&digest) else {
-            return Err(Refusal::new(
-                RefusalReason::UnknownPolicy,
-                "policy",
-                format!("no policy has the digest {digest}; add it first"),
-            ));
-        };
-        if self.policy == Some(digest) {
-            return Decision::no_change(Answer::Done);
-        }
-        self.check_lanes_support(policy)?;
-        self.check_models(policy)?;
-        Decision::event(Event::PolicyActivated { policy: digest })
     }
 
     pub(super) fn adopt_policy(
@@ -248,16 +208,14 @@ impl Ledger {
         }
     }
 
-    /// Returns whether the lanes together have all `wanted` sensors. Before cluster version 6, a single lane must have
-    /// them all.
+    /// Returns whether the lanes together have all `wanted` sensors.
     fn can_measure_all(&self, lanes: &BTreeSet<BTreeSet<Modality>>, wanted: &BTreeSet<Modality>) -> bool {
-        if self.is_rule_active(Rule::AllPassesCount) {
-            wanted
-                .iter()
-                .all(|sensor| lanes.iter().any(|sensors| sensors.contains(sensor)))
-        } else {
-            lanes.iter().any(|sensors| wanted.is_subset(sensors))
+        if let Some(can_measure) = self.legacy_can_measure_all(lanes, wanted) {
+            return can_measure;
         }
+        wanted
+            .iter()
+            .all(|sensor| lanes.iter().any(|sensors| sensors.contains(sensor)))
     }
 
     /// Returns the distinct sensor sets of each terminal's scheduled lanes.

@@ -273,7 +273,7 @@ impl Ledger {
                 ..
             } => {
                 let case = self.require_inspection(*no).map_err(describe_refusal)?;
-                return match self.may_reselect(case) {
+                return match self.is_rule_active(Rule::ReportsAreReconciled) && self.may_reselect(case) {
                     true => Ok(()),
                     false => Err(format!("it selects a container again that is {}", case.stage)),
                 };

@@ -24,7 +24,6 @@ use super::{Decision, Ledger};
 use crate::base::codec::canonical;
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, Principal, SourceId};
-use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
@@ -68,15 +67,10 @@ pub(super) struct RequestContext<'a> {
 }
 
 impl Ledger {
-    /// Returns whether the cluster is at version 5 or later, which enables this module.
-    pub(super) fn uses_v5_visit_rules(&self) -> bool {
-        self.is_rule_active(Rule::ReportsAreReconciled)
-    }
-
     /// Atomically applies a request and all the events that it implies.
     pub(super) fn apply_request(&mut self, request: &mut RequestContext<'_>, body: ExternalBody) -> Outcome {
-        if !self.uses_v5_visit_rules() {
-            return self.apply_without_reconciling(request, body);
+        if let Some(outcome) = self.legacy_request(request, &body) {
+            return outcome;
         }
         let permit_or_reopening = self
             .standing_permit_event_for_request(request.principal, &body)
@@ -116,7 +110,11 @@ impl Ledger {
         outcome
     }
 
-    fn apply_without_reconciling(&mut self, request: &mut RequestContext<'_>, body: ExternalBody) -> Outcome {
+    pub(super) fn apply_without_reconciling(
+        &mut self,
+        request: &mut RequestContext<'_>,
+        body: ExternalBody,
+    ) -> Outcome {
         self.apply_to_visit(
             request.by.clone(),
             (request.source, request.principal),
@@ -201,19 +199,28 @@ impl Ledger {
 
     /// Returns whether the table of differences allows `new` to replace `old` without an officer's review.
     pub(super) fn is_harmless_correction(&self, new: &PackedManifest, old: &PackedManifest) -> bool {
+        if let Some(is_harmless) = self.legacy_is_harmless_correction(new, old) {
+            return is_harmless;
+        }
+        self.is_harmless_against(new, old, Some(Baseline::UNCHANGED))
+    }
+
+    pub(super) fn is_harmless_against(
+        &self,
+        new: &PackedManifest,
+        old: &PackedManifest,
+        baseline: Option<&Baseline>,
+    ) -> bool {
         let context = VisitDocuments {
             declarations: std::slice::from_ref(old),
             selection_depends_on_goods: true,
-            baseline: self
-                .is_rule_active(Rule::ReleasesCoverOneLoad)
-                .then_some(Baseline::UNCHANGED),
+            baseline,
             ..VisitDocuments::default()
         };
-        self.uses_v5_visit_rules()
-            && context
-                .compare_revision(Some(new), Some(0))
-                .iter()
-                .all(|difference| self.response_to_difference(difference.kind) != Response::Stop)
+        context
+            .compare_revision(Some(new), Some(0))
+            .iter()
+            .all(|difference| self.response_to_difference(difference.kind) != Response::Stop)
     }
 
     /// Returns the findings for text in a document that the parser did not read, and that was therefore not screened. A
@@ -225,10 +232,12 @@ impl Ledger {
         document: Option<&PackedManifest>,
         document_findings: &[Finding],
     ) -> Vec<Finding> {
+        if let Some(findings) = self.legacy_unread_text_findings(document_findings) {
+            return findings;
+        }
         let digest = |manifest: &PackedManifest| manifest.document.as_ref().map(|document| document.digest);
         let make_distinct = |finding: Finding| {
-            let was_reviewed =
-                self.uses_v5_visit_rules() && self.is_revocable(case) && case.findings.contains(&finding);
+            let was_reviewed = self.is_revocable(case) && case.findings.contains(&finding);
             match document.filter(|_| was_reviewed).and_then(digest) {
                 Some(new) if case.documents().all(|manifest| digest(manifest) != Some(new)) => {
                     let detail = format!("in document {:.12}: {}", new.to_string(), finding.detail);
@@ -296,7 +305,7 @@ impl Ledger {
     }
 
     pub(super) fn may_reselect(&self, case: &Inspection) -> bool {
-        is_changeable(case) && case.targeting.selection.is_some() && self.uses_v5_visit_rules()
+        is_changeable(case) && case.targeting.selection.is_some()
     }
 
     pub(super) fn evolve_reconciliation(&mut self, position: LogPosition, actor: &Actor, event: Event) {

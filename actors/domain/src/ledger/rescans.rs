@@ -3,7 +3,6 @@
 use super::{Decision, Ledger};
 use crate::base::id::Timestamp;
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::log::event::Event;
 use crate::screening::fusion::Verdict;
 use crate::screening::inspection::{Inspection, Stage};
@@ -37,14 +36,13 @@ impl Ledger {
 
     /// Whether a container is eligible for a rescan although it has made no pass through a lane, because recorded scans
     /// took the place of that pass. Suspicious scans are excluded: they need an officer whatever a rescan shows.
-    pub(super) fn may_rescan_after_scans(&self, case: &Inspection) -> bool {
-        self.is_rule_active(Rule::AllPassesCount)
-            && case.suspicion() == Tier::Release
+    pub(super) fn may_rescan_after_scans_ungated(&self, case: &Inspection) -> bool {
+        case.suspicion() == Tier::Release
             && self.is_satisfied_by_scans(case)
             && case.passes.0 == 0
             && case
                 .contributing_scans()
-                .all(|attached| attached.scan.origin.lane().is_some())
+                .all(|attached| !attached.scan.is_legacy_scanner_record())
     }
 
     /// Whether a container's pending rescan should be abandoned, because it has timed out by `now` or no lane can

@@ -6,7 +6,6 @@
 use super::validation::check_reason;
 use super::{Decision, Ledger};
 use crate::base::id::{CommandNo, InspectionNo, Principal};
-use crate::base::version::Rule;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
 use crate::screening::inspection::{Adjudication, Inspection, Ruling, Stage};
@@ -61,9 +60,11 @@ impl Ledger {
         // emergency.
         let replaces_own_ruling = matches!(pending, Some(Awaited::Second { by: first, .. }) if first == by)
             && (request.emergency || !needs_two_officers);
-        let concedes = self.is_rule_active(Rule::OfficersConcede)
-            && pending.is_some_and(|pending| pending.concession(by) == Some(ruling));
-        if !replaces_own_ruling && !concedes && pending.is_some_and(|pending| pending.has_ruling_by(by)) {
+        let is_repeat = |pending: &Awaited| {
+            self.legacy_is_repeat_ruling(by, pending)
+                .unwrap_or_else(|| pending.has_ruling_by(by) && pending.concession(by) != Some(ruling))
+        };
+        if !replaces_own_ruling && pending.is_some_and(is_repeat) {
             return Err(own_ruling_refusal(by, no));
         }
         let first = match pending {
@@ -125,7 +126,6 @@ impl Ledger {
     }
 
     fn check_stage_allows_ruling(&self, inspection: &Inspection, ruling: Ruling) -> Result<(), Refusal> {
-        let may_be_held_again = self.is_rule_active(Rule::DeclarationsAreJudged);
         // `mutant!` marks a deliberate bug that runs only in mutation tests.
         mutant!(
             GateOverlooksSeizure,
@@ -133,28 +133,22 @@ impl Ledger {
                 return Ok(());
             }
         );
+        if let Some(result) = self.legacy_ruling_stage(inspection, ruling) {
+            return result;
+        }
         let allowed = match inspection.stage {
-            Stage::UnderReview
-                if self.is_rule_active(Rule::HitsAllowSeizure) && inspection.open_hits().next().is_some() =>
-            {
-                true
-            }
+            Stage::UnderReview if inspection.open_hits().next().is_some() => true,
             Stage::UnderReview => matches!(ruling, Ruling::Release | Ruling::Hold),
             Stage::Held => matches!(ruling, Ruling::Release | Ruling::Seize),
-            Stage::Released | Stage::Observed => ruling == Ruling::Hold && may_be_held_again,
+            Stage::Released | Stage::Observed => ruling == Ruling::Hold,
             _ => false,
         };
         if allowed {
             return Ok(());
         }
-        let released_clause = if may_be_held_again {
-            ", once released it can be held"
-        } else {
-            ""
-        };
         let (no, stage) = (inspection.no, inspection.stage);
         let detail = format!(
-            "{no} is {stage}; from review it can be released or held, when held it can be released or seized{released_clause}"
+            "{no} is {stage}; from review it can be released or held, when held it can be released or seized, once released it can be held"
         );
         Err(Refusal::new(RefusalReason::WrongStage, "inspection", detail))
     }
@@ -168,7 +162,7 @@ impl Ledger {
     }
 
     /// Whether the active policy requires a second officer for `ruling`.
-    fn policy_requires_two_officers(&self, inspection: &Inspection, ruling: Ruling) -> bool {
+    pub(super) fn policy_requires_two_officers_ungated(&self, inspection: &Inspection, ruling: Ruling) -> bool {
         let concluded = inspection.conclusion.as_ref().map(|conclusion| conclusion.verdict.tier);
         // The policy requires two officers for certain pairs of tier (the system's recommendation) and ruling. A
         // selection for examination always counts as the `Exam` tier. A selection for any other kind of check (channel)
@@ -182,8 +176,7 @@ impl Ledger {
         let four_eyes_rules = self.policy().map_or(&[][..], |(_, policy)| &policy.two_officers);
         let suspected_tier = Some(inspection.suspicion()).filter(|tier| *tier > Tier::Release);
         let mut tiers = concluded.into_iter().chain(selected_tier).chain(suspected_tier);
-        self.is_rule_active(Rule::OfficersConfirm)
-            && tiers.any(|concluded| four_eyes_rules.contains(&FourEyesRule { concluded, ruling }))
+        tiers.any(|concluded| four_eyes_rules.contains(&FourEyesRule { concluded, ruling }))
     }
 
     pub(super) fn first_ruling(&self, by: &Principal, ruling: Ruling, reason: String, salt: [u8; 16]) -> FirstRuling {

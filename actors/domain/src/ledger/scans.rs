@@ -26,6 +26,7 @@ pub use self::health::ScannerState;
 pub use self::inbox::RecordTask;
 pub(super) use self::registry::Registry;
 pub use self::registry::{Downtime, Scanner};
+pub(super) use self::visits::DOCUMENT_TIMEOUT_MS;
 pub use self::visits::ScanTarget;
 use super::validation::{invalid_field, refuse};
 use super::{Decision, Ledger};
@@ -33,14 +34,13 @@ use crate::base::codec::to_bytes;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{DeviceId, Digest, InspectionNo, LaneId, PassNo, Principal};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::Manifest;
 use crate::log::command::ScanCommand;
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
-use crate::screening::fusion::FusionCase;
+use crate::screening::fusion::{FusionCase, Verdict};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::scans::{FIRST_SCAN_PASS, ScanResult, judge_scan};
@@ -240,14 +240,11 @@ impl Ledger {
 
     /// Whether a lane should scan an arriving container that is already decided or has no documents yet.
     pub fn accepts_repeat_pass(&self, case: &Inspection) -> bool {
-        let is_decided = matches!(
-            case.stage,
-            Stage::Released | Stage::Observed | Stage::UnderReview | Stage::Held
-        );
-        let has_room = case.scans.len() < SCANS_MAX && case.evidence.len() < EVIDENCE_MAX;
-        let is_undeclared =
-            self.is_rule_active(Rule::AllPassesCount) && case.is_waiting() && self.awaits_announcement(case);
-        self.is_rule_active(Rule::ScansAreRecorded) && (is_decided || is_undeclared) && has_room && !case.is_exercise()
+        if let Some(accepts) = self.legacy_accepts_repeat_pass(case) {
+            return accepts;
+        }
+        let is_undeclared = case.is_waiting() && self.awaits_announcement(case);
+        (has_result(case) || is_undeclared) && can_store_repeat_pass(case)
     }
 
     /// Records a lane's repeat pass as a scan, even if the container's exit has since been reported. `evidence` is
@@ -272,10 +269,7 @@ impl Ledger {
             id,
             revision: id,
             origin: Origin::Lane(lane),
-            limited_to: self
-                .lane(lane)
-                .filter(|_| self.is_rule_active(Rule::AllPassesCount))
-                .map(|lane| lane.spec.terminal.clone()),
+            limited_to: self.lane(lane).map(|lane| lane.spec.terminal.clone()),
             captured_at: evidence.iter().map(|item| item.captured_at).max().unwrap_or(self.now),
             named: equipment.clone(),
             position: 0,
@@ -291,6 +285,7 @@ impl Ledger {
             evidence: evidence.to_vec(),
             manifest,
         };
+        let scan = self.legacy_repeat_pass(&scan).unwrap_or(scan);
         self.scan_event(no, equipment.clone(), Arc::new(scan), analysis, None)
     }
 
@@ -345,27 +340,7 @@ impl Ledger {
             findings: &[],
         };
         let verdict = judge_scan(policy, &scan, &fusion_input, copy_of.is_some());
-        let suspicion = match case.and_then(|case| Some((case, case.scan(scan.id)?))) {
-            Some((case, existing)) if self.is_trailer_reanalysis(case, existing, &scan, &analysis) => verdict.tier,
-            Some((case, existing)) => existing.suspicion_after(&scan, &verdict, case.adjudications.is_empty()),
-            None => case
-                .filter(|case| self.is_rule_active(Rule::ExaminationsStand) && case.is_released_after_examination())
-                .map_or(verdict.tier, |case| {
-                    case.suspicion_beyond_examination(&analysis.evidence, &verdict)
-                }),
-        };
-        // The unreadable part of a damaged record may have contained an alarm, so a container that is already decided
-        // goes under review. An undecided container keeps waiting for a scan.
-        let is_decided = |case: &Inspection| {
-            case.conclusion.is_some() || (case.is_decided_without_lane_or_officer() && !case.is_unannounced())
-        };
-        let may_hide_alarm =
-            scan.is_damaged() && case.is_some_and(|case| is_decided(case) && case.scan(scan.id).is_none());
-        let suspicion = if may_hide_alarm || case.is_some_and(|case| self.is_undecided_upload(case, &scan)) {
-            suspicion.max(Tier::Review)
-        } else {
-            suspicion
-        };
+        let suspicion = self.scan_suspicion(case.map(Arc::as_ref), &scan, &analysis, &verdict);
         let needs_no_officer = suspicion == Tier::Release && self.can_skip_review(policy, &scan, &analysis);
         let stage = case.map(|case| {
             if needs_no_officer {
@@ -395,6 +370,34 @@ impl Ledger {
             analysis,
             result,
         })
+    }
+
+    /// Returns the suspicion that a scan with this verdict leaves on its visit.
+    fn scan_suspicion(&self, case: Option<&Inspection>, scan: &Scan, analysis: &Analysis, verdict: &Verdict) -> Tier {
+        if let Some(suspicion) = self.legacy_scan_suspicion(case, scan, verdict) {
+            return suspicion;
+        }
+        let suspicion = match case.and_then(|case| Some((case, case.scan(scan.id)?))) {
+            Some((case, existing)) if self.is_trailer_reanalysis(case, existing, scan, analysis) => verdict.tier,
+            Some((case, existing)) => existing.suspicion_after(scan, verdict, case.adjudications.is_empty()),
+            None => case
+                .filter(|case| case.is_released_after_examination())
+                .map_or(verdict.tier, |case| {
+                    case.suspicion_beyond_examination(&analysis.evidence, verdict)
+                }),
+        };
+        // The unreadable part of a damaged record may have contained an alarm, so a container that is already decided
+        // goes under review. An undecided container keeps waiting for a scan.
+        let is_decided = |case: &Inspection| {
+            case.conclusion.is_some() || (case.is_decided_without_lane_or_officer() && !case.is_unannounced())
+        };
+        let may_hide_alarm =
+            scan.is_damaged() && case.is_some_and(|case| is_decided(case) && case.scan(scan.id).is_none());
+        if may_hide_alarm || case.is_some_and(|case| self.is_undecided_upload(case, scan)) {
+            suspicion.max(Tier::Review)
+        } else {
+            suspicion
+        }
     }
 
     fn detach_scan(&self, inspection: InspectionNo, equipment: EquipmentId, id: Digest) -> Result<Decision, Refusal> {
@@ -502,8 +505,7 @@ impl Ledger {
             self.scanners()
                 .filter(is_at_relevant_terminal)
                 .any(|item| item.provides(sensor))
-                || (self.is_rule_active(Rule::AllPassesCount)
-                    && self.has_lane_with_sensors(case, std::slice::from_ref(sensor)))
+                || self.can_add_pass_with(case, *sensor)
         };
         missing.is_empty()
             || needs_examination
@@ -536,6 +538,17 @@ fn overflow_alarm(scanner: &DeviceId, no: InspectionNo, equipment: &EquipmentId)
             "a scan of {equipment} was not recorded, because {no} has too many; look at the scanner's files"
         ),
     }
+}
+
+pub(super) fn has_result(case: &Inspection) -> bool {
+    matches!(
+        case.stage,
+        Stage::Released | Stage::Observed | Stage::UnderReview | Stage::Held
+    )
+}
+
+pub(super) fn can_store_repeat_pass(case: &Inspection) -> bool {
+    case.scans.len() < SCANS_MAX && case.evidence.len() < EVIDENCE_MAX && !case.is_exercise()
 }
 
 fn has_room_for_scan(case: &Inspection, id: Digest, analysis: &Analysis) -> bool {

@@ -5,7 +5,6 @@ use super::{Decision, Ledger};
 use crate::auth::access::{Name, NameKind};
 use crate::auth::session::{Login, Session, Sessions};
 use crate::base::id::{Digest, Timestamp};
-use crate::base::version::Rule;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
@@ -51,12 +50,14 @@ impl Ledger {
         lifetime_ms: u64,
         idle_ms: u64,
     ) -> Result<Decision, Refusal> {
+        if let Some(name) = self.legacy_login(&login) {
+            return self.open_session(session, name, None, lifetime_ms, idle_ms);
+        }
         let (name, link) = match login {
-            Login::Provider(_) if self.is_rule_active(Rule::AccountsAreBound) => {
+            Login::Provider(_) => {
                 let detail = "a user name does not identify an account any more; log in again";
                 return Err(Refusal::new(RefusalReason::UnknownAccount, "login", detail));
             }
-            Login::Provider(name) => (name, None),
             Login::Account(account) => match self.person_of(&account) {
                 Some(name) => (name.clone(), None),
                 None => {

@@ -143,8 +143,7 @@ impl Canonical for Ledger {
             self.cases.put_scans(out);
             self.scans.put(out);
         }
-        // `uses_v5_visit_rules()` is a version gate: it is true from cluster version 5.
-        if self.uses_v5_visit_rules() {
+        if self.is_rule_active(Rule::ReportsAreReconciled) {
             self.cases.put_reports(out);
             self.reconciliation.put(out);
             self.agency_holds.earlier_finds.put(out);
@@ -331,7 +330,7 @@ impl Canonical for Ledger {
             ledger.cases.take_scans(reader)?;
             ledger.scans = Canonical::take(reader)?;
         }
-        if ledger.uses_v5_visit_rules() {
+        if ledger.is_rule_active(Rule::ReportsAreReconciled) {
             ledger.cases.take_reports(reader)?;
             ledger.reconciliation = Canonical::take(reader)?;
             ledger.agency_holds.earlier_finds = Canonical::take(reader)?;

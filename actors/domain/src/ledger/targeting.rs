@@ -2,7 +2,7 @@
 //! document check, a scan or an examination.
 
 mod approvals;
-mod evolve;
+pub(super) mod evolve;
 mod examinations;
 mod privacy;
 mod registry;

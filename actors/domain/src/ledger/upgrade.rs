@@ -7,7 +7,7 @@ use std::fmt;
 use super::policies::Activation;
 use super::{Decision, Ledger};
 use crate::base::id::NodeId;
-use crate::base::version::{Rule, Version};
+use crate::base::version::{Rule, Version, outdated_binary_refusal};
 use crate::log::command::{CommandBody, ExternalBody, ExternalCommand};
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
@@ -150,6 +150,35 @@ impl Ledger {
             number if number <= self.version => Decision::no_change(Answer::Done),
             version => Decision::event(Event::VersionActivated { version }),
         }
+    }
+
+    /// Activates `version` if it directly follows the active one, and every node supports it.
+    pub(super) fn activate_next_version(&self, version: u32) -> Result<Decision, Refusal> {
+        if version == self.version {
+            return Decision::no_change(Answer::Done);
+        }
+        let outdated_node = self.nodes().find(|(_, node)| node.version < version);
+        if version != self.version + 1 || version > Version::NEWEST.number() || outdated_node.is_some() {
+            return Err(Refusal::new(
+                RefusalReason::VersionNotActive,
+                "version",
+                match outdated_node {
+                    Some((node, _)) => {
+                        format!("{node} does not know version {version} yet")
+                    }
+                    None => format!("version {} is active; the next one comes first", self.version),
+                },
+            ));
+        }
+        Decision::event(Event::VersionActivated { version })
+    }
+
+    /// Refuses a node whose binary supports versions only up to `version`, if a later one is active.
+    pub(super) fn check_binary_supported(&self, version: u32) -> Result<(), Refusal> {
+        if self.is_rule_active(Rule::OutdatedStayDown) && version < self.version {
+            return Err(outdated_binary_refusal(self.version));
+        }
+        Ok(())
     }
 }
 

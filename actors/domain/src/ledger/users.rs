@@ -19,7 +19,6 @@ use crate::auth::session::Sessions;
 use crate::auth::user::{CredentialState, RECOVERY_CODE_COUNT, User, UserChange};
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, Principal, Timestamp};
-use crate::base::version::Rule;
 use crate::cluster::recovery::Lost;
 use crate::log::command::UserCommand;
 use crate::log::event::{Actor, Event};
@@ -364,11 +363,9 @@ impl Ledger {
 
     /// Ends all sessions, login links and invitations: they may have been ended or used after the backup.
     pub(super) fn invalidate_logins_after_restore(&mut self) {
-        if self.is_rule_active(Rule::AccountsAreLocal) {
-            self.sessions = Sessions::default();
-            for (name, _) in self.users.by_name.clone() {
-                self.user_mut(&name).invitation = None;
-            }
+        self.sessions = Sessions::default();
+        for (name, _) in self.users.by_name.clone() {
+            self.user_mut(&name).invitation = None;
         }
     }
 

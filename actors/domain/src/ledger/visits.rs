@@ -19,7 +19,6 @@ use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{CommandNo, Principal, SourceId};
 use crate::base::refusal::Refusal;
-use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::amendment::Amendment;
 use crate::freight::document::DocumentKind;
@@ -33,8 +32,9 @@ use crate::log::transitions::LogPosition;
 pub(super) use agency_holds::AgencyHolds;
 pub use agency_holds::{AgencyHoldRecord, LiftRequest};
 pub(super) use history::{EndReason, EndedVisit, History};
-pub(super) use journey::VisitMatch;
+pub(super) use journey::{RELEASE_TRUSTED_MS, VisitMatch};
 use moves::RoutingReport;
+pub(super) use moves::is_export;
 
 impl Ledger {
     pub(super) fn decide_visit(&self, by: &Principal, command: VisitCommand) -> Result<Decision, Refusal> {
@@ -85,10 +85,7 @@ impl Ledger {
             self.apply_decision(by.clone(), Decision::event(event), leaves);
             self.advance_command_number();
         }
-        let (earlier_event, report) = match self.is_rule_active(Rule::VisitsAreTracked) {
-            true => (self.preceding_event(principal, &mut body), self.routing_report(&body)),
-            false => (None, None),
-        };
+        let (earlier_event, report) = (self.preceding_event(principal, &mut body), self.routing_report(&body));
         if let Some(event) = earlier_event {
             rollback.get_or_insert_with(|| (self.clone(), leaves.next_entry()));
             if let Some(alarm) = self.cross_terminal_closure_alarm(&event, report.as_ref(), principal) {

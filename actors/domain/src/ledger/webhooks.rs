@@ -6,7 +6,6 @@ use crate::auth::webhook::{
     OVERLAP_MAX_MS, Progress, Restore, Suspension, Target, URL_MAX, WEBHOOKS_MAX, Webhook, WebhookChange, Webhooks,
 };
 use crate::base::id::{ClusterId, EntryNo, Timestamp, WebhookName};
-use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::log::command::WebhookCommand;
 use crate::log::event::Event;
@@ -188,9 +187,6 @@ impl Ledger {
 
     /// Records a restore from a backup of cluster `former`, and suspends all webhooks.
     pub(super) fn suspend_webhooks_after_restore(&mut self, position: LogPosition, former: ClusterId) {
-        if !self.is_rule_active(Rule::WebhooksAreDelivered) {
-            return;
-        }
         let (entry, at) = (position.entry, position.at);
         self.webhooks.restores.push_back(Restore { entry, at, former });
         for name in Vec::from_iter(self.webhooks.by_name.keys().cloned()) {

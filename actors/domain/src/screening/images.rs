@@ -65,7 +65,7 @@ pub(crate) fn image_key(scan: &Scan) -> Digest {
     // defective file a different id.
     let is_file_defect =
         |finding: &Finding| finding.code == FindingCode::ScanUnreadable && finding.field.starts_with("file ");
-    identity.extend((scan.origin.lane().is_some() && scan.findings.iter().any(is_file_defect)).then_some(1));
+    identity.extend((!scan.is_legacy_scanner_record() && scan.findings.iter().any(is_file_defect)).then_some(1));
     Digest::of(&identity)
 }
 

@@ -240,7 +240,7 @@ impl Inspection {
         }
         let Some(conclusion) = &self.conclusion else {
             // Scans from before cluster version 6 have no lane and were never combined with a pass.
-            let scans = || self.usable_scans().filter(|item| item.scan.origin.lane().is_some());
+            let scans = || self.usable_scans().filter(|item| !item.scan.is_legacy_scanner_record());
             for candidate in self.evidence_at(&self.best_evidence(scans())) {
                 let mut existing = self
                     .evidence_at(&set)

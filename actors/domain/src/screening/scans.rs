@@ -225,7 +225,7 @@ pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
 impl Scan {
     /// Returns whether a lane recorded this scan under cluster version 6 or later, over any transport.
     pub(crate) fn is_lane_record(&self) -> bool {
-        self.origin.lane().is_some() && self.can_satisfy_selection()
+        !self.is_legacy_scanner_record() && !self.is_legacy_repeat_pass()
     }
 }
 
@@ -564,7 +564,7 @@ impl Inspection {
         let current_manifest = self.current_manifest_evidence()?.digest;
         self.scans.iter().find(|recorded| {
             let is_readable = recorded.scan.can_satisfy_selection() && !self.scan_evidence(recorded).is_empty();
-            let is_eligible = !recorded.detached && (!is_in_pass || recorded.scan.origin.lane().is_some());
+            let is_eligible = !recorded.detached && (!is_in_pass || !recorded.scan.is_legacy_scanner_record());
             is_readable
                 && is_eligible
                 && (recorded.manifest != Some(current_manifest) || self.may_be_trailer_excess(recorded))

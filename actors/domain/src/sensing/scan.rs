@@ -1,5 +1,7 @@
 //! Standalone scan records, produced by an installed scanner or by a repeat pass through a lane.
 
+mod legacy;
+
 use crate::base::codec::canonical;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{DeviceId, Digest, LaneId, TerminalId, Timestamp};
@@ -315,7 +317,7 @@ impl Scan {
     /// Returns whether this scan can count as the scan that the container was selected for. False only for a lane's
     /// repeat pass from before cluster version 6, which could revoke a release but not grant one.
     pub(crate) fn can_satisfy_selection(&self) -> bool {
-        self.origin.scanner().is_some() || self.limited_to.is_some()
+        !self.is_legacy_repeat_pass()
     }
 
     /// Returns the files with their raw-reading digests zeroed, because each visit's copy has a different digest.
@@ -355,7 +357,7 @@ impl Scan {
     /// Returns whether the record lists an X-ray image that was not delivered. Always false for scans from before
     /// cluster version 6.
     pub(crate) fn lacks_view(&self) -> bool {
-        self.origin.lane().is_some()
+        !self.is_legacy_scanner_record()
             && self
                 .files
                 .iter()
@@ -409,7 +411,7 @@ impl Scan {
     /// Returns whether the record had no container number and its lane matched it to a container, by licence plate or
     /// by time and order.
     pub fn is_joined(&self) -> bool {
-        self.origin.lane().is_some() && self.named == joined_placeholder_number(self.id, self.position)
+        !self.is_legacy_scanner_record() && self.named == joined_placeholder_number(self.id, self.position)
     }
 
     pub(crate) fn has_file(&self, kind: FileKind) -> bool {

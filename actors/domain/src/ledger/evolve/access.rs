@@ -1,6 +1,7 @@
 //! Applies events about roles, accounts and sessions.
 
 use crate::auth::session::{LoginLink, Session};
+use crate::base::version::Rule;
 use crate::ledger::{Activation, Ledger};
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::LogPosition;
@@ -19,7 +20,9 @@ impl Ledger {
             }
             Event::RoleRevoked { grant, .. } => {
                 // Before the grant disappears, record whether any officer logs in without a local account.
-                self.detect_non_local_officers();
+                if self.is_rule_active(Rule::AccountsAreLocal) {
+                    self.detect_non_local_officers();
+                }
                 let revoked: Vec<_> = self
                     .grants
                     .keys()
@@ -40,7 +43,9 @@ impl Ledger {
                 ..
             } => {
                 self.sessions.add_link(link, LoginLink { name, ends: expires_at }, at);
-                if let Actor::External { principal, .. } = &actor {
+                if let Actor::External { principal, .. } = &actor
+                    && self.is_rule_active(Rule::FourEyesAreIndependent)
+                {
                     self.record_link_creator(link, principal);
                 }
             }
@@ -65,7 +70,9 @@ impl Ledger {
             Event::SessionUsed { session } => self.sessions.touch(&session, at),
             Event::SessionsEnded { name, session, .. } => self.sessions.end(&name, session),
             Event::AccountBound { name, account, .. } => {
-                self.before_binding_change(&actor, &name, account.is_some());
+                if self.is_rule_active(Rule::AccountsAreLocal) {
+                    self.before_binding_change(&actor, &name, account.is_some());
+                }
                 match account {
                     Some(account) => drop(self.accounts.insert(name, account)),
                     None => {

@@ -74,11 +74,13 @@ impl Ledger {
             }
             Event::VersionActivated { version } => {
                 // Some features need initial state for the open inspections when a new version enables them.
-                let was_reconciling = self.uses_v5_visit_rules();
+                let was_reconciling = self.is_rule_active(Rule::ReportsAreReconciled);
                 let was_tracking_releases = self.is_rule_active(Rule::ReleasesCoverOneLoad);
                 self.version = version;
-                self.schedule_lane_check(None);
-                if self.uses_v5_visit_rules() && !was_reconciling {
+                if self.is_rule_active(Rule::ScannersBelongToLanes) {
+                    self.schedule_lane_check(None);
+                }
+                if self.is_rule_active(Rule::ReportsAreReconciled) && !was_reconciling {
                     for no in Vec::from_iter(
                         self.cases
                             .iter_from(crate::base::id::InspectionNo(0))
@@ -142,9 +144,13 @@ impl Ledger {
                 self.zones.clear();
                 self.standbys.clear();
                 self.alarms.remove_node_alarms();
-                self.invalidate_logins_after_restore();
+                if self.is_rule_active(Rule::AccountsAreLocal) {
+                    self.invalidate_logins_after_restore();
+                }
                 self.jobs.on_restore(position.at);
-                self.suspend_webhooks_after_restore(position, former);
+                if self.is_rule_active(Rule::WebhooksAreDelivered) {
+                    self.suspend_webhooks_after_restore(position, former);
+                }
                 self.scans.record_restore();
             }
             Event::NodeZoneSet { node, zone } => drop(self.zones.insert(node, zone)),

@@ -1,6 +1,7 @@
 //! Applies events about scanning: a container's assignment to a lane, its pass through the lane, the evidence and the
 //! conclusion.
 
+use crate::base::version::Rule;
 use crate::ledger::{DeviceMark, Ledger};
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::LogPosition;
@@ -26,7 +27,9 @@ impl Ledger {
                     lane.next = None;
                     lane.current = Some(inspection);
                 });
-                self.track_live_pass(position, lane, inspection);
+                if self.is_rule_active(Rule::AlarmsAreJoined) {
+                    self.track_live_pass(position, lane, inspection);
+                }
             }
             Event::EvidenceRecorded {
                 inspection,
@@ -69,7 +72,9 @@ impl Ledger {
                 let lane = case.and_then(|case| case.stage.lane());
                 self.leave_lane(position, inspection);
                 self.apply_to_inspection(position, inspection, &actor, event);
-                self.record_at_barrier(lane, inspection);
+                if self.is_rule_active(Rule::BarriersFollowClearance) {
+                    self.record_at_barrier(lane, inspection);
+                }
             }
             events_outside!(Scan) => {}
         }

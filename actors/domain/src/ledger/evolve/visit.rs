@@ -112,9 +112,9 @@ impl Ledger {
                     "" => summary,
                     gate => format!("{summary}; gate {gate}"),
                 };
-                if !case.is_some_and(|case| self.is_exit_expected(case))
-                    && !inspection.is_some_and(|no| self.add_exit_check(log_position, &actor, no, gate))
-                {
+                let is_expected = self.is_rule_active(Rule::ObservedExitsAreExpected)
+                    && case.is_some_and(|case| self.is_exit_expected(case));
+                if !is_expected && !inspection.is_some_and(|no| self.add_exit_check(log_position, &actor, no, gate)) {
                     self.raise_or_renew_alarm(AlarmKey::Exit(equipment.clone()), entry, at, detail);
                 }
                 if let Some(seizing_officer) = inspection.and_then(|no| self.seizing_officer(no)) {

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use super::state::OpenReview;
 use crate::base::codec::to_bytes;
 use crate::base::id::{Digest, InspectionNo, TerminalId};
-use crate::base::version::Rule;
 use crate::cluster::alarm::{AlarmKey, ReviewAlarm};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
@@ -134,10 +133,9 @@ impl Ledger {
     fn stays_released_during_review(&self, case: &Inspection, image: &Image) -> bool {
         let is_supplementary = matches!(image.source, ImageSource::Scan(id) if case.scan(id).is_some_and(|scan| !case.conclusion_uses_scan(scan)));
         let allowed_by_policy = self.configured_review_policy().is_some_and(|section| section.drive_on);
-        let was_examined = self.is_rule_active(Rule::ExaminationsStand) && case.is_released_after_examination();
         case.stage == Stage::Released
             && is_supplementary
-            && (allowed_by_policy || was_examined)
+            && (allowed_by_policy || self.examination_stands(case))
             && !self.is_resubmitted(case, image.source)
     }
 

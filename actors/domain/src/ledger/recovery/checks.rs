@@ -5,7 +5,6 @@
 use std::sync::Arc;
 
 use crate::base::id::{DeviceId, EntryNo, Timestamp};
-use crate::base::version::Rule;
 use crate::cluster::recovery::{Check, Checks, Entry, Lost, Recovery};
 use crate::ledger::{Ledger, OpenReview};
 use crate::log::event::Event;
@@ -26,13 +25,6 @@ impl Ledger {
 
     pub(super) fn recovery_checks_mut(&mut self) -> Option<&mut Checks> {
         Arc::make_mut(self.recovery.as_mut()?).checks.as_mut()
-    }
-
-    /// Returns whether the port has scanners or image analysts that recovery does not cover at the active cluster
-    /// version.
-    pub fn recovery_needs_upgrade(&self) -> bool {
-        let has_analysts = self.policy().is_some_and(|(_, policy)| policy.image_review.is_some());
-        (has_analysts || self.scanners().next().is_some()) && !self.is_rule_active(Rule::RecoveryCoversScans)
     }
 
     /// Returns the check for recovery entry `number`, if that entry is a check.
@@ -62,12 +54,7 @@ impl Ledger {
 
     /// Adds checks for the scanners and open reviews of a frozen cluster that have no entry yet.
     pub(in crate::ledger) fn add_missing_recovery_checks(&mut self) {
-        let applies = self.is_rule_active(Rule::RecoveryCoversScans);
-        let Some(recovery) = self
-            .recovery
-            .as_mut()
-            .filter(|latest| applies && latest.ended.is_none())
-        else {
+        let Some(recovery) = self.recovery.as_mut().filter(|latest| latest.ended.is_none()) else {
             return;
         };
         Arc::make_mut(recovery).checks.get_or_insert_default();

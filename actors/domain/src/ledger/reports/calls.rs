@@ -51,11 +51,8 @@ impl Ledger {
             .any(|(discharged, _)| discharged.is_compatible_with(call))
     }
 
-    pub(in crate::ledger) fn record_call_discharge(&mut self, no: InspectionNo) {
-        let case = self
-            .cases
-            .get(no)
-            .filter(|case| self.uses_v5_visit_rules() && !case.is_exercise());
+    pub(in crate::ledger) fn record_call_discharge_ungated(&mut self, no: InspectionNo) {
+        let case = self.cases.get(no).filter(|case| !case.is_exercise());
         let Some((call, terminal)) = case.and_then(|case| Some((case.routing().inbound?, case.terminal.clone())))
         else {
             return;

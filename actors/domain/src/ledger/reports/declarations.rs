@@ -19,7 +19,7 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, FINDINGS_MAX};
 use crate::freight::routing::{ArrivalMode, Bill, BillNo, Direction};
 use crate::ledger::announcements::{
-    AnnouncementChange, document_reference, ignored_field_changes, other_source_finding,
+    AnnouncementChange, document_reference, ignored_field_changes, other_source_finding, references_match,
 };
 use crate::ledger::documents::{
     ManifestSlot, earlier_version_index, is_copy, is_for_another_voyage, is_from_message, is_revision_of,
@@ -115,9 +115,7 @@ impl Ledger {
                 && self.needs_no_visit(announcement)
                 && (self.predates_visit(open, &report) || is_before_exit_report())
         };
-        self.uses_v5_visit_rules()
-            && !is_exercise(&announcement.findings)
-            && (is_stale_arrival(open, announcement) || is_empty_return())
+        !is_exercise(&announcement.findings) && (is_stale_arrival(open, announcement) || is_empty_return())
     }
 
     /// Returns the events that store a report for a document that did not become a declaration, or for the declaration
@@ -190,7 +188,7 @@ impl Ledger {
             }
             Some(ManifestSlot::At(index)) => Some(index),
             None if DocumentKind::of(&new) == DocumentKind::Declaration
-                && self.is_additional_declaration(open, &new) =>
+                && self.is_additional_declaration(open, &new, references_match) =>
             {
                 Some(lacks_cargo_info(&open.manifest).then_some(0))
             }

@@ -88,8 +88,7 @@ impl Ledger {
     /// now. A matching reference is not enough, because callers of `Announce` reuse references.
     pub(in crate::ledger) fn is_for_ended_visit(&self, announcement: &Announcement) -> bool {
         let ended = || self.ended_visit_of(&announcement.equipment, &Report::from_announcement(announcement));
-        self.uses_v5_visit_rules()
-            && !is_exercise(&announcement.findings)
+        !is_exercise(&announcement.findings)
             && !announcement.manifest.routing().is_empty()
             && ended().is_some_and(|visit| visit.may_be_at(&announcement.terminal))
     }

@@ -10,7 +10,6 @@ use super::declarations::is_stale_arrival;
 use crate::base::codec::canonical;
 use crate::base::id::{InspectionNo, Principal, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::freight::routing::{ArrivalMode, Direction};
 use crate::ledger::validation::{check_reason, refuse};
 use crate::ledger::{Decision, Ledger};
@@ -200,7 +199,6 @@ impl Ledger {
             self.reconciliation.permits.voided.remove(&no);
         }
         matches!(event, Event::ScanRecorded { .. } | Event::ImageReviewSettled { .. })
-            && self.is_rule_active(Rule::ScansCancelPermits)
             && self.cases.get(no).is_some_and(|case| case.visit.permit.is_some())
     }
 

@@ -11,7 +11,6 @@ use imbl::{OrdMap, OrdSet};
 use crate::base::codec::canonical;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{InspectionNo, Timestamp};
-use crate::base::version::Rule;
 use crate::freight::routing::ArrivalMode;
 use crate::ledger::Ledger;
 use crate::ledger::exits::{DUPLICATE_EXIT_WINDOW_MS, UNREPORTED_GATE_PREFIX, is_cleared};
@@ -61,11 +60,9 @@ impl Releases {
 }
 
 impl Ledger {
-    /// Returns the inspection's load baseline, or `None` before cluster version 6.
-    pub(in crate::ledger) fn declared_load_baseline(&self, no: InspectionNo) -> Option<&Baseline> {
+    pub(in crate::ledger) fn load_baseline(&self, no: InspectionNo) -> &Baseline {
         let stored = self.reconciliation.releases.baselines.get(&no);
-        self.is_rule_active(Rule::ReleasesCoverOneLoad)
-            .then(|| stored.map_or(Baseline::UNCHANGED, Arc::as_ref))
+        stored.map_or(Baseline::UNCHANGED, Arc::as_ref)
     }
 
     /// Returns when the open visit's early exit was reported, if it has one. A later release then applies to that exit,
@@ -115,7 +112,6 @@ impl Ledger {
     pub(in crate::ledger) fn track_load(&mut self, no: InspectionNo, event: &Event) {
         let context = || Some(self.comparison_context(self.cases.get(no)?));
         let baseline = match event {
-            _ if !self.is_rule_active(Rule::ReleasesCoverOneLoad) => None,
             Event::Amended {
                 declaration, replaces, ..
             } if declaration.is_some() || replaces.is_some() => {
@@ -140,15 +136,12 @@ impl Ledger {
 
     /// Updates the early exit state. Must be called before `event` is applied.
     pub(in crate::ledger) fn track_exit(&mut self, no: InspectionNo, event: &Event) {
-        let is_tracked = self.is_rule_active(Rule::ExitsSpendReleases);
         let Releases {
             early_exits,
             to_recheck,
             ..
         } = &mut self.reconciliation.releases;
-        if is_tracked
-            && matches!(event, Event::LeftUnreleased { gate, .. } if !gate.starts_with(UNREPORTED_GATE_PREFIX))
-        {
+        if matches!(event, Event::LeftUnreleased { gate, .. } if !gate.starts_with(UNREPORTED_GATE_PREFIX)) {
             early_exits.insert(
                 no,
                 EarlyExit {

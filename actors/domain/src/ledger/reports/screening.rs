@@ -29,15 +29,6 @@ impl Ledger {
         periods_around_imports(self.watch_lists().map(|import| import.at).collect(), now)
     }
 
-    /// Returns the held bills to search for in party fields, each with the time of its hold. Empty before cluster
-    /// version 5.
-    pub fn held_bills(&self) -> impl Iterator<Item = (&BillNo, Timestamp)> {
-        self.agency_holds().filter_map(|record| match &record.stop.key.target {
-            StopTarget::Bill(number) if self.uses_v5_visit_rules() => Some((number, record.stop.at)),
-            _ => None,
-        })
-    }
-
     /// Returns the held bills that appear in a party's `value` but are not yet linked to the inspection. The spelling
     /// comes from the holds, not from personal data, so the result is safe to log.
     pub fn held_bills_in(&self, case: &Inspection, value: &str) -> Vec<BillNo> {
@@ -52,11 +43,9 @@ impl Ledger {
         }))
     }
 
-    /// Returns the parties of the ended visit that a request refers to. The request must reuse the salted hashes of
-    /// their names, because otherwise a duplicate document would appear to have different parties.
-    pub fn parties_of_ended_visit(&self, body: &ExternalBody) -> Vec<Party> {
+    /// Implements [`Self::parties_of_ended_visit`].
+    pub(in crate::ledger) fn parties_of_ended_visit_ungated(&self, body: &ExternalBody) -> Vec<Party> {
         let visit = match body {
-            _ if !self.uses_v5_visit_rules() => None,
             ExternalBody::Announce(announcement)
             | ExternalBody::Document(DocumentCommand::Declare { announcement, .. })
                 if self.is_for_ended_visit(announcement) =>

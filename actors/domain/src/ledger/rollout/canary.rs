@@ -7,7 +7,6 @@
 
 use crate::base::id::{Digest, EntryNo, InspectionNo, LaneId, PassNo};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::ledger::validation::invalid_field;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
@@ -38,9 +37,12 @@ impl Ledger {
     /// Returns the lanes that measured a container. Empty if the container is not ready for its conclusion or cannot be
     /// assessed.
     fn measuring_lanes_if_ready(&self, case: &Inspection) -> Vec<LaneId> {
+        if let Some(lanes) = self.legacy_measuring_lanes_if_ready(case) {
+            return lanes;
+        }
         if case.pass_complete && !self.is_satisfied_by_scans(case) {
             Vec::from_iter(case.stage.lane())
-        } else if self.is_rule_active(Rule::ScannersBelongToLanes) && self.is_satisfied_by_scans(case) {
+        } else if self.is_satisfied_by_scans(case) {
             // Skip a scan of several containers. Its stored readings can show the whole trailer, and reinterpreting
             // them would compare that whole load with one container's manifest.
             if case.contributing_scans().any(|attached| attached.scan.containers > 1) {

@@ -3,7 +3,6 @@
 
 use crate::base::id::{InspectionNo, LaneId};
 use crate::base::refusal::Refusal;
-use crate::base::version::Rule;
 use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::{ExternalBody, RolloutCommand};
@@ -55,30 +54,38 @@ impl Ledger {
     /// A hold, an unmet release condition or a rescan is binding on any lane. Otherwise a driver could evade it by
     /// choosing an observe-only lane. An unread image is not binding, because it can be reviewed later.
     pub(in crate::ledger) fn is_conclusion_advisory(&self, case: &Inspection) -> bool {
-        let targeting = &case.targeting;
-        let binding = targeting.hold.is_some() || targeting.review_due || targeting.examination_due;
-        let binding =
-            binding || (self.is_rule_active(Rule::ReleasesAreGated) && case.needs_officer_ignoring_image_review());
-        let has_rescan = case.second_look.is_some();
-        if self.rollout.observing.is_empty() || binding || has_rescan {
+        if let Some(is_advisory) = self.legacy_is_conclusion_advisory(case) {
+            return is_advisory;
+        }
+        if !self.may_be_advisory(case) || case.needs_officer_ignoring_image_review() {
             return false;
         }
         let pass_lane = case.stage.lane().filter(|_| !case.is_before_pass());
-        if self.is_rule_active(Rule::ScannersBelongToLanes) {
-            // One enforcing lane makes the conclusion binding. Otherwise a driver could evade that conclusion by also
-            // passing an observe-only lane.
-            let mut lanes = case
-                .scans
-                .iter()
-                .filter(|attached| !attached.detached)
-                .map(|attached| self.lane_of_scan(&attached.scan));
-            if !lanes.all(|lane| lane.is_some_and(|lane| self.is_observe_only(lane))) {
-                return false;
-            } else if pass_lane.is_none() && case.usable_scans().next().is_some() {
-                return true;
-            }
+        // One enforcing lane makes the conclusion binding. Otherwise a driver could evade that conclusion by also
+        // passing an observe-only lane.
+        let mut lanes = case
+            .scans
+            .iter()
+            .filter(|attached| !attached.detached)
+            .map(|attached| self.lane_of_scan(&attached.scan));
+        if !lanes.all(|lane| lane.is_some_and(|lane| self.is_observe_only(lane))) {
+            return false;
+        } else if pass_lane.is_none() && case.usable_scans().next().is_some() {
+            return true;
         }
-        match pass_lane {
+        self.is_pass_observed(case)
+    }
+
+    /// Whether any lane is observe-only, and the container has no hold, due control or rescan.
+    pub(in crate::ledger) fn may_be_advisory(&self, case: &Inspection) -> bool {
+        let targeting = &case.targeting;
+        let binding = targeting.hold.is_some() || targeting.review_due || targeting.examination_due;
+        !self.rollout.observing.is_empty() && !binding && case.second_look.is_none()
+    }
+
+    /// Whether the container's lane is observe-only or, if it is on none, all lanes of its terminal are.
+    pub(in crate::ledger) fn is_pass_observed(&self, case: &Inspection) -> bool {
+        match case.stage.lane().filter(|_| !case.is_before_pass()) {
             Some(lane) => self.is_observe_only(lane),
             // All passes were aborted or, before cluster version 6, the scan came from a scanner without a lane.
             None => {
@@ -89,11 +96,9 @@ impl Ledger {
         }
     }
 
-    /// Returns the observed containers that go under review if `lane` starts enforcing, because no other process would
-    /// decide them afterwards. These are the containers that the lane scanned, or all observed containers at its
-    /// terminal if no other observe-only lane remains there.
-    pub fn inspections_to_review_if_enforcing(&self, lane: LaneId) -> Vec<&Inspection> {
-        let applies = self.is_rule_active(Rule::EnforcementEndsObservation) && self.is_observe_only(lane);
+    /// Implements [`Self::inspections_to_review_if_enforcing`].
+    pub(in crate::ledger) fn inspections_to_review_if_enforcing_ungated(&self, lane: LaneId) -> Vec<&Inspection> {
+        let applies = self.is_observe_only(lane);
         let Some(spec) = self.lane(lane).filter(|_| applies).map(|record| &record.spec) else {
             return Vec::new();
         };
@@ -167,8 +172,7 @@ impl Ledger {
                         .any(|(id, lane)| lane.spec.device(&range.device).is_some() && observed_at_conclusion(id))
                 })
         };
-        self.is_rule_active(Rule::ObservedExitsAreExpected)
-            && !self.is_frozen()
+        !self.is_frozen()
             && (case.passes.0 == 0 || (case.passes.0 == 1 && case.pass_complete && was_pass_observed()))
             && (!case.left_unreleased() || self.is_duplicate_exit(case.no))
             && case.adjudications.is_empty()

@@ -17,7 +17,6 @@ use super::visits::{MISREAD_CHARS_MAX, ScanTarget};
 use crate::base::codec::{canonical, to_bytes};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{Digest, InspectionNo};
-use crate::base::version::Rule;
 use crate::ledger::Ledger;
 use crate::log::event::Event;
 use crate::screening::gate::Blocker;
@@ -120,7 +119,7 @@ impl UnassignedScan {
 impl Ledger {
     /// Queues the notices that an event adds or removes.
     pub(in crate::ledger) fn check_candidates(&mut self, check: Option<CandidateCheck>) {
-        match check.filter(|_| self.is_rule_active(Rule::CandidatesAreStopped)) {
+        match check {
             Some(CandidateCheck::Scanned(no)) => self.track_unassigned(no),
             Some(CandidateCheck::Announced(no)) => {
                 for (key, unassigned) in &self.scans.traffic.unassigned.clone() {

@@ -8,7 +8,6 @@
 use super::{EVIDENCE_MAX, SCANS_MAX};
 use crate::base::id::{InspectionNo, PassNo, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
@@ -70,9 +69,7 @@ impl Ledger {
     /// pending ruling, because a late record must not override the officers.
     pub(super) fn recheck_completion(&mut self, no: InspectionNo) {
         let has_pending_ruling = |case: &Inspection| case.pending_ruling(self.now).is_some() && !case.awaits_rescan();
-        if self.is_rule_active(Rule::EvidenceIsAwaited)
-            && self.cases.get(no).is_some_and(|case| !has_pending_ruling(case))
-        {
+        if self.cases.get(no).is_some_and(|case| !has_pending_ruling(case)) {
             self.scans.traffic.completion_checks.insert(no);
         }
     }

@@ -6,7 +6,6 @@
 
 use super::{Scanner, ScannerState};
 use crate::base::id::{LaneId, Timestamp};
-use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::ledger::Ledger;
 use crate::screening::inspection::{Inspection, Stage};
@@ -63,17 +62,12 @@ impl Ledger {
         sensors
     }
 
-    /// Whether a waiting container should be concluded without required evidence, which sends it to an officer. Such a
-    /// container is not released automatically while that evidence is missing (invariant P7).
-    ///
-    /// Returns true in two situations. In the first, the deadline has passed, and each missing sensor either belongs to
-    /// the lane that scanned the container or is down on all of the terminal's lanes. In the second, an officer has
-    /// referred the container for examination and no open lane can scan it.
-    pub fn is_evidence_overdue(&self, case: &Inspection, now: Timestamp) -> bool {
+    /// Implements [`Self::is_evidence_overdue`].
+    pub(in crate::ledger) fn is_evidence_overdue_ungated(&self, case: &Inspection, now: Timestamp) -> bool {
         // `second_look` is a rescan that the policy granted before the conclusion.
         let is_waiting = matches!(case.stage, Stage::Profiled | Stage::Queued) && case.second_look.is_none();
         let is_referred = case.stage == Stage::Queued && case.is_referred_for_examination();
-        if !is_waiting || (case.scans.is_empty() && !is_referred) || !self.is_rule_active(Rule::EvidenceIsAwaited) {
+        if !is_waiting || (case.scans.is_empty() && !is_referred) {
             return false;
         }
         let Some((_, policy)) = self.policy().filter(|_| !self.awaits_documents(case)) else {
@@ -143,17 +137,11 @@ impl Ledger {
         is_measured && !self.awaits_records(case, now)
     }
 
-    /// Whether records of a container's latest drive-through are still expected at `now`, or still need analysis.
-    ///
-    /// An optional device is awaited for its usual delivery time, unless it is down or the container is suspicious
-    /// already.
-    pub fn awaits_records(&self, case: &Inspection, now: Timestamp) -> bool {
-        if self.has_record_in_inbox(case.no)
-            || (self.is_rule_active(Rule::EvidenceIsAwaited) && case.scan_to_reanalyse().is_some())
-        {
+    /// Implements [`Self::awaits_records`].
+    pub(in crate::ledger) fn awaits_records_ungated(&self, case: &Inspection, now: Timestamp) -> bool {
+        if self.has_record_in_inbox(case.no) || case.scan_to_reanalyse().is_some() {
             return true;
-        } else if !self.is_rule_active(Rule::EvidenceIsAwaited)
-            || case.is_exercise()
+        } else if case.is_exercise()
             || (case.second_look.is_some() && case.is_before_pass() && !self.is_satisfied_by_scans(case))
         {
             return false;

@@ -25,7 +25,9 @@ impl Ledger {
         match &event {
             Event::ScannerDefined { spec } => {
                 self.scans.upsert_scanner(spec.clone(), position.at);
-                self.schedule_lane_check(None);
+                if self.is_rule_active(Rule::ScannersBelongToLanes) {
+                    self.schedule_lane_check(None);
+                }
             }
             Event::ScannerInstalled {
                 spec,
@@ -41,7 +43,9 @@ impl Ledger {
                 let lane = self.scanner(scanner).and_then(Scanner::lane);
                 self.scans.remove_scanner(scanner);
                 self.alarms.remove(&AlarmKey::Scanner(scanner.clone()));
-                self.schedule_lane_check(lane);
+                if self.is_rule_active(Rule::ScannersBelongToLanes) {
+                    self.schedule_lane_check(lane);
+                }
                 if lane.is_some() {
                     self.prune_charts();
                 }
@@ -146,16 +150,20 @@ impl Ledger {
                 if let Some(inbox_part) = inbox_part {
                     self.finish_part(inbox_part, scan);
                 }
-                self.recheck_completion(no);
+                if self.is_rule_active(Rule::EvidenceIsAwaited) {
+                    self.recheck_completion(no);
+                }
                 self.apply_to_inspection(position, no, actor, event);
-                self.record_at_barrier(live_lane, no);
+                if self.is_rule_active(Rule::BarriersFollowClearance) {
+                    self.record_at_barrier(live_lane, no);
+                }
                 if let Some((scanner, id)) = new_scan {
                     self.alert_if_misconfigured(position, scanner, no, id);
                 }
                 if needs_radiation_alarm {
                     self.raise_radiation_alarm(position, no);
                 }
-                if let Some((equipment, scan)) = sighting {
+                if let Some((equipment, scan)) = sighting.filter(|_| self.is_rule_active(Rule::AlarmsAreJoined)) {
                     self.track_scan(position, (no, &equipment), &scan);
                 }
             }

@@ -20,7 +20,6 @@ use super::{Scanner, ScannerState, has_room_for_scan};
 use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, InspectionNo, LaneId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
@@ -98,9 +97,8 @@ impl Ledger {
     }
 
     /// Whether a record has no image, and nothing else that an officer must review while its container is unknown.
-    pub(in crate::ledger) fn is_unremarkable(&self, scan: &Scan, analysis: &Analysis) -> bool {
-        self.is_rule_active(Rule::AlarmsAreJoined)
-            && !analysis.evidence.is_empty()
+    pub(in crate::ledger) fn is_unremarkable_ungated(&self, scan: &Scan, analysis: &Analysis) -> bool {
+        !analysis.evidence.is_empty()
             && analysis.evidence.iter().all(is_unremarkable_evidence)
             && !scan.has_file(FileKind::Image)
             && scan.unreadable_finding().is_none()

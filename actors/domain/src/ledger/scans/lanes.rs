@@ -14,7 +14,6 @@ use super::{Registry, Scanner};
 use crate::base::codec::{Canonical, CodecError, Reader, canonical};
 use crate::base::id::{DeviceId, LaneId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::placement::ActorKey;
 use crate::ledger::validation::refuse;
@@ -162,11 +161,6 @@ impl Ledger {
         scan.origin.lane().or_else(current)
     }
 
-    /// Whether a lane has no devices that attach over gRPC. Always false before cluster version 6.
-    pub(in crate::ledger) fn has_only_scanners(&self, lane: &Lane) -> bool {
-        self.is_rule_active(Rule::ScannersBelongToLanes) && lane.spec.devices.is_empty()
-    }
-
     /// Sets the lane of a submitted scan. A revised or reassigned scan keeps its lane, even if its scanner has moved
     /// since.
     pub(super) fn with_lane(&self, mut scan: Arc<Scan>) -> Arc<Scan> {
@@ -303,9 +297,7 @@ impl Ledger {
 
     /// Schedules [`Self::next_lane_event`]. `vacated` is the lane that a scanner may have left.
     pub(in crate::ledger) fn schedule_lane_check(&mut self, vacated: Option<LaneId>) {
-        if self.is_rule_active(Rule::ScannersBelongToLanes) {
-            self.scans.lane_check = Some(LaneCheck { vacated });
-        }
+        self.scans.lane_check = Some(LaneCheck { vacated });
     }
 
     /// Returns the next event needed to give every scanner a lane at its terminal and to remove automatic lanes without

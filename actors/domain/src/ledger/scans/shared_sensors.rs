@@ -1,7 +1,6 @@
 //! Containers whose required sensors are spread over several lanes, from cluster version 6.
 
 use super::{EVIDENCE_MAX, SCANS_MAX};
-use crate::base::version::Rule;
 use crate::ledger::Ledger;
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Policy;
@@ -21,7 +20,7 @@ impl Ledger {
         // Earlier scans do not count towards a rescan (`second_look`).
         if case.second_look.is_none() {
             // Scans from before cluster version 6 have no lane, and cannot be combined with a pass.
-            for scan in case.usable_scans().filter(|item| item.scan.origin.lane().is_some()) {
+            for scan in case.usable_scans().filter(|item| !item.scan.is_legacy_scanner_record()) {
                 let measured = case.scan_evidence(scan);
                 required.retain(|sensor| measured.iter().all(|item| item.modality != *sensor));
             }
@@ -29,11 +28,9 @@ impl Ledger {
         required
     }
 
-    /// Whether a lane should scan a waiting container that was not called up to it. This applies if no single lane has
-    /// all required sensors, so that the container has to pass several lanes. The pass is recorded as a scan, and the
-    /// container continues to wait.
-    pub fn accepts_partial_pass(&self, lane: &Lane, case: &Inspection) -> bool {
-        let Some((_, policy)) = self.policy().filter(|_| self.is_rule_active(Rule::AllPassesCount)) else {
+    /// Implements [`Self::accepts_partial_pass`].
+    pub(in crate::ledger) fn accepts_partial_pass_ungated(&self, lane: &Lane, case: &Inspection) -> bool {
+        let Some((_, policy)) = self.policy() else {
             return false;
         };
         let is_waiting =

@@ -13,7 +13,6 @@ use super::joining::JoinCheck;
 use super::nearby_alarms::{Alarm, AlarmMatch};
 use crate::base::codec::canonical;
 use crate::base::id::{DeviceId, Digest, EntryNo, InspectionNo, LaneId, Timestamp};
-use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::transitions::LogPosition;
@@ -137,11 +136,7 @@ impl Ledger {
         (no, equipment): (InspectionNo, &EquipmentId),
         scan: &Scan,
     ) {
-        let Some(lane) = scan
-            .origin
-            .lane()
-            .filter(|_| self.is_rule_active(Rule::AlarmsAreJoined))
-        else {
+        let Some(lane) = scan.origin.lane() else {
             return;
         };
         let at = self.timing_of(scan).lane_time(scan.captured_at);
@@ -161,10 +156,7 @@ impl Ledger {
 
     /// Adds a newly started live pass to its lane's traffic.
     pub(in crate::ledger) fn track_live_pass(&mut self, position: LogPosition, lane: LaneId, no: InspectionNo) {
-        let case = self
-            .cases
-            .get(no)
-            .filter(|case| self.is_rule_active(Rule::AlarmsAreJoined) && !case.is_exercise());
+        let case = self.cases.get(no).filter(|case| !case.is_exercise());
         if let Some(equipment) = case.map(|case| case.equipment.clone()) {
             self.add_sighting(position, (lane, position.at), (no, &equipment), None);
         }

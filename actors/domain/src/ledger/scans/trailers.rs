@@ -1,6 +1,5 @@
 //! Handles weighbridge tickets that name only one of a trailer's two containers. Applies from cluster version 6.
 
-use crate::base::version::Rule;
 use crate::ledger::Ledger;
 use crate::screening::inspection::Inspection;
 use crate::screening::scans::RecordedScan;
@@ -42,8 +41,7 @@ impl Ledger {
         scan: &Scan,
         analysis: &Analysis,
     ) -> bool {
-        self.is_rule_active(Rule::EvidenceIsAwaited)
-            && case.may_be_trailer_excess(existing)
+        case.may_be_trailer_excess(existing)
             && case.adjudications.is_empty()
             && *existing.scan == *scan
             && existing.manifest == Some(analysis.manifest)

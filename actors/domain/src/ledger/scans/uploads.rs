@@ -6,7 +6,6 @@ use std::sync::Arc;
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::ledger::Ledger;
 use crate::screening::image_review::ImageSource;
 use crate::screening::inspection::Inspection;
@@ -51,8 +50,7 @@ impl Ledger {
     /// Whether a scan is an upload that still needs a decision, because no officer has released the container since
     /// this revision was recorded.
     pub(super) fn is_undecided_upload(&self, case: &Inspection, scan: &Scan) -> bool {
-        self.is_rule_active(Rule::UploadsNeedSecondPerson)
-            && scan.uploader().is_some()
+        scan.uploader().is_some()
             && case
                 .scan(scan.id)
                 .is_none_or(|known| known.suspicion > Tier::Release || known.scan.revision != scan.revision)

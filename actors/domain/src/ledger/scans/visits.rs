@@ -6,7 +6,6 @@ use std::sync::Arc;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{Digest, InspectionNo, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::freight::amendment::Amendment;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::{Announcement, Manifest};
@@ -26,7 +25,7 @@ use crate::sensing::scan::{is_container_number, placeholder_number};
 /// that reports departures.
 const DEPARTURE_GRACE_MS: u64 = 3600 * 1000;
 /// How long an unannounced visit waits for documents: 7 days.
-pub(super) const DOCUMENT_TIMEOUT_MS: u64 = 7 * 24 * 3600 * 1000;
+pub(in crate::ledger) const DOCUMENT_TIMEOUT_MS: u64 = 7 * 24 * 3600 * 1000;
 /// The minimum lifetime of a visit without a valid container number, during which its record can still be matched to a
 /// container by its lane, revised by its scanner, or assigned by an officer. Applies only if the record needs no
 /// review.
@@ -262,9 +261,11 @@ impl Ledger {
 
     /// Whether a scan-only visit has timed out waiting for documents.
     pub fn has_lapsed(&self, case: &Inspection, now: Timestamp) -> bool {
+        if let Some(has_lapsed) = self.legacy_has_lapsed(case, now) {
+            return has_lapsed;
+        }
         let is_older_than = |limit_ms| now.millis_since(case.announced_at) > limit_ms;
-        let is_clean_record =
-            || self.is_rule_active(Rule::AlarmsAreJoined) && !case.scans.is_empty() && case.is_unidentified();
+        let is_clean_record = || !case.scans.is_empty() && case.is_unidentified();
         (is_older_than(DOCUMENT_TIMEOUT_MS) || (is_older_than(UNIDENTIFIED_TIMEOUT_MS) && is_clean_record()))
             && self.may_lapse(case)
             && !self.has_record_in_inbox(case.no)

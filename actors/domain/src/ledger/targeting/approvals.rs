@@ -4,7 +4,6 @@
 use super::{HOLDS_MAX, refuse};
 use crate::base::id::{Digest, InspectionNo, Principal};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
@@ -68,10 +67,8 @@ impl Ledger {
     }
 
     /// Returns the response to a hold. It names the affected inspection, so that a retry reports the same inspection.
-    pub(in crate::ledger) fn hold_response(&self, equipment: &EquipmentId) -> Answer {
-        let case = self
-            .open_inspection(equipment)
-            .filter(|_| self.is_rule_active(Rule::VisitsAreTracked));
+    pub(in crate::ledger) fn hold_response_ungated(&self, equipment: &EquipmentId) -> Answer {
+        let case = self.open_inspection(equipment);
         case.map_or(Answer::Done, |case| Answer::OnHold { inspection: case.no })
     }
 

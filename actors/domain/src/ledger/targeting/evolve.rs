@@ -5,7 +5,6 @@ use std::sync::Arc;
 use super::select::empty_selection;
 use super::{CarriedSelection, SELECTION_CARRY_OVER_MS};
 use crate::base::id::{Digest, InspectionNo, ListName, RuleNo, Timestamp};
-use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
@@ -13,6 +12,7 @@ use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::LogPosition;
 use crate::screening::gate::Blocker;
 use crate::screening::image_review::ImageVerdict;
+use crate::screening::inspection::Inspection;
 use crate::screening::policy::Tier;
 use crate::screening::selection::{DailyCounts, Ground, Hold, Selection};
 use crate::screening::targeting::{Action, ApprovalRequest, DrawKey, RuleRecord, WatchList};
@@ -205,24 +205,16 @@ impl Ledger {
         // Withdrawal must not clear anything: waived controls (`suspended`) and open disputes carry over too.
         let controls = &mut Arc::make_mut(&mut selection).controls;
         controls.add(&case.targeting.suspended);
-        // `uses_v5_visit_rules()` is a version gate: it is true from cluster version 5.
-        controls.review |= match self.uses_v5_visit_rules() {
-            // A missing manifest or house bill needs no review, because the next announcement requires a manifest
-            // anyway.
-            true => case
-                .persistent_blockers()
-                .any(|item| !matches!(item, Blocker::Manifest | Blocker::HouseBills)),
-            false => self.needs_review(case),
-        };
         controls.examine |= case.suspicion() == Tier::Exam && case.targeting.examination_has_finds().is_none();
         controls.examine |= case.needs_follow_up(ImageVerdict::Suspicious);
         controls.scan |= case.needs_follow_up(ImageVerdict::Unreadable);
-        if self.is_rule_active(Rule::ReleasesAreGated) {
-            let is_dismissed =
-                |ground: &Ground| matches!(ground, Ground::List(hit) if case.targeting.dismissed.contains(&hit.record));
-            Arc::make_mut(&mut selection)
-                .grounds
-                .retain(|ground| !is_dismissed(ground));
+        if self.legacy_carry_over(case, &mut selection).is_none() {
+            // A missing manifest or house bill needs no review, because the next announcement requires a manifest
+            // anyway.
+            Arc::make_mut(&mut selection).controls.review |= case
+                .persistent_blockers()
+                .any(|item| !matches!(item, Blocker::Manifest | Blocker::HouseBills));
+            drop_dismissed_hits(case, &mut selection);
         }
         let targeting = &mut self.targeting;
         let carried = CarriedSelection {
@@ -276,4 +268,10 @@ impl Ledger {
             }
         }
     }
+}
+
+pub(in crate::ledger) fn drop_dismissed_hits(case: &Inspection, selection: &mut Arc<Selection>) {
+    let is_dismissed =
+        |ground: &Ground| matches!(ground, Ground::List(hit) if case.targeting.dismissed.contains(&hit.record));
+    Arc::make_mut(selection).grounds.retain(|ground| !is_dismissed(ground));
 }

@@ -3,15 +3,13 @@
 //! (invariant P15).
 //!
 //! The *draw* is a visit's verifiable random number, used for random sampling. A `Channel` is a level of control, from
-//! release up to examination. `Rule::…` values are cluster version gates, unrelated to targeting rules.
+//! release up to examination.
 
 use std::sync::Arc;
 
 use super::{CarriedSelection, refuse};
-use crate::base::finding::FindingCode;
 use crate::base::id::{CommandNo, Digest, InspectionNo};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
@@ -64,14 +62,12 @@ impl Draft {
 }
 
 impl Ledger {
-    /// Whether any source of selections is configured: a selective policy, a rule, a watch list, or a partner agency
-    /// whose lists this port queries.
-    pub fn is_selective(&self) -> bool {
-        self.is_rule_active(Rule::ContainersAreSelected)
-            && (self.policy().is_some_and(|(_, policy)| policy.selection.is_some())
-                || !self.targeting.watch_lists.is_empty()
-                || self.has_partners()
-                || self.targeting.rules.values().any(|rule| !rule.has_ended(self.now)))
+    /// Implements [`Self::is_selective`].
+    pub(in crate::ledger) fn is_selective_ungated(&self) -> bool {
+        self.policy().is_some_and(|(_, policy)| policy.selection.is_some())
+            || !self.targeting.watch_lists.is_empty()
+            || self.has_partners()
+            || self.targeting.rules.values().any(|rule| !rule.has_ended(self.now))
     }
 
     /// Whether a container gets a selection once its manifest has been scored.
@@ -190,10 +186,9 @@ impl Ledger {
         } else if case.stage == Stage::Seized {
             return wrong_stage("is seized; record its examination without a referral");
         } else if channel == Channel::Scan && case.conclusion.is_some() {
-            if self.is_rule_active(Rule::EvidenceIsAwaited) {
-                return self.order_rescan(case, reason);
-            }
-            return wrong_stage("has been through a lane already; refer it for an examination");
+            return self
+                .legacy_rescan_order(no)
+                .unwrap_or_else(|| self.order_rescan(case, reason));
         }
         let (digest, policy) = self.require_policy()?;
         let mut draft = self.start_draft(case, digest, policy);
@@ -280,7 +275,7 @@ impl Ledger {
         }
         // Inherit watch list hits. Otherwise re-announcing under another name would reduce a hit to a check that one
         // officer can close.
-        for hit in selection.hits().filter(|_| self.is_rule_active(Rule::ReleasesAreGated)) {
+        for hit in self.inherited_hits(selection) {
             draft.add(
                 Ground::List(hit.clone()),
                 &Controls::for_channel(Channel::DocumentCheck),
@@ -347,10 +342,9 @@ impl Ledger {
         let scanners = || self.scanners().filter(|item| item.spec.terminal == case.terminal);
         extra_sensors.is_empty()
             || lanes.any(|lane| self.lane_has_sensors(lane, &all_sensors))
-            || all_sensors.iter().all(|sensor| {
-                scanners().any(|item| item.provides(sensor))
-                    || (self.is_rule_active(Rule::AllPassesCount) && self.has_lane_with_sensors(case, &[*sensor]))
-            })
+            || all_sensors
+                .iter()
+                .all(|sensor| scanners().any(|item| item.provides(sensor)) || self.can_add_pass_with(case, *sensor))
     }
 
     /// Whether a document finding forbids a release, or the manifest alone reaches an examination threshold.
@@ -536,14 +530,9 @@ impl Ledger {
         }
     }
 
-    /// Whether the release gate prevents a release on documents. Cluster version 3 checks only for contradictory
-    /// declarations.
-    pub(super) fn needs_review(&self, case: &Inspection) -> bool {
-        let mut codes = case.findings.iter().map(|finding| finding.code);
-        match self.is_rule_active(Rule::ReleasesAreGated) {
-            true => case.needs_officer(),
-            false => codes.any(|code| matches!(code, FindingCode::GoodsDiffer | FindingCode::GoodsLate)),
-        }
+    /// Whether the release gate prevents a release on documents.
+    pub(in crate::ledger) fn needs_review(&self, case: &Inspection) -> bool {
+        self.legacy_needs_review(case).unwrap_or_else(|| case.needs_officer())
     }
 }
 

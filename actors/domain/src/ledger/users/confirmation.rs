@@ -7,7 +7,6 @@
 
 use crate::auth::access::{Name, NameKind, Role};
 use crate::base::id::Principal;
-use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::ledger::Ledger;
 use crate::ledger::validation::refuse;
@@ -124,9 +123,6 @@ impl Ledger {
     /// Updates sponsors before an identity provider account is bound or unbound. If local accounts are not in use, a
     /// first binding needs no confirmation.
     pub(in crate::ledger) fn before_binding_change(&mut self, actor: &Actor, name: &Name, is_binding: bool) {
-        if !self.is_rule_active(Rule::AccountsAreLocal) {
-            return;
-        }
         self.detect_non_local_officers();
         if !is_binding {
             self.remember_sponsors(name);
@@ -146,7 +142,7 @@ impl Ledger {
                 && OFFICER_ROLES.contains(&grant.role)
                 && !self.users.by_name.contains_key(&grant.name)
         });
-        if has_non_local_officers && self.is_rule_active(Rule::AccountsAreLocal) {
+        if has_non_local_officers {
             self.users.had_non_local_officers = true;
         }
     }

@@ -13,7 +13,6 @@ use crate::auth::access::{Name, Role};
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, EntryNo, InspectionNo, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::routing::{Bill, BillNo, Routing};
 use crate::ledger::validation::{check_reason, refuse};
@@ -130,17 +129,12 @@ impl Ledger {
 
     /// Returns the holds on a bill. From cluster version 5, numbers match even if one of them omits the carrier code.
     pub fn holds_on_bill<'a>(&'a self, bill: &BillNo) -> impl Iterator<Item = &'a StopKey> + use<'a> {
-        // `uses_v5_visit_rules()` is a version gate: it is true from cluster version 5.
-        let mut numbers = self.bill_number_variants(bill);
-        numbers.extend(
-            self.agency_holds
-                .bills_by_unprefixed_number
-                .get(bill)
-                .filter(|_| self.uses_v5_visit_rules())
-                .into_iter()
-                .flatten()
-                .cloned(),
-        );
+        let numbers = self.legacy_bill_numbers(bill).unwrap_or_else(|| {
+            let prefixed = self.agency_holds.bills_by_unprefixed_number.get(bill);
+            bill.spellings()
+                .chain(prefixed.into_iter().flatten().cloned())
+                .collect()
+        });
         let keys = numbers.into_iter().flat_map(|number| {
             Agency::ALL.map(|agency| StopKey {
                 target: StopTarget::Bill(number.clone()),
@@ -151,9 +145,8 @@ impl Ledger {
     }
 
     fn bill_number_variants(&self, bill: &BillNo) -> Vec<BillNo> {
-        bill.spellings()
-            .take(if self.uses_v5_visit_rules() { 2 } else { 1 })
-            .collect()
+        self.legacy_bill_numbers(bill)
+            .unwrap_or_else(|| bill.spellings().collect())
     }
 
     /// Adds a bill that is under a hold to a container's routing. The bill's number appeared in a personal data field
@@ -285,7 +278,7 @@ impl Ledger {
     pub(in crate::ledger) fn register_find(&mut self, position: LogPosition, case: &Inspection, is_new: bool) {
         let mut bills = case.routing().bills;
         bills.retain(|bill| is_new || !self.agency_holds.finds.contains_key(&bill.number));
-        if self.is_rule_active(Rule::VisitsAreTracked) && !case.is_exercise() {
+        if !case.is_exercise() {
             self.register_find_on_bills(position, case.no, bills);
         }
     }
@@ -300,30 +293,42 @@ impl Ledger {
             at: position.at,
         };
         let numbers = BTreeSet::from_iter(bills.iter().flat_map(|bill| self.bill_number_variants(&bill.number)));
-        let is_v5_active = self.uses_v5_visit_rules();
-        if is_v5_active {
-            self.reinstate_cause(&Cause::Find(inspection));
-            let AgencyHolds {
-                finds, earlier_finds, ..
-            } = &mut self.agency_holds;
-            let displaced = numbers
-                .iter()
-                .filter_map(|bill| Some((bill.clone(), *finds.get(bill)?)));
-            let all = std::mem::take(earlier_finds).into_iter().chain(displaced);
-            *earlier_finds = all
-                .filter(|(_, old)| position.at.millis_since(old.at) <= SELECTION_CARRY_OVER_MS)
-                .collect();
-        }
+        self.keep_earlier_finds(position, inspection, &numbers);
         let current = std::mem::take(&mut self.agency_holds.finds).into_iter();
         let current = current.filter(|(_, old)| position.at.millis_since(old.at) <= SELECTION_CARRY_OVER_MS);
         self.agency_holds.finds = current.chain(numbers.iter().map(|bill| (bill.clone(), find))).collect();
-        self.recheck_agency_holds_where(|other| {
-            let mut other_bills = other.routing().bills.into_iter();
-            other_bills.any(|other_bill| {
-                numbers.contains(&other_bill.number)
-                    || (is_v5_active && other_bill.number.spellings().any(|bill| numbers.contains(&bill)))
-            })
-        });
+        let has_find = |bill: &Bill| {
+            self.bill_number_variants(&bill.number)
+                .iter()
+                .any(|number| numbers.contains(number))
+        };
+        let cases = self.cases.iter_from(InspectionNo(0));
+        let affected = Vec::from_iter(
+            cases
+                .filter(|case| case.routing().bills.iter().any(has_find))
+                .map(|case| case.no),
+        );
+        self.agency_holds.pending_checks.extend(affected);
+    }
+
+    /// Makes an inspection's new find withdrawable, by keeping the finds that it supersedes on the bills `numbers`.
+    pub(in crate::ledger) fn keep_earlier_finds_ungated(
+        &mut self,
+        position: LogPosition,
+        inspection: InspectionNo,
+        numbers: &BTreeSet<BillNo>,
+    ) {
+        self.reinstate_cause(&Cause::Find(inspection));
+        let AgencyHolds {
+            finds, earlier_finds, ..
+        } = &mut self.agency_holds;
+        let displaced = numbers
+            .iter()
+            .filter_map(|bill| Some((bill.clone(), *finds.get(bill)?)));
+        let all = std::mem::take(earlier_finds).into_iter().chain(displaced);
+        *earlier_finds = all
+            .filter(|(_, old)| position.at.millis_since(old.at) <= SELECTION_CARRY_OVER_MS)
+            .collect();
     }
 
     /// Ends the customs and agency holds on a container that has left with a clearance. Holds on its bills remain.
@@ -336,9 +341,8 @@ impl Ledger {
         }
     }
 
-    /// Returns the next follow-up event of the current command: first for agency holds, then for the other subsystems.
-    /// The caller must apply each event before requesting the next.
-    pub(in crate::ledger) fn next_follow_up_event(&mut self) -> Option<Event> {
+    /// Returns the next event that brings an inspection in line with the registry.
+    pub(in crate::ledger) fn next_agency_hold_event(&mut self) -> Option<Event> {
         while let Some(no) = self.agency_holds.pending_checks.get_min().copied() {
             let case = self.cases.get(no).filter(|case| !case.is_exercise());
             if let event @ Some(_) = case.and_then(|case| self.agency_hold_event_for(case)) {
@@ -346,25 +350,12 @@ impl Ledger {
             }
             self.agency_holds.pending_checks.remove(&no);
         }
-        self.next_review_event()
-            .or_else(|| self.next_permit_cancellation())
-            .or_else(|| self.next_freeze_event())
-            .or_else(|| self.next_early_exit_closure())
-            .or_else(|| self.next_settled_exit_event())
-            .or_else(|| self.next_lane_event())
-            .or_else(|| self.next_nearby_alarm_event())
-            .or_else(|| self.next_correction_event())
-            .or_else(|| self.next_join_event())
-            .or_else(|| self.next_candidate_event())
-            .or_else(|| self.next_completion_event())
+        None
     }
 
     fn agency_hold_event_for(&self, case: &Inspection) -> Option<Event> {
         let (inspection, equipment, registry) = (case.no, case.equipment.clone(), &self.agency_holds);
-        let bills = match self.uses_v5_visit_rules() {
-            true => case.possible_bills(),
-            false => case.routing().bills.into_iter().map(|bill| bill.number).collect(),
-        };
+        let bills = self.legacy_bills(case).unwrap_or_else(|| case.possible_bills());
         let bill_holds = bills.iter().flat_map(|bill| self.holds_on_bill(bill)).cloned();
         let container_holds = registry.by_container.get(&equipment).into_iter().flatten().cloned();
         let mut applicable = container_holds
@@ -425,7 +416,10 @@ impl Ledger {
     /// Whether the last ruling (or, without a ruling, the evidence) supports a release, and no doubt or pending ruling
     /// has arisen since. Release gate blockers are not considered.
     pub(in crate::ledger) fn has_valid_release_approval(&self, case: &Inspection) -> bool {
-        let is_outdated = self.is_rule_active(Rule::ImagesAreReviewed) && case.has_adverse_conclusion_since_ruling();
+        if let Some(is_valid) = self.legacy_has_valid_release_approval(case) {
+            return is_valid;
+        }
+        let is_outdated = case.has_adverse_conclusion_since_ruling();
         case.is_approved_for_release() && !is_outdated && case.pending_ruling(self.now).is_none()
     }
 
@@ -443,12 +437,13 @@ impl Ledger {
                             .pending_checks
                             .extend(self.cases.get_by_equipment(equipment).map(|case| case.no));
                     }
-                    StopTarget::Bill(number) if self.uses_v5_visit_rules() => {
-                        self.recheck_agency_holds_where(|case| {
-                            case.possible_bills().iter().any(|bill| bill.is_compatible_with(number))
-                        });
+                    StopTarget::Bill(number) => {
+                        if self.legacy_recheck_bill(number).is_none() {
+                            self.recheck_agency_holds_where(|case| {
+                                case.possible_bills().iter().any(|bill| bill.is_compatible_with(number))
+                            });
+                        }
                     }
-                    StopTarget::Bill(number) => self.recheck_agency_holds_where(|case| case.routing().has_bill(number)),
                 }
                 let stop = Arc::new(Stop {
                     key: key.clone(),

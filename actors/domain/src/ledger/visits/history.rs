@@ -232,8 +232,9 @@ impl Ledger {
         let mut documents = to_bytes(&Documents {
             routing: case.routing(),
             declarations: kept.map(|(_, declaration)| declaration.clone()).collect(),
-            // `uses_v5_visit_rules()` is a version gate: it is true from cluster version 5.
-            terminal_and_reports: match self.uses_v5_visit_rules() && end_reason != EndReason::Retracted {
+            terminal_and_reports: match self.is_rule_active(Rule::ReportsAreReconciled)
+                && end_reason != EndReason::Retracted
+            {
                 true => (Some(case.terminal.clone()), case.reports.clone()),
                 false => Default::default(),
             },

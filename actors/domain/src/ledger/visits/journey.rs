@@ -3,7 +3,6 @@
 //! A *visit* is one stay of a container in the port. A *call* is one stay of a vessel.
 
 use crate::base::finding::{Finding, FindingCode, is_exercise};
-use crate::base::version::Rule;
 use crate::freight::declarations::declares_goods;
 use crate::freight::document::{DocumentKind, MessageReference};
 use crate::freight::manifest::Announcement;
@@ -19,7 +18,7 @@ use crate::screening::inspection::Inspection;
 const PRESUMED_STAY_MS: u64 = 7 * 24 * 3600 * 1000;
 /// Once a released container has been idle for 14 days, a new document that may belong to a different visit sends the
 /// release back for review.
-const RELEASE_TRUSTED_MS: u64 = 2 * PRESUMED_STAY_MS;
+pub(in crate::ledger) const RELEASE_TRUSTED_MS: u64 = 2 * PRESUMED_STAY_MS;
 /// Until 1 day after the vessel was due, a change of vessel counts as a rollover (the same cargo, rebooked on another
 /// vessel) rather than a new visit.
 const ROLLOVER_WINDOW_MS: u64 = 24 * 3600 * 1000;
@@ -38,7 +37,7 @@ pub(in crate::ledger) enum VisitMatch {
 impl Ledger {
     /// Classifies an announcement relative to the open visit. Returns `Later` only if that visit could have ended, so
     /// that no document can exempt a container from its controls.
-    pub(in crate::ledger) fn match_announcement_to_visit(
+    pub(in crate::ledger) fn match_announcement_to_visit_ungated(
         &self,
         open: &Inspection,
         announcement: &Announcement,
@@ -47,7 +46,7 @@ impl Ledger {
         let involves_exercise = open.is_exercise() || is_exercise(&announcement.findings);
         if !involves_exercise && self.follows_early_exit(open, announcement) && self.may_be_superseded(open) {
             VisitMatch::Later
-        } else if !self.is_rule_active(Rule::VisitsAreTracked) || involves_exercise || new_routing.is_empty() {
+        } else if involves_exercise || new_routing.is_empty() {
             VisitMatch::Same
         } else if self.may_be_superseded(open) && self.is_return_visit(open, announcement, &new_routing) {
             VisitMatch::Later
@@ -103,14 +102,13 @@ impl Ledger {
         has_document: bool,
     ) -> Option<Event> {
         // Declarations and yard lists routinely follow an arrival, but an announcement without a document does not, so
-        // it casts doubt on the release sooner. `uses_v5_visit_rules()` is a version gate: it is true from cluster
-        // version 5.
-        let is_repeat = self.uses_v5_visit_rules() && !has_document && open.visit.arrival.is_some();
-        let trusted_ms = if is_repeat {
+        // it casts doubt on the release sooner.
+        let is_repeat = !has_document && open.visit.arrival.is_some();
+        let trusted_ms = self.legacy_release_trusted_ms().unwrap_or(if is_repeat {
             ROLLOVER_WINDOW_MS
         } else {
             RELEASE_TRUSTED_MS
-        };
+        });
         if new.inbound.is_some() || !self.is_revocable(open) || self.idle_ms(open) <= trusted_ms {
             return None;
         }
@@ -182,8 +180,7 @@ impl Ledger {
                 let first_vessel_due_at = known.inbound.as_ref().and_then(|first| first.arrives_at);
                 // If no arrival time is known for the first vessel, nothing shows that it is still to come. The
                 // container's ready time is then used instead.
-                let first_vessel_due_at = first_vessel_due_at
-                    .or((self.uses_v5_visit_rules() && declares_goods(manifest)).then_some(open.ready_at));
+                let first_vessel_due_at = first_vessel_due_at.or(self.presumed_call_time(open, manifest));
                 let first_vessel_has_called = first_vessel_due_at
                     .is_some_and(|at| self.now.millis_since(at.max(open.announced_at)) > ROLLOVER_WINDOW_MS);
                 (open.was_physically_present() || was_due_long_ago || first_vessel_has_called)

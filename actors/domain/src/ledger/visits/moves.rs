@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use crate::base::id::{InspectionNo, Principal, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::freight::amendment::Amendment;
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
@@ -83,11 +82,8 @@ impl Ledger {
 
     /// Whether an arrival is the container's first discharge. If the vessel called at a different terminal than
     /// announced, such a discharge transfers the visit to that terminal without a permit.
-    pub(in crate::ledger) fn is_first_discharge(&self, case: &Inspection, mode: Option<ArrivalMode>) -> bool {
-        self.is_rule_active(Rule::DischargesMoveVisits)
-            && mode == Some(ArrivalMode::Discharge)
-            && !case.was_physically_present()
-            && !is_export(case)
+    pub(in crate::ledger) fn is_first_discharge_ungated(&self, case: &Inspection, mode: Option<ArrivalMode>) -> bool {
+        mode == Some(ArrivalMode::Discharge) && !case.was_physically_present() && !is_export(case)
     }
 
     pub(super) fn track_export_gate_in(&mut self, no: InspectionNo) {
@@ -105,22 +101,25 @@ impl Ledger {
     /// Whether the container is an export whose gate-in has yet to be reported. The result does not depend on the
     /// current time.
     pub(in crate::ledger) fn expects_gate_in(&self, case: &Inspection) -> bool {
+        if let Some(is_expected) = self.legacy_expects_gate_in(case) {
+            return is_expected;
+        }
         let last_gate_in_at = self.history.last_export_gate_ins.get(&case.terminal);
         let has_cargo_manifest = || {
             case.individual_declarations()
                 .iter()
                 .any(|declaration| DocumentKind::of(declaration) == DocumentKind::CargoManifest)
         };
-        // `uses_v5_visit_rules()` is a version gate: it is true from cluster version 5.
         let is_required_by_policy = || {
-            self.uses_v5_visit_rules()
-                && self.response_to_difference(Difference::MissingGateIn) == Response::Stop
+            self.response_to_difference(Difference::MissingGateIn) == Response::Stop
                 && (last_gate_in_at.is_some() || has_cargo_manifest())
         };
-        (last_gate_in_at.is_some_and(|at| case.announced_at <= at.plus_millis(GATE_IN_REPORTING_TTL_MS))
-            || is_required_by_policy())
-            && !case.was_handled()
-            && is_export(case)
+        (self.terminal_reports_gate_ins(case) || is_required_by_policy()) && !case.was_handled() && is_export(case)
+    }
+
+    pub(in crate::ledger) fn terminal_reports_gate_ins(&self, case: &Inspection) -> bool {
+        let last_gate_in_at = self.history.last_export_gate_ins.get(&case.terminal);
+        last_gate_in_at.is_some_and(|at| case.announced_at <= at.plus_millis(GATE_IN_REPORTING_TTL_MS))
     }
 
     pub(in crate::ledger) fn is_permitted_destination(&self, case: &Inspection, terminal: &TerminalId) -> bool {
@@ -132,10 +131,11 @@ impl Ledger {
     /// Returns a `Moved` event with the new information in `report`, if there is any.
     pub(super) fn moved_event(&self, case: &Inspection, report: &RoutingReport) -> Option<Event> {
         let other_terminal = report.terminal.as_ref().filter(|terminal| **terminal != case.terminal);
-        // From cluster version 5, a first arrival at a terminal other than the announced one needs no permit, because
+        // A first arrival at a terminal other than the announced one needs no permit, because
         // only a caller with a role at both terminals can report it.
         let may_arrive_at = |to| {
-            self.is_permitted_destination(case, to) || (self.uses_v5_visit_rules() && !case.was_physically_present())
+            self.legacy_may_arrive_at(case, to)
+                .unwrap_or_else(|| self.is_permitted_destination(case, to) || !case.was_physically_present())
         };
         let transferred = report.routing.arrived.is_some() && other_terminal.is_some_and(may_arrive_at);
         let in_transit = transferred || case.visit.is_in_transit();
@@ -163,9 +163,7 @@ impl Ledger {
             ..Amendment::default()
         };
         let routing = routing_update(case, report).filter(|_| !in_transit || arrived.is_none());
-        let planned_mass_g = report
-            .planned_mass_g
-            .filter(|mass| !self.uses_v5_visit_rules() && Some(*mass) != case.planned_mass_g());
+        let planned_mass_g = self.legacy_planned_mass_g(case, report.planned_mass_g);
         let has_changes =
             planned_mass_g.is_some() || routing.is_some() || arrived.is_some() || amendment != Amendment::default();
         has_changes.then(|| Event::Moved {
@@ -294,7 +292,7 @@ impl Ledger {
     }
 }
 
-fn is_export(case: &Inspection) -> bool {
+pub(in crate::ledger) fn is_export(case: &Inspection) -> bool {
     let routing = case.routing();
     routing.direction == Some(Direction::Export) && routing.inbound.is_none() && !case.is_exercise()
 }

@@ -1,0 +1,207 @@
+//! Turns off the features that the active cluster version does not have yet.
+//!
+//! These features replaced no earlier rule, so they have nothing in `legacy`. A method named `…_ungated` holds the
+//! rule itself, next to its subject, and is called only from here.
+
+use std::collections::BTreeSet;
+
+use crate::base::id::{InspectionNo, LaneId, PassNo, Principal, Timestamp};
+use crate::base::refusal::Refusal;
+use crate::base::version::Rule;
+use crate::freight::declarations::declares_goods;
+use crate::freight::equipment::EquipmentId;
+use crate::freight::manifest::packed::PackedManifest;
+use crate::freight::manifest::{Announcement, Party};
+use crate::freight::routing::{ArrivalMode, BillNo};
+use crate::ledger::Ledger;
+use crate::ledger::scans::Scanner;
+use crate::ledger::visits::VisitMatch;
+use crate::log::command::ExternalBody;
+use crate::log::outcome::Answer;
+use crate::log::transitions::LogPosition;
+use crate::screening::comparison::Baseline;
+use crate::screening::inspection::{Inspection, Ruling};
+use crate::screening::scans::FIRST_SCAN_PASS;
+use crate::screening::selection::{ListHit, Selection};
+use crate::screening::visit::StopTarget;
+use crate::sensing::evidence::Modality;
+use crate::sensing::lane::Lane;
+use crate::sensing::scan::{Analysis, Scan};
+
+impl Ledger {
+    /// Returns whether a case is seized without an authorized removal, so that its exit would raise an alarm.
+    pub fn awaits_removal_order(&self, case: &Inspection) -> bool {
+        self.is_rule_active(Rule::RemovalsAreAuthorized) && self.awaits_removal_order_ungated(case)
+    }
+
+    pub(super) fn is_undeclared_export(&self, case: &Inspection) -> bool {
+        self.is_rule_active(Rule::ExportsAwaitDeclaration) && self.is_undeclared_export_ungated(case)
+    }
+
+    pub(super) fn may_defer_selection(&self, case: &Inspection) -> bool {
+        self.is_rule_active(Rule::ReleasesAreGated) && self.may_defer_selection_ungated(case)
+    }
+
+    pub(super) fn check_two_people(&self, first: &Principal, second: &Principal) -> Result<(), Refusal> {
+        match self.is_rule_active(Rule::AccountsAreLocal) {
+            true => self.check_two_people_ungated(first, second),
+            false => Ok(()),
+        }
+    }
+
+    pub(super) fn record_call_discharge(&mut self, no: InspectionNo) {
+        if self.is_rule_active(Rule::ReportsAreReconciled) {
+            self.record_call_discharge_ungated(no);
+        }
+    }
+
+    /// Returns whether an announcement is only filed as a report, and leaves the open visit as it is.
+    pub(super) fn bypasses_open_visit(&self, open: &Inspection, announcement: &Announcement) -> bool {
+        self.is_rule_active(Rule::ReportsAreReconciled)
+            && (self.is_for_ended_visit(announcement) || self.is_unrelated_arrival(open, announcement))
+    }
+
+    /// Returns the held bills to search for in party fields, each with the time of its hold. Empty before cluster
+    /// version 5.
+    pub fn held_bills(&self) -> impl Iterator<Item = (&BillNo, Timestamp)> {
+        self.agency_holds().filter_map(|record| match &record.stop.key.target {
+            StopTarget::Bill(number) if self.is_rule_active(Rule::ReportsAreReconciled) => {
+                Some((number, record.stop.at))
+            }
+            _ => None,
+        })
+    }
+
+    /// Returns the parties of the ended visit that a request refers to. The request must reuse the salted hashes of
+    /// their names, because otherwise a duplicate document would appear to have different parties.
+    pub fn parties_of_ended_visit(&self, body: &ExternalBody) -> Vec<Party> {
+        match self.is_rule_active(Rule::ReportsAreReconciled) {
+            true => self.parties_of_ended_visit_ungated(body),
+            false => Vec::new(),
+        }
+    }
+
+    /// Returns the inspection's load baseline, or `None` before cluster version 6.
+    pub(super) fn declared_load_baseline(&self, no: InspectionNo) -> Option<&Baseline> {
+        self.is_rule_active(Rule::ReleasesCoverOneLoad)
+            .then(|| self.load_baseline(no))
+    }
+
+    /// Whether a lane has no devices that attach over gRPC. Always false before cluster version 6.
+    pub(super) fn has_only_scanners(&self, lane: &Lane) -> bool {
+        self.is_rule_active(Rule::ScannersBelongToLanes) && lane.spec.devices.is_empty()
+    }
+
+    pub(super) fn is_unremarkable(&self, scan: &Scan, analysis: &Analysis) -> bool {
+        self.is_rule_active(Rule::AlarmsAreJoined) && self.is_unremarkable_ungated(scan, analysis)
+    }
+
+    /// Whether a lane should scan a waiting container that was not called up to it. This applies if no single lane has
+    /// all required sensors, so that the container has to pass several lanes. The pass is recorded as a scan, and the
+    /// container continues to wait.
+    pub fn accepts_partial_pass(&self, lane: &Lane, case: &Inspection) -> bool {
+        self.is_rule_active(Rule::AllPassesCount) && self.accepts_partial_pass_ungated(lane, case)
+    }
+
+    pub(super) fn may_rescan_after_scans(&self, case: &Inspection) -> bool {
+        self.is_rule_active(Rule::AllPassesCount) && self.may_rescan_after_scans_ungated(case)
+    }
+
+    /// Returns the scanners whose devices have drift charts.
+    pub(super) fn scanners_with_charts(&self) -> impl Iterator<Item = &Scanner> {
+        self.scanners()
+            .filter(|_| self.is_rule_active(Rule::ScannersBelongToLanes))
+    }
+
+    /// Ordinary passes are numbered from 1. A repeat pass is stored as a scan, and scans have their own number range.
+    pub(super) fn is_repeat_pass(&self, pass: PassNo) -> bool {
+        pass >= FIRST_SCAN_PASS && self.is_rule_active(Rule::ScansAreRecorded)
+    }
+
+    /// Returns the observed containers that go under review if `lane` starts enforcing, because no other process would
+    /// decide them afterwards. These are the containers that the lane scanned, or all observed containers at its
+    /// terminal if no other observe-only lane remains there.
+    pub fn inspections_to_review_if_enforcing(&self, lane: LaneId) -> Vec<&Inspection> {
+        match self.is_rule_active(Rule::EnforcementEndsObservation) {
+            true => self.inspections_to_review_if_enforcing_ungated(lane),
+            false => Vec::new(),
+        }
+    }
+
+    /// Whether a separate pass through a lane can add `sensor` to the container's scans.
+    pub(super) fn can_add_pass_with(&self, case: &Inspection, sensor: Modality) -> bool {
+        self.is_rule_active(Rule::AllPassesCount) && self.has_lane_with_sensors(case, &[sensor])
+    }
+
+    /// Whether a waiting container should be concluded without required evidence, which sends it to an officer. Such a
+    /// container is not released automatically while that evidence is missing (invariant P7).
+    ///
+    /// Returns true in two situations. In the first, the deadline has passed, and each missing sensor either belongs to
+    /// the lane that scanned the container or is down on all of the terminal's lanes. In the second, an officer has
+    /// referred the container for examination and no open lane can scan it.
+    pub fn is_evidence_overdue(&self, case: &Inspection, now: Timestamp) -> bool {
+        self.is_rule_active(Rule::EvidenceIsAwaited) && self.is_evidence_overdue_ungated(case, now)
+    }
+
+    /// Whether records of a container's latest drive-through are still expected at `now`, or still need analysis.
+    ///
+    /// An optional device is awaited for its usual delivery time, unless it is down or the container is suspicious
+    /// already.
+    pub fn awaits_records(&self, case: &Inspection, now: Timestamp) -> bool {
+        self.is_rule_active(Rule::EvidenceIsAwaited) && self.awaits_records_ungated(case, now)
+    }
+
+    /// Whether the container was examined and released, so that a further image does not stop it.
+    pub(super) fn examination_stands(&self, case: &Inspection) -> bool {
+        self.is_rule_active(Rule::ExaminationsStand) && case.is_released_after_examination()
+    }
+
+    pub(super) fn policy_requires_two_officers(&self, inspection: &Inspection, ruling: Ruling) -> bool {
+        self.is_rule_active(Rule::OfficersConfirm) && self.policy_requires_two_officers_ungated(inspection, ruling)
+    }
+
+    pub(super) fn hold_response(&self, equipment: &EquipmentId) -> Answer {
+        match self.is_rule_active(Rule::VisitsAreTracked) {
+            true => self.hold_response_ungated(equipment),
+            false => Answer::Done,
+        }
+    }
+
+    /// Whether any source of selections is configured: a selective policy, a rule, a watch list, or a partner agency
+    /// whose lists this port queries.
+    pub fn is_selective(&self) -> bool {
+        self.is_rule_active(Rule::ContainersAreSelected) && self.is_selective_ungated()
+    }
+
+    /// Returns the watch-list hits that the next visit inherits from a withdrawn visit's selection.
+    pub(super) fn inherited_hits<'a>(&self, selection: &'a Selection) -> impl Iterator<Item = &'a ListHit> {
+        selection.hits().filter(|_| self.is_rule_active(Rule::ReleasesAreGated))
+    }
+
+    pub(super) fn is_first_discharge(&self, case: &Inspection, mode: Option<ArrivalMode>) -> bool {
+        self.is_rule_active(Rule::DischargesMoveVisits) && self.is_first_discharge_ungated(case, mode)
+    }
+
+    pub(super) fn match_announcement_to_visit(&self, open: &Inspection, announcement: &Announcement) -> VisitMatch {
+        match self.is_rule_active(Rule::VisitsAreTracked) {
+            true => self.match_announcement_to_visit_ungated(open, announcement),
+            false => VisitMatch::Same,
+        }
+    }
+
+    /// Returns the time to assume for a visit's vessel call that has none, when `manifest` names another call.
+    pub(super) fn presumed_call_time(&self, open: &Inspection, manifest: &PackedManifest) -> Option<Timestamp> {
+        (self.is_rule_active(Rule::ReportsAreReconciled) && declares_goods(manifest)).then_some(open.ready_at)
+    }
+
+    pub(super) fn keep_earlier_finds(
+        &mut self,
+        position: LogPosition,
+        inspection: InspectionNo,
+        numbers: &BTreeSet<BillNo>,
+    ) {
+        if self.is_rule_active(Rule::ReportsAreReconciled) {
+            self.keep_earlier_finds_ungated(position, inspection, numbers);
+        }
+    }
+}

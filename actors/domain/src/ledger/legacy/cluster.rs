@@ -1,0 +1,37 @@
+//! Recovery, log time, drills and logins in earlier cluster versions.
+
+use crate::auth::access::Name;
+use crate::auth::session::Login;
+use crate::base::id::Timestamp;
+use crate::base::version::Rule;
+use crate::ledger::Ledger;
+
+impl Ledger {
+    /// Returns whether the port has scanners or image analysts that recovery does not cover at the active cluster
+    /// version.
+    pub fn recovery_needs_upgrade(&self) -> bool {
+        let has_analysts = self.policy().is_some_and(|(_, policy)| policy.image_review.is_some());
+        (has_analysts || self.scanners().next().is_some()) && !self.is_rule_active(Rule::RecoveryCoversScans)
+    }
+
+    /// In version 1, log time never went back.
+    pub(in crate::ledger) fn legacy_next_log_time(&self, at: Timestamp) -> Option<Timestamp> {
+        self.before(Rule::TimeComesBack)?;
+        Some(self.now.max(at))
+    }
+
+    /// Version 1 had no drills.
+    pub(in crate::ledger) fn legacy_drill_blocker(&self) -> Option<String> {
+        self.before(Rule::PortsPractise)?;
+        Some("drills need cluster version 2 (`cluster upgrade`)".to_owned())
+    }
+
+    /// Version 2 accepted an identity provider's user name as the person's name.
+    pub(in crate::ledger) fn legacy_login(&self, login: &Login) -> Option<Name> {
+        self.before(Rule::AccountsAreBound)?;
+        match login {
+            Login::Provider(name) => Some(name.clone()),
+            Login::Account(_) | Login::Link(_) => None,
+        }
+    }
+}

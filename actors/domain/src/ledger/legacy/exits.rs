@@ -1,0 +1,46 @@
+//! Exits up to cluster version 5.
+
+use crate::base::id::Principal;
+use crate::base::refusal::Refusal;
+use crate::base::version::Rule;
+use crate::freight::equipment::EquipmentId;
+use crate::ledger::exits::unreleased_exit;
+use crate::ledger::{Decision, Ledger};
+use crate::screening::inspection::Inspection;
+
+impl Ledger {
+    /// Decides an exit report up to version 5, which did not track whether a container had returned.
+    pub(in crate::ledger) fn legacy_exit(
+        &self,
+        by: &Principal,
+        case: Option<&Inspection>,
+        equipment: &EquipmentId,
+        gate: &str,
+        by_land: bool,
+    ) -> Option<Result<Decision, Refusal>> {
+        self.before(Rule::ExitsSpendReleases)?;
+        let allowed = match case {
+            Some(case) if self.is_rule_active(Rule::ExitsAreScoped) && self.is_limited_to_other_terminals(by, case) => {
+                return Some(self.record_exit_from_other_terminal(by, case, gate));
+            }
+            Some(case) => self.allowed_exit(case, gate, by_land),
+            None if self.is_rule_active(Rule::ReportsAreReconciled) && self.has_pending_controls(equipment) => None,
+            None => self.repeated_departure(equipment),
+        };
+        Some(Ok(allowed.unwrap_or_else(|| {
+            let is_alarmed = self.has_exit_alarm(case, equipment);
+            let is_duplicate = match case {
+                Some(case) if case.left_unreleased() => is_alarmed || self.alarms.is_full(),
+                Some(_) if self.is_rule_active(Rule::ReleasesAreGated) => false,
+                _ => is_alarmed,
+            };
+            unreleased_exit(case, equipment.clone(), gate.to_owned(), is_duplicate)
+        })))
+    }
+
+    /// Version 1 could not record an exit without a release.
+    pub(in crate::ledger) fn legacy_departure_advice(&self) -> Option<&'static str> {
+        self.before(Rule::AlarmsStand)?;
+        Some("if it has left, alert customs")
+    }
+}

@@ -1,0 +1,53 @@
+//! Officers' rulings and analysts' readings up to cluster version 5.
+
+use crate::base::id::Principal;
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
+use crate::ledger::Ledger;
+use crate::ledger::image_review::OpenReview;
+use crate::ledger::validation::refuse;
+use crate::screening::inspection::{Inspection, Ruling, Stage};
+use crate::screening::ruling::Awaited;
+
+impl Ledger {
+    /// In version 5, neither of two analysts who disagreed could arbitrate.
+    pub(in crate::ledger) fn legacy_is_repeat_reading(&self, by: &Principal, open: &OpenReview) -> Option<bool> {
+        self.before(Rule::OfficersConcede)?;
+        Some(open.review.all_readings().any(|earlier| earlier.by == *by))
+    }
+
+    /// Up to version 5, neither of two officers who disagreed could concede.
+    pub(in crate::ledger) fn legacy_is_repeat_ruling(&self, by: &Principal, pending: &Awaited) -> Option<bool> {
+        self.before(Rule::OfficersConcede)?;
+        Some(pending.has_ruling_by(by))
+    }
+
+    /// Up to version 4, a hit did not allow a seizure from review. In version 1, a release was final.
+    pub(in crate::ledger) fn legacy_ruling_stage(
+        &self,
+        inspection: &Inspection,
+        ruling: Ruling,
+    ) -> Option<Result<(), Refusal>> {
+        self.before(Rule::HitsAllowSeizure)?;
+        let may_be_held_again = self.is_rule_active(Rule::DeclarationsAreJudged);
+        let allowed = match inspection.stage {
+            Stage::UnderReview => matches!(ruling, Ruling::Release | Ruling::Hold),
+            Stage::Held => matches!(ruling, Ruling::Release | Ruling::Seize),
+            Stage::Released | Stage::Observed => ruling == Ruling::Hold && may_be_held_again,
+            _ => false,
+        };
+        if allowed {
+            return Some(Ok(()));
+        }
+        let released_clause = if may_be_held_again {
+            ", once released it can be held"
+        } else {
+            ""
+        };
+        let (no, stage) = (inspection.no, inspection.stage);
+        let detail = format!(
+            "{no} is {stage}; from review it can be released or held, when held it can be released or seized{released_clause}"
+        );
+        Some(refuse(RefusalReason::WrongStage, "inspection", detail))
+    }
+}

@@ -1,0 +1,16 @@
+//! Recognises scans that were recorded under cluster version 5. They keep that version's rules after an upgrade.
+
+use super::{Origin, Scan};
+
+impl Scan {
+    /// Returns whether this is an installed scanner's record from before scanners belonged to lanes. A submitted record
+    /// has the same form until the ledger has set its lane.
+    pub(crate) fn is_legacy_scanner_record(&self) -> bool {
+        matches!(self.origin, Origin::Scanner { .. })
+    }
+
+    /// Returns whether this is a repeat pass of version 5, which did not store the lane's terminal.
+    pub(crate) fn is_legacy_repeat_pass(&self) -> bool {
+        matches!(self.origin, Origin::Lane(_)) && self.limited_to.is_none()
+    }
+}
