@@ -7,6 +7,7 @@ mod docs;
 mod import_cycles;
 mod test_targets;
 mod test_tiers;
+mod version_checks;
 
 use std::path::{Path, PathBuf};
 
