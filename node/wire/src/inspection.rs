@@ -180,10 +180,8 @@ pub fn encode_inspection_for(
             .as_deref()
             .filter(|_| show_conclusion)
             .map(encode_conclusion),
-        adjudications: inspection
-            .adjudications
-            .iter()
-            .map(|item| encode_adjudication_for(item, audience))
+        adjudications: (0..inspection.adjudications.len())
+            .map(|index| encode_adjudication_for(inspection, index, audience))
             .collect(),
         departed_at_ms: inspection.departed_at.map(|at| at.0),
         headline: full.then(|| encode_headline(audience, inspection, explanation.as_ref())),
@@ -254,13 +252,11 @@ fn required_sensors(inspection: &Inspection, policy: &Policy) -> Vec<Modality> {
     required.filter(|modality| modality.is_measured()).collect()
 }
 
-/// Encodes an adjudication for `audience`. The reversal of a seizure is stored as a ruling whose reason is "seizure
-/// reversed", followed by the reason given in its approval. Only customs may see that second part.
-fn encode_adjudication_for(adjudication: &Adjudication, audience: Audience) -> pb::Adjudication {
-    const REVERSED: &str = "seizure reversed";
-    let mut encoded = encode_adjudication(adjudication);
-    if audience != Audience::Customs && encoded.reason.starts_with(REVERSED) {
-        encoded.reason.truncate(REVERSED.len());
+/// Encodes an adjudication for `audience`. Only customs may see why a seizure was reversed.
+fn encode_adjudication_for(inspection: &Inspection, index: usize, audience: Audience) -> pb::Adjudication {
+    let mut encoded = encode_adjudication(&inspection.adjudications[index]);
+    if audience != Audience::Customs && inspection.is_seizure_reversal(index) {
+        "seizure reversed".clone_into(&mut encoded.reason);
     }
     encoded
 }
@@ -578,7 +574,9 @@ mod tests {
         assert_eq!(customs.reports[0].kind, "declaration");
         expected.reports.clear();
         expected.set_examination(ExaminationResult::Unspecified);
-        expected.adjudications[0].reason = "seizure reversed".to_owned();
+        for reversal in &mut expected.adjudications[1..] {
+            reversal.reason = "seizure reversed".to_owned();
+        }
         assert!(customs.headline.as_ref().unwrap().sentence.contains("hold"));
         assert_ne!(expected.adjudications, customs.adjudications);
         assert!(customs.headline.as_ref().unwrap().reason.starts_with("Found: "));

@@ -4,6 +4,7 @@ use imbl::{OrdMap, Vector};
 
 use crate::auth::access::Name;
 use crate::base::codec::canonical;
+use crate::base::detail::Detail;
 use crate::base::id::{ClusterId, Digest, EntryNo, Timestamp, WebhookName};
 
 /// Maximum number of webhooks per cluster. Each webhook reads the log independently.
@@ -40,13 +41,15 @@ canonical!(enum Suspension { 1 => Gone, 2 => Restored });
 impl Suspension {
     /// Describes the cause of the suspension and how to resolve it.
     pub fn explain(self, name: &WebhookName) -> String {
+        self.detail(name).to_string()
+    }
+
+    pub(crate) fn detail(self, name: &WebhookName) -> Detail {
         let cause = match self {
-            Self::Gone => "its receiver answered 410 Gone",
-            Self::Restored => "the cluster was restored from a backup",
+            Self::Gone => detail!("webhook-receiver-gone"),
+            Self::Restored => detail!("webhook-cluster-restored"),
         };
-        format!(
-            "webhook {name} is suspended because {cause}; resume it with `portcullis webhook replay {name}`, or remove it"
-        )
+        detail!("webhook-suspended", name, cause)
     }
 }
 

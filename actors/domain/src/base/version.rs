@@ -193,12 +193,10 @@ pub(crate) fn version_decode_error(reason: String) -> CodecError {
 /// Builds the refusal for a node whose binary does not support the active version.
 pub fn outdated_binary_refusal(active: u32) -> Refusal {
     let release = Version::from_number(active).unwrap_or(Version::NEWEST).program();
-    Refusal::new(
+    Refusal::typed(
         RefusalReason::ProgramOutdated,
         "version",
-        format!(
-            "the cluster is at version {active}, which the program of this node does not know; install portcullis {release} or newer"
-        ),
+        detail!("node-outdated", active, release),
     )
 }
 

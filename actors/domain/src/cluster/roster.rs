@@ -28,25 +28,12 @@ canonical!(struct Enrolment { incarnation, address, drained, removed });
 
 /// Builds the refusal for a node that was removed from the cluster.
 pub fn node_removed_refusal(node: NodeId) -> Refusal {
-    Refusal::new(
-        RefusalReason::NodeRemoved,
-        "node",
-        format!(
-            "{node} was removed from the cluster and does not come back; join as a new node with an empty data folder"
-        ),
-    )
+    Refusal::typed(RefusalReason::NodeRemoved, "node", detail!("node-removed", node))
 }
 
 /// Builds the refusal for a node whose id belongs to another data directory.
 pub fn node_id_used_refusal(node: NodeId) -> Refusal {
-    Refusal::new(
-        RefusalReason::NodeIdUsed,
-        "node.id",
-        format!(
-            "{node} belongs to another data folder; bring that folder back, or join as a new node: an empty data folder and \
-             no node.id"
-        ),
-    )
+    Refusal::typed(RefusalReason::NodeIdUsed, "node.id", detail!("node-id-used", node))
 }
 
 // Former names, kept for compatibility with earlier releases.

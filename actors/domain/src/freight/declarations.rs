@@ -9,6 +9,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::base::detail::{Detail, Value};
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{GoodsItem, Manifest, PARTIES_MAX, SEALS_MAX};
@@ -71,41 +72,44 @@ fn fill_gaps(manifest: &mut Manifest, plan: &Manifest) {
 }
 
 /// Describes how a stowage plan or discharge list contradicts a manifest, if it does.
-pub(crate) fn plan_differences(plan: &Manifest, manifest: &Manifest) -> Option<String> {
+pub(crate) fn plan_differences(plan: &Manifest, manifest: &Manifest) -> Option<Detail> {
     if plan.routing.full && manifest.empty {
-        return Some("the plan says full, the manifest empty".to_owned());
+        return Some(detail!("plan-full-manifest-empty"));
     }
     if lacks_cargo_info(plan) || lacks_cargo_info(manifest) {
         return None;
     }
     if plan.empty != manifest.empty {
         let [plan, manifest] = [plan, manifest].map(|document| if document.empty { "empty" } else { "full" });
-        return Some(format!("the plan says {plan}, the manifest {manifest}"));
+        return Some(detail!("v4-plan-empty-differs", plan, manifest));
     }
     undeclared_dangerous_goods(plan, manifest).or_else(|| mass_difference(plan.declared_mass_g()?, manifest))
 }
 
-pub(crate) fn undeclared_dangerous_goods(plan: &Manifest, manifest: &Manifest) -> Option<String> {
+pub(crate) fn undeclared_dangerous_goods(plan: &Manifest, manifest: &Manifest) -> Option<Detail> {
     let declared = |number: &u16| manifest.goods.iter().any(|item| item.dangerous_goods == Some(*number));
     let mut dangerous = plan.goods.iter().filter_map(|item| item.dangerous_goods);
     let number = dangerous.find(|number| !declared(number))?;
-    Some(format!(
-        "the plan has dangerous goods UN {number:04}, the manifest does not"
-    ))
+    Some(detail!("plan-dangerous-goods", un_number = format!("{number:04}")))
 }
 
 /// Describes the difference between the `planned` mass, in grams, and the manifest's mass, if it exceeds the tolerance.
-pub(crate) fn mass_difference(planned: u64, manifest: &Manifest) -> Option<String> {
+pub(crate) fn mass_difference(planned: u64, manifest: &Manifest) -> Option<Detail> {
     let stated = manifest.declared_mass_g()?;
-    (planned.abs_diff(stated) > stated / 10 + TARE_ALLOWANCE_G)
-        .then(|| format!("the plan says {} kg, the manifest {} kg", planned / 1000, stated / 1000))
+    (planned.abs_diff(stated) > stated / 10 + TARE_ALLOWANCE_G).then(|| {
+        detail!(
+            "plan-mass-differs",
+            plan_kg = planned / 1000,
+            manifest_kg = stated / 1000
+        )
+    })
 }
 
 /// Describes how a customs declaration contradicts the carrier's manifests, if it does.
 ///
 /// Carriers often classify only the main goods, and imprecisely, so one shared Harmonised System (HS) chapter counts as
 /// agreement. Goods without a code match anything.
-pub(crate) fn declarant_differences(documents: &[PackedManifest]) -> Option<String> {
+pub(crate) fn declarant_differences(documents: &[PackedManifest]) -> Option<Detail> {
     let of_kind = |kind| {
         documents
             .iter()
@@ -124,12 +128,12 @@ pub(crate) fn declarant_differences(documents: &[PackedManifest]) -> Option<Stri
             .iter()
             .any(|document| only_first_is_empty(document, declaration) || only_first_is_empty(declaration, document))
         {
-            return Some("the manifest and a declaration disagree on whether it is empty".to_owned());
+            return Some(detail!("v4-declaration-empty-differs"));
         }
         let (carried, declared) = (hs_chapters(&manifests)?, hs_chapters(&[declaration])?);
         carried.is_disjoint(&declared).then(|| {
             let [carried, declared] = [carried, declared].map(|each| Vec::from_iter(each).join(", "));
-            format!("the manifest has goods of HS chapter {carried}, a declaration of {declared}")
+            detail!("v4-chapters-differ", carried, declared)
         })
     })
 }
@@ -270,15 +274,15 @@ pub(crate) fn declares_goods(manifest: &Manifest) -> bool {
 
 /// Describes how a new version of a document changes the declared goods. Returns `None` if it repeats all or some of
 /// them.
-pub(crate) fn change_of_goods(new: &Manifest, old: &Manifest) -> Option<String> {
+pub(crate) fn change_of_goods(new: &Manifest, old: &Manifest) -> Option<Detail> {
     if DocumentKind::of(old) == DocumentKind::Plan || !(declares_goods(old) || old.empty) {
         return None;
     }
     if new.empty && !old.empty {
-        return Some("an empty container instead of goods".to_owned());
+        return Some(detail!("goods-now-empty"));
     }
     if declares_goods(old) && !declares_goods(new) {
-        return Some("no goods any more".to_owned());
+        return Some(detail!("goods-removed"));
     }
     // Compare by commodity code only if the old version has one, and by description otherwise.
     let has_codes = old.goods.iter().any(|item| !item.commodity_code.is_empty());
@@ -290,9 +294,9 @@ pub(crate) fn change_of_goods(new: &Manifest, old: &Manifest) -> Option<String> 
     contradiction(new, old).or_else(|| {
         let changed_item = compared_by_description
             .find(|item| !old_words.is_empty() && description_words(item).any(|word| !old_words.contains(&word)))?;
-        Some(format!(
-            "{:?}, which it did not before",
-            changed_item.description.as_str()
+        Some(detail!(
+            "goods-new-description",
+            description = format!("{:?}", changed_item.description.as_str())
         ))
     })
 }
@@ -308,7 +312,7 @@ pub(crate) fn description_words(item: &GoodsItem) -> impl Iterator<Item = String
 
 /// Describes how a later declaration contradicts the known goods. Returns `None` if it declares the same goods or a
 /// subset. Goods without a code match anything.
-pub(crate) fn contradiction(later: &Manifest, known: &Manifest) -> Option<String> {
+pub(crate) fn contradiction(later: &Manifest, known: &Manifest) -> Option<Detail> {
     let has_codes = known.goods.iter().any(|item| !item.commodity_code.is_empty());
     match later.goods.is_empty() || lacks_cargo_info(known) {
         true => None,
@@ -317,22 +321,22 @@ pub(crate) fn contradiction(later: &Manifest, known: &Manifest) -> Option<String
 }
 
 /// Describes how the current load differs from the load declared at the time of the scan, if it does.
-pub(crate) fn change_of_load(current: &Manifest, at_scan: &Manifest) -> Option<String> {
+pub(crate) fn change_of_load(current: &Manifest, at_scan: &Manifest) -> Option<Detail> {
     match (current.empty, at_scan.empty) {
-        (true, false) => return Some("the container is declared empty".to_owned()),
-        (false, true) => return Some("goods in a container that was declared empty".to_owned()),
+        (true, false) => return Some(detail!("v4-declared-empty")),
+        (false, true) => return Some(detail!("goods-in-empty")),
         _ => {}
     }
     if lacks_cargo_info(at_scan) && !lacks_cargo_info(current) {
-        return Some("goods where none were declared".to_owned());
+        return Some(detail!("goods-added"));
     }
     goods_difference(current, at_scan, true)
-        .or_else(|| goods_difference(at_scan, current, true).map(|gone| format!("no more {gone}")))
+        .or_else(|| goods_difference(at_scan, current, true).map(|gone| detail!("v4-goods-removed", goods = gone)))
 }
 
-fn goods_difference(later: &Manifest, known: &Manifest, by_code: bool) -> Option<String> {
+fn goods_difference(later: &Manifest, known: &Manifest, by_code: bool) -> Option<Detail> {
     if known.empty && !later.empty {
-        return Some("goods in a container that was declared empty".to_owned());
+        return Some(detail!("goods-in-empty"));
     }
     // A six-digit code and a ten-digit code can denote the same goods.
     let is_known = |code: &str| {
@@ -348,23 +352,25 @@ fn goods_difference(later: &Manifest, known: &Manifest, by_code: bool) -> Option
         .filter(|code| by_code && !code.is_empty() && !is_known(code))
         .collect();
     if !new_codes.is_empty() {
-        return Some(format!("goods of code {}", Vec::from_iter(new_codes).join(", ")));
+        return Some(detail!("goods-new-codes", codes = Value::list(", ", &new_codes)));
     }
     let un_numbers = |manifest: &Manifest| -> BTreeSet<u16> {
         manifest.goods.iter().filter_map(|item| item.dangerous_goods).collect()
     };
-    let dangerous: Vec<String> = un_numbers(later)
+    let dangerous: Vec<Detail> = un_numbers(later)
         .difference(&un_numbers(known))
-        .map(|number| format!("UN {number}"))
+        .map(|number| detail!("goods-un-number", un_number = number))
         .collect();
     if !dangerous.is_empty() {
-        return Some(format!("dangerous goods, {}", dangerous.join(", ")));
+        return Some(detail!("goods-dangerous", numbers = Value::list(", ", &dangerous)));
     }
     match (later.declared_mass_g(), known.declared_mass_g()) {
         // Scales and packing lists differ by a few per cent.
-        (Some(later), Some(known)) if later > 0 && later.abs_diff(known) > known / 10 => {
-            Some(format!("{} kg instead of {} kg", later / 1000, known / 1000))
-        }
+        (Some(later), Some(known)) if later > 0 && later.abs_diff(known) > known / 10 => Some(detail!(
+            "goods-mass-changed",
+            new_kg = later / 1000,
+            old_kg = known / 1000
+        )),
         _ => None,
     }
 }

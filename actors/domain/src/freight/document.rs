@@ -74,11 +74,13 @@ pub fn check_format(format: &str, cluster_version: u32) -> Result<(), Refusal> {
     else {
         return Ok(());
     };
-    let detail = format!(
-        "a manifest in the format {name} needs cluster version {needed}, and {cluster_version} is active; finish the \
-         upgrade (`cluster upgrade status`), or send a CUSCAR or a list"
+    let detail = detail!(
+        "manifest-format-needs-upgrade",
+        format = name,
+        needed,
+        active = cluster_version
     );
-    Err(Refusal::new(RefusalReason::VersionNotActive, "content", detail))
+    Err(Refusal::typed(RefusalReason::VersionNotActive, "content", detail))
 }
 
 /// The reference of an EDIFACT message: `NUMBER@SENDER.VOYAGE`, where sender and voyage are short hashes.

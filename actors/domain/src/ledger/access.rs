@@ -205,15 +205,15 @@ impl Ledger {
     pub(super) fn grant_role(&self, grant: Grant, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         if !matches!(grant.name.kind, NameKind::System | NameKind::Person) {
-            let detail = "nodes and devices need no role: they are members of the cluster, and devices of their lanes";
-            return Err(Refusal::new(RefusalReason::InvalidArgument, "grant.name", detail));
+            let detail = detail!("grant-for-machine");
+            return Err(Refusal::typed(RefusalReason::InvalidArgument, "grant.name", detail));
         }
         if self.grants.contains_key(&grant) {
             return Decision::no_change(Answer::Done);
         }
         if self.grants.len() >= GRANTS_MAX {
-            let detail = format!("there are {GRANTS_MAX} already; revoke some");
-            return Err(Refusal::new(RefusalReason::TooMany, "grant", detail));
+            let detail = detail!("grants-limit", max = GRANTS_MAX);
+            return Err(Refusal::typed(RefusalReason::TooMany, "grant", detail));
         }
         Decision::event(Event::RoleGranted { grant, reason })
     }
@@ -227,18 +227,15 @@ impl Ledger {
                 ..grant.clone()
             };
             if self.grants.contains_key(&port_wide) {
-                let detail = format!("{port_wide}; revoke that, and grant the role again where it stays");
-                return Err(Refusal::new(RefusalReason::InvalidArgument, "grant.terminal", detail));
+                let detail = detail!("grant-is-port-wide", grant = port_wide);
+                return Err(Refusal::typed(RefusalReason::InvalidArgument, "grant.terminal", detail));
             }
             return Decision::no_change(Answer::Done);
         }
         let mut admin_grants = self.grants.keys().filter(|known| known.is_port_wide_admin());
         if self.administrator_count() == 1 && admin_grants.any(|known| grant.covers(known)) {
-            let detail = format!(
-                "{} is the last administrator; grant the role to somebody else first",
-                grant.name
-            );
-            return Err(Refusal::new(RefusalReason::LastAdministrator, "grant", detail));
+            let detail = detail!("grant-last-administrator", name = grant.name);
+            return Err(Refusal::typed(RefusalReason::LastAdministrator, "grant", detail));
         }
         Decision::event(Event::RoleRevoked { grant, reason })
     }

@@ -4,6 +4,7 @@ use super::sessions::check_is_person;
 use super::validation::check_reason;
 use super::{Decision, Ledger};
 use crate::auth::access::Name;
+use crate::base::detail::Detail;
 use crate::base::id::Digest;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
@@ -33,22 +34,20 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         check_is_person(&name)?;
-        let refuse = |detail: String| Err(Refusal::new(RefusalReason::InvalidArgument, "account", detail));
+        let refuse = |detail: Detail| Err(Refusal::typed(RefusalReason::InvalidArgument, "account", detail));
         match (self.accounts.get(&name), &account) {
             (known, wanted) if known == wanted.as_ref() => return Decision::no_change(Answer::Done),
             (Some(_), Some(_)) => {
-                return refuse(format!("{name} has another account; run `access unbind {name}` first"));
+                return refuse(detail!("account-person-bound", name));
             }
             _ => {}
         }
         if let Some(other) = account.as_ref().and_then(|account| self.person_of(account)) {
-            return refuse(format!(
-                "this account is bound to {other}; run `access unbind {other}` first"
-            ));
+            return refuse(detail!("account-already-bound", other));
         }
         if account.is_some() && self.accounts.len() >= ACCOUNTS_MAX {
-            let detail = format!("{ACCOUNTS_MAX} accounts are bound already; unbind some");
-            return Err(Refusal::new(RefusalReason::TooMany, "account", detail));
+            let detail = detail!("accounts-limit", max = ACCOUNTS_MAX);
+            return Err(Refusal::typed(RefusalReason::TooMany, "account", detail));
         }
         Decision::event(Event::AccountBound { name, account, reason })
     }

@@ -6,6 +6,7 @@
 
 use super::validation::invalid_field;
 use super::{CACHED_OUTCOMES_PER_ACTOR, Decision, Ledger, SequenceWindow};
+use crate::base::detail::Detail;
 use crate::base::id::{CommandNo, Digest, Epoch, InspectionNo, LaneId, PassNo, SampleNo};
 use crate::cluster::placement::{ActorKey, shard_of};
 use crate::log::command::{AbortCause, ActorBody, ActorCommand};
@@ -26,7 +27,8 @@ impl Ledger {
     /// Checks the epoch and sequence number. Returns `Some` if the command is stale or a duplicate and must not be
     /// decided.
     pub(super) fn fence(&mut self, command: &ActorCommand) -> Option<Outcome> {
-        let refuse = |reason, field: &str, detail: String| Some(Outcome::Refused(Refusal::new(reason, field, detail)));
+        let refuse =
+            |reason, field: &str, detail: Detail| Some(Outcome::Refused(Refusal::typed(reason, field, detail)));
         let placement = self.placements.get(&command.key).copied();
         // `mutant!(name, bug, normal)` evaluates to `normal`. Only mutation tests run the deliberate `bug`.
         let is_current = mutant!(
@@ -37,14 +39,14 @@ impl Ledger {
         if !is_current {
             self.fenced_command_count += 1;
             let cause = match placement {
-                Some(current) if current.live => format!("it was placed again under {}", current.epoch),
-                Some(_) => "its process was lost, and nobody runs it yet".to_owned(),
-                None => "it was never placed".to_owned(),
+                Some(current) if current.live => detail!("fenced-placed-again", epoch = current.epoch),
+                Some(_) => detail!("fenced-process-lost"),
+                None => detail!("fenced-never-placed"),
             };
             return refuse(
                 RefusalReason::Fenced,
                 "epoch",
-                format!("{} does not run under {}: {cause}", command.key, command.epoch),
+                detail!("actor-fenced", actor = command.key, epoch = command.epoch, cause),
             );
         }
         let window = self
@@ -69,9 +71,10 @@ impl Ledger {
             return refuse(
                 RefusalReason::SequenceTooOld,
                 "sequence",
-                format!(
-                    "the last one was {}; {CACHED_OUTCOMES_PER_ACTOR} are remembered",
-                    window.highest
+                detail!(
+                    "actor-sequence-too-old",
+                    highest = window.highest,
+                    window = CACHED_OUTCOMES_PER_ACTOR
                 ),
             );
         }
@@ -85,13 +88,13 @@ impl Ledger {
             ActorBody::Enqueue { inspection } => {
                 let case = self.require_inspection(*inspection)?;
                 require_actor(key, &ActorKey::Scheduler(case.terminal.clone()))?;
-                require_stage(case, case.stage == Stage::Profiled, "profiled")?;
-                require_stage(case, !self.awaits_selection(case), "selected")?;
+                require_stage(case, case.stage == Stage::Profiled, detail!("stage-profiled"))?;
+                require_stage(case, !self.awaits_selection(case), detail!("expected-selected"))?;
                 if case.ready_at > self.now {
-                    return Err(Refusal::new(
+                    return Err(Refusal::typed(
                         RefusalReason::StalePlan,
                         "inspection",
-                        format!("{inspection} is not due yet"),
+                        detail!("inspection-not-due", inspection),
                     ));
                 }
                 Decision::event(Event::Enqueued {
@@ -137,7 +140,7 @@ impl Ledger {
                 require_stage(
                     case,
                     case.stage == Stage::Assigned { lane: id },
-                    "assigned to this lane",
+                    detail!("expected-assigned-here"),
                 )?;
                 if lane.current.is_some() {
                     return Err(lane_busy(id));
@@ -169,7 +172,7 @@ impl Ledger {
                 require_stage(
                     case,
                     case.pass_complete || self.may_rescan_after_scans(case),
-                    "scanned completely",
+                    detail!("expected-scanned"),
                 )?;
                 require_active_policy(*policy, active_digest)?;
                 let verdict = self.verify_verdict(case, active_policy, verdict)?;
@@ -188,23 +191,23 @@ impl Ledger {
     fn profile(&self, key: &ActorKey, no: InspectionNo, evidence: &Evidence) -> Result<Decision, Refusal> {
         let case = self.require_inspection(no)?;
         require_actor(key, &ActorKey::Fusion(shard_of(no)))?;
-        require_stage(case, case.stage == Stage::Announced, "announced")?;
+        require_stage(case, case.stage == Stage::Announced, detail!("stage-announced"))?;
         evidence.check().map_err(|error| invalid_field("evidence", &error))?;
         if evidence.modality != Modality::Manifest || evidence.steps.iter().any(|step| step.sample != SampleNo(0)) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "evidence",
-                "profiling weighs the manifest and nothing else, before the first sample",
+                detail!("profile-has-other-evidence"),
             ));
         }
         if let Some(event) = self.legacy_profile(case, evidence) {
             return Decision::event(event);
         }
         if evidence.digest != case.manifest_digest() {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::StalePlan,
                 "evidence.digest",
-                format!("what is declared about {no} has changed since it was weighed"),
+                detail!("profile-outdated", inspection = no),
             ));
         }
         Decision::event(self.profiled_event(case, evidence))
@@ -226,31 +229,39 @@ impl Ledger {
         id: LaneId,
         lane_epoch: Epoch,
     ) -> Result<Decision, Refusal> {
-        let stale = |field: &str, detail: String| Err(Refusal::new(RefusalReason::StalePlan, field, detail));
+        let stale = |field: &str, detail: Detail| Err(Refusal::typed(RefusalReason::StalePlan, field, detail));
         let case = self.require_inspection(no)?;
         require_actor(key, &ActorKey::Scheduler(case.terminal.clone()))?;
         if case.version != expected_version {
             return stale(
                 "expect",
-                format!("{no} changed at {}; it was planned at {expected_version}", case.version),
+                detail!(
+                    "assignment-outdated",
+                    inspection = no,
+                    version = case.version,
+                    expected_version
+                ),
             );
         }
-        require_stage(case, case.stage == Stage::Queued, "queued")?;
+        require_stage(case, case.stage == Stage::Queued, detail!("stage-queued"))?;
         if case.scan_to_reanalyse().is_some() || self.is_satisfied_by_scans(case) {
-            return stale("inspection", format!("{no} is about to be judged by its scans"));
+            return stale("inspection", detail!("assignment-already-scanned", inspection = no));
         }
         let lane = self.require_lane(id)?;
         self.check_lane_accepts(lane, case)?;
         if !lane.spec.scheduled {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::LaneUnable,
                 "lane",
-                format!("{id} takes only containers that stand before it"),
+                detail!("lane-unscheduled", lane = id),
             ));
         }
         let placement = self.placements.get(&ActorKey::Lane(id));
         if !placement.is_some_and(|placement| placement.live && placement.epoch == lane_epoch) {
-            return stale("lane_epoch", format!("{id} does not run under {lane_epoch} any more"));
+            return stale(
+                "lane_epoch",
+                detail!("lane-epoch-outdated", lane = id, epoch = lane_epoch),
+            );
         }
         if mutant!(LaneTakenTwice, false, lane.next.is_some()) {
             return Err(lane_busy(id));
@@ -273,10 +284,10 @@ impl Ledger {
             .into_iter()
             .find(|sensor| !available.contains(sensor))
         {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::LaneUnable,
                 "lane",
-                format!("{id} has no {missing}, which the policy requires of {no}"),
+                detail!("lane-lacks-sensor", lane = id, sensor = missing, inspection = no),
             ));
         }
         Ok(())
@@ -310,9 +321,9 @@ impl Ledger {
         require_stage(
             case,
             assigned_elsewhere || matches!(case.stage, Stage::Profiled | Stage::Queued),
-            "waiting, or called up to another lane",
+            detail!("expected-waiting-or-assigned"),
         )?;
-        require_stage(case, !self.awaits_selection(case), "selected")?;
+        require_stage(case, !self.awaits_selection(case), detail!("expected-selected"))?;
         self.check_lane_accepts(lane, case)?;
         if self.claim_needs_sensors(lane, case) {
             self.check_lane_sensors(lane, case)?;
@@ -344,36 +355,39 @@ impl Ledger {
     fn check_lane_accepts(&self, lane: &Lane, case: &Inspection) -> Result<(), Refusal> {
         let id = lane.spec.id;
         if !lane.open {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::LaneClosed,
                 "lane",
-                format!("{id} is closed"),
+                detail!("lane-closed", lane = id),
             ));
         }
         if lane.spec.terminal != case.terminal {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::LaneUnable,
                 "lane",
-                format!(
-                    "{id} is at terminal {}, {} at {}",
-                    lane.spec.terminal, case.no, case.terminal
+                detail!(
+                    "lane-other-terminal",
+                    lane = id,
+                    lane_terminal = lane.spec.terminal,
+                    inspection = case.no,
+                    terminal = case.terminal
                 ),
             ));
         }
         let is_rescan = case.second_look.is_some();
         if is_rescan && self.is_observe_only(id) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::LaneUnable,
                 "lane",
-                format!("{id} is observe-only, and cannot take the rescan of {}", case.no),
+                detail!("lane-cannot-rescan", lane = id, inspection = case.no),
             ));
         }
         let (_, policy) = self.require_policy()?;
         if case.passes.0 >= policy.passes_max {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::WrongStage,
                 "inspection",
-                format!("{} broke off {} passes and is not scanned again", case.no, case.passes),
+                detail!("passes-exhausted", inspection = case.no, passes = case.passes),
             ));
         }
         Ok(())
@@ -394,10 +408,10 @@ impl Ledger {
             case => case?.evidence.len(),
         };
         if recorded_count + evidence.len() > EVIDENCE_MAX {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::TooMany,
                 "evidence",
-                format!("{no} would have more than {EVIDENCE_MAX} pieces"),
+                detail!("evidence-limit", inspection = no, max = EVIDENCE_MAX),
             ));
         }
         for (index, item) in evidence.iter().enumerate() {
@@ -417,14 +431,18 @@ impl Ledger {
                 reopened: case.stage == Stage::Released,
             });
         }
-        require_stage(case, case.stage == Stage::InPass { lane: id }, "in a pass on this lane")?;
+        require_stage(
+            case,
+            case.stage == Stage::InPass { lane: id },
+            detail!("expected-in-pass"),
+        )?;
         if pass != case.passes || case.pass_complete {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::WrongPass,
                 "pass",
                 match pass == case.passes {
-                    true => format!("pass {pass} of {no} is complete and waits for its conclusion"),
-                    false => format!("pass {pass} of {no} is not the present one, {}", case.passes),
+                    true => detail!("pass-complete", pass, inspection = no),
+                    false => detail!("pass-not-current", pass, inspection = no, current = case.passes),
                 },
             ));
         }
@@ -439,10 +457,10 @@ impl Ledger {
     fn check_evidence(&self, lane: &Lane, evidence: &Evidence, earlier: &[Evidence]) -> Result<(), Refusal> {
         evidence.check().map_err(|error| invalid_field("evidence", &error))?;
         let Some(range) = &evidence.readings else {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "evidence.readings",
-                "a lane records what its devices read",
+                detail!("evidence-without-readings"),
             ));
         };
         let is_source = |kind: DeviceKind| match (kind, evidence.modality) {
@@ -456,12 +474,14 @@ impl Ledger {
             .device(&range.device)
             .is_some_and(|device| is_source(device.kind))
         {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "evidence.readings.device",
-                format!(
-                    "{} is not a {} sensor of {}",
-                    range.device, evidence.modality, lane.spec.id
+                detail!(
+                    "evidence-wrong-device",
+                    device = range.device,
+                    sensor = evidence.modality,
+                    lane = lane.spec.id
                 ),
             ));
         }
@@ -477,12 +497,14 @@ impl Ledger {
                     .is_some_and(|other| other.device == range.device)
             });
         if replayed || duplicate {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::ReadingReplayed,
                 "evidence.readings",
-                format!(
-                    "readings of {} from boot {}, number {} on were used before",
-                    range.device, range.boot, range.first
+                detail!(
+                    "readings-replayed",
+                    device = range.device,
+                    boot = range.boot,
+                    first = range.first
                 ),
             ));
         }
@@ -493,11 +515,7 @@ impl Ledger {
         let (id, _) = self.actor_lane(key)?;
         let case = self.require_inspection(no)?;
         let running = case.stage.lane() == Some(id) && !case.pass_complete;
-        require_stage(
-            case,
-            running,
-            "called up to or in a pass on this lane, with evidence outstanding",
-        )?;
+        require_stage(case, running, detail!("expected-pass-running"))?;
         Decision::event(Event::Aborted {
             inspection: no,
             lane: id,
@@ -526,29 +544,37 @@ impl Ledger {
         require_stage(
             case,
             scanned || passes_exhausted || may_conclude_twice || rescan_abandoned,
-            "scanned completely",
+            detail!("expected-scanned"),
         )?;
         if self.has_record_in_inbox(no) {
-            let detail = format!("a record of {no} is not interpreted yet");
-            return Err(Refusal::new(RefusalReason::EvidenceChanged, "evidence", detail));
+            let detail = detail!("conclusion-record-pending", inspection = no);
+            return Err(Refusal::typed(RefusalReason::EvidenceChanged, "evidence", detail));
         }
         require_active_policy(policy_digest, active_digest)?;
         let mut proposed = evidence.to_vec();
         proposed.sort_unstable();
         let recorded = case.evidence_set();
         if proposed != recorded {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::EvidenceChanged,
                 "evidence",
-                format!("recorded for this conclusion are {recorded:?}, named are {proposed:?}"),
+                detail!(
+                    "conclusion-evidence-changed",
+                    recorded = format!("{recorded:?}"),
+                    proposed = format!("{proposed:?}")
+                ),
             ));
         }
         let recomputed = self.verify_verdict(case, policy, verdict)?;
         if let Some(rescan) = self.required_rescan(case, policy, &recomputed) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::StalePlan,
                 "inspection",
-                format!("{no} has to be looked at again first, by {}", rescan.with.instrument()),
+                detail!(
+                    "conclusion-rescan-due",
+                    inspection = no,
+                    instrument = rescan.with.instrument()
+                ),
             ));
         }
         let is_advisory = self
@@ -582,10 +608,10 @@ impl Ledger {
         let case = self.require_inspection(no)?;
         require_actor(key, &ActorKey::Fusion(shard_of(no)))?;
         if mutant!(ConcludedTwice, false, case.conclusion.is_some()) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::AlreadyConcluded,
                 "inspection",
-                format!("{no} has a conclusion, and one is all it gets"),
+                detail!("conclusion-exists", inspection = no),
             ));
         }
         let (active, policy) = self.require_policy()?;
@@ -596,17 +622,21 @@ impl Ledger {
     fn verify_verdict(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Result<Verdict, Refusal> {
         let recomputed = mutant!(VerdictBelieved, verdict.clone(), self.compute_verdict(case, policy));
         if !super::drift::same_drift(&recomputed, verdict) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::DriftChanged,
                 "verdict.reasons",
-                "an alarm was raised or a chart was reset since it was proposed; judge again",
+                detail!("conclusion-drift-changed"),
             ));
         }
         if !recomputed.eq_ignoring_age(verdict) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::VerdictDiffers,
                 "verdict",
-                format!("the evidence gives {}, proposed was {}", recomputed.tier, verdict.tier),
+                detail!(
+                    "conclusion-verdict-differs",
+                    recomputed = recomputed.tier,
+                    proposed = verdict.tier
+                ),
             ));
         }
         Ok(recomputed)
@@ -629,7 +659,7 @@ impl Ledger {
     pub(super) fn require_policy(&self) -> Result<(Digest, &Policy), Refusal> {
         self.policy()
             .map(|(digest, policy)| (digest, policy.as_ref()))
-            .ok_or_else(|| Refusal::new(RefusalReason::NotFounded, "policy", "no policy is active"))
+            .ok_or_else(|| Refusal::typed(RefusalReason::NotFounded, "policy", detail!("policy-none-active")))
     }
 
     fn actor_lane(&self, key: &ActorKey) -> Result<(LaneId, &Lane), Refusal> {
@@ -648,36 +678,37 @@ fn require_active_policy(policy: Digest, active: Digest) -> Result<(), Refusal> 
     if policy == active {
         return Ok(());
     }
-    Err(Refusal::new(
+    Err(Refusal::typed(
         RefusalReason::PolicyChanged,
         "policy",
-        format!("{active} is active, not {policy}"),
+        detail!("policy-not-active", active, policy),
     ))
 }
 
 fn wrong_actor(key: &ActorKey) -> Refusal {
-    Refusal::new(
+    Refusal::typed(
         RefusalReason::InvalidArgument,
         "key",
-        format!("this is not for {key} to ask"),
+        detail!("actor-not-responsible", actor = key),
     )
 }
 
 fn lane_busy(lane: LaneId) -> Refusal {
-    Refusal::new(
-        RefusalReason::LaneBusy,
-        "lane",
-        format!("{lane} has a container already"),
-    )
+    Refusal::typed(RefusalReason::LaneBusy, "lane", detail!("lane-busy", lane))
 }
 
-fn require_stage(case: &Inspection, condition: bool, expected: &str) -> Result<(), Refusal> {
+fn require_stage(case: &Inspection, condition: bool, expected: Detail) -> Result<(), Refusal> {
     if condition {
         return Ok(());
     }
-    Err(Refusal::new(
+    Err(Refusal::typed(
         RefusalReason::WrongStage,
         "inspection",
-        format!("{} is {}; it would have to be {expected}", case.no, case.stage),
+        detail!(
+            "inspection-wrong-stage",
+            inspection = case.no,
+            stage = case.stage,
+            expected
+        ),
     ))
 }

@@ -3,26 +3,38 @@
 
 use super::validation::check_reason;
 use super::{Decision, Ledger};
+use crate::base::detail::{Detail, legacy};
 use crate::base::id::{EntryNo, Principal, Timestamp};
 use crate::cluster::alarm::{Alarm, AlarmKey, SHELVED_MAX_MS};
+use crate::cluster::alarm_causes::shorten_cause;
 use crate::freight::manifest::TEXT_MAX;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
 impl Ledger {
-    /// Returns whether the alarm must be raised for `cause`, because the alarm is inactive or is active only for other
-    /// causes. `cause` is the alarm's detail text or a part of it.
+    /// Like [`Self::is_new_alarm_cause`], for a part of the sentence that cluster version 6 would store.
     pub fn is_new_cause(&self, key: &AlarmKey, cause: &str) -> bool {
+        self.lacks_cause(key, &Detail::verbatim(cause))
+    }
+
+    /// Returns whether a node must raise the alarm for `cause`, because the alarm is inactive or is active only for
+    /// other causes. `cause` is the alarm's detail or one nested in it.
+    pub fn is_new_alarm_cause(&self, key: &AlarmKey, cause: &Detail) -> bool {
+        self.lacks_cause(key, &shorten_cause(cause.clone()))
+    }
+
+    pub(super) fn lacks_cause(&self, key: &AlarmKey, cause: &Detail) -> bool {
         if let Some(is_new) = self.legacy_is_new_cause(key) {
             return is_new;
         }
         let may_add_cause = key.can_have_multiple_causes();
         // An alarm is active until its condition has returned to normal.
         let active = self.alarms.get(key).filter(|alarm| alarm.returned_at.is_none());
-        active.is_none_or(|alarm| may_add_cause && !alarm.detail.contains(cause))
+        active.is_none_or(|alarm| may_add_cause && !alarm.has_cause(cause))
     }
 
-    pub(super) fn raise_or_renew_alarm(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, detail: String) {
+    pub(super) fn raise_or_renew_alarm(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, detail: Detail) {
+        let detail = self.in_stored_form(detail);
         if self.legacy_raise_alarm(&key, entry, at, &detail).is_none() {
             self.alarms.renew(key, entry, at, detail);
         }
@@ -30,10 +42,10 @@ impl Ledger {
 
     fn known_alarm(&self, key: &AlarmKey) -> Result<&Alarm, Refusal> {
         self.alarms.get(key).ok_or_else(|| {
-            Refusal::new(
+            Refusal::typed(
                 RefusalReason::UnknownAlarm,
                 "alarm",
-                format!("there is no alarm {key}; see `alarm ls`"),
+                detail!("alarm-unknown", alarm = key),
             )
         })
     }
@@ -63,10 +75,10 @@ impl Ledger {
         self.check_uninvolved(&alarm, by)?;
         let known = self.known_alarm(&alarm)?;
         if until.millis_since(self.now) > SHELVED_MAX_MS {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "until_ms",
-                "an alarm can be shelved for a week at most",
+                detail!("alarm-shelved-too-long"),
             ));
         }
         if until <= self.now && !known.is_shelved(self.now) {
@@ -75,21 +87,18 @@ impl Ledger {
         Decision::event(Event::AlarmShelved { alarm, until, reason })
     }
 
-    pub(super) fn raise_alarm(&self, alarm: &AlarmKey, detail: &str) -> Result<Decision, Refusal> {
-        if detail.len() > TEXT_MAX {
-            return Err(Refusal::new(
+    pub(super) fn raise_alarm(&self, alarm: &AlarmKey, detail: Detail) -> Result<Decision, Refusal> {
+        if legacy::text(&detail).len() > TEXT_MAX {
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "detail",
-                format!("it has more than {TEXT_MAX} bytes"),
+                detail!("text-too-long", max_bytes = TEXT_MAX),
             ));
         }
         let at_capacity = self.alarms.is_full() && self.alarms.get(alarm).is_none();
-        match !self.is_new_cause(alarm, detail) || at_capacity {
+        match !self.lacks_cause(alarm, &detail) || at_capacity {
             true => Decision::no_change(Answer::Done),
-            false => Decision::event(Event::AlarmRaised {
-                alarm: alarm.clone(),
-                detail: detail.to_owned(),
-            }),
+            false => Decision::event(Event::alarm_raised(alarm.clone(), detail)),
         }
     }
 
@@ -98,5 +107,12 @@ impl Ledger {
             false => Decision::no_change(Answer::Done),
             true => Decision::event(Event::AlarmCleared { alarm: alarm.clone() }),
         }
+    }
+}
+
+impl Event {
+    pub(super) fn alarm_raised(alarm: AlarmKey, cause: Detail) -> Self {
+        let (detail, facts) = cause.into_fields();
+        Self::AlarmRaised { alarm, detail, facts }
     }
 }

@@ -7,6 +7,7 @@
 
 use super::validation::{check_reason, invalid_field};
 use super::{Decision, Ledger};
+use crate::base::detail::{Detail, Value};
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, PassNo, SourceId, TerminalId};
 use crate::freight::consignments::{has_house_bill, merge_as_one_load};
@@ -44,10 +45,10 @@ impl Ledger {
             .check()
             .map_err(|error| invalid_field("announcement.manifest", &error))?;
         if announcement.findings.len() > FINDINGS_MAX {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::TooMany,
                 "announcement.findings",
-                format!("more than {FINDINGS_MAX} findings"),
+                detail!("findings-limit", max = FINDINGS_MAX),
             ));
         }
         if let Some(decision) = self.legacy_announcement(source, &announcement) {
@@ -98,10 +99,10 @@ impl Ledger {
         let mut findings = announcement.findings;
         findings.extend(ledger_findings);
         if !announcement.manifest.has_document() {
-            findings.push(Finding::new(
+            findings.push(Finding::typed(
                 FindingCode::DocumentUnverified,
                 "announcement.manifest.document",
-                "no digest of a document came with it",
+                detail!("announcement-without-digest"),
             ));
         }
         let announcement = Announcement {
@@ -128,11 +129,12 @@ impl Ledger {
         let is_known = is_known || self.scanners().any(|scanner| scanner.spec.terminal == *terminal);
         (!is_known).then(|| {
             let served_terminals: Vec<String> = self.terminals().iter().map(ToString::to_string).collect();
-            let detail = format!(
-                "no lane is at {terminal}; there are lanes at {}",
-                served_terminals.join(", ")
+            let detail = detail!(
+                "terminal-without-lane",
+                terminal,
+                terminals = Value::list(", ", &served_terminals)
             );
-            Finding::new(FindingCode::TerminalUnknown, "announcement.terminal", detail)
+            Finding::typed(FindingCode::TerminalUnknown, "announcement.terminal", detail)
         })
     }
 
@@ -187,12 +189,14 @@ impl Ledger {
             priority: amendment.priority.filter(|priority| *priority != case.priority),
         };
         if changes != Amendment::default() && !is_changeable(case) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::WrongStage,
                 "equipment_id",
-                format!(
-                    "{equipment} ({}) is {}; terminal, times and priority can be changed while it waits for a lane",
-                    case.no, case.stage
+                detail!(
+                    "amendment-too-late",
+                    container = equipment,
+                    inspection = case.no,
+                    stage = case.stage
                 ),
             ));
         }
@@ -200,10 +204,10 @@ impl Ledger {
         let times_change = changes.due_at.is_some() || changes.ready_at.is_some();
         let due_at = changes.due_at.or(case.due_at).filter(|_| times_change);
         if due_at.is_some_and(|due_at| due_at < ready_at) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "due_at_ms",
-                "the container would have to leave before it can be called up",
+                detail!("amendment-due-before-ready"),
             ));
         }
         let findings = changes
@@ -283,13 +287,15 @@ impl Ledger {
                 .filter(|recorded| recorded.pass == PassNo(0))
                 .count();
             if declarations.len() > DECLARATIONS_MAX || assessments >= DECLARATIONS_MAX {
-                return Err(Refusal::new(
+                return Err(Refusal::typed(
                     RefusalReason::TooMany,
                     "manifest",
-                    format!(
-                        "{} has {} declarations, weighed {assessments} times; at most {DECLARATIONS_MAX} of both are taken",
-                        case.equipment,
-                        declarations.len()
+                    detail!(
+                        "declarations-limit",
+                        container = case.equipment,
+                        count = declarations.len(),
+                        assessments,
+                        max = DECLARATIONS_MAX
                     ),
                 ));
             }
@@ -375,10 +381,10 @@ impl Ledger {
             && (loses_all_goods || (remains_on_board && !remained_on_board))
             && !findings.iter().any(is_contradiction)
         {
-            findings.push(Finding::new(
+            findings.push(Finding::typed(
                 FindingCode::GoodsLate,
                 "manifest",
-                "no goods are declared for this port any more",
+                detail!("goods-no-longer-for-port"),
             ));
         }
         if context.is_selection_final
@@ -386,12 +392,12 @@ impl Ledger {
             && !case.lacks_house_bills()
             && !case.is_exercise()
         {
-            let detail = "a later document leaves a master bill without all its house bills";
-            findings.push(Finding::new(FindingCode::GoodsLate, "manifest", detail));
+            let detail = detail!("house-bills-incomplete-again");
+            findings.push(Finding::typed(FindingCode::GoodsLate, "manifest", detail));
         }
         if merge_as_one_load(declarations) != *merged {
-            let detail = "house bills and their master bill, or the legs of a transhipment";
-            findings.push(Finding::new(FindingCode::SameLoad, "manifest", detail));
+            let detail = detail!("documents-same-load");
+            findings.push(Finding::typed(FindingCode::SameLoad, "manifest", detail));
         }
     }
 
@@ -412,7 +418,7 @@ impl Ledger {
 
     /// Describes a change of goods, if the policy selects containers instead of scanning them all. Under such a policy
     /// the declared goods determine whether a container is inspected, so a change counts as a contradiction.
-    pub(super) fn changed_goods(&self, new: &PackedManifest, old: &PackedManifest) -> Option<String> {
+    pub(super) fn changed_goods(&self, new: &PackedManifest, old: &PackedManifest) -> Option<Detail> {
         let selective = self.policy().is_some_and(|(_, policy)| policy.selection.is_some());
         selective.then(|| change_of_goods(new, old))?
     }
@@ -427,19 +433,19 @@ impl Ledger {
             || case.visit.nqr.is_some();
         let scanned = case.usable_scans().next().is_some() || case.suspicion() > Tier::Release;
         if (scanned || case.visit.arrival.is_some() || case.visit.is_in_transit()) && !case.is_exercise() {
-            let detail = format!(
-                "{equipment} ({}) has arrived; report its exit, or ask customs to close its visit",
-                case.no
-            );
-            return Err(Refusal::new(RefusalReason::WrongStage, "equipment_id", detail));
+            let detail = detail!("withdrawal-after-arrival", container = equipment, inspection = case.no);
+            return Err(Refusal::typed(RefusalReason::WrongStage, "equipment_id", detail));
         }
         if !is_changeable(case) || inspected || (case.passes.0 > 0 && !case.is_exercise()) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::WrongStage,
                 "equipment_id",
-                format!(
-                    "{equipment} ({}) is {} after {} passes; an announcement can be withdrawn until the container is called up",
-                    case.no, case.stage, case.passes
+                detail!(
+                    "withdrawal-too-late",
+                    container = equipment,
+                    inspection = case.no,
+                    stage = case.stage,
+                    passes = case.passes
                 ),
             ));
         }
@@ -453,10 +459,10 @@ impl Ledger {
     pub(super) fn announced_inspection(&self, equipment: &EquipmentId) -> Result<&Inspection, Refusal> {
         let open = self.open_inspection(equipment).filter(|case| !case.is_unannounced());
         open.map(AsRef::as_ref).ok_or_else(|| {
-            Refusal::new(
+            Refusal::typed(
                 RefusalReason::UnknownContainer,
                 "equipment_id",
-                format!("{equipment} is not announced"),
+                detail!("container-not-announced", container = equipment),
             )
         })
     }
@@ -500,14 +506,19 @@ pub(super) fn filter_unread_text_findings(findings: &[Finding]) -> impl Iterator
 /// Refuses to merge an exercise with a real container.
 pub(super) fn check_exercise(open: &Inspection, announcement: &Announcement) -> Result<(), Refusal> {
     let problem = match (open.is_exercise(), is_exercise(&announcement.findings)) {
-        (false, true) => "is really announced; take another number for the exercise",
-        (true, false) => "is the number of an exercise; withdraw that first",
+        (false, true) => detail!("exercise-number-is-real"),
+        (true, false) => detail!("exercise-number-in-use"),
         _ => return Ok(()),
     };
-    Err(Refusal::new(
+    Err(Refusal::typed(
         RefusalReason::WrongStage,
         "announcement.equipment_id",
-        format!("{} ({}) {problem}", open.equipment, open.no),
+        detail!(
+            "container-problem",
+            container = open.equipment,
+            inspection = open.no,
+            problem
+        ),
     ))
 }
 
@@ -559,13 +570,13 @@ pub(super) fn replaced_index(
                 .iter()
                 .map(|stored| self::document_reference(stored).unwrap_or("(none)"))
                 .collect();
-            Err(Refusal::new(
+            Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "replaces_reference",
-                format!(
-                    "name the declaration that this one replaces; {} has {}",
-                    case.equipment,
-                    references.join(", ")
+                detail!(
+                    "amendment-ambiguous",
+                    container = case.equipment,
+                    references = Value::list(", ", &references)
                 ),
             ))
         }
@@ -583,10 +594,10 @@ fn sole_manifest_index(case: &Inspection) -> Option<u32> {
 pub(super) fn other_source_finding(open: &Inspection, source: &SourceId) -> Option<Finding> {
     let is_new_source = *source != open.source && !open.other_sources.contains(source);
     is_new_source.then(|| {
-        Finding::new(
+        Finding::typed(
             FindingCode::AnnouncedByAnother,
             "announcement",
-            format!("{source} announced it too, after {}", open.source),
+            detail!("announced-by-another", source, first_source = open.source),
         )
     })
 }

@@ -30,7 +30,7 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         let case = self.require_inspection(no)?;
         match mark {
-            None if text.is_none() => return refuse(RefusalReason::InvalidArgument, "text", "give a text or a mark"),
+            None if text.is_none() => return refuse(RefusalReason::InvalidArgument, "text", detail!("note-empty")),
             None => {}
             Some(mark) => {
                 mark.check()?;
@@ -39,13 +39,13 @@ impl Ledger {
                     .iter()
                     .any(|recorded| recorded.evidence.modality == mark.view)
                 {
-                    let detail = format!("{no} has no {} image to mark", mark.view);
+                    let detail = detail!("note-view-missing", inspection = no, view = mark.view);
                     return refuse(RefusalReason::WrongStage, "mark.view", detail);
                 }
             }
         }
         if case.targeting.notes.len() >= NOTES_MAX {
-            let detail = format!("{no} has {NOTES_MAX} notes, which is the limit");
+            let detail = detail!("notes-limit", inspection = no, max = NOTES_MAX);
             return refuse(RefusalReason::TooMany, "inspection", detail);
         }
         Decision::event(Event::NoteAdded {
@@ -60,14 +60,11 @@ impl Ledger {
         let case = self.require_inspection(no)?;
         match case.targeting.notes.iter().find(|existing| existing.entry == note) {
             None => {
-                let detail = format!("{no} has no note {}; `inspection notes` lists them", note.0);
+                let detail = detail!("note-unknown", inspection = no, note = note.0);
                 refuse(RefusalReason::InvalidArgument, "note", detail)
             }
             Some(existing) if existing.by != *by => {
-                let detail = format!(
-                    "only its author, {}, can retract it; add a note of your own",
-                    existing.by
-                );
+                let detail = detail!("note-other-author", author = existing.by);
                 refuse(RefusalReason::InvalidArgument, "note", detail)
             }
             Some(existing) if existing.retracted => Decision::no_change(Answer::Done),
@@ -90,7 +87,7 @@ impl Ledger {
             None if case.active_reservation(self.now).is_none() => return Decision::no_change(Answer::Done),
             None => {}
             Some(_) if !matches!(case.stage, Stage::UnderReview | Stage::Held) => {
-                let detail = format!("{no} is {} and awaits no officer", case.stage);
+                let detail = detail!("case-not-assignable", inspection = no, stage = case.stage);
                 return refuse(RefusalReason::WrongStage, "inspection", detail);
             }
             Some(to)
@@ -98,7 +95,7 @@ impl Ledger {
                     .pending_ruling(self.now)
                     .is_some_and(|pending| pending.has_ruling_by(to)) =>
             {
-                let detail = format!("{to} has already decided on {no}; choose another officer");
+                let detail = detail!("assignee-has-decided", officer = to, inspection = no);
                 return refuse(RefusalReason::OwnRuling, "to", detail);
             }
             Some(to) => {
@@ -110,10 +107,7 @@ impl Ledger {
                 // Without TLS, names are unauthenticated and roles are not required, so the assignee must have an
                 // officer role only if the caller has one.
                 if is_officer(by) && !is_officer(to) {
-                    let detail = format!(
-                        "{to} is no officer at {}; give a name such as person/ana",
-                        case.terminal
-                    );
+                    let detail = detail!("assignee-not-officer", name = to, terminal = case.terminal);
                     return refuse(RefusalReason::InvalidArgument, "to", detail);
                 }
             }
@@ -128,7 +122,7 @@ impl Ledger {
 
     pub(super) fn set_safety_instruction(&self, text: String) -> Result<Decision, Refusal> {
         if text.trim().is_empty() || text.len() > NOTE_BYTES_MAX {
-            let detail = format!("give an instruction of 1 to {NOTE_BYTES_MAX} bytes");
+            let detail = detail!("safety-instruction-length", max_bytes = NOTE_BYTES_MAX);
             return refuse(RefusalReason::InvalidArgument, "text", detail);
         }
         match text == self.safety_instruction {
@@ -173,8 +167,16 @@ impl Ledger {
                 .iter()
                 .any(|recorded| recorded.scan.is_notice() && !recorded.scan.is_candidate_notice())
             {
-                true => format!("the radiation portal detected {alarm} as {} passed", case.equipment),
-                false => format!("the radiation portal detected {alarm} in {}", case.equipment),
+                true => detail!(
+                    "radiation-detected-nearby",
+                    source = alarm.source(),
+                    container = case.equipment
+                ),
+                false => detail!(
+                    "radiation-detected",
+                    source = alarm.source(),
+                    container = case.equipment
+                ),
             };
             let key = AlarmKey::Radiation(case.equipment.clone());
             self.raise_or_renew_alarm(key, position.entry, position.at, detail);

@@ -1,6 +1,7 @@
 //! Decides the cluster's internal commands. Each is a compare-and-set against the state that its proposer observed.
 
 use super::{Decision, Ledger};
+use crate::base::detail::{Detail, Value};
 use crate::base::id::{BootId, Epoch, InspectionNo, NodeId};
 use crate::cluster::placement::{ActorKey, FUSION_SHARDS};
 use crate::cluster::roster::{node_id_used_refusal, node_removed_refusal};
@@ -13,17 +14,17 @@ impl Ledger {
         // `Found` founds (bootstraps) a new cluster.
         if let ClusterCommand::Found { cluster, policy } = command {
             if let Some(known) = self.cluster {
-                return Err(Refusal::new(
+                return Err(Refusal::typed(
                     RefusalReason::AlreadyFounded,
                     "cluster",
-                    format!("this is cluster {known}"),
+                    detail!("cluster-exists", cluster = known),
                 ));
             }
             if let Some(former) = self.former_cluster {
-                return Err(Refusal::new(
+                return Err(Refusal::typed(
                     RefusalReason::AlreadyFounded,
                     "cluster",
-                    format!("this goes on from a backup of cluster {former}"),
+                    detail!("cluster-from-backup", former),
                 ));
             }
             policy.check().map_err(super::policies::invalid_policy_refusal)?;
@@ -41,19 +42,19 @@ impl Ledger {
         } = command
         {
             if self.cluster.is_some() || self.former_cluster != Some(*former) || cluster == former {
-                return Err(Refusal::new(
+                return Err(Refusal::typed(
                     RefusalReason::AlreadyFounded,
                     "former",
-                    format!("this is not a backup of cluster {former} that nobody has gone on from"),
+                    detail!("restore-wrong-backup", former),
                 ));
             }
             // `self.log` is updated only after each batch of commands. It is still current here, because the ledger
             // accepts no other command until it is restored.
             if (*size, *root) != (self.log.size(), self.log.root()) {
-                return Err(Refusal::new(
+                return Err(Refusal::typed(
                     RefusalReason::InvalidArgument,
                     "root",
-                    "size and root are not those of the decision log",
+                    detail!("restore-log-differs"),
                 ));
             }
             return Decision::event(Event::Restored {
@@ -66,12 +67,14 @@ impl Ledger {
         self.check_bootstrapped()?;
         match command {
             ClusterCommand::Found { .. } | ClusterCommand::Restore { .. } => unreachable!("handled above"),
-            ClusterCommand::RestoreFrozen { .. } => Err(Refusal::new(
+            ClusterCommand::RestoreFrozen { .. } => Err(Refusal::typed(
                 RefusalReason::AlreadyFounded,
                 "cluster",
-                "it is restored already",
+                detail!("restore-repeated"),
             )),
-            ClusterCommand::RaiseAlarm { alarm, detail } => self.raise_alarm(alarm, detail),
+            ClusterCommand::RaiseAlarm { alarm, detail, facts } => {
+                self.raise_alarm(alarm, Detail::from_fields(detail, facts.as_ref()))
+            }
             ClusterCommand::ClearAlarm { alarm } => self.clear_alarm(alarm),
             ClusterCommand::Select {
                 inspection,
@@ -183,10 +186,13 @@ impl Ledger {
                 })
             }
             ClusterCommand::NodeDown { node, boot } => {
-                let known = self
-                    .nodes
-                    .get(node)
-                    .ok_or_else(|| Refusal::new(RefusalReason::UnknownNode, "node", format!("there is no {node}")))?;
+                let known = self.nodes.get(node).ok_or_else(|| {
+                    Refusal::typed(
+                        RefusalReason::UnknownNode,
+                        "node",
+                        detail!("placement-node-unknown", node),
+                    )
+                })?;
                 if known.boot != *boot {
                     return Err(stale_boot_refusal(*node, Some(known.boot), *boot));
                 }
@@ -230,10 +236,10 @@ impl Ledger {
             ActorKey::Placement => false,
         };
         if !is_placeable {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "key",
-                format!("{key} is not an actor that can be placed"),
+                detail!("placement-actor-unknown", actor = key),
             ));
         }
         match self.nodes.get(&node) {
@@ -245,18 +251,18 @@ impl Ledger {
             .get(key)
             .map_or(Epoch::NONE, |placement| placement.epoch);
         if current_epoch != expected_epoch {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::StaleEpoch,
                 "expect",
-                format!("{key} is placed under {current_epoch}, not {expected_epoch}"),
+                detail!("placement-epoch-outdated", actor = key, current_epoch, expected_epoch),
             ));
         }
         let aborted = self.inspections_in_progress(key);
         if only_if_idle && !aborted.is_empty() {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::LaneBusy,
                 "key",
-                format!("{key} has a container; hand it over between containers"),
+                detail!("placement-lane-busy", actor = key),
             ));
         }
         let epoch = self.next_epoch();
@@ -299,10 +305,13 @@ impl Ledger {
 }
 
 fn stale_boot_refusal(node: NodeId, known: Option<BootId>, requested: BootId) -> Refusal {
-    let known = known.map_or_else(|| "no process".to_owned(), |boot| boot.to_string());
-    Refusal::new(
+    let known = known.map_or_else(
+        || Value::Detail(detail!("boot-none")),
+        |boot| Value::Text(boot.to_string().into()),
+    );
+    Refusal::typed(
         RefusalReason::StaleBoot,
         "boot",
-        format!("{node} is known by {known}, which does not go with {requested}"),
+        detail!("boot-outdated", node, known, requested),
     )
 }

@@ -259,8 +259,11 @@ impl Ledger {
 /// Returns the finding for a plan cancelled after the manifest arrived. The finding marks the plan, so that the visit
 /// can be withdrawn once all its other documents are cancelled too.
 fn cancelled_plan_finding(plan: &PackedManifest) -> Finding {
-    let detail = format!("plan {} was cancelled", document_reference(plan).unwrap_or_default());
-    Finding::new(FindingCode::ElementUnused, "plan", detail)
+    let detail = detail!(
+        "plan-cancelled",
+        reference = document_reference(plan).unwrap_or_default()
+    );
+    Finding::typed(FindingCode::ElementUnused, "plan", detail)
 }
 
 pub(super) fn cancellation_response(case: &Inspection, stage: Stage) -> Answer {

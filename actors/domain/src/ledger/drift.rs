@@ -88,17 +88,17 @@ impl Ledger {
 
     pub(super) fn reset_chart(&self, chart: ChartKey, reason: String) -> Result<Decision, Refusal> {
         if reason.trim().is_empty() || reason.len() > TEXT_MAX {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "reason",
-                format!("a reason of 1 to {TEXT_MAX} bytes is needed: what was checked, and what was found"),
+                detail!("chart-reset-reason", max_bytes = TEXT_MAX),
             ));
         }
         let Some(state) = self.drift_charts.get(&chart) else {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::UnknownChart,
                 "chart",
-                format!("nothing was counted for {chart} under the active policy; see `policy drift`"),
+                detail!("chart-unknown", chart),
             ));
         };
         // Resetting a chart that is not in alarm would only discard the deviation accumulated so far.

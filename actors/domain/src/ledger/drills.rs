@@ -5,6 +5,7 @@
 
 use super::validation::check_reason;
 use super::{Decision, Ledger};
+use crate::base::detail::Detail;
 use crate::base::id::{EntryNo, Principal, Timestamp};
 use crate::cluster::alarm::{Alarm, AlarmKey};
 use crate::cluster::drill::{
@@ -27,11 +28,19 @@ impl Ledger {
 
     /// Returns the reason why a drill cannot start now, or `None` if it can.
     pub fn drill_blocker(&self, now: Timestamp) -> Option<String> {
+        self.obstacle_to_drill(now).map(|obstacle| obstacle.to_string())
+    }
+
+    fn obstacle_to_drill(&self, now: Timestamp) -> Option<Detail> {
         if let blocker @ Some(_) = self.legacy_drill_blocker() {
             return blocker;
         }
         if let Some(drill) = self.drill(now) {
-            return Some(format!("{:?} is under way, led by {}", drill.name, drill.by));
+            return Some(detail!(
+                "drill-running",
+                name = format!("{:?}", drill.name),
+                leader = drill.by
+            ));
         }
         // `returned_at` is the time at which the alarm's condition returned to normal.
         let is_open =
@@ -56,14 +65,14 @@ impl Ledger {
             )
         });
         if let Some((key, _)) = blocking.find(|(_, alarm)| is_open(alarm)) {
-            return Some(format!("the alarm {key} is open; see to it first (`alarm ls`)"));
+            return Some(detail!("drill-alarm-open", alarm = key));
         }
         let is_running = |lane| {
             self.placement(&ActorKey::Lane(lane))
                 .is_some_and(|placement| placement.live)
         };
         if let Some((lane, _)) = self.lanes().find(|(id, lane)| lane.open && !is_running(*id)) {
-            return Some(format!("{lane} is open and no node runs it"));
+            return Some(detail!("drill-lane-down", lane));
         }
         let members = self.voting_members();
         let (total, up) = members.fold((0, 0), |(total, up), (node, member)| {
@@ -71,9 +80,7 @@ impl Ledger {
             (total + 1, up + usize::from(is_running))
         });
         // A quorum must remain after losing one node.
-        (2 * (up.max(1) - 1) <= total).then(|| {
-            format!("{up} of {total} nodes are in service, and without one of them there would be no majority")
-        })
+        (2 * (up.max(1) - 1) <= total).then(|| detail!("drill-quorum-at-risk", up, total))
     }
 
     /// Returns a person other than the drill's `leader` who has approved this plan, if any.
@@ -81,15 +88,18 @@ impl Ledger {
     /// # Errors
     /// Fails if the port requires a second person's approval and there is none.
     pub fn drill_approver(&self, leader: &Principal, plan: &str, now: Timestamp) -> Result<Option<Principal>, String> {
+        self.find_drill_approver(leader, plan, now)
+            .map_err(|detail| detail.to_string())
+    }
+
+    fn find_drill_approver(&self, leader: &Principal, plan: &str, now: Timestamp) -> Result<Option<Principal>, Detail> {
         let plan = plan_digest(plan);
         let approval = self
             .drills
             .unexpired_approvals(now)
             .find(|candidate| candidate.plan == plan && candidate.by != *leader);
         match approval {
-            None if self.drills.second_person => Err(format!(
-                "this port wants a second person: somebody other than {leader} has to approve this very plan (`drill approve`)"
-            )),
+            None if self.drills.second_person => Err(detail!("drill-needs-approval", leader)),
             approval => Ok(approval.map(|candidate| candidate.by.clone())),
         }
     }
@@ -103,15 +113,15 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         check_plan(&name, &plan)?;
         if !(1..=DURATION_MAX_MS).contains(&duration_ms) {
-            let detail = format!("1 to {DURATION_MAX_MS} ms are allowed");
-            return Err(Refusal::new(RefusalReason::InvalidArgument, "lasts_ms", detail));
+            let detail = detail!("drill-duration-range", max_ms = DURATION_MAX_MS);
+            return Err(Refusal::typed(RefusalReason::InvalidArgument, "lasts_ms", detail));
         }
-        let refusal = |detail: String| Refusal::new(RefusalReason::DrillNotNow, "", detail);
-        if let Some(detail) = self.drill_blocker(self.now) {
+        let refusal = |detail: Detail| Refusal::typed(RefusalReason::DrillNotNow, "", detail);
+        if let Some(detail) = self.obstacle_to_drill(self.now) {
             return Err(refusal(detail));
         }
         Decision::event(Event::DrillBegan {
-            approved_by: self.drill_approver(by, &plan, self.now).map_err(refusal)?,
+            approved_by: self.find_drill_approver(by, &plan, self.now).map_err(refusal)?,
             name,
             plan,
             ends: self.now.plus_millis(duration_ms),
@@ -121,8 +131,8 @@ impl Ledger {
     pub(super) fn approve_drill(&self, name: String, plan: &str) -> Result<Decision, Refusal> {
         check_plan(&name, plan)?;
         if self.drills.unexpired_approvals(self.now).count() >= APPROVALS_MAX {
-            let detail = format!("{APPROVALS_MAX} approvals wait already; run those drills, or wait until they lapse");
-            return Err(Refusal::new(RefusalReason::TooMany, "plan", detail));
+            let detail = detail!("drill-approvals-limit", max = APPROVALS_MAX);
+            return Err(Refusal::typed(RefusalReason::TooMany, "plan", detail));
         }
         Decision::event(Event::DrillApproved {
             name,
@@ -142,7 +152,11 @@ impl Ledger {
     /// Logs a probe write, which shows that the cluster still accepts writes during the drill.
     pub(super) fn mark_drill(&self, mark: u64) -> Result<Decision, Refusal> {
         match self.drill(self.now) {
-            None => Err(Refusal::new(RefusalReason::DrillNotNow, "", "no drill is under way")),
+            None => Err(Refusal::typed(
+                RefusalReason::DrillNotNow,
+                "",
+                detail!("drill-not-running"),
+            )),
             Some(_) => Decision::event(Event::DrillMarked { mark }),
         }
     }
@@ -171,14 +185,14 @@ impl Ledger {
 }
 
 fn check_plan(name: &str, plan: &str) -> Result<(), Refusal> {
-    let invalid = |field: &str, detail: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
+    let invalid = |field: &str, detail: Detail| Err(Refusal::typed(RefusalReason::InvalidArgument, field, detail));
     if name.trim().is_empty() || name.len() > NAME_MAX || name.chars().any(char::is_control) {
-        return invalid("name", format!("a name of 1 to {NAME_MAX} bytes is needed"));
+        return invalid("name", detail!("name-length", max_bytes = NAME_MAX));
     }
     if plan.len() > PLAN_MAX {
         return invalid(
             "plan",
-            format!("it has {} bytes; at most {PLAN_MAX} are allowed", plan.len()),
+            detail!("drill-plan-too-long", bytes = plan.len(), max_bytes = PLAN_MAX),
         );
     }
     Ok(())

@@ -4,6 +4,7 @@
 
 use imbl::{OrdMap, Vector};
 
+use super::unreleased_exits::{at_gate, unreleased_exit};
 use super::validation::check_reason;
 use super::{Decision, Ledger, RESPONSE_RETENTION_MS, Scope};
 use crate::auth::access::{Name, Role};
@@ -21,9 +22,6 @@ use crate::screening::visit::Agency;
 /// Exit reports within this window, in milliseconds of log time, are duplicates from a gate's guards and cameras. A
 /// later report means that the container has re-entered the port.
 pub(super) const DUPLICATE_EXIT_WINDOW_MS: u64 = 3600 * 1000;
-
-/// Prefix of the gate name for an exit inferred from the container's return.
-pub(super) const UNREPORTED_GATE_PREFIX: &str = "(not reported;";
 
 /// The departures within the last day of log time, used to detect duplicate reports.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -135,16 +133,12 @@ impl Ledger {
         self.check_not_frozen()?;
         let case = self.require_inspection(no)?;
         if case.stage != Stage::Seized {
-            let detail = format!(
-                "{no} is {}; only the removal of a seized container is authorized",
-                case.stage
-            );
-            return Err(Refusal::new(RefusalReason::WrongStage, "inspection", detail));
+            let detail = detail!("removal-not-seized", inspection = no, stage = case.stage);
+            return Err(Refusal::typed(RefusalReason::WrongStage, "inspection", detail));
         }
         if let Some(agency) = other_agency_with_hold(case) {
-            let detail =
-                format!("{no} has a {agency} hold; that agency has to lift it before the container is removed");
-            return Err(Refusal::new(RefusalReason::ControlOutstanding, "inspection", detail));
+            let detail = detail!("removal-agency-hold", inspection = no, agency);
+            return Err(Refusal::typed(RefusalReason::ControlOutstanding, "inspection", detail));
         }
         if self.authorized_removals.contains_key(&no) {
             return Decision::no_change(Answer::Done);
@@ -155,9 +149,8 @@ impl Ledger {
         }
         // A shared origin is a person or account that could have logged in under both names.
         if let Some(origin) = seizing_officer.and_then(|seizing_officer| self.shared_origin(seizing_officer, by)) {
-            let detail =
-                format!("{origin} stands behind the seizure of {no}; another officer has to authorize its removal");
-            return Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", detail));
+            let detail = detail!("removal-own-seizure", origin, inspection = no);
+            return Err(Refusal::typed(RefusalReason::OwnRuling, "context.principal", detail));
         }
         Decision::event(Event::RemovalAuthorized {
             inspection: no,
@@ -179,24 +172,26 @@ impl Ledger {
                 .departed_within(&equipment, RESPONSE_RETENTION_MS, self.now)
             {
                 Some(_) => Decision::no_change(Answer::Done),
-                None => Err(Refusal::new(
+                None => Err(Refusal::typed(
                     RefusalReason::UnknownContainer,
                     "equipment_id",
-                    format!("{equipment} is not in the port"),
+                    detail!("container-not-in-port", container = equipment),
                 )),
             };
         };
         if !is_exit_allowed(self, case) {
             let advice = self
                 .legacy_departure_advice()
-                .unwrap_or("if it has left, record its exit");
-            return Err(Refusal::new(
+                .unwrap_or(detail!("departure-record-exit"));
+            return Err(Refusal::typed(
                 RefusalReason::NotReleased,
                 "equipment_id",
-                format!(
-                    "{equipment} ({}) is {} and must not leave; {advice}",
-                    case.no,
-                    self.stage_text(case)
+                detail!(
+                    "departure-not-released",
+                    container = equipment,
+                    inspection = case.no,
+                    stage = self.stage_text(case),
+                    advice
                 ),
             ));
         }
@@ -231,11 +226,17 @@ impl Ledger {
             inspection: None,
             free: false,
         };
-        let gate_label = if gate.is_empty() { "" } else { "; gate " };
-        let detail = format!("{by} reported the exit of {equipment} ({no}), which is at {terminal}{gate_label}{gate}");
+        let exit = detail!(
+            "exit-from-other-terminal",
+            principal = by,
+            container = equipment,
+            inspection = no,
+            terminal
+        );
+        let detail = at_gate(exit, gate, None);
         let event = self
-            .is_new_cause(&alarm, &detail)
-            .then_some(Event::AlarmRaised { alarm, detail });
+            .lacks_cause(&alarm, &detail)
+            .then_some(Event::alarm_raised(alarm, detail));
         Ok(Decision { event, response })
     }
 
@@ -248,15 +249,19 @@ impl Ledger {
             Some(case) if case.stage == Stage::UnderReview && self.release_blockers(case) == [Blocker::OtherPort] => {
                 None
             }
-            Some(case) => Some(format!("{} is {}", case.no, self.stage_text(case))),
+            Some(case) => Some(detail!(
+                "restow-stage",
+                inspection = case.no,
+                stage = self.stage_text(case)
+            )),
             None => (self.hold_on(&equipment).is_some() || self.is_under_agency_hold(&equipment))
-                .then(|| "it must not leave".to_owned()),
+                .then(|| detail!("restow-on-hold")),
         };
-        let detail = blocked_reason
-            .map(|reason| format!("{by} reported {equipment} as restowed or remaining on board, but {reason}"));
+        let detail =
+            blocked_reason.map(|reason| detail!("restow-not-released", principal = by, container = equipment, reason));
         let alarm = AlarmKey::Exit(equipment);
-        match detail.filter(|detail| self.is_new_cause(&alarm, detail)) {
-            Some(detail) => Decision::event(Event::AlarmRaised { alarm, detail }),
+        match detail.filter(|detail| self.lacks_cause(&alarm, detail)) {
+            Some(detail) => Decision::event(Event::alarm_raised(alarm, detail)),
             None => Decision::no_change(Answer::Done),
         }
     }
@@ -280,10 +285,10 @@ impl Ledger {
         by_land: bool,
     ) -> Result<Decision, Refusal> {
         if gate.len() > TEXT_MAX {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "gate",
-                format!("it has more than {TEXT_MAX} bytes"),
+                detail!("text-too-long", max_bytes = TEXT_MAX),
             ));
         }
         // A container seen at a gate is real, so ignore any exercise with the same number.
@@ -305,13 +310,7 @@ impl Ledger {
         if let Some(decision) = allowed {
             return Ok(decision);
         }
-        // Several cameras and guards report the same exit. Record it only once until the alarm is handled.
-        let is_alarmed = self.has_exit_alarm(case, &equipment);
-        // Record the exit in the inspection even if an exit alarm exists. That alarm may concern another visit or
-        // another terminal's report, and only the inspection's own finding blocks its release.
-        let is_duplicate = case.map_or(is_alarmed, |case| {
-            self.is_outside_port(case.no) && (is_alarmed || self.alarms.is_full() || self.is_exit_expected(case))
-        });
+        let is_duplicate = self.is_repeated_exit(case, &equipment, &gate);
         Ok(unreleased_exit(case, equipment, gate, is_duplicate))
     }
 
@@ -341,34 +340,5 @@ impl Ledger {
             event: None,
             response: Answer::Exit { inspection, free: true },
         })
-    }
-
-    /// Returns whether an active alarm already reports this kind of exit.
-    pub(super) fn has_exit_alarm(&self, case: Option<&Inspection>, equipment: &EquipmentId) -> bool {
-        let cause = match case {
-            Some(_) => "left and is",
-            None => "was never announced",
-        };
-        !self.is_new_cause(&AlarmKey::Exit(equipment.clone()), cause)
-    }
-}
-
-pub(super) fn unreleased_exit(
-    case: Option<&Inspection>,
-    equipment: EquipmentId,
-    gate: String,
-    is_duplicate: bool,
-) -> Decision {
-    let inspection = case.map(|case| case.no);
-    Decision {
-        event: (!is_duplicate).then_some(Event::LeftUnreleased {
-            inspection,
-            equipment,
-            gate,
-        }),
-        response: Answer::Exit {
-            inspection,
-            free: false,
-        },
     }
 }

@@ -3,6 +3,7 @@
 use super::rulings::RulingRequest;
 use super::validation::{check_reason, invalid_field};
 use super::{Decision, Ledger};
+use crate::base::detail::Detail;
 use crate::base::id::{CommandNo, Incarnation, InspectionNo, LaneId, NodeId, Principal, SourceId};
 use crate::cluster::roster::{ADDRESS_MAX, node_id_used_refusal, node_removed_refusal};
 use crate::log::command::ExternalBody;
@@ -87,13 +88,13 @@ impl Ledger {
             ExternalBody::DefineLane(spec) => self.define_lane(spec),
             ExternalBody::RemoveLane { lane } => match self.require_lane(lane)? {
                 known if known.is_busy() => Err(lane_busy_refusal(lane, "remove")),
-                known if known.open => Err(Refusal::new(
+                known if known.open => Err(Refusal::typed(
                     RefusalReason::LaneBusy,
                     "lane",
-                    format!("{lane} is open; close it first (`lane close`)"),
+                    detail!("lane-still-open", lane),
                 )),
                 _ => {
-                    self.check_no_scanners(lane, "remove the lane")?;
+                    self.check_no_scanners(lane, detail!("lane-action-remove"))?;
                     Decision::event(Event::LaneRemoved { lane })
                 }
             },
@@ -190,10 +191,10 @@ impl Ledger {
                 return Err(node_removed_refusal(node));
             }
             if requested.is_some_and(|requested| requested != node) {
-                return Err(Refusal::new(
+                return Err(Refusal::typed(
                     RefusalReason::NodeIdUsed,
                     "node.id",
-                    format!("the data folder belongs to {node}; start it under that id"),
+                    detail!("node-directory-taken", node),
                 ));
             }
             return Ok(node);
@@ -229,20 +230,16 @@ impl Ledger {
 
     /// Checks that `address` is well-formed and not used by another node.
     pub(super) fn check_address(&self, address: &str, owner: Option<Incarnation>) -> Result<(), Refusal> {
-        let invalid_address = |detail: String| Refusal::new(RefusalReason::InvalidArgument, "address", detail);
+        let invalid_address = |detail: Detail| Refusal::typed(RefusalReason::InvalidArgument, "address", detail);
         let is_printable = address.len() <= ADDRESS_MAX && address.bytes().all(|byte| byte.is_ascii_graphic());
         if !is_printable || !address.contains(':') {
-            return Err(invalid_address(format!(
-                "expected host:port in at most {ADDRESS_MAX} visible characters"
-            )));
+            return Err(invalid_address(detail!("node-address-invalid", max = ADDRESS_MAX)));
         }
         let other = self.roster().find(|(_, enrolment)| {
             !enrolment.removed && enrolment.address == address && enrolment.incarnation != owner
         });
         match other {
-            Some((node, _)) => Err(invalid_address(format!(
-                "{node} is reached at {address}; remove it first, or listen elsewhere"
-            ))),
+            Some((node, _)) => Err(invalid_address(detail!("node-address-taken", node, address))),
             None => Ok(()),
         }
     }
@@ -252,10 +249,10 @@ impl Ledger {
         match self.roster.get(&node) {
             Some(enrolment) if enrolment.removed => Err(node_removed_refusal(node)),
             Some(enrolment) => Ok(enrolment.drained),
-            None => Err(Refusal::new(
+            None => Err(Refusal::typed(
                 RefusalReason::UnknownNode,
                 "node",
-                format!("there is no {node}; see `cluster status`"),
+                detail!("node-unknown", node),
             )),
         }
     }
@@ -267,7 +264,7 @@ impl Ledger {
                 return Decision::no_change(Answer::Done);
             }
             if lane.spec.terminal != spec.terminal {
-                self.check_no_scanners(spec.id, "change the lane's terminal")?;
+                self.check_no_scanners(spec.id, detail!("lane-action-move"))?;
             }
             if let Some(refusal) = self.legacy_lane_change_refusal(lane) {
                 return Err(refusal);
@@ -282,10 +279,10 @@ impl Ledger {
                 .iter()
                 .find(|device| lane.spec.device(&device.id).is_some());
             if let Some(device) = shared_device.filter(|_| other_lane != spec.id) {
-                return Err(Refusal::new(
+                return Err(Refusal::typed(
                     RefusalReason::InvalidArgument,
                     "lane.devices",
-                    format!("{} belongs to {other_lane}", device.id),
+                    detail!("lane-device-taken", device = device.id, lane = other_lane),
                 ));
             }
         }
@@ -295,10 +292,10 @@ impl Ledger {
     pub(super) fn check_bootstrapped(&self) -> Result<(), Refusal> {
         match self.cluster {
             Some(_) => Ok(()),
-            None => Err(Refusal::new(
+            None => Err(Refusal::typed(
                 RefusalReason::NotFounded,
                 "",
-                "the cluster is still starting; try again in a moment",
+                detail!("cluster-starting"),
             )),
         }
     }
@@ -306,26 +303,22 @@ impl Ledger {
     pub(super) fn require_inspection(&self, no: InspectionNo) -> Result<&Inspection, Refusal> {
         self.cases.get(no).map(AsRef::as_ref).ok_or_else(|| {
             let detail = match no.0 <= self.command_no.0 {
-                true => format!("{no} is not open: its container has left, or the number was never an inspection's"),
-                false => format!("there is no {no}"),
+                true => detail!("inspection-not-open", inspection = no),
+                false => detail!("inspection-unknown", inspection = no),
             };
-            Refusal::new(RefusalReason::UnknownInspection, "inspection", detail)
+            Refusal::typed(RefusalReason::UnknownInspection, "inspection", detail)
         })
     }
 
     pub(super) fn require_lane(&self, id: LaneId) -> Result<&Lane, Refusal> {
-        self.lanes.get(&id).ok_or_else(|| {
-            Refusal::new(
-                RefusalReason::UnknownLane,
-                "lane",
-                format!("there is no {id}; see `lane ls`"),
-            )
-        })
+        self.lanes
+            .get(&id)
+            .ok_or_else(|| Refusal::typed(RefusalReason::UnknownLane, "lane", detail!("lane-unknown", lane = id)))
     }
 }
 
 /// The text must not change, because it is part of the outcomes of existing logs.
 pub(super) fn lane_busy_refusal(lane: LaneId, action: &str) -> Refusal {
-    let detail = format!("{lane} has a container; close it, wait, and {action} it then");
-    Refusal::new(RefusalReason::LaneBusy, "lane.id", detail)
+    let detail = detail!("lane-change-while-busy", lane, action);
+    Refusal::typed(RefusalReason::LaneBusy, "lane.id", detail)
 }

@@ -11,6 +11,7 @@ use imbl::OrdMap;
 use super::Ledger;
 use crate::auth::access::Name;
 use crate::base::codec::canonical;
+use crate::base::detail::{Detail, Value};
 use crate::base::id::{Digest, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::cluster::alarm::AlarmKey;
@@ -86,11 +87,8 @@ impl Ledger {
         let Some(origin) = self.shared_origin(first, second).filter(|_| first != second) else {
             return Ok(());
         };
-        let detail = format!(
-            "{first} and {second} count as one person, because {origin} can have acted as both through a login link or an \
-             unconfirmed account; ask another officer, or have the accounts confirmed (`user confirm --help`)"
-        );
-        Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", detail))
+        let detail = detail!("four-eyes-same-person", first, second, origin);
+        Err(Refusal::typed(RefusalReason::OwnRuling, "context.principal", detail))
     }
 
     /// Returns a person or account that could have acted under both names, if any.
@@ -142,15 +140,12 @@ impl Ledger {
             return Ok(());
         };
         let subject = if origin == by.as_str() {
-            origin
+            Value::Text(origin.into())
         } else {
-            format!("{by} counts as {origin}, who")
+            Value::Detail(detail!("alarm-counts-as", principal = by, origin))
         };
-        let detail = format!(
-            "{subject} is involved in {alarm}; another person has to answer it. If nobody is left, root on a node runs \
-             `alarm ack`, with that node's certificate as --identity unless `setup` installed it"
-        );
-        Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", detail))
+        let detail = detail!("alarm-own", subject, alarm);
+        Err(Refusal::typed(RefusalReason::OwnRuling, "context.principal", detail))
     }
 
     /// Returns an identity that is involved in `alarm` and could have acted as `by`.
@@ -208,7 +203,7 @@ impl Ledger {
         position: LogPosition,
         equipment: &EquipmentId,
         officers: &[&Principal],
-        detail: String,
+        detail: Detail,
     ) {
         let key = AlarmKey::Alone(equipment.clone());
         if self.legacy_single_officer_alarm(position, &key, &detail).is_some() {
@@ -218,7 +213,7 @@ impl Ledger {
             key.clone(),
             position.entry,
             position.at,
-            format!("{equipment}: {detail}"),
+            detail!("four-eyes-bypassed", container = equipment, cause = detail),
         );
         self.bar_from_acknowledging(key, officers);
     }
@@ -243,7 +238,7 @@ impl Ledger {
         second: &Principal,
     ) {
         if let Some(origin) = self.shared_origin(first, second) {
-            let detail = format!("{first} and {second} agreed, and {origin} can have acted as both");
+            let detail = detail!("four-eyes-shared-origin", first, second, origin);
             self.raise_single_officer_alarm(position, equipment, &[first, second], detail);
         }
     }

@@ -14,6 +14,7 @@ use imbl::Vector;
 use super::validation::refuse;
 use super::{Decision, Leaves, Ledger};
 use crate::auth::webhook::{Restore, Suspension, WebhookChange};
+use crate::base::detail::Detail;
 use crate::base::id::{ClusterId, EntryNo, Epoch, InspectionNo, Timestamp};
 use crate::base::version::Rule;
 use crate::cluster::alarm::{AlarmKey, RecoveryAlarm};
@@ -80,10 +81,10 @@ impl Ledger {
     }
 
     /// Formats a container's stage for refusals and alarms.
-    pub(super) fn stage_text(&self, case: &Inspection) -> String {
+    pub(super) fn stage_text(&self, case: &Inspection) -> Detail {
         match self.is_blocked_by_freeze(case.stage) {
-            true => "frozen after a restore".to_owned(),
-            false => case.stage.to_string(),
+            true => detail!("stage-frozen"),
+            false => case.stage.detail(),
         }
     }
 
@@ -91,7 +92,7 @@ impl Ledger {
         if !self.is_frozen() {
             return Ok(());
         }
-        let detail = format!("{} {}", Blocker::Frozen.description(), Blocker::Frozen.next_step());
+        let detail = Blocker::Frozen.detail();
         refuse(RefusalReason::ControlOutstanding, "", detail)
     }
 
@@ -117,7 +118,7 @@ impl Ledger {
     /// Raises a single shared alarm for exits from before the restore, because there may be a day's worth of them.
     pub(super) fn raise_frozen_exit_alarm(&mut self, position: LogPosition, equipment: &EquipmentId) {
         if self.is_frozen() {
-            let detail = format!("{equipment} left before the restore; check that it was not stopped after the backup");
+            let detail = detail!("exit-before-restore", container = equipment);
             self.raise_or_renew_alarm(
                 AlarmKey::Recovery(RecoveryAlarm::Exits),
                 position.entry,
@@ -240,7 +241,7 @@ impl Ledger {
             // The minute of the restore, which forms the leading digits of this cluster's epochs.
             generation: (position.at.0 / 60_000).max(previous_recovery.map_or(0, |recovery| recovery.generation) + 1),
         }));
-        let detail = "the cluster was restored, and releases nothing until two officers confirm; see `recovery show`";
+        let detail = detail!("recovery-frozen");
         let alarm = AlarmKey::Recovery(RecoveryAlarm::Frozen);
         self.alarms.remove(&alarm);
         self.raise_or_renew_alarm(alarm, position.entry, position.at, detail.to_owned());

@@ -5,6 +5,7 @@
 //! examination, prevents a release. *Selection* decides which checks a container needs.
 
 use super::{Decision, Ledger};
+use crate::base::detail::{Detail, Value};
 use crate::base::id::{CommandNo, InspectionNo, Principal};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::cluster::alarm::AlarmKey;
@@ -166,18 +167,23 @@ impl Ledger {
         let blockers: Vec<Blocker> = blockers.collect();
         let detail = match blockers.first() {
             None if self.has_record_in_inbox(case.no) && !emergency => {
-                "has a new scanner record that is not interpreted yet; wait for its result, then decide".to_owned()
+                detail!("release-record-pending")
             }
             None => return Ok(()),
             Some(first) => self.legacy_release_refusal(*first).unwrap_or_else(|| {
-                let sentences = blockers
-                    .iter()
-                    .map(|blocker| [blocker.description(), blocker.next_step()]);
-                format!("cannot be released. {}", Vec::from_iter(sentences.flatten()).join(" "))
+                detail!(
+                    "release-blocked",
+                    conditions = Value::list(" ", blockers.iter().map(|blocker| blocker.detail()))
+                )
             }),
         };
-        let detail = format!("{} ({}) {detail}", case.equipment, case.no);
-        Err(Refusal::new(RefusalReason::ControlOutstanding, "ruling", detail))
+        let detail = detail!(
+            "release-refused",
+            container = case.equipment,
+            inspection = case.no,
+            problem = detail
+        );
+        Err(Refusal::typed(RefusalReason::ControlOutstanding, "ruling", detail))
     }
 
     /// Returns the blockers that can be overridden only by two officers, or by one in an emergency.
@@ -195,11 +201,8 @@ impl Ledger {
             .pending_ruling(self.now)
             .is_some_and(|pending| !is_own_ruling(pending))
         {
-            let detail = format!(
-                "another officer has ruled on {} and awaits a colleague; decide without the emergency option",
-                case.no
-            );
-            return Err(Refusal::new(RefusalReason::ControlOutstanding, "alone", detail));
+            let detail = detail!("emergency-ruling-pending", inspection = case.no);
+            return Err(Refusal::typed(RefusalReason::ControlOutstanding, "alone", detail));
         }
         Decision::event(Event::Ruled {
             inspection: case.no,
@@ -233,14 +236,14 @@ impl Ledger {
                     .selection
                     .as_ref()
                     .map_or(0, |previous| previous.hits().count());
-                (selection.hits().count() > previous_hits).then_some("a watch-list hit")
+                (selection.hits().count() > previous_hits).then_some(detail!("late-watch-list-hit"))
             }
             Event::AnnouncedAgain { findings, .. }
             | Event::Disputed { findings, .. }
             | Event::Amended { findings, .. } => findings
                 .iter()
                 .any(is_contradiction)
-                .then_some("a contradicting document"),
+                .then_some(detail!("late-contradicting-document")),
             _ => None,
         };
         let added_declarations = match event {
@@ -263,9 +266,9 @@ impl Ledger {
         position: LogPosition,
         no: InspectionNo,
         equipment: &EquipmentId,
-        cause: &str,
+        cause: Detail,
     ) {
-        let detail = format!("{cause} arrived after {equipment} had left; see {no}");
+        let detail = detail!("late-after-exit", cause, container = equipment, inspection = no);
         let key = AlarmKey::Late(equipment.clone());
         self.raise_or_renew_alarm(key, position.entry, position.at, detail);
     }

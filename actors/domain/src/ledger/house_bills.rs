@@ -12,8 +12,8 @@ use crate::screening::inspection::Inspection;
 use crate::screening::policy::Tier;
 
 fn overdue_finding() -> Finding {
-    let detail = "the house bills of a consolidated master bill were not complete by the deadline";
-    Finding::new(FindingCode::ElementMissing, "house bills", detail)
+    let detail = detail!("house-bills-overdue");
+    Finding::typed(FindingCode::ElementMissing, "house bills", detail)
 }
 
 impl Ledger {

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use super::digest_map::{DigestMap, Key};
 use super::{Ledger, RESPONSE_RETENTION_MS};
 use crate::base::codec::{Canonical, CodecError, Reader, canonical};
+use crate::base::detail::legacy::downgraded;
 use crate::base::finding::FindingCode;
 use crate::base::hashing;
 use crate::base::id::{CommandNo, Digest, EntryNo, InspectionNo, RequestId, Timestamp};
@@ -169,19 +170,19 @@ impl Ledger {
                 // `mutant!(name, bug, normal)` evaluates to `normal`. Only mutation tests run the deliberate `bug`.
                 match mutant!(BodiesNotCompared, true, cached.body == fingerprint.body) {
                     true => cached.outcome.outcome(),
-                    false => Outcome::Refused(Refusal::new(
+                    false => Outcome::Refused(Refusal::typed(
                         RefusalReason::RequestIdReused,
                         "context.request_id",
-                        format!("{request} was used for another request; take a new id"),
+                        detail!("request-id-reused", request),
                     )),
                 },
             );
         }
         self.tombstones.get(&fingerprint.key).map(|()| {
-            Outcome::Refused(Refusal::new(
+            Outcome::Refused(Refusal::typed(
                 RefusalReason::RequestExpired,
                 "context.request_id",
-                format!("the answer to {request} is no longer kept; look up what became of it"),
+                detail!("request-expired", request),
             ))
         })
     }
@@ -189,7 +190,7 @@ impl Ledger {
     /// Caches the first response.
     pub(super) fn cache_response(&mut self, Fingerprint { key, body }: Fingerprint, outcome: &Outcome) {
         mutant!(RequestsForgotten, return);
-        let outcome = CompactOutcome::from_outcome(outcome);
+        let outcome = self.in_stored_form(CompactOutcome::from_outcome(outcome));
         let pinned = outcome
             .inspection()
             .is_some_and(|no| self.cases.record_announcing_request(no, key));
@@ -271,7 +272,7 @@ fn put_comparable(body: &ExternalBody, out: &mut Vec<u8>) {
             let caller_findings = findings
                 .iter()
                 .filter(|finding| finding.code != FindingCode::GoodsVague);
-            Vec::from_iter(caller_findings.cloned()).put(out);
+            Vec::from_iter(caller_findings.map(downgraded)).put(out);
         }
         // Encoded as in earlier versions: a request that was sent to an older binary may be retried here.
         ExternalBody::Decide {
@@ -306,6 +307,8 @@ fn put_comparable(body: &ExternalBody, out: &mut Vec<u8>) {
             out.push(60);
             command.encode_for_deduplication(out);
         }
+        // These can contain findings, and the first attempt may predate typed details.
+        ExternalBody::Scan(_) | ExternalBody::Document(_) => downgraded(body).put(out),
         other => other.put(out),
     }
 }

@@ -13,6 +13,7 @@ pub use self::state::{OpenReview, ReviewBacklog};
 use super::scans::stage_after_scan;
 use super::validation::refuse;
 use super::{Decision, Ledger};
+use crate::base::detail::Detail;
 use crate::base::id::{EntryNo, Principal, TerminalId};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::log::command::ImageReviewCommand;
@@ -43,7 +44,7 @@ impl Ledger {
         let mut rule_names = policy.image_review.iter().flat_map(|section| &section.rules);
         match rule_names.find(|name| self.rules().all(|(_, rule)| rule.spec.name != **name)) {
             Some(name) if !self.activations.contains_key(&policy.digest()) => {
-                let detail = format!("there is no targeting rule {name}; add it first, or see `rule ls`");
+                let detail = detail!("review-rule-unknown", name);
                 refuse(RefusalReason::InvalidArgument, "policy.image_review.rules", detail)
             }
             _ => Ok(()),
@@ -66,9 +67,7 @@ impl Ledger {
                 let was_reclaimed =
                     open.holder.is_none() && self.image_reviews.returned_by(by).first() == Some(&review);
                 if round == Round::Arbitration || (duty.is_none() && !was_reclaimed) {
-                    let detail = format!(
-                        "review {review} is not the current image of {by}; if it was taken back and you saw something in it, tell an officer"
-                    );
+                    let detail = detail!("review-not-allocated", review, principal = by);
                     return refuse(RefusalReason::Reserved, "review", detail);
                 }
                 let reading_time_ms = duty.map_or(0, |duty| self.now.millis_since(duty.current_since));
@@ -77,7 +76,7 @@ impl Ledger {
             ImageReviewCommand::Arbitrate { review, report } => match self.pending_review_round(review)? {
                 pending @ (_, Round::Arbitration) => self.record_reading(by, pending, report, 0, 0),
                 _ => {
-                    let detail = format!("review {review} waits for an analyst, and has no disagreement to settle");
+                    let detail = detail!("review-no-disagreement", review);
                     refuse(RefusalReason::WrongStage, "review", detail)
                 }
             },
@@ -90,7 +89,7 @@ impl Ledger {
         match self.duty(by) {
             Some(duty) if duty.terminals == terminals => Decision::no_change(Answer::Done),
             None if self.image_reviews.duties.len() >= DUTIES_MAX => {
-                let detail = format!("{DUTIES_MAX} analysts are on duty; end the duty of those who have left");
+                let detail = detail!("review-duties-limit", max = DUTIES_MAX);
                 refuse(RefusalReason::TooMany, "", detail)
             }
             _ => Decision::event(Event::DutyStarted {
@@ -116,10 +115,8 @@ impl Ledger {
             .open_review(id)
             .and_then(|open| Some((open, open.review.pending_round()?)));
         pending.ok_or_else(|| {
-            let detail = format!(
-                "there is no open review {id}; if it has ended and you saw something in its image, tell an officer"
-            );
-            Refusal::new(RefusalReason::WrongStage, "review", detail)
+            let detail = detail!("review-unknown", review = id);
+            Refusal::typed(RefusalReason::WrongStage, "review", detail)
         })
     }
 
@@ -144,12 +141,11 @@ impl Ledger {
             !may_arbitrate_own_dispute && open.review.all_readings().any(|earlier| earlier.by == *by)
         });
         if is_repeat {
-            let detail = format!("{by} has read the image of review {review} already; somebody else has to");
+            let detail = detail!("review-already-read", principal = by, review);
             return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
         if report.verdict == ImageVerdict::Clear && self.is_own_upload(by, review) {
-            let detail =
-                format!("{by} counts as the uploader of the image of review {review}; somebody else has to clear it");
+            let detail = detail!("review-own-upload", principal = by, review);
             return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
         let needs_second_reading = random_draw % CERTAIN_PPM < self.image_review_policy().second_read_ppm
@@ -208,24 +204,21 @@ impl Ledger {
 }
 
 fn check_report(report: &ImageReport, task: &ReviewTask) -> Result<(), Refusal> {
-    let invalid = |field: &str, detail: &str| refuse(RefusalReason::InvalidArgument, field, detail);
+    let invalid = |field: &str, detail: Detail| refuse(RefusalReason::InvalidArgument, field, detail);
     match (report.verdict, report.marks.len()) {
-        (ImageVerdict::Suspicious, 0) => return invalid("marks", "mark at least one place that is suspicious"),
+        (ImageVerdict::Suspicious, 0) => return invalid("marks", detail!("review-marks-missing")),
         (ImageVerdict::Clear, 1..) => {
-            return invalid(
-                "marks",
-                "a clear image has no marks; remove them, or call it suspicious",
-            );
+            return invalid("marks", detail!("review-clear-with-marks"));
         }
         (_, count) if count > MARKS_MAX => {
-            return invalid("marks", &format!("there are {count}; at most {MARKS_MAX} are accepted"));
+            return invalid("marks", detail!("review-marks-limit", count, max = MARKS_MAX));
         }
         _ => {}
     }
     for mark in &report.marks {
         mark.check()?;
         if task.views.iter().all(|(view, _)| *view != mark.view) {
-            return invalid("mark.view", &format!("this scan has no {} image to mark", mark.view));
+            return invalid("mark.view", detail!("review-view-missing", view = mark.view));
         }
     }
     Ok(())

@@ -27,7 +27,7 @@ impl Ledger {
             }
             JobChange::Cancel { job, kind } => {
                 if self.require_open_job(*job)?.spec.kind() != *kind {
-                    return refuse(InvalidArgument, "kind", format!("job {} is of another kind", job.0));
+                    return refuse(InvalidArgument, "kind", detail!("job-other-kind", job = job.0));
                 }
                 true
             }
@@ -54,25 +54,21 @@ impl Ledger {
     fn require_open_job(&self, id: EntryNo) -> Result<&Job, Refusal> {
         match self.jobs.get(id) {
             Some(job) if job.state.is_open() => Ok(job),
-            Some(_) => refuse(JobConflict, "job", format!("job {} has already ended", id.0)),
-            None => refuse(UnknownJob, "job", format!("no recent job has the id {}", id.0)),
+            Some(_) => refuse(JobConflict, "job", detail!("job-ended", job = id.0)),
+            None => refuse(UnknownJob, "job", detail!("job-unknown", job = id.0)),
         }
     }
 
     fn check_job_request(&self, spec: JobSpec) -> Result<(), Refusal> {
         if matches!(spec, JobSpec::Training { hold_rate_ppm, .. } if !HOLD_RATES_PPM.contains(&hold_rate_ppm)) {
-            return refuse(
-                InvalidArgument,
-                "hold_rate_ppm",
-                "expected a hold rate from 0.01 % to 50 %",
-            );
+            return refuse(InvalidArgument, "hold_rate_ppm", detail!("job-hold-rate-range"));
         }
         let open = self
             .jobs
             .of_kind(spec.kind())
             .find(|job| job.state_at(self.now).is_open());
         open.map_or(Ok(()), |job| {
-            let detail = format!("job {} of this kind is still open; wait for it or cancel it", job.id.0);
+            let detail = detail!("job-still-open", job = job.id.0);
             refuse(JobConflict, "job", detail)
         })
     }
@@ -80,25 +76,27 @@ impl Ledger {
     fn check_job_update(&self, job: &Job, by: &Principal, update: &JobUpdate) -> Result<(), Refusal> {
         match update {
             JobUpdate::Claim if job.state == JobState::Queued => Ok(()),
-            JobUpdate::Claim => refuse(JobConflict, "job", "a worker has already claimed the job"),
-            _ if job.worker.as_ref() != Some(by) => refuse(JobConflict, "job", format!("{by} has not claimed the job")),
+            JobUpdate::Claim => refuse(JobConflict, "job", detail!("job-claimed")),
+            _ if job.worker.as_ref() != Some(by) => {
+                refuse(JobConflict, "job", detail!("job-not-claimed", principal = by))
+            }
             JobUpdate::Progress { step, percent } if step.len() > TEXT_MAX || *percent > 100 => refuse(
                 InvalidArgument,
                 "progress",
-                format!("expected at most {TEXT_MAX} bytes and 100 percent"),
+                detail!("job-progress-range", max_bytes = TEXT_MAX),
             ),
-            JobUpdate::Failure(cause) if cause.trim().is_empty() || cause.len() > TEXT_MAX => {
-                refuse(InvalidArgument, "failure", format!("expected 1 to {TEXT_MAX} bytes"))
-            }
-            JobUpdate::Success(result) if result.is_some() != (job.spec.kind() == JobKind::Training) => refuse(
+            JobUpdate::Failure(cause) if cause.trim().is_empty() || cause.len() > TEXT_MAX => refuse(
                 InvalidArgument,
-                "success.result",
-                "training needs a result, and other jobs have none",
+                "failure",
+                detail!("job-error-length", max_bytes = TEXT_MAX),
             ),
+            JobUpdate::Success(result) if result.is_some() != (job.spec.kind() == JobKind::Training) => {
+                refuse(InvalidArgument, "success.result", detail!("job-result-mismatch"))
+            }
             JobUpdate::Success(Some(result)) if !self.policies.contains_key(&result.policy) => refuse(
                 InvalidArgument,
                 "success.result.policy_sha256",
-                "propose the policy first",
+                detail!("job-policy-unknown"),
             ),
             _ => Ok(()),
         }

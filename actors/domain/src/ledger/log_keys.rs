@@ -50,12 +50,12 @@ impl Ledger {
         replaces: Option<[u8; 32]>,
     ) -> Result<Decision, Refusal> {
         let previous = self.log_keys.last();
-        let refuse = |field, detail| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
+        let refuse = |field, detail| Err(Refusal::typed(RefusalReason::InvalidArgument, field, detail));
         if self.signing_key().is_some() || previous.map(|key| key.public) != replaces {
-            return refuse("replaces", "the log has another signing key by now");
+            return refuse("replaces", detail!("log-key-changed"));
         }
         if endorsement.is_none() && previous.is_some_and(|key| !key.lost) {
-            return refuse("endorsement", "the previous key must endorse its successor");
+            return refuse("endorsement", detail!("log-key-not-endorsed"));
         }
         Decision::event(Event::LogKeySet {
             public,

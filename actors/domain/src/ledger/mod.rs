@@ -56,6 +56,7 @@ mod state;
 mod targeting;
 #[cfg(test)]
 mod testing;
+mod unreleased_exits;
 mod upgrade;
 mod users;
 mod validation;
@@ -64,6 +65,7 @@ mod webhooks;
 
 use self::idempotency::Fingerprint;
 use crate::base::codec::{canonical, from_bytes};
+use crate::base::detail::legacy::downgrade;
 use crate::base::id::{CommandNo, EntryNo, Epoch, Sequence, Timestamp};
 use crate::base::merkle::leaf_hash;
 use crate::log::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
@@ -194,6 +196,7 @@ impl Ledger {
         let outcomes = fingerprinted.map(|(command, fingerprint)| {
             let previous_command_no = self.command_no;
             let outcome = self.decide_and_evolve(command, fingerprint, &mut leaves);
+            let outcome = self.in_stored_form(outcome);
             // Skip this assertion in mutation tests, which inject a deliberate bug to test that the simulation's own
             // checks detect it.
             if cfg!(debug_assertions) && !crate::mutation::is_any_active() {
@@ -341,20 +344,26 @@ impl Ledger {
                 answer: decision.response,
             });
         };
-        let leaf = Leaf {
+        let mut leaf = Leaf {
             number: self.command_no,
             at: self.now,
             actor: by,
-            event,
+            event: self.in_stored_form(event),
         };
         let entry = leaves.next_entry();
-        let size = leaves.push(&leaf);
+        let mut size = leaves.push(&leaf);
+        if size > LEAF_MAX {
+            // Truncated sentences can be smaller than typed details, and are better than losing the event.
+            leaves.pop();
+            downgrade(&mut leaf.event);
+            size = leaves.push(&leaf);
+        }
         if size > LEAF_MAX {
             leaves.pop();
-            return Outcome::Refused(Refusal::new(
+            return Outcome::Refused(Refusal::typed(
                 RefusalReason::TooMany,
                 "",
-                format!("its log entry would have {size} bytes; at most {LEAF_MAX} are allowed"),
+                detail!("entry-too-large", bytes = size, max_bytes = LEAF_MAX),
             ));
         }
         for alarm in self.evolve(entry, leaf) {
@@ -381,7 +390,7 @@ impl Ledger {
             number: self.command_no,
             at: self.now,
             actor: Actor::Cluster,
-            event,
+            event: self.in_stored_form(event),
         };
         let entry = leaves.next_entry();
         leaves.push(&leaf);
@@ -409,11 +418,12 @@ impl Ledger {
         sequence: Sequence,
         outcome: &Outcome,
     ) {
+        let outcome = self.in_stored_form(outcome.clone());
         let Some(window) = self.sequences.get_mut(key) else {
             return;
         };
         window.highest = window.highest.max(sequence);
-        window.outcomes.insert(sequence, outcome.clone());
+        window.outcomes.insert(sequence, outcome);
         let oldest = Sequence(window.highest.0.saturating_sub(CACHED_OUTCOMES_PER_ACTOR - 1));
         while let Some((first, _)) = window.outcomes.get_min() {
             if *first >= oldest {

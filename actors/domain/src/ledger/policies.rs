@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use super::{Decision, Ledger};
 use crate::base::codec::canonical;
+use crate::base::detail::{Detail, Value};
 use crate::base::id::{Digest, EntryNo, Principal, TerminalId, Timestamp};
 use crate::freight::manifest::TEXT_MAX;
 use crate::log::event::{Actor, Event};
@@ -56,10 +57,10 @@ impl Ledger {
             return Decision::no_change(Answer::Done);
         }
         if self.models.len() >= MODELS_MAX {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::TooMany,
                 "model",
-                format!("the cluster keeps {MODELS_MAX} models already"),
+                detail!("models-limit", max = MODELS_MAX),
             ));
         }
         Decision::event(Event::ModelAdded {
@@ -83,10 +84,10 @@ impl Ledger {
         let mut referenced = manifest_models.chain(image_model);
         match referenced.find(|(_, model)| !self.models.contains_key(model)) {
             None => Ok(()),
-            Some((field, model)) => Err(Refusal::new(
+            Some((field, model)) => Err(Refusal::typed(
                 RefusalReason::UnknownModel,
                 format!("policy.{field}"),
-                format!("no model has the digest {model}; add it first: `risk add`"),
+                detail!("policy-model-unknown", model),
             )),
         }
     }
@@ -99,10 +100,10 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         policy.check().map_err(invalid_policy_refusal)?;
         if reason.len() > TEXT_MAX {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "reason",
-                format!("it has {} bytes; at most {TEXT_MAX} are allowed", reason.len()),
+                detail!("policy-reason-too-long", bytes = reason.len(), max_bytes = TEXT_MAX),
             ));
         }
         if self.policy == Some(policy.digest()) {
@@ -130,22 +131,20 @@ impl Ledger {
         }
         for (terminal, lane_sensors) in self.sensor_sets_by_terminal() {
             let can_measure = |wanted: &BTreeSet<Modality>| self.can_measure_all(&lane_sensors, wanted);
-            let refuse_missing = |field: String, missing: String| {
-                let detail = format!(
-                    "no scheduled lane of {terminal} has {missing}, so containers would wait for ever; define such a lane first"
-                );
-                Err(Refusal::new(RefusalReason::LaneUnable, field, detail))
+            let refuse_missing = |field: String, missing: Detail| {
+                let detail = detail!("policy-lane-missing", terminal, missing);
+                Err(Refusal::typed(RefusalReason::LaneUnable, field, detail))
             };
             for (index, entry) in policy.required.iter().enumerate() {
                 let sensor = policy.sensor_for(entry.modality);
                 if !can_measure(&BTreeSet::from([sensor])) {
-                    return refuse_missing(format!("policy.required[{index}]"), sensor.to_string());
+                    return refuse_missing(format!("policy.required[{index}]"), detail!("policy-sensor", sensor));
                 }
             }
             if !can_measure(&always_required) {
                 return refuse_missing(
                     "policy.required".to_owned(),
-                    format!("all of {}", format_modalities(&always_required)),
+                    detail!("policy-sensors-all", sensors = modality_names(&always_required)),
                 );
             }
             for (index, entry) in policy.required.iter().enumerate() {
@@ -153,10 +152,10 @@ impl Ledger {
                 if combined.insert(policy.sensor_for(entry.modality)) && !can_measure(&combined) {
                     return refuse_missing(
                         format!("policy.required[{index}]"),
-                        format!(
-                            "{} together with {}",
-                            entry.modality,
-                            format_modalities(&always_required)
+                        detail!(
+                            "policy-sensors-together",
+                            sensor = entry.modality,
+                            sensors = modality_names(&always_required)
                         ),
                     );
                 }
@@ -197,12 +196,13 @@ impl Ledger {
             .find(|(_, lanes)| !self.can_measure_all(lanes, &wanted))
         {
             None => Ok(()),
-            Some((terminal, _)) => Err(Refusal::new(
+            Some((terminal, _)) => Err(Refusal::typed(
                 RefusalReason::LaneUnable,
                 field,
-                format!(
-                    "no scheduled lane of {terminal} has all of {}; define such a lane first",
-                    format_modalities(&wanted)
+                detail!(
+                    "policy-selection-lane-missing",
+                    terminal,
+                    sensors = modality_names(&wanted)
                 ),
             )),
         }
@@ -247,16 +247,15 @@ impl Ledger {
     }
 }
 
-fn format_modalities(modalities: &BTreeSet<Modality>) -> String {
-    let names: Vec<_> = modalities.iter().map(Modality::name).collect();
-    names.join(", ")
+fn modality_names(modalities: &BTreeSet<Modality>) -> Value {
+    Value::names(modalities.iter().map(Modality::name))
 }
 
 /// Converts a policy validation error to a refusal, prefixing the field with `policy.`.
 pub(super) fn invalid_policy_refusal(error: InvalidPolicy) -> Refusal {
-    Refusal::new(
+    Refusal::typed(
         RefusalReason::InvalidArgument,
         format!("policy.{}", error.field),
-        error.why,
+        Detail::from_fields(&error.why, error.facts.as_ref()),
     )
 }

@@ -12,6 +12,7 @@ use super::reports::RequestContext;
 use super::validation::{check_reason, refuse};
 use super::{Decision, Ledger};
 use crate::auth::webhook::Suspension;
+use crate::base::detail::Value;
 use crate::base::id::{EntryNo, Principal, TerminalId};
 use crate::cluster::alarm::{AlarmKey, RecoveryAlarm};
 use crate::cluster::recovery::{Check, Confirmation, ENTRIES_MAX, Entry, EntryState, HOLD_NOTE, Lost, Recovery};
@@ -101,11 +102,7 @@ impl Ledger {
 
     pub(super) fn decide_recovery(&self, by: &Principal, command: RecoveryCommand) -> Result<Decision, Refusal> {
         let Some(recovery) = self.recovery() else {
-            return refuse(
-                RefusalReason::WrongStage,
-                "",
-                "this cluster was never frozen by a restore; to stop a container, use `hold place`",
-            );
+            return refuse(RefusalReason::WrongStage, "", detail!("recovery-none"));
         };
         match command {
             RecoveryCommand::Report {
@@ -113,16 +110,12 @@ impl Ledger {
                 lost,
                 complete,
             } => decide_loss_report(recovery, by, terminal.filter(|_| complete), lost),
-            _ if recovery.ended.is_some() => refuse(
-                RefusalReason::WrongStage,
-                "",
-                "two officers have confirmed the recovery already; see `recovery show`",
-            ),
+            _ if recovery.ended.is_some() => refuse(RefusalReason::WrongStage, "", detail!("recovery-confirmed")),
             RecoveryCommand::PlaceHolds(numbers) => {
                 for number in numbers {
                     let entry = require_entry(recovery, "entries", number)?;
                     if self.loss_to_hold(number, entry).target().is_none() {
-                        let detail = format!("entry {number} is about no container or bill, so no hold resolves it");
+                        let detail = detail!("recovery-entry-without-subject", entry = number);
                         return refuse(RefusalReason::InvalidArgument, "entries", detail);
                     }
                 }
@@ -149,18 +142,16 @@ impl Ledger {
             .open_recovery_entries()
             .partition(|number| to_accept.contains(number));
         if !open.is_empty() {
-            let detail = format!(
-                "entries of `recovery show` are still open ({}); place their holds with `recovery hold`, or accept each by its number",
-                join_truncated(open.iter().map(u16::to_string))
+            let detail = detail!(
+                "recovery-entries-open",
+                entries = join_truncated(open.iter().map(u16::to_string))
             );
             return refuse(RefusalReason::ControlOutstanding, "accepted", detail);
         }
         let unread = accepted.iter().filter(|number| self.would_leave_unreviewed(**number));
         let unread = join_truncated(unread.map(u16::to_string));
-        if !unread.is_empty() {
-            let detail = format!(
-                "the containers of entries {unread} would leave although their verdicts may be lost; have their images read, or hold them with `recovery hold ENTRIES`"
-            );
+        if unread.is_some() {
+            let detail = detail!("recovery-images-unread", entries = unread);
             return refuse(RefusalReason::ControlOutstanding, "accepted", detail);
         }
         let first_officer = self
@@ -175,7 +166,7 @@ impl Ledger {
             .as_ref()
             .and_then(|first_officer| self.shared_origin(first_officer, by))
         {
-            let detail = format!("{origin} has confirmed the recovery already; another officer has to confirm it too");
+            let detail = detail!("recovery-own-confirmation", origin);
             return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
         let answer = if first_officer.is_some() {
@@ -275,10 +266,8 @@ impl Ledger {
                     .zip(&lost)
                     .filter(|(_, lost)| is_late && !self.is_loss_resolved(lost));
                 let late_entries = join_truncated(late_entries.map(|(number, _)| number.to_string()));
-                if !late_entries.is_empty() {
-                    let detail = format!(
-                        "{by} reported losses after the confirmation: entries {late_entries} of `recovery show`. Their containers are on hold now; check that they have not left"
-                    );
+                if late_entries.is_some() {
+                    let detail = detail!("recovery-late-report", principal = by, entries = late_entries);
                     self.raise_or_renew_alarm(
                         AlarmKey::Recovery(RecoveryAlarm::LateReport),
                         position.entry,
@@ -332,8 +321,7 @@ fn decide_loss_report(
     let mut known = BTreeSet::from_iter(recovery.entries.iter().map(|entry| entry.lost.clone()));
     lost.retain(|item| known.insert(item.clone()));
     if !lost.is_empty() && known.len() > ENTRIES_MAX {
-        let detail =
-            format!("a recovery lists at most {ENTRIES_MAX} entries; stop further containers with `hold place`");
+        let detail = detail!("recovery-entries-limit", max = ENTRIES_MAX);
         return refuse(RefusalReason::TooMany, "containers", detail);
     }
     let completed_terminal =
@@ -360,7 +348,7 @@ fn require_entry<'a>(recovery: &'a Recovery, field: &str, number: u16) -> Result
         None => refuse(
             RefusalReason::InvalidArgument,
             field,
-            format!("there is no entry {number}; see `recovery show`"),
+            detail!("recovery-entry-unknown", entry = number),
         ),
     }
 }
@@ -372,10 +360,10 @@ fn customs_stop_key(target: StopTarget) -> StopKey {
     }
 }
 
-fn join_truncated(mut items: impl Iterator<Item = String>) -> String {
-    let listed = Vec::from_iter(items.by_ref().take(LISTED_ENTRIES_MAX)).join(", ");
+fn join_truncated(mut items: impl Iterator<Item = String>) -> Option<Value> {
+    let listed = Value::names(items.by_ref().take(LISTED_ENTRIES_MAX));
     match items.count() {
-        0 => listed,
-        omitted => format!("{listed} and {omitted} more"),
+        0 => (!listed.items().is_empty()).then_some(listed),
+        omitted => Some(Value::Detail(detail!("recovery-more-entries", listed, omitted))),
     }
 }

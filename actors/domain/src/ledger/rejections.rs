@@ -47,7 +47,7 @@ impl Ledger {
         };
         self.check_agency(by, agency)?;
         let Some((requester, equipment)) = pending else {
-            let detail = format!("no request to {request} is pending; it was approved or rejected, or it has lapsed");
+            let detail = detail!("approval-not-pending", request);
             return refuse(RefusalReason::WrongStage, "request", detail);
         };
         let inspection = match &request {

@@ -82,7 +82,7 @@ impl Replay {
             ledger.evolve(entry, leaf);
             return Ok(());
         }
-        if let Some(expected) = ledger.next_follow_up_event() {
+        if let Some(expected) = ledger.next_follow_up_event().map(|event| ledger.in_stored_form(event)) {
             ledger.advance_command_number();
             if (&leaf.event, &leaf.actor, leaf.number) != (&expected, &Actor::Cluster, ledger.command_no) {
                 return Err(format!("an earlier entry requires the entry {} here", expected.kind()));

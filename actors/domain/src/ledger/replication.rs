@@ -21,7 +21,9 @@ impl Ledger {
     pub(super) fn set_zone(&self, node: NodeId, zone: &str) -> Result<Decision, Refusal> {
         self.check_enrolled(node)?;
         if !zone.is_empty() {
-            check_zone(zone).map_err(|detail| Refusal::new(RefusalReason::InvalidArgument, "zone", detail))?;
+            check_zone(zone).map_err(|cause| {
+                Refusal::typed(RefusalReason::InvalidArgument, "zone", detail!("value-invalid", cause))
+            })?;
         }
         match self.zone(node) == zone {
             true => Decision::no_change(Answer::Done),
@@ -35,10 +37,8 @@ impl Ledger {
     pub(super) fn set_replication_factor(&self, copies: u8, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         if !(DEFAULT_REPLICAS..=MAX_REPLICAS).contains(&usize::from(copies)) {
-            let detail = format!(
-                "expected {DEFAULT_REPLICAS} to {MAX_REPLICAS}: every reading has to survive the loss of a node"
-            );
-            return Err(Refusal::new(RefusalReason::InvalidArgument, "copies", detail));
+            let detail = detail!("replicas-range", min = DEFAULT_REPLICAS, max = MAX_REPLICAS);
+            return Err(Refusal::typed(RefusalReason::InvalidArgument, "copies", detail));
         }
         match self.replication_factor() == usize::from(copies) {
             true => Decision::no_change(Answer::Done),

@@ -146,9 +146,9 @@ impl Ledger {
         if let (Outcome::Refused(refusal), Some((equipment, terminal))) = (outcome, subject) {
             let (alarm, detail) = (
                 AlarmKey::Refused(terminal),
-                format!("a report about {equipment} was not kept: {}", refusal.detail),
+                detail!("report-not-stored", container = equipment, cause = refusal.to_detail()),
             );
-            self.log_additional_event(request, Event::AlarmRaised { alarm, detail });
+            self.log_additional_event(request, Event::alarm_raised(alarm, detail));
         }
     }
 
@@ -185,14 +185,14 @@ impl Ledger {
         {
             let is_blocking = self.response_to_difference(kind) == Response::Stop;
             if !is_blocking || kind.default_response() != Response::Stop {
-                notes.push(Finding::new(kind.code(), kind.as_str(), &detail));
+                notes.push(Finding::typed(kind.code(), kind.as_str(), detail.clone()));
             }
             let code = match (is_from_plan_or_terminal, is_late) {
                 (true, _) => FindingCode::PlanDiffers,
                 (false, true) => FindingCode::GoodsLate,
                 (false, false) => FindingCode::GoodsDiffer,
             };
-            blocking.extend(is_blocking.then(|| Finding::new(code, "manifest", detail)));
+            blocking.extend(is_blocking.then(|| Finding::typed(code, "manifest", detail)));
         }
         [blocking, notes].concat()
     }
@@ -240,8 +240,12 @@ impl Ledger {
             let was_reviewed = self.is_revocable(case) && case.findings.contains(&finding);
             match document.filter(|_| was_reviewed).and_then(digest) {
                 Some(new) if case.documents().all(|manifest| digest(manifest) != Some(new)) => {
-                    let detail = format!("in document {:.12}: {}", new.to_string(), finding.detail);
-                    Finding::new(finding.code, finding.field, detail)
+                    let detail = detail!(
+                        "finding-in-document",
+                        document = format!("{:.12}", new.to_string()),
+                        finding = finding.to_detail()
+                    );
+                    Finding::typed(finding.code, finding.field, detail)
                 }
                 _ => finding,
             }
@@ -277,12 +281,9 @@ impl Ledger {
     /// caused.
     fn store_report_events(&self, case: &Inspection, report: Report, new_findings: &[Finding]) -> Vec<Event> {
         if case.reports.len() >= REPORTS_MAX && !report.kind.is_exit() {
-            let detail = format!(
-                "it has more than {REPORTS_MAX} reports, and that of {} was not screened",
-                self.command_no
-            );
+            let detail = detail!("reports-limit", max = REPORTS_MAX, command = self.command_no);
             let blocking_event =
-                self.new_findings_event(case, vec![Finding::new(FindingCode::TextUnread, "reports", detail)]);
+                self.new_findings_event(case, vec![Finding::typed(FindingCode::TextUnread, "reports", detail)]);
             return blocking_event
                 .into_iter()
                 .chain([reported_event(None, &case.equipment, report)])

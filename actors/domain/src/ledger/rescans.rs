@@ -73,13 +73,10 @@ impl Ledger {
         verdict: Verdict,
     ) -> Result<Decision, Refusal> {
         let Some(rescan) = self.required_rescan(case, policy, &verdict) else {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::StalePlan,
                 "inspection",
-                format!(
-                    "a second look at {} is not due: it had one, the policy wants none, or no lane can take it",
-                    case.no
-                ),
+                detail!("rescan-not-due", inspection = case.no),
             ));
         };
         Decision::event(Event::SecondLookGranted {

@@ -4,6 +4,7 @@
 
 use super::validation::check_reason;
 use super::{Activation, Decision, Ledger};
+use crate::base::detail::Detail;
 use crate::base::id::{EntryNo, InspectionNo};
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
@@ -38,13 +39,17 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         if let Some((field, detail)) = rules.invalid_field() {
-            return Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
+            return Err(Refusal::typed(
+                RefusalReason::InvalidArgument,
+                field,
+                detail!("value-invalid", cause = detail),
+            ));
         }
         if expected_rules.is_some_and(|expected| expected != self.retention().0) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::StalePlan,
                 "replaces",
-                "somebody has changed the rules meanwhile; see `retention show`",
+                detail!("retention-changed"),
             ));
         }
         match self.retention().0 == rules {
@@ -61,37 +66,37 @@ impl Ledger {
         inspections: &[InspectionNo],
         archived: bool,
     ) -> Result<Decision, Refusal> {
-        let invalid = |field: &str, detail: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
-        let stale = |field: &str, detail: String| Err(Refusal::new(RefusalReason::StalePlan, field, detail));
+        let invalid = |field: &str, detail: Detail| Err(Refusal::typed(RefusalReason::InvalidArgument, field, detail));
+        let stale = |field: &str, detail: Detail| Err(Refusal::typed(RefusalReason::StalePlan, field, detail));
         let rules = self.retention().0;
         let rule_is_current = match rule {
             DeletionRule::Age { days } => rules.days(fate) == Some(days),
             DeletionRule::Space { percent } => rules.free_percent == Some(percent) && fate != Fate::Seized,
         };
         if !rule_is_current {
-            return stale(
-                "rule",
-                format!("readings of {fate} containers have another rule by now"),
-            );
+            return stale("rule", detail!("retention-rule-changed", outcome = fate));
         }
         if archived != rules.archive {
             let detail = match archived {
-                true => "readings are not put into the archive any longer",
-                false => "readings go into the archive first by now",
+                true => detail!("retention-archive-disabled"),
+                false => detail!("retention-archive-enabled"),
             };
             return stale("archived", detail.to_owned());
         }
         if from != self.deletion_cursor(fate) || until <= from || until.0 > self.log.size() {
             return stale(
                 "from",
-                format!("they were looked through up to {} already", self.deletion_cursor(fate)),
+                detail!("retention-already-processed", cursor = self.deletion_cursor(fate)),
             );
         }
         if inspections.is_empty() || inspections.len() > DELETION_BATCH_MAX {
-            return invalid("inspections", format!("expected 1 to {DELETION_BATCH_MAX}"));
+            return invalid(
+                "inspections",
+                detail!("retention-batch-range", max = DELETION_BATCH_MAX),
+            );
         }
         if let Some(open) = inspections.iter().find(|no| self.cases.get(**no).is_some()) {
-            return invalid("inspections", format!("{open} is open"));
+            return invalid("inspections", detail!("retention-inspection-open", inspection = open));
         }
         Decision::event(Event::ReadingsDeleted {
             fate,

@@ -39,8 +39,8 @@ impl Ledger {
             self.check_release(inspection, request.emergency)?;
         }
         if request.seen_facts_version.0 != 0 && request.seen_facts_version != inspection.facts_version() {
-            let detail = format!("{no} has changed since you looked at it; look again, and decide then");
-            return Err(Refusal::new(RefusalReason::CaseChanged, "facts", detail));
+            let detail = detail!("ruling-case-changed", inspection = no);
+            return Err(Refusal::typed(RefusalReason::CaseChanged, "facts", detail));
         }
         if let Some(reserved) = inspection
             .active_reservation(self.now)
@@ -112,8 +112,8 @@ impl Ledger {
                     )
                 }
                 (false, None) => {
-                    let detail = "two officers have to decide this, which the program of the node that took the request does not know";
-                    Err(Refusal::new(RefusalReason::ProgramOutdated, "ruling", detail))
+                    let detail = detail!("ruling-node-outdated");
+                    Err(Refusal::typed(RefusalReason::ProgramOutdated, "ruling", detail))
                 }
             },
             None => Decision::event(Event::Adjudicated {
@@ -147,10 +147,8 @@ impl Ledger {
             return Ok(());
         }
         let (no, stage) = (inspection.no, inspection.stage);
-        let detail = format!(
-            "{no} is {stage}; from review it can be released or held, when held it can be released or seized, once released it can be held"
-        );
-        Err(Refusal::new(RefusalReason::WrongStage, "inspection", detail))
+        let detail = detail!("ruling-wrong-stage", inspection = no, stage);
+        Err(Refusal::typed(RefusalReason::WrongStage, "inspection", detail))
     }
 
     /// Whether a release needs two officers, so that one officer acting alone would raise an alarm.
@@ -200,8 +198,8 @@ impl Ledger {
             _ => {}
         }
         if duration_ms > MAX_RESERVATION_MS {
-            let detail = format!("at most {} minutes", MAX_RESERVATION_MS / 60_000);
-            return Err(Refusal::new(RefusalReason::InvalidArgument, "lasts_ms", detail));
+            let detail = detail!("reservation-too-long", max_minutes = MAX_RESERVATION_MS / 60_000);
+            return Err(Refusal::typed(RefusalReason::InvalidArgument, "lasts_ms", detail));
         }
         if duration_ms > 0
             && inspection
@@ -211,8 +209,8 @@ impl Ledger {
             return Err(own_ruling_refusal(by, no));
         }
         if duration_ms > 0 && !matches!(inspection.stage, Stage::UnderReview | Stage::Held) {
-            let detail = format!("{no} is {} and waits for no officer", inspection.stage);
-            return Err(Refusal::new(RefusalReason::WrongStage, "inspection", detail));
+            let detail = detail!("reservation-wrong-stage", inspection = no, stage = inspection.stage);
+            return Err(Refusal::typed(RefusalReason::WrongStage, "inspection", detail));
         }
         Decision::event(Event::Reserved {
             inspection: no,
@@ -239,13 +237,13 @@ impl Ledger {
 }
 
 fn own_ruling_refusal(by: &Principal, no: InspectionNo) -> Refusal {
-    let detail = format!("{by} has decided about {no} already; another officer has to");
-    Refusal::new(RefusalReason::OwnRuling, "context.principal", detail)
+    let detail = detail!("ruling-own", principal = by, inspection = no);
+    Refusal::typed(RefusalReason::OwnRuling, "context.principal", detail)
 }
 
 fn reserved_refusal(no: InspectionNo, by: &Principal) -> Refusal {
-    let detail = format!("{by} works on {no}; ask them, or wait until the reservation ends");
-    Refusal::new(RefusalReason::Reserved, "inspection", detail)
+    let detail = detail!("ruling-reserved", principal = by, inspection = no);
+    Refusal::typed(RefusalReason::Reserved, "inspection", detail)
 }
 
 #[cfg(test)]

@@ -75,8 +75,7 @@ impl Ledger {
             ScanCommand::Remove(scanner) => {
                 self.require_scanner(&scanner)?;
                 if self.oldest_in_inbox(&scanner).is_some() {
-                    let detail =
-                        format!("records of {scanner} are still being interpreted; stop its gateway, and try again");
+                    let detail = detail!("scanner-records-pending", scanner);
                     return refuse(RefusalReason::LaneBusy, "scanner", detail);
                 }
                 Decision::event(Event::ScannerRemoved { scanner })
@@ -192,7 +191,7 @@ impl Ledger {
             _ => refuse(
                 RefusalReason::StalePlan,
                 "inspection",
-                format!("{no} is no open or recent visit of {equipment}"),
+                detail!("scan-visit-unknown", inspection = no, container = equipment),
             ),
         }
     }
@@ -204,7 +203,7 @@ impl Ledger {
             return refuse(
                 RefusalReason::StalePlan,
                 "scan",
-                format!("{no} has no such scan to analyse again"),
+                detail!("scan-unknown", inspection = no),
             );
         };
         // In a live pass, the lane's devices stream signed readings. The signatures are verified only during the pass,
@@ -219,7 +218,7 @@ impl Ledger {
             return refuse(
                 RefusalReason::InvalidArgument,
                 "evidence",
-                "it names other readings than those of the pass",
+                detail!("scan-other-readings"),
             );
         }
         let analysis = match has_room_for_scan(case, id, &analysis) {
@@ -260,11 +259,7 @@ impl Ledger {
             Err(refusal) => (self.container_of_ended_visit(no).ok_or(refusal)?, Digest([0; 32])),
         };
         let id = Digest::of(&to_bytes(&(no, self.command_no)));
-        let aborted_finding = Finding::new(
-            FindingCode::DeviceLost,
-            "lane",
-            format!("the pass on {lane} was aborted"),
-        );
+        let aborted_finding = Finding::typed(FindingCode::DeviceLost, "lane", detail!("scan-pass-aborted", lane));
         let scan = Scan {
             id,
             revision: id,
@@ -309,13 +304,13 @@ impl Ledger {
                 return refuse(
                     RefusalReason::InvalidArgument,
                     "evidence",
-                    "a scan has only measurements",
+                    detail!("scan-evidence-not-measured"),
                 );
             }
         }
         let case = self.cases.get(inspection);
         if case.is_some_and(|case| case.manifest_digest() != analysis.manifest) {
-            let detail = format!("what is declared about {inspection} has changed since the scan was analysed");
+            let detail = detail!("scan-analysis-outdated", inspection);
             return refuse(RefusalReason::StalePlan, "manifest", detail);
         }
         let (policy_digest, policy) = self.require_policy()?;
@@ -518,26 +513,25 @@ impl Ledger {
 /// Checks the limits of a submitted record, and returns its scanner.
 fn check_record(scan: &Scan) -> Result<&DeviceId, Refusal> {
     let Some(scanner) = scan.origin.scanner() else {
-        return refuse(
-            RefusalReason::InvalidArgument,
-            "scanner",
-            "a lane records its own passes",
-        );
+        return refuse(RefusalReason::InvalidArgument, "scanner", detail!("scan-from-lane"));
     };
     if scan.files.len() > FILES_MAX || scan.findings.len() > FINDINGS_MAX || scan.names.len() > NAMES_MAX {
-        let detail = format!("at most {FILES_MAX} files, {FINDINGS_MAX} findings and {NAMES_MAX} names are accepted");
+        let detail = detail!(
+            "scan-too-large",
+            max_files = FILES_MAX,
+            max_findings = FINDINGS_MAX,
+            max_names = NAMES_MAX
+        );
         return refuse(RefusalReason::TooMany, "record", detail);
     }
     Ok(scanner)
 }
 
 fn overflow_alarm(scanner: &DeviceId, no: InspectionNo, equipment: &EquipmentId) -> Event {
-    Event::AlarmRaised {
-        alarm: AlarmKey::Record(scanner.clone()),
-        detail: format!(
-            "a scan of {equipment} was not recorded, because {no} has too many; look at the scanner's files"
-        ),
-    }
+    Event::alarm_raised(
+        AlarmKey::Record(scanner.clone()),
+        detail!("scan-not-recorded", container = equipment, inspection = no),
+    )
 }
 
 pub(super) fn has_result(case: &Inspection) -> bool {

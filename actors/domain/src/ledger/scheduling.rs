@@ -228,15 +228,15 @@ impl Ledger {
                 return refuse(
                     RefusalReason::WrongStage,
                     "inspection",
-                    format!("{no} waits for no lane"),
+                    detail!("advice-not-waiting", inspection = no),
                 );
             } else if !lane.open {
-                return refuse(RefusalReason::LaneClosed, "lane", format!("{id} is closed"));
+                return refuse(RefusalReason::LaneClosed, "lane", detail!("lane-closed", lane = id));
             } else if !is_capable || !self.uses_lane_advice(lane) {
                 return refuse(
                     RefusalReason::LaneUnable,
                     "lane",
-                    format!("{id} cannot be advised for {no}"),
+                    detail!("advice-lane-unsuitable", lane = id, inspection = no),
                 );
             }
         }

@@ -55,22 +55,21 @@ impl Ledger {
         }
         let (name, link) = match login {
             Login::Provider(_) => {
-                let detail = "a user name does not identify an account any more; log in again";
-                return Err(Refusal::new(RefusalReason::UnknownAccount, "login", detail));
+                let detail = detail!("login-name-outdated");
+                return Err(Refusal::typed(RefusalReason::UnknownAccount, "login", detail));
             }
             Login::Account(account) => match self.person_of(&account) {
                 Some(name) => (name.clone(), None),
                 None => {
-                    let detail =
-                        "this account is bound to no person; an administrator does that with `portcullis access bind`";
-                    return Err(Refusal::new(RefusalReason::UnknownAccount, "login", detail));
+                    let detail = detail!("login-account-unbound");
+                    return Err(Refusal::typed(RefusalReason::UnknownAccount, "login", detail));
                 }
             },
             Login::Link(digest) => match self.sessions.link(&digest).filter(|link| self.now < link.ends) {
                 Some(link) => (link.name.clone(), Some(digest)),
                 None => {
-                    let detail = "the link was used before, or its time is over; have another one made (`portcullis access link`)";
-                    return Err(Refusal::new(RefusalReason::UnknownLink, "link", detail));
+                    let detail = detail!("login-link-invalid");
+                    return Err(Refusal::typed(RefusalReason::UnknownLink, "link", detail));
                 }
             },
         };
@@ -88,8 +87,8 @@ impl Ledger {
         check_is_person(&name)?;
         self.check_session_limit()?;
         if self.sessions.get(&session).is_some() {
-            let detail = "there is a session with this secret; draw another one";
-            return Err(Refusal::new(RefusalReason::InvalidArgument, "session", detail));
+            let detail = detail!("session-secret-taken");
+            return Err(Refusal::typed(RefusalReason::InvalidArgument, "session", detail));
         }
         let ends = self.now.plus_millis(lifetime_ms);
         Decision::event(Event::SessionBegan {
@@ -131,9 +130,8 @@ impl Ledger {
         match self.sessions.len() < SESSIONS_MAX {
             true => Ok(()),
             false => {
-                let detail =
-                    format!("there are {SESSIONS_MAX} sessions and links already; end some (`portcullis access end`)");
-                Err(Refusal::new(RefusalReason::TooMany, "session", detail))
+                let detail = detail!("sessions-limit", max = SESSIONS_MAX);
+                Err(Refusal::typed(RefusalReason::TooMany, "session", detail))
             }
         }
     }
@@ -143,8 +141,8 @@ pub(super) fn check_is_person(name: &Name) -> Result<(), Refusal> {
     match name.kind {
         NameKind::Person => Ok(()),
         _ => {
-            let detail = format!("{name} is no person; machines show certificates");
-            Err(Refusal::new(RefusalReason::InvalidArgument, "name", detail))
+            let detail = detail!("login-not-person", name);
+            Err(Refusal::typed(RefusalReason::InvalidArgument, "name", detail))
         }
     }
 }

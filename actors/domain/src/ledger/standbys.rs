@@ -28,8 +28,8 @@ impl Ledger {
             return self.enrol(node, incarnation, &address);
         }
         if self.voting_members().map(|(member, _)| member).eq([node]) {
-            let detail = format!("{node} is the only voter; add other nodes before it becomes a standby");
-            return Err(Refusal::new(RefusalReason::QuorumAtRisk, "node", detail));
+            let detail = detail!("standby-only-voter", node);
+            return Err(Refusal::typed(RefusalReason::QuorumAtRisk, "node", detail));
         }
         Decision::with_response(
             Event::StandbyEnrolled {

@@ -6,6 +6,7 @@ use std::fmt;
 
 use super::policies::Activation;
 use super::{Decision, Ledger};
+use crate::base::detail::Detail;
 use crate::base::id::NodeId;
 use crate::base::version::{Rule, Version, outdated_binary_refusal};
 use crate::log::command::{CommandBody, ExternalBody, ExternalCommand};
@@ -27,29 +28,27 @@ pub struct UpgradeBlocker {
 impl UpgradeBlocker {
     /// Returns the refusal that explains why the upgrade cannot finish.
     pub fn refusal(&self) -> Refusal {
-        Refusal::new(RefusalReason::VersionNotActive, "version", self.to_string())
+        Refusal::typed(RefusalReason::VersionNotActive, "version", self.detail())
+    }
+
+    fn detail(&self) -> Detail {
+        let (node, id) = (self.node, self.node.0);
+        match self.knows {
+            Some(supported) => detail!(
+                "upgrade-node-outdated",
+                node,
+                id,
+                supported,
+                release = self.version.program()
+            ),
+            None => detail!("upgrade-node-never-up", node, id, version = self.version.number()),
+        }
     }
 }
 
 impl fmt::Display for UpgradeBlocker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self {
-            node,
-            knows: max_supported,
-            version,
-        } = self;
-        let (number, min_release) = (version.number(), version.program());
-        match max_supported {
-            Some(max_supported) => write!(
-                f,
-                "{node} runs a program that knows versions up to {max_supported} only; start portcullis {min_release} or newer there"
-            ),
-            None => write!(
-                f,
-                "{node} never came up, so whether its program knows version {number} is not known; start it"
-            ),
-        }?;
-        write!(f, ", or remove the node: `cluster remove {}`", node.0)
+        self.detail().fmt(f)
     }
 }
 
@@ -135,12 +134,8 @@ impl Ledger {
         }
         // Support by all members is not enough: until the version is active, any node may roll back to the previous
         // binary.
-        let detail = format!(
-            "this needs cluster version {}, and {} is active; see `cluster upgrade status`",
-            version.number(),
-            self.version
-        );
-        Err(Refusal::new(RefusalReason::VersionNotActive, "", detail))
+        let detail = detail!("version-not-active", needed = version.number(), active = self.version);
+        Err(Refusal::typed(RefusalReason::VersionNotActive, "", detail))
     }
 
     /// Activates `version`. `check_command_supported` has already checked that every member supports it.
@@ -159,14 +154,14 @@ impl Ledger {
         }
         let outdated_node = self.nodes().find(|(_, node)| node.version < version);
         if version != self.version + 1 || version > Version::NEWEST.number() || outdated_node.is_some() {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::VersionNotActive,
                 "version",
                 match outdated_node {
                     Some((node, _)) => {
-                        format!("{node} does not know version {version} yet")
+                        detail!("version-unsupported", node, version)
                     }
-                    None => format!("version {} is active; the next one comes first", self.version),
+                    None => detail!("version-not-next", active = self.version),
                 },
             ));
         }

@@ -102,11 +102,7 @@ impl Ledger {
             .find(|(_, user)| user.invitation.is_some_and(is_valid))
         {
             Some((name, _)) => Ok(name),
-            None => refuse(
-                RefusalReason::UnknownLink,
-                "invitation",
-                "the invitation was used, was replaced or has expired; ask an administrator for a new one",
-            ),
+            None => refuse(RefusalReason::UnknownLink, "invitation", detail!("invitation-invalid")),
         }
     }
 
@@ -120,13 +116,7 @@ impl Ledger {
             .by_name
             .get(name)
             .filter(|user| self.is_current_user(name, user));
-        user.ok_or_else(|| {
-            Refusal::new(
-                RefusalReason::UnknownUser,
-                "name",
-                format!("{name} has no account; see `user ls`"),
-            )
-        })
+        user.ok_or_else(|| Refusal::typed(RefusalReason::UnknownUser, "name", detail!("user-unknown", name)))
     }
 
     pub(super) fn decide_user(&self, by: &Principal, name: Name, change: UserChange) -> Result<Decision, Refusal> {
@@ -143,7 +133,7 @@ impl Ledger {
                     return refuse(
                         RefusalReason::InvalidArgument,
                         "secret",
-                        "an invitation has this secret; generate another one",
+                        detail!("invitation-secret-taken"),
                     );
                 }
                 if *reset {
@@ -157,7 +147,7 @@ impl Ledger {
                     return refuse(
                         RefusalReason::UnknownLink,
                         "invitation",
-                        "the invitation is for another person",
+                        detail!("invitation-other-person"),
                     );
                 }
             }
@@ -166,11 +156,7 @@ impl Ledger {
                     .credential_of(&name)
                     .is_some_and(|state| allows_attempt(state, *step))
                 {
-                    return refuse(
-                        RefusalReason::CodeRefused,
-                        "code",
-                        "too many wrong codes; wait, or use a recovery code",
-                    );
+                    return refuse(RefusalReason::CodeRefused, "code", detail!("login-codes-throttled"));
                 }
             }
             UserChange::Authenticated {
@@ -181,11 +167,7 @@ impl Ledger {
             } => {
                 let current = self.credential_of(&name).filter(|state| state.record == *record);
                 if !current.is_some_and(|state| is_unspent(state, *step, *recovery_code)) {
-                    return refuse(
-                        RefusalReason::CodeRefused,
-                        "code",
-                        "the code is spent, or the credentials have changed",
-                    );
+                    return refuse(RefusalReason::CodeRefused, "code", detail!("login-code-spent"));
                 }
             }
             UserChange::Confirmed {
@@ -209,12 +191,11 @@ impl Ledger {
     fn check_new_user(&self, name: &Name) -> Result<(), Refusal> {
         match self.find_user(name) {
             Some((existing, user)) if existing != name || user.credential.is_some() => {
-                let detail =
-                    format!("{existing} has an account already; choose another name, or reset it (`user reset`)");
+                let detail = detail!("user-exists", name = existing);
                 refuse(RefusalReason::UserExists, "name", detail)
             }
             _ if self.users.by_name.len() >= USERS_MAX && !self.users.by_name.contains_key(name) => {
-                let detail = format!("{USERS_MAX} user names are taken; reuse that of a removed account");
+                let detail = detail!("users-limit", max = USERS_MAX);
                 refuse(RefusalReason::TooMany, "name", detail)
             }
             _ => Ok(()),

@@ -1,5 +1,6 @@
 //! Argument checks shared by several commands.
 
+use crate::base::detail::Detail;
 use crate::base::id::InvalidId;
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::freight::manifest::TEXT_MAX;
@@ -7,10 +8,10 @@ use crate::freight::manifest::TEXT_MAX;
 /// Checks the reason that a person gives for a decision.
 pub(super) fn check_reason(reason: &str) -> Result<(), Refusal> {
     match reason.trim().is_empty() || reason.len() > TEXT_MAX {
-        true => Err(Refusal::new(
+        true => Err(Refusal::typed(
             RefusalReason::InvalidArgument,
             "reason",
-            format!("a reason of 1 to {TEXT_MAX} bytes is needed"),
+            detail!("reason-length", max_bytes = TEXT_MAX),
         )),
         false => Ok(()),
     }
@@ -18,13 +19,13 @@ pub(super) fn check_reason(reason: &str) -> Result<(), Refusal> {
 
 /// Builds the refusal for a field with an invalid value.
 pub(super) fn invalid_field(field: &str, error: &InvalidId) -> Refusal {
-    Refusal::new(
+    Refusal::typed(
         RefusalReason::InvalidArgument,
         field,
-        format!("{}: {}", error.value, error.why),
+        detail!("field-invalid", value = error.value, cause = error.why),
     )
 }
 
-pub(super) fn refuse<T>(reason: RefusalReason, field: &str, detail: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::new(reason, field, detail))
+pub(super) fn refuse<T>(reason: RefusalReason, field: &str, detail: Detail) -> Result<T, Refusal> {
+    Err(Refusal::typed(reason, field, detail))
 }

@@ -158,13 +158,13 @@ impl Ledger {
         } else if self.early_exit_at(open.no).is_some() {
             return Some(self.superseded_event(open));
         }
-        let detail = "no loading or gate-out was reported for its previous visit, which is now closed";
+        let detail = detail!("previous-exit-unreported");
         // Make room for the new finding only if the list is exactly at its limit. A list above the limit must stay
         // above it, so that the announcement is refused.
         if announcement.findings.len() == FINDINGS_MAX {
             announcement.findings.pop();
         }
-        let finding = Finding::new(FindingCode::DepartureUnreported, "announcement", detail);
+        let finding = Finding::typed(FindingCode::DepartureUnreported, "announcement", detail);
         announcement.findings.insert(0, finding);
         Some(self.superseded_event(open))
     }
@@ -180,12 +180,17 @@ impl Ledger {
         let case = self.cases.get(preceding.closed_inspection()?)?;
         let (equipment, no, from) = (&case.equipment, case.no, &case.terminal);
         let to = report?.terminal.as_ref().filter(|to| *to != from)?;
-        Some(Event::AlarmRaised {
-            alarm: AlarmKey::Exit(equipment.clone()),
-            detail: format!(
-                "{by} announced a later visit of {equipment} at {to}; {from} never reported the end of {no}"
+        Some(Event::alarm_raised(
+            AlarmKey::Exit(equipment.clone()),
+            detail!(
+                "visit-superseded",
+                principal = by,
+                container = equipment,
+                to,
+                from,
+                inspection = no
             ),
-        })
+        ))
     }
 
     /// Extracts the routing information from a request, whether or not its declaration will be stored.

@@ -5,6 +5,7 @@ use crate::auth::access::NameKind;
 use crate::auth::webhook::{
     OVERLAP_MAX_MS, Progress, Restore, Suspension, Target, URL_MAX, WEBHOOKS_MAX, Webhook, WebhookChange, Webhooks,
 };
+use crate::base::detail::Detail;
 use crate::base::id::{ClusterId, EntryNo, Timestamp, WebhookName};
 use crate::cluster::alarm::AlarmKey;
 use crate::log::command::WebhookCommand;
@@ -12,8 +13,8 @@ use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 use crate::log::transitions::LogPosition;
 
-fn invalid<T>(field: &str, detail: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::new(RefusalReason::InvalidArgument, field, detail))
+fn invalid<T>(field: &str, detail: Detail) -> Result<T, Refusal> {
+    Err(Refusal::typed(RefusalReason::InvalidArgument, field, detail))
 }
 
 impl Ledger {
@@ -28,8 +29,8 @@ impl Ledger {
     /// Fails if there is no such webhook.
     pub fn require_webhook(&self, name: &WebhookName) -> Result<&Webhook, Refusal> {
         self.webhooks.get(name).ok_or_else(|| {
-            let detail = format!("there is no webhook {name}; see `webhook ls`");
-            Refusal::new(RefusalReason::UnknownWebhook, "name", detail)
+            let detail = detail!("webhook-unknown", name);
+            Refusal::typed(RefusalReason::UnknownWebhook, "name", detail)
         })
     }
 
@@ -56,10 +57,7 @@ impl Ledger {
                 // The receiver could not deduplicate events from before the subscription, and would act on them out of
                 // order.
                 if from < webhook.first {
-                    let detail = format!(
-                        "webhook {name} began at entry {}; for earlier events, add a webhook with `--from`",
-                        webhook.first
-                    );
+                    let detail = detail!("webhook-before-start", name, entry = webhook.first);
                     return invalid("from_entry", detail);
                 }
                 WebhookChange::Replayed { from }
@@ -67,7 +65,7 @@ impl Ledger {
             WebhookCommand::RotateSecret { secret, overlap_ms } => {
                 self.require_webhook(&name)?;
                 if overlap_ms > OVERLAP_MAX_MS {
-                    return invalid("overlap_ms", "the overlap can be 30 days at most");
+                    return invalid("overlap_ms", detail!("webhook-overlap-too-long"));
                 }
                 let until = Timestamp(self.now.0.saturating_add(overlap_ms));
                 WebhookChange::SecretRotated { secret, until }
@@ -79,16 +77,13 @@ impl Ledger {
     fn check_new_webhook(&self, name: &WebhookName, target: &Target) -> Result<(), Refusal> {
         let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
         if !name.as_str().bytes().all(is_allowed) {
-            return invalid("name", "it may contain only letters, digits, `-`, `_` and `.`");
+            return invalid("name", detail!("webhook-name-invalid"));
         }
         if self.webhooks.get(name).is_some() {
-            return invalid(
-                "name",
-                format!("webhook {name} exists; remove it, or choose another name"),
-            );
+            return invalid("name", detail!("webhook-exists", name));
         }
         if target.url.len() > URL_MAX {
-            return invalid("target.url", format!("it has more than {URL_MAX} bytes"));
+            return invalid("target.url", detail!("text-too-long", max_bytes = URL_MAX));
         }
         // Two webhooks with the same URL would interleave their deliveries.
         if let Some((other, _)) = self
@@ -96,15 +91,15 @@ impl Ledger {
             .iter()
             .find(|(_, webhook)| webhook.target.url == target.url)
         {
-            return invalid("target.url", format!("webhook {other} already delivers there"));
+            return invalid("target.url", detail!("webhook-url-taken", other));
         }
         let kind = target.subscriber.as_ref().map(|name| name.kind);
         if matches!(kind, Some(NameKind::Node | NameKind::Device)) {
-            return invalid("target.subscriber", "expected system/ID or person/ID");
+            return invalid("target.subscriber", detail!("webhook-owner-invalid"));
         }
         if self.webhooks.by_name.len() >= WEBHOOKS_MAX {
-            let detail = format!("there are {WEBHOOKS_MAX} webhooks; remove one");
-            return Err(Refusal::new(RefusalReason::TooMany, "name", detail));
+            let detail = detail!("webhooks-limit", max = WEBHOOKS_MAX);
+            return Err(Refusal::typed(RefusalReason::TooMany, "name", detail));
         }
         Ok(())
     }
@@ -197,7 +192,7 @@ impl Ledger {
     fn apply_webhook_suspension(&mut self, position: LogPosition, name: WebhookName, cause: Suspension) {
         if let Some(webhook) = self.webhooks.by_name.get_mut(&name) {
             webhook.suspended = Some(cause);
-            let (detail, alarm) = (cause.explain(&name), AlarmKey::Webhook(name));
+            let (detail, alarm) = (cause.detail(&name), AlarmKey::Webhook(name));
             // Remove any existing alarm first. It may be an acknowledged alarm about stalled deliveries, which would
             // hide that deliveries are now no longer retried.
             self.alarms.remove(&alarm);

@@ -296,7 +296,7 @@ events! {
             /// The container.
             equipment: EquipmentId,
             /// The gate; empty if not reported.
-            gate: String,
+            gate & facts: String,
         },
         /// The original of a document was stored.
         114 => DocumentStored as "document_stored" about [] personal [document] (document: StoredDocument),

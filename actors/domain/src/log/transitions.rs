@@ -10,11 +10,13 @@ mod visit;
 
 use std::sync::Arc;
 
+use crate::base::detail::{Detail, legacy};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{CommandNo, Digest, EntryNo, Epoch, InspectionNo, PassNo, SourceId, Timestamp};
 use crate::freight::consignments::merge_as_one_load;
 use crate::freight::declarations::{has_unchanged_content, merge_declarations, revise_declarations};
 use crate::freight::manifest::Announcement;
+use crate::freight::manifest::FINDINGS_MAX;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::log::command::AbortCause;
 use crate::log::event::{Actor, Amendment, Event, events_in};
@@ -183,7 +185,7 @@ impl Inspection {
                     self.stage = Stage::UnderReview;
                 }
             }
-            Event::LeftUnreleased { gate, .. } => self.record_unreleased_exit(position, &gate),
+            Event::LeftUnreleased { gate, facts, .. } => self.record_unreleased_exit(position, &gate, facts.as_ref()),
             Event::Profiled { evidence, queued, .. } => {
                 self.append_evidence(position, PassNo(0), [evidence]);
                 self.targeting.stale = self.targeting.selection.is_some();
@@ -309,20 +311,28 @@ impl Inspection {
         }
     }
 
-    fn record_unreleased_exit(&mut self, position: LogPosition, gate: &str) {
+    fn record_unreleased_exit(&mut self, position: LogPosition, gate: &str, facts: Option<&Detail>) {
         // The exit of a released container counts as unreleased only while releases are frozen after a restore.
         if self.stage == Stage::Released {
             self.stage = Stage::UnderReview;
         }
+        let (stage, entry) = (self.stage, position.entry);
         let detail = match gate {
-            "" => format!("it was {} and left at entry {}", self.stage, position.entry),
-            gate => format!(
-                "it was {} and left through {gate} at entry {}",
-                self.stage, position.entry
+            "" => detail!("left-unreleased", stage, entry),
+            _ => detail!(
+                "left-unreleased-through",
+                stage,
+                entry,
+                gate = Detail::from_fields(gate, facts)
             ),
         };
-        self.findings
-            .push(Finding::new(FindingCode::LeftUnreleased, "gate", detail));
+        let finding = Finding::typed(FindingCode::LeftUnreleased, "gate", detail);
+        if facts.is_none() {
+            self.findings.push(legacy::downgraded(&finding));
+        } else if self.findings.len() < FINDINGS_MAX || !self.left_unreleased() {
+            // Further exits are only in the log, so that reports cannot grow an inspection without limit.
+            self.findings.push(finding);
+        }
     }
 
     /// Records the conclusion. If a canary policy decided, its evidence is adopted so that the verdict can be explained

@@ -1,6 +1,7 @@
 //! Officers' notes and image marks on a case. The texts are in the personal data store.
 
 use crate::base::codec::canonical;
+use crate::base::detail::Detail;
 use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::sensing::evidence::Modality;
@@ -55,19 +56,16 @@ impl ImageMark {
     /// # Errors
     /// Fails with the name of the invalid field.
     pub fn check(&self) -> Result<(), Refusal> {
-        let refuse = |field: &str, detail: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
+        let refuse = |field: &str, detail: Detail| Err(Refusal::typed(RefusalReason::InvalidArgument, field, detail));
         if !matches!(self.view, Modality::Radiography | Modality::RadiographyAbove) {
-            return refuse("mark.view", format!("{} has no image; mark an X-ray view", self.view));
+            return refuse("mark.view", detail!("mark-view-without-image", view = self.view));
         }
         for (field, start, end) in [
             ("mark.right", self.left, self.right),
             ("mark.bottom", self.top, self.bottom),
         ] {
             if start >= end || end > IMAGE_EXTENT {
-                return refuse(
-                    field,
-                    format!("it is {end}; it must be above {start} and at most {IMAGE_EXTENT}"),
-                );
+                return refuse(field, detail!("mark-range", end, start, IMAGE_EXTENT));
             }
         }
         Ok(())

@@ -16,6 +16,7 @@ use std::collections::BTreeSet;
 
 pub(crate) use self::baseline::Baseline;
 use self::goods::Strictness;
+use crate::base::detail::{Detail, ToValue, Value};
 use crate::freight::consignments::merge_as_one_load;
 use crate::freight::declarations::{TARE_ALLOWANCE_G, declares_goods, lacks_cargo_info, revise_declarations};
 use crate::freight::document::{DocumentKind, MANIFEST_FORMAT_PREFIX};
@@ -35,22 +36,22 @@ pub(crate) struct Discrepancy {
     pub(crate) kind: Difference,
     /// Whether one of the compared documents is a plan or a terminal's report.
     pub(crate) observed: bool,
-    pub(crate) detail: String,
+    pub(crate) detail: Detail,
     /// For mass differences, observed minus declared mass, in grams.
     excess_g: Option<i128>,
 }
 
 impl Discrepancy {
-    pub(crate) fn observed(kind: Difference, detail: impl Into<String>) -> Self {
+    pub(crate) fn observed(kind: Difference, detail: Detail) -> Self {
         Self {
             kind,
             observed: true,
-            detail: detail.into(),
+            detail,
             excess_g: None,
         }
     }
 
-    pub(crate) fn declared(kind: Difference, detail: impl Into<String>) -> Self {
+    pub(crate) fn declared(kind: Difference, detail: Detail) -> Self {
         Self {
             observed: false,
             ..Self::observed(kind, detail)
@@ -59,10 +60,10 @@ impl Discrepancy {
 
     fn from_masses(observed: u64, stated: u64) -> Option<Self> {
         let kind = mass_difference(observed, stated).filter(|_| stated.abs_diff(observed) > MASS_TOLERANCE_G)?;
-        let detail = format!(
-            "the plan says {} kg, the manifest {} kg",
-            observed / 1000,
-            stated / 1000
+        let detail = detail!(
+            "plan-mass-differs",
+            plan_kg = observed / 1000,
+            manifest_kg = stated / 1000
         );
         Some(Self {
             excess_g: Some(i128::from(observed) - i128::from(stated)),
@@ -119,24 +120,24 @@ impl VisitDocuments<'_> {
                 &self.released_load(),
                 &old_load,
                 strictness,
-                "a later document declares",
+                detail!("declared-by-later-document"),
             ));
             if has_goods(&revised) != has_goods(self.declarations) && !new_load.empty && !old_load.empty {
                 let description = if has_goods(&revised) {
-                    "goods where none were declared"
+                    detail!("goods-added")
                 } else {
-                    "no goods any more"
+                    detail!("goods-removed")
                 };
                 discrepancies.push(Discrepancy::declared(
                     Difference::Goods,
-                    format!("a later document declares {description}"),
+                    detail!("later-document-declares", goods = description),
                 ));
             } else if let Some((Difference::Goods, removed)) =
                 goods::worst_difference(&old_load, &new_load, Strictness::CodesOnly)
             {
                 discrepancies.push(Discrepancy::declared(
                     Difference::Goods,
-                    format!("a later document declares no more {removed}"),
+                    detail!("later-document-omits", goods = removed),
                 ));
             }
         } else if let Some(old) =
@@ -146,7 +147,7 @@ impl VisitDocuments<'_> {
                 Some(new) if !declares_goods(new) && !new.empty && !old.empty => {
                     discrepancies.push(Discrepancy::declared(
                         Difference::Goods,
-                        "an amendment declares no goods any more",
+                        detail!("amendment-removes-goods"),
                     ));
                 }
                 Some(new) => discrepancies.extend(changes_since(
@@ -154,13 +155,13 @@ impl VisitDocuments<'_> {
                     self.first_version(old),
                     old,
                     Strictness::Strict,
-                    "an amendment declares",
+                    detail!("declared-by-amendment"),
                 )),
                 // Declaring other goods and then cancelling the first document counts as a replacement.
                 None if has_goods(&revised) && !has_goods(&self.declarations[..index.unwrap_or(0) as usize]) => {
                     let changed = goods::worst_difference(&merge_as_one_load(&revised), old, Strictness::Loose);
                     discrepancies.extend(changed.map(|(kind, description)| {
-                        Discrepancy::declared(kind, format!("a cancellation leaves {description}"))
+                        Discrepancy::declared(kind, detail!("cancellation-leaves", goods = description))
                     }));
                 }
                 None => {}
@@ -180,7 +181,7 @@ impl VisitDocuments<'_> {
         &self,
         new: &PackedManifest,
         earlier_version: Option<&PackedManifest>,
-        sender: &str,
+        sender: impl ToValue,
     ) -> Vec<Discrepancy> {
         let mut discrepancies = match is_plan(new) {
             true => self.new_conflicts(self.declarations, Some(new)),
@@ -200,7 +201,13 @@ impl VisitDocuments<'_> {
                 };
                 match lacks_cargo_info(&known) {
                     true => Vec::new(),
-                    false => changes_since(new, &released, &known, strictness, &format!("{sender} declares")),
+                    false => changes_since(
+                        new,
+                        &released,
+                        &known,
+                        strictness,
+                        detail!("declared-by-sender", sender),
+                    ),
                 }
             }
         };
@@ -244,19 +251,19 @@ impl VisitDocuments<'_> {
         match (planned, declared) {
             (_, (true, true)) => discrepancies.push(Discrepancy::declared(
                 Difference::Empty,
-                "its declarations disagree on whether it is empty",
+                detail!("declarations-disagree-on-empty"),
             )),
             ((_, true), (true, _)) => discrepancies.push(Discrepancy::observed(
                 Difference::Empty,
-                "the plan says full, the manifest empty",
+                detail!("plan-full-manifest-empty"),
             )),
             ((true, true), _) => discrepancies.push(Discrepancy::observed(
                 Difference::Empty,
-                "one plan or report says empty, another full",
+                detail!("reports-disagree-on-empty"),
             )),
             ((true, _), (_, true)) => discrepancies.push(Discrepancy::observed(
                 Difference::Empty,
-                "the plan says empty, the manifest full",
+                detail!("plan-empty-manifest-full"),
             )),
             _ => {}
         }
@@ -266,7 +273,7 @@ impl VisitDocuments<'_> {
             .filter(|document| document.empty && exceeds_empty_mass(document))
         {
             let mass = overweight.declared_mass_g().unwrap_or(0);
-            let detail = format!("it is called empty, and weighs {} kg", mass / 1000);
+            let detail = detail!("empty-too-heavy", mass_kg = mass / 1000);
             discrepancies.push(Discrepancy {
                 excess_g: Some(mass.into()),
                 ..Discrepancy::observed(Difference::Empty, detail)
@@ -290,7 +297,7 @@ impl VisitDocuments<'_> {
             let laden = plans.iter().filter(|document| !document.empty);
             let planned = BTreeSet::from_iter(laden.flat_map(|document| un_numbers(document)));
             discrepancies.extend(planned.difference(&un_numbers(&load)).map(|number| {
-                let detail = format!("the plan has dangerous goods UN {number:04}, the manifest does not");
+                let detail = detail!("plan-dangerous-goods", un_number = format!("{number:04}"));
                 Discrepancy::observed(Difference::DangerousGoods, detail)
             }));
         }
@@ -333,9 +340,8 @@ impl VisitDocuments<'_> {
         if !seals.is_empty() {
             seals.extend(self.customs_seals.iter().map(|seal| search_key(seal)));
             let unknown = new.seals.iter().find(|seal| !seals.contains(&search_key(seal)));
-            discrepancies.extend(unknown.map(|seal| {
-                Discrepancy::observed(Difference::Seal, format!("no earlier document has the seal {seal}"))
-            }));
+            discrepancies
+                .extend(unknown.map(|seal| Discrepancy::observed(Difference::Seal, detail!("seal-new", seal))));
         }
         if let Some(call) = &new.routing.outbound {
             let outbound_routings = Vec::from_iter(
@@ -355,21 +361,18 @@ impl VisitDocuments<'_> {
             if let Some(before) = ports.first().filter(|_| !port.is_empty() && !ports.contains(&port)) {
                 discrepancies.push(Discrepancy::observed(
                     Difference::Route,
-                    format!("it is bound for {port} instead of {before}"),
+                    detail!("route-other-port", port, before),
                 ));
             } else if !outbound_routings.is_empty() && calls.all(|entry| entry.same_vessel(call) == Some(false)) {
                 discrepancies.push(Discrepancy::observed(
                     Difference::Route,
-                    format!("it leaves on another vessel, {call}"),
+                    detail!("route-other-vessel", call),
                 ));
             }
         }
         let remains_on_board = |entry: &PackedManifest| entry.routing.direction == Some(Direction::RemainingOnBoard);
         if remains_on_board(new) && !earlier.is_empty() && !earlier.iter().any(|entry| remains_on_board(entry)) {
-            discrepancies.push(Discrepancy::observed(
-                Difference::Visit,
-                "a further document says that it remains on board",
-            ));
+            discrepancies.push(Discrepancy::observed(Difference::Visit, detail!("v4-remains-on-board")));
         }
         discrepancies
     }
@@ -382,9 +385,9 @@ fn changes_since(
     released: &Manifest,
     previous: &Manifest,
     strictness: Strictness,
-    detail_prefix: &str,
+    detail_prefix: Detail,
 ) -> Vec<Discrepancy> {
-    let mut discrepancies = load_changes(new, released, strictness, detail_prefix);
+    let mut discrepancies = load_changes(new, released, strictness, detail_prefix.clone());
     if released != previous {
         let recent = load_changes(new, previous, strictness, detail_prefix).into_iter();
         discrepancies
@@ -394,26 +397,23 @@ fn changes_since(
 }
 
 /// Returns the differences between two versions of a declared load.
-fn load_changes(new: &Manifest, old: &Manifest, strictness: Strictness, detail_prefix: &str) -> Vec<Discrepancy> {
+fn load_changes(new: &Manifest, old: &Manifest, strictness: Strictness, detail_prefix: Detail) -> Vec<Discrepancy> {
     let mut differences = Vec::new();
     if new.empty && !old.empty {
-        differences.push((Difference::Empty, "an empty container instead of goods".to_owned()));
+        differences.push((Difference::Empty, detail!("goods-now-empty")));
     } else if old.empty && !new.empty {
-        differences.push((
-            Difference::Empty,
-            "goods in a container that was declared empty".to_owned(),
-        ));
+        differences.push((Difference::Empty, detail!("goods-in-empty")));
     } else {
         differences.extend(goods::worst_difference(new, old, strictness));
         let numbers = Vec::from_iter(
             un_numbers(new)
                 .difference(&un_numbers(old))
-                .map(|number| format!("UN {number}")),
+                .map(|number| detail!("goods-un-number", un_number = number)),
         );
         if !numbers.is_empty() {
             differences.push((
                 Difference::DangerousGoods,
-                format!("dangerous goods, {}", numbers.join(", ")),
+                detail!("goods-dangerous", numbers = Value::list(", ", &numbers)),
             ));
         }
         if let Some((new_mass, old_mass)) = new
@@ -424,16 +424,17 @@ fn load_changes(new: &Manifest, old: &Manifest, strictness: Strictness, detail_p
             differences.extend(mass_difference(new_mass, old_mass).map(|kind| {
                 (
                     kind,
-                    format!("{} kg instead of {} kg", new_mass / 1000, old_mass / 1000),
+                    detail!("goods-mass-changed", new_kg = new_mass / 1000, old_kg = old_mass / 1000),
                 )
             }));
         }
     }
-    Vec::from_iter(
-        differences
-            .into_iter()
-            .map(|(kind, description)| Discrepancy::declared(kind, format!("{detail_prefix} {description}"))),
-    )
+    Vec::from_iter(differences.into_iter().map(|(kind, description)| {
+        Discrepancy::declared(
+            kind,
+            detail!("load-changed", declared_by = detail_prefix, change = description),
+        )
+    }))
 }
 
 /// Classifies the difference between two masses, in grams. Up to 10 % of `stated` is ignored. A further difference that

@@ -1,6 +1,7 @@
 //! Records of physical examinations and their finds.
 
 use crate::base::codec::canonical;
+use crate::base::detail::Detail;
 use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::freight::manifest::{Amount, TEXT_MAX};
@@ -99,14 +100,15 @@ impl Examination {
     /// # Errors
     /// Fails with the name of the first invalid field.
     pub fn check(&self) -> Result<(), Refusal> {
-        let invalid = |field: String, detail: &str| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
+        let invalid =
+            |field: String, detail: Detail| Err(Refusal::typed(RefusalReason::InvalidArgument, field, detail));
         let check_text = |field: String, text: &str, required: bool| match text.trim().is_empty() {
-            true if required => invalid(field, "it is required"),
-            _ if text.len() > TEXT_MAX => invalid(field, &format!("it has more than {TEXT_MAX} bytes; use the notes")),
+            true if required => invalid(field, detail!("value-required")),
+            _ if text.len() > TEXT_MAX => invalid(field, detail!("examination-text-too-long", max_bytes = TEXT_MAX)),
             _ => Ok(()),
         };
         if self.finds.len() > FINDS_MAX {
-            return invalid("finds".to_owned(), &format!("at most {FINDS_MAX} are allowed"));
+            return invalid("finds".to_owned(), detail!("items-limit", max = FINDS_MAX));
         }
         for (index, find) in self.finds.iter().enumerate() {
             check_text(format!("finds[{index}].goods"), &find.goods, true)?;
@@ -120,7 +122,7 @@ impl Examination {
                 .as_ref()
                 .is_some_and(|amount| amount.hundredths < 0 || !is_currency_code(&amount.currency))
             {
-                let detail = "give an amount of 0 or more and an ISO 4217 currency code, such as EUR";
+                let detail = detail!("examination-value-invalid");
                 return invalid(format!("finds[{index}].value"), detail);
             }
         }

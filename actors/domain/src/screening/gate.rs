@@ -4,6 +4,7 @@
 //!
 //! A new kind of control adds a [`Blocker`] and its condition in `Inspection::is_blocked_by`.
 
+use crate::base::detail::{Catalogue, Detail};
 use crate::base::finding::{Finding, FindingCode};
 use crate::freight::declarations::declares_goods;
 use crate::freight::house_bills;
@@ -66,11 +67,11 @@ pub(crate) enum OnRelease {
 }
 
 macro_rules! blockers {
-    ($($variant:ident $name:literal $closer:ident $on_release:ident $description:literal $next_step:literal;)*) => {
+    ($($(#[$doc:meta])* $variant:ident $name:literal $closer:ident $on_release:ident $description:expr, $next_step:expr;)*) => {
         /// A condition that prevents a release. Variants are ordered by decreasing importance.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Blocker {
-            $(#[doc = $description] $variant,)*
+            $($(#[$doc])* $variant,)*
         }
 
         impl Blocker {
@@ -84,12 +85,22 @@ macro_rules! blockers {
 
             /// Returns a one-sentence description.
             pub fn description(self) -> &'static str {
-                match self { $(Self::$variant => $description,)* }
+                Catalogue::english().fixed_text(&self.sentences().0)
             }
 
             /// Returns a one-sentence instruction for resolving the blocker.
             pub fn next_step(self) -> &'static str {
-                match self { $(Self::$variant => $next_step,)* }
+                Catalogue::english().fixed_text(&self.sentences().1)
+            }
+
+            /// Returns the description and the next step, for a refusal.
+            pub(crate) fn detail(self) -> Detail {
+                let (condition, remedy) = self.sentences();
+                detail!("release-condition", condition, remedy)
+            }
+
+            fn sentences(self) -> (Detail, Detail) {
+                match self { $(Self::$variant => ($description, $next_step),)* }
             }
 
             /// Returns the party that can resolve the blocker.
@@ -105,99 +116,99 @@ macro_rules! blockers {
 }
 
 blockers! {
+    /// The container is seized.
     Seizure "seizure" TwoOfficers Refused
-        "The container is seized."
-        "Another officer authorizes its removal, or two officers reverse the seizure.";
+        detail!("condition-seizure"), detail!("remedy-seizure");
+    /// The examination made a find.
     Find "find" TwoOfficers TakesTwo
-        "The examination made a find."
-        "Seize the container, or have two officers release it.";
+        detail!("condition-find"), detail!("remedy-find");
+    /// The radiation portal raised an alarm.
     Radiation "radiation" TwoOfficers TakesTwo
-        "The radiation portal raised an alarm."
-        "Seize the container, or have two officers release it.";
+        detail!("condition-radiation"), detail!("remedy-radiation");
+    /// An NQR check of its goods raised an alarm.
     NqrAlarm "nqr_alarm" TwoOfficers TakesTwo
-        "An NQR check of its goods raised an alarm."
-        "Seize the container, or have two officers release it.";
+        detail!("condition-nqr-alarm"), detail!("remedy-nqr-alarm");
+    /// The container is on hold.
     Hold "hold" TwoOfficers Refused
-        "The container is on hold."
-        "Two officers have to lift the hold (`hold lift`).";
+        detail!("condition-hold"), detail!("remedy-hold");
+    /// An agency has a hold on the container or on its bill of lading.
     Stop "agency_hold" Agency Refused
-        "An agency has a hold on the container or on its bill of lading."
-        "Two people of that agency have to lift the hold (`hold lift`).";
+        detail!("condition-agency-hold"), detail!("remedy-agency-hold");
+    /// A watch-list hit is open.
     WatchlistHit "watchlist_hit" TwoOfficers EmergencyOnly
-        "A watch-list hit is open."
-        "Two officers have to dismiss it (`watchlist dismiss`); if it is a true match, hold or seize the container.";
+        detail!("condition-watchlist-hit"), detail!("remedy-watchlist-hit");
+    /// A name was erased or unreadable, so the watch lists were not checked.
     Unscreened "unscreened" TwoOfficers TakesTwo
-        "A name was erased or unreadable, so the watch lists were not checked."
-        "Check the parties in the original (`watchlist check`), then have two officers release it.";
+        detail!("condition-unscreened"), detail!("remedy-unscreened");
+    /// A scanner saw it, and its number is missing or misread.
     Identity "identity" Officer Refused
-        "A scanner saw it, and its number is missing or misread."
-        "Name the container (`scanner identify`), or close the visit if there is none (`inspection close`).";
+        detail!("condition-identity"), detail!("remedy-identity");
+    /// An analyst found its image suspicious.
     SuspiciousImage "suspicious_image" TwoOfficers TakesTwo
-        "An analyst found its image suspicious."
-        "Have it examined and then decide, or have two officers release it.";
+        detail!("condition-suspicious-image"), detail!("remedy-suspicious-image");
+    /// An analyst could not read its image.
     UnreadableImage "unreadable_image" TwoOfficers TakesTwo
-        "An analyst could not read its image."
-        "Have it scanned again or examined and then decide, or have two officers release it.";
+        detail!("condition-unreadable-image"), detail!("remedy-unreadable-image");
+    /// One of its scans is suspicious.
     SuspiciousScan "suspicious_scan" Officer Closes
-        "One of its scans is suspicious."
-        "Look at that scan, and decide once the case is under review or held.";
+        detail!("condition-suspicious-scan"), detail!("remedy-suspicious-scan");
+    /// Another container on its bill of lading had a find.
     RelatedFind "related_find" Officer Closes
-        "Another container on its bill of lading had a find."
-        "Examine it, or decide that it is not involved.";
+        detail!("condition-related-find"), detail!("remedy-related-find");
+    /// The container was reported leaving without a release.
     UnreleasedExit "unreleased_exit" Officer Closes
-        "The container was reported leaving without a release."
-        "Find out where it is, then decide; a release ends its visit, unless it is back and was scanned or examined since.";
+        detail!("condition-unreleased-exit"), detail!("remedy-unreleased-exit");
+    /// Its documents contradict each other.
     Contradiction "contradiction" Officer Closes
-        "Its documents contradict each other."
-        "Compare the documents, then decide.";
+        detail!("condition-contradiction"), detail!("remedy-contradiction");
+    /// A document has text that may name a party or goods and was not screened.
     UnreadText "unread_text" Officer Closes
-        "A document has text that may name a party or goods and was not screened."
-        "Read the original, then decide.";
+        detail!("condition-unread-text"), detail!("remedy-unread-text");
+    /// Its cargo is declared for another port.
     OtherPort "other_port" Officer Closes
-        "Its cargo is declared for another port."
-        "If it is discharged here after all, decide; otherwise close the visit (`inspection close`).";
+        detail!("condition-other-port"), detail!("remedy-other-port");
+    /// Its goods are not declared.
     Manifest "manifest" Declarant EmergencyOnly
-        "Its goods are not declared."
-        "The carrier or declarant has to send a manifest or declaration.";
+        detail!("condition-manifest"), detail!("remedy-manifest");
+    /// It is an export, and is selected when it arrives.
     Arrival "arrival" Terminal Refused
-        "It is an export, and is selected when it arrives."
-        "The terminal has to report its gate-in (`inspection arrive`).";
+        detail!("condition-arrival"), detail!("remedy-arrival");
+    /// Its documents are not screened yet.
     Screening "screening" System Refused
-        "Its documents are not screened yet."
-        "Wait a moment.";
+        detail!("condition-screening"), detail!("remedy-screening");
+    /// It has no scan with every sensor that the policy requires.
     Scan "scan" Lane Refused
-        "It has no scan with every sensor that the policy requires."
-        "The terminal has to bring it to a lane or scanner.";
+        detail!("condition-scan"), detail!("remedy-scan");
+    /// Its image waits for an analyst's verdict.
     ImageReview "image_review" ImageAnalyst EmergencyOnly
-        "Its image waits for an analyst's verdict."
-        "An analyst on duty has to read it.";
+        detail!("condition-image-review"), detail!("remedy-image-review");
+    /// An NQR check of its goods is ordered, and has no conclusive result.
     NqrCheck "nqr_check" Officer TakesTwo
-        "An NQR check of its goods is ordered, and has no conclusive result."
-        "Record the result (`inspection record-nqr`), or have two officers release it.";
+        detail!("condition-nqr-check"), detail!("remedy-nqr-check");
+    /// It is selected for an examination.
     Examination "examination" Officer Refused
-        "It is selected for an examination."
-        "Record it (`inspection examine`), or have two officers waive it (`selection waive`).";
+        detail!("condition-examination"), detail!("remedy-examination");
+    /// It is selected for a document check.
     DocumentCheck "document_check" Officer Closes
-        "It is selected for a document check."
-        "Check the documents, then decide.";
+        detail!("condition-document-check"), detail!("remedy-document-check");
+    /// It waits for an officer's decision.
     Decision "decision" Officer Closes
-        "It waits for an officer's decision."
-        "Review the case, then decide.";
+        detail!("condition-decision"), detail!("remedy-decision");
+    /// The cluster was restored, and all releases are frozen.
     Frozen "frozen" TwoOfficers Refused
-        "The cluster was restored, and all releases are frozen."
-        "Two officers have to confirm the recovery (`recovery show`, `recovery confirm`).";
+        detail!("condition-frozen"), detail!("remedy-frozen");
+    /// An officer has ordered another scan.
     Rescan "rescan" Lane TakesTwo
-        "An officer has ordered another scan."
-        "The terminal has to bring it to a lane again; otherwise have two officers release it.";
+        detail!("condition-rescan"), detail!("remedy-rescan");
+    /// The house bills of its consolidated master bill are missing or incomplete.
     HouseBills "house_bills" Officer Closes
-        "The house bills of its consolidated master bill are missing or incomplete."
-        "The forwarder has to send them; once they are overdue, decide without them.";
+        detail!("condition-house-bills"), detail!("remedy-house-bills");
+    /// A required sensor has delivered no usable record.
     MissingEvidence "missing_evidence" Officer Closes
-        "A required sensor has delivered no usable record."
-        "Wait for its record, order a rescan (`inspection refer --scan`), or decide without it.";
+        detail!("condition-missing-evidence"), detail!("remedy-missing-evidence");
+    /// One of its scans was uploaded by a person.
     UploadedScan "uploaded_scan" Officer Closes
-        "One of its scans was uploaded by a person."
-        "An officer other than the uploader has to check that it shows this container, and decide.";
+        detail!("condition-uploaded-scan"), detail!("remedy-uploaded-scan");
 }
 
 impl Blocker {

@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::base::codec::{canonical, to_bytes};
+use crate::base::detail::{Detail, ToValue, Value};
 use crate::base::finding::{Exercise, Finding, is_exercise};
 use crate::base::id::{
     CommandNo, Digest, EntryNo, Epoch, InspectionNo, LaneId, PassNo, SourceId, TerminalId, Timestamp,
@@ -101,6 +102,32 @@ impl Stage {
             Self::Assigned { lane } | Self::InPass { lane } => Some(lane),
             _ => None,
         }
+    }
+}
+
+impl Stage {
+    pub(crate) fn detail(self) -> Detail {
+        match self {
+            Self::Announced => detail!("stage-announced"),
+            Self::Profiled => detail!("stage-profiled"),
+            Self::Queued => detail!("stage-queued"),
+            Self::Assigned { lane } => detail!("stage-assigned", lane),
+            Self::InPass { lane } => detail!("stage-in-pass", lane),
+            Self::Released => detail!("stage-released"),
+            Self::UnderReview => detail!("stage-under-review"),
+            Self::Held => detail!("stage-held"),
+            Self::Seized => detail!("stage-seized"),
+            Self::Departed => detail!("stage-departed"),
+            Self::Withdrawn => detail!("stage-withdrawn"),
+            Self::Observed => detail!("stage-observed"),
+            Self::Closed => detail!("stage-closed"),
+        }
+    }
+}
+
+impl ToValue for Stage {
+    fn to_value(&self) -> Value {
+        Value::Detail(self.detail())
     }
 }
 
@@ -217,6 +244,17 @@ canonical!(struct Inspection {
 } besides { declarations, attention, second_look, rollout, targeting, visit, scans, reports, image_reviews });
 
 impl Inspection {
+    /// Returns whether `adjudications[index]` belongs to the reversal of a seizure, which is recorded as two
+    /// simultaneous holds directly after it.
+    pub fn is_seizure_reversal(&self, index: usize) -> bool {
+        let mut starts = [1, 2].into_iter().filter_map(|distance| index.checked_sub(distance));
+        starts.any(|start| {
+            matches!(self.adjudications.get(start..start + 3), Some([seizure, first, second])
+                if [seizure.ruling, first.ruling, second.ruling] == [Ruling::Seize, Ruling::Hold, Ruling::Hold]
+                    && first.at == second.at)
+        })
+    }
+
     /// Returns the indices of the evidence used for a conclusion: the latest manifest evidence, the completed pass, and
     /// the pass before a rescan. Usable scans fill in missing modalities and replace evidence of lower quality.
     pub fn evidence_set(&self) -> Vec<u32> {

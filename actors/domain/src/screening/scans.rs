@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use crate::base::codec::canonical;
+use crate::base::detail::{Catalogue, Detail};
 use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, EntryNo, InspectionNo, PassNo, Timestamp};
 use crate::freight::routing::Direction;
@@ -136,17 +137,21 @@ impl ScanFlaw {
 
     /// Returns a one-sentence explanation for users.
     pub fn description(self) -> &'static str {
+        Catalogue::english().fixed_text(&self.detail())
+    }
+
+    pub(crate) fn detail(self) -> Detail {
         match self {
-            Self::Detached => "It was reassigned to another container.",
-            Self::Copy => "Its image is a copy of an earlier one.",
-            Self::Unreadable => "It has no readable image or portal record, or lacks a view.",
-            Self::TooOld => "It was captured before this visit.",
-            Self::Future => "Its capture time is in the future; check the scanner's clock and time zone.",
-            Self::OtherTerminal => "Its sender may submit scans only for another terminal.",
-            Self::BeforeReferral => "An officer has asked for a scan since.",
-            Self::Nearby => "It was matched by time alone, so it may be of another container.",
-            Self::Candidate => "It has no valid number, so it may be of another container.",
-            Self::Damaged => "Its record is damaged, and may have lost an alarm.",
+            Self::Detached => detail!("scan-flaw-detached"),
+            Self::Copy => detail!("scan-flaw-copy"),
+            Self::Unreadable => detail!("scan-flaw-unreadable"),
+            Self::TooOld => detail!("scan-flaw-too-old"),
+            Self::Future => detail!("scan-flaw-future"),
+            Self::OtherTerminal => detail!("scan-flaw-other-terminal"),
+            Self::BeforeReferral => detail!("scan-flaw-before-referral"),
+            Self::Nearby => detail!("scan-flaw-nearby"),
+            Self::Candidate => detail!("scan-flaw-candidate"),
+            Self::Damaged => detail!("scan-flaw-damaged"),
         }
     }
 }

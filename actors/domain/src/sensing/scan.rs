@@ -285,6 +285,7 @@ pub struct Scan {
     pub findings: Vec<Finding>,
 }
 
+// A later field goes between `revision` and `origin`, through `put_tagged` with a tag from 0x80.
 canonical!(struct Scan {
     id, revision, origin, limited_to, captured_at, named, position, containers, setup, fingerprint, files, record, names,
     findings
@@ -370,15 +371,21 @@ impl Scan {
             .findings
             .iter()
             .find(|finding| finding.code == FindingCode::ScanUploaded)?;
-        Some(&upload_finding.detail)
+        upload_finding.only_argument("uploader")
     }
 
     /// Marks the scan as uploaded by `name`. The finding is inserted first, so truncation never drops it.
     pub fn set_uploader(&mut self, name: &str) {
         self.findings
             .retain(|finding| finding.code != FindingCode::ScanUploaded);
-        self.findings
-            .insert(0, Finding::new(FindingCode::ScanUploaded, "record", name));
+        self.findings.insert(
+            0,
+            Finding::typed(
+                FindingCode::ScanUploaded,
+                "record",
+                detail!("scan-uploaded-by", uploader = name),
+            ),
+        );
         self.findings.truncate(FINDINGS_MAX);
     }
 
@@ -396,7 +403,7 @@ impl Scan {
             .findings
             .iter()
             .filter(|finding| finding.code == FindingCode::NumberMentioned);
-        mentions.filter_map(|finding| EquipmentId::new(&finding.detail).ok())
+        mentions.filter_map(|finding| EquipmentId::new(finding.only_argument("container")?).ok())
     }
 
     /// Returns the smallest edit distance from `other` to the scanned number or any mentioned number. A mentioned

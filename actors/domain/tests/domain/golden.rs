@@ -501,10 +501,12 @@ fn events() -> Vec<Event> {
             inspection: Some(inspection),
             equipment: equipment(),
             gate: "gate 4".to_owned(),
+            facts: None,
         },
         Event::AlarmRaised {
             alarm: AlarmKey::Clock(node),
             detail: "an hour ahead".to_owned(),
+            facts: None,
         },
         Event::AlarmCleared {
             alarm: AlarmKey::Disk(node),
@@ -1037,6 +1039,7 @@ fn cluster_command(index: usize) -> Option<(&'static str, ClusterCommand)> {
         8 => ClusterCommand::RaiseAlarm {
             alarm: AlarmKey::Clock(node),
             detail: "an hour ahead".to_owned(),
+            facts: None,
         },
         9 => ClusterCommand::ClearAlarm {
             alarm: AlarmKey::Clock(node),

@@ -369,7 +369,11 @@ impl ScenarioRunner {
             "raise" => {
                 let alarm = words.parse("alarm")?;
                 let detail = words.because.take().unwrap_or_default();
-                self.cluster(ClusterCommand::RaiseAlarm { alarm, detail })
+                self.cluster(ClusterCommand::RaiseAlarm {
+                    alarm,
+                    detail,
+                    facts: None,
+                })
             }
             "clear" => {
                 let alarm = words.parse("alarm")?;

@@ -6,6 +6,7 @@
 //! examination.
 
 mod bulk_operations;
+mod free_text;
 mod house_bills;
 mod late;
 mod month;

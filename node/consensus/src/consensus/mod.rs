@@ -71,6 +71,8 @@ struct Inner {
     node: u64,
     incarnation: Incarnation,
     default_timeout: Duration,
+    /// Whether a proposal has seen the newest cluster version active.
+    is_newest_version: std::sync::atomic::AtomicBool,
     /// How long a leader's lease lasts after a quorum has acknowledged it.
     lease: Duration,
     /// The time by which every leader lease that this node granted before its restart has expired.
@@ -151,7 +153,9 @@ impl Consensus {
         timeout: Duration,
     ) -> BoxFuture<'_, Vec<Result<Outcome, ProposeError>>> {
         Box::pin(async move {
-            let admission = Admission::filter_commands(&mut commands, |read| self.with_ledger(read));
+            let admission = Admission::filter_commands(&mut commands, &self.inner.is_newest_version, |read| {
+                self.with_ledger(read)
+            });
             let encoded = EncodedCommand::encode_all(&commands);
             drop(commands);
             admission.merge_results(self.inner.proposer.queue.submit(encoded, timeout, false).await)

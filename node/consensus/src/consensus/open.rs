@@ -126,6 +126,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
             node: settings.node,
             incarnation,
             default_timeout: settings.patience,
+            is_newest_version: false.into(),
             lease: settings.timing.lease(),
             prior_lease_expiry: initialized.then_some(prior_lease_expiry),
             raft,

@@ -1,6 +1,8 @@
 //! Rejects commands that need a newer cluster version. Once in the log, they would stop any member that cannot decode
 //! them.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use portcullis_domain::command::Command;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Outcome, Refusal};
@@ -16,17 +18,20 @@ pub(crate) struct Admission {
 
 impl Admission {
     /// Removes the commands that the active cluster version does not allow. Commands are first downgraded to that
-    /// version's encoding where possible. `with_ledger` runs a closure on the latest ledger state.
+    /// version's encoding where possible. `with_ledger` runs a closure on the latest ledger state. That takes a
+    /// lock, so it is skipped once `is_newest_version` is set: the version never decreases.
     pub(crate) fn filter_commands(
         commands: &mut Vec<Command>,
+        is_newest_version: &AtomicBool,
         with_ledger: impl FnOnce(&mut dyn FnMut(&Ledger)),
     ) -> Self {
         let mut refused = Vec::new();
+        if is_newest_version.load(Ordering::Relaxed) {
+            return Self { refused };
+        }
         with_ledger(&mut |ledger| {
             let version = Version::from_number(ledger.version()).unwrap_or(Version::V1);
-            if version == Version::NEWEST {
-                return;
-            }
+            is_newest_version.store(version == Version::NEWEST, Ordering::Relaxed);
             commands
                 .iter_mut()
                 .for_each(|command| command.body.downgrade_to(version));

@@ -7,7 +7,7 @@ use portcullis_domain::event::{Event, events_in};
 use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::examination::{Examination, ExaminationRecord, Find, Method, Quantity};
 use portcullis_domain::id::{Digest, EntryNo, InspectionNo, RuleNo, Timestamp};
-use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_domain::inspection::{Inspection, Ruling, Stage};
 use portcullis_domain::policy::Policy;
 use portcullis_domain::selection::{
     Channel, Controls, Ground, Hold, ListHit, Selection, SelectionPolicy, TraderHistory,
@@ -98,7 +98,10 @@ fn examination() -> Examination {
 pub(crate) fn examined_inspection() -> Inspection {
     let mut case = concluded_inspection(&selective_policy());
     (case.conclusion, case.stage) = (None, Stage::Held);
-    case.adjudications[0].reason = format!("seizure reversed: {SECRET}");
+    let (mut seizure, mut reversal) = (case.adjudications[0].clone(), case.adjudications[0].clone());
+    (seizure.ruling, seizure.reason) = (Ruling::Seize, "seizure reversed: an officer's own words".to_owned());
+    (reversal.ruling, reversal.reason) = (Ruling::Hold, format!("seizure reversed: {SECRET}"));
+    case.adjudications = vec![seizure, reversal.clone(), reversal];
     case.targeting.selection = Some(selection());
     case.targeting.hold = Some(hold());
     case.targeting.examinations.push(Arc::new(ExaminationRecord {

@@ -41,6 +41,11 @@ impl Catalogue {
         self.0.contains_key(id)
     }
 
+    /// Returns the sentence of a message that has no arguments.
+    pub(crate) fn fixed_text(&self, detail: &Detail) -> &'static str {
+        self.0.get(detail.id()).copied().unwrap_or_default()
+    }
+
     /// Renders a detail. An unknown message, such as one from a newer release, is shown as its id and arguments.
     pub fn render(&self, detail: &Detail) -> String {
         let mut text = String::new();

@@ -1,5 +1,6 @@
 //! Applies events about alarms and drift charts.
 
+use crate::base::detail::Detail;
 use crate::base::id::Timestamp;
 use crate::base::version::Rule;
 use crate::cluster::alarm::{AlarmKey, Response};
@@ -14,7 +15,12 @@ impl Ledger {
             Event::DriftAlarmed { alarm } => {
                 // The ledger stores alarms only from cluster version 2.
                 if self.is_rule_active(Rule::AlarmsStand) {
-                    let detail = format!("{} {} after {} containers", alarm.chart, alarm.trend, alarm.after);
+                    let detail = detail!(
+                        "drift-detected",
+                        chart = alarm.chart,
+                        trend = alarm.trend,
+                        containers = alarm.after
+                    );
                     self.raise_or_renew_alarm(AlarmKey::Drift(alarm.chart.clone()), entry, at, detail);
                 }
                 self.drift_charts.activate_alarm(alarm, entry, at);
@@ -25,7 +31,9 @@ impl Ledger {
                 // acknowledgement.
                 self.alarms.remove(&AlarmKey::Drift(chart));
             }
-            Event::AlarmRaised { alarm, detail } => self.raise_or_renew_alarm(alarm, entry, at, detail),
+            Event::AlarmRaised { alarm, detail, facts } => {
+                self.raise_or_renew_alarm(alarm, entry, at, Detail::from_fields(&detail, facts.as_ref()))
+            }
             Event::AlarmCleared { alarm } => self.alarms.clear(&alarm, at),
             Event::AlarmAcknowledged { alarm, reason } => {
                 if let Some(response) = operator_response(&actor, at, reason) {

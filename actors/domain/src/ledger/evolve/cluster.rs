@@ -52,7 +52,7 @@ impl Ledger {
                     .is_some_and(|member| !member.drained && !member.removed);
                 // The ledger stores alarms only from cluster version 2.
                 if self.is_rule_active(Rule::AlarmsStand) && is_unexpected {
-                    let detail = format!("{node} does not answer and was not drained");
+                    let detail = detail!("node-down", node);
                     self.raise_or_renew_alarm(AlarmKey::Node(node), entry, at, detail);
                 }
             }

@@ -1,5 +1,6 @@
 //! Applies events about officers' rulings.
 
+use crate::base::detail::{Detail, Value};
 use crate::base::id::InspectionNo;
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event, events_outside};
@@ -36,9 +37,12 @@ impl Ledger {
                 match (first, &actor) {
                     (None, Actor::External { principal, .. }) => {
                         let overridden = self.format_overridden_blockers(inspection, ruling);
-                        let detail = format!(
-                            "{principal} decided alone: {}{overridden}, because {reason}",
-                            ruling.as_str()
+                        let detail = detail!(
+                            "ruling-made-alone",
+                            principal,
+                            ruling = ruling.as_str(),
+                            overridden,
+                            reason
                         );
                         self.raise_single_officer_alarm(position, equipment, &[principal], detail);
                     }
@@ -58,12 +62,12 @@ impl Ledger {
     }
 
     /// Formats the release blockers that an emergency ruling overrides, for the alarm text. Empty if there are none.
-    fn format_overridden_blockers(&self, no: InspectionNo, ruling: Ruling) -> String {
+    fn format_overridden_blockers(&self, no: InspectionNo, ruling: Ruling) -> Option<Detail> {
         let released = self.cases.get(no).filter(|_| ruling == Ruling::Release);
         let blockers = released.into_iter().flat_map(|case| self.overridable_blockers(case));
         match Vec::from_iter(blockers.map(Blocker::as_str)).as_slice() {
-            [] => String::new(),
-            names => format!(", overriding {}", names.join(", ")),
+            [] => None,
+            names => Some(detail!("ruling-overrides", conditions = Value::list(", ", names))),
         }
     }
 }

@@ -31,7 +31,7 @@ impl Ledger {
                         log_position,
                         inspection,
                         &announcement.equipment,
-                        "a contradicting document",
+                        detail!("late-contradicting-document"),
                     );
                 }
                 self.cases.open(Inspection::from_announcement(
@@ -78,8 +78,7 @@ impl Ledger {
                     let key = AlarmKey::Exit(equipment.clone());
                     match seizing_officer {
                         Some(seizing_officer) => {
-                            let detail =
-                                format!("{equipment} ({inspection}) was seized and left without an authorized removal");
+                            let detail = detail!("exit-of-seized", container = equipment, inspection);
                             self.raise_or_renew_alarm(key.clone(), entry, at, detail);
                             self.bar_from_acknowledging(key, &[&seizing_officer]);
                         }
@@ -102,19 +101,16 @@ impl Ledger {
                 inspection,
                 ref equipment,
                 ref gate,
+                ref facts,
             } => {
                 let case = inspection.and_then(|no| self.cases.get(no));
-                let summary = match case {
-                    Some(case) => format!("{equipment} ({}) left and is {}", case.no, self.stage_text(case)),
-                    None => format!("{equipment} left and was never announced"),
-                };
-                let detail = match gate.as_str() {
-                    "" => summary,
-                    gate => format!("{summary}; gate {gate}"),
-                };
+                let detail = self.exit_cause(case.map(AsRef::as_ref), equipment, gate, facts.as_ref());
                 let is_expected = self.is_rule_active(Rule::ObservedExitsAreExpected)
                     && case.is_some_and(|case| self.is_exit_expected(case));
-                if !is_expected && !inspection.is_some_and(|no| self.add_exit_check(log_position, &actor, no, gate)) {
+                if !is_expected
+                    && !inspection
+                        .is_some_and(|no| event.is_reported_exit() && self.add_exit_check(log_position, &actor, no))
+                {
                     self.raise_or_renew_alarm(AlarmKey::Exit(equipment.clone()), entry, at, detail);
                 }
                 if let Some(seizing_officer) = inspection.and_then(|no| self.seizing_officer(no)) {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::state::{OpenReview, QueueKey};
 use crate::base::codec::to_bytes;
+use crate::base::detail::Detail;
 use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::cluster::alarm::{AlarmKey, ReviewAlarm};
@@ -148,7 +149,7 @@ impl Ledger {
     }
 
     pub(in crate::ledger) fn decide_allocation(&self, command: AllocationCommand) -> Result<Decision, Refusal> {
-        let stale = |field: &str, detail: String| refuse(RefusalReason::StalePlan, field, detail);
+        let stale = |field: &str, detail: Detail| refuse(RefusalReason::StalePlan, field, detail);
         match command {
             AllocationCommand::Allocate { review, analyst } => match self.duty(&analyst) {
                 Some(duty)
@@ -156,22 +157,22 @@ impl Ledger {
                 {
                     Decision::event(Event::ImageAllocated { review, analyst })
                 }
-                _ => stale("review", format!("{analyst} cannot take review {review}")),
+                _ => stale("review", detail!("review-analyst-ineligible", analyst, review)),
             },
             AllocationCommand::TakeBack(analyst) => match self.duty(&analyst) {
                 Some(duty) if self.has_timed_out(duty, self.now) => self.end_duty(analyst, DutyEnd::TimedOut),
-                _ => stale("analyst", format!("{analyst} has left no image lying")),
+                _ => stale("analyst", detail!("review-not-abandoned", analyst)),
             },
             AllocationCommand::Revoke(analyst) => self.end_duty(analyst, DutyEnd::Revoked),
             AllocationCommand::Expire(review) => match self.open_review(review) {
                 Some(open) if has_expired(open, self.now) => Decision::event(self.settlement_event(open, None)),
-                _ => stale("review", format!("review {review} has not expired")),
+                _ => stale("review", detail!("review-not-expired", review)),
             },
         }
     }
 
     /// Returns the alarms for reviews that no analyst can take, or that are overdue at `now`.
-    pub(crate) fn review_alarms(&self, now: Timestamp) -> Vec<(AlarmKey, String)> {
+    pub(crate) fn review_alarms(&self, now: Timestamp) -> Vec<(AlarmKey, Detail)> {
         let has_no_eligible_analyst = |queue: &&QueueKey| {
             self.analysts_on_duty()
                 .all(|(analyst, duty)| !self.may_serve_queue(analyst, duty, queue))
@@ -181,23 +182,18 @@ impl Ledger {
             let from_terminal = queue
                 .terminal
                 .as_ref()
-                .map_or(String::new(), |terminal| format!(" from {terminal}"));
+                .map(|terminal| detail!("review-from-terminal", terminal));
             alarms.push(match queue.first_reader {
-                None => (
-                    ReviewAlarm::Unstaffed,
-                    format!("images{from_terminal} wait to be read, and no analyst is on duty for them"),
-                ),
+                None => (ReviewAlarm::Unstaffed, detail!("review-unstaffed", from_terminal)),
                 Some(_) => (
                     ReviewAlarm::SecondReader,
-                    format!(
-                        "images{from_terminal} wait for a second reading, and no other analyst is on duty for them"
-                    ),
+                    detail!("review-no-second-reader", from_terminal),
                 ),
             });
         }
         let (backlog, overdue_s) = (self.review_backlog(), self.image_review_policy().overdue_s);
         if backlog.disputed > 0 {
-            let detail = "two analysts disagree about an image; a senior officer who has not read it has to decide";
+            let detail = detail!("review-disagreement");
             alarms.push((ReviewAlarm::Arbitration, detail.to_owned()));
         }
         if backlog
@@ -205,10 +201,7 @@ impl Ledger {
             .is_some_and(|at| now.millis_since(at) > u64::from(overdue_s) * 1000)
         {
             let minutes = overdue_s.div_ceil(60);
-            alarms.push((
-                ReviewAlarm::Overdue,
-                format!("an image has waited for its verdict for over {minutes} min"),
-            ));
+            alarms.push((ReviewAlarm::Overdue, detail!("review-overdue", minutes)));
         }
         Vec::from_iter(
             alarms

@@ -106,7 +106,7 @@ impl Ledger {
         let (no, equipment) = (open.inspection, &open.equipment);
         match outcome {
             None if !open.cancellable => {
-                let detail = format!("the image of {equipment} ({no}) never got its verdict, and the visit has ended");
+                let detail = detail!("review-expired", container = equipment, inspection = no);
                 self.raise_or_renew_alarm(
                     AlarmKey::ImageReview(ReviewAlarm::Expired),
                     position.entry,
@@ -118,12 +118,12 @@ impl Ledger {
                     .all_readings()
                     .any(|reading| reading.report.verdict != ImageVerdict::Clear)
                 {
-                    self.raise_late_alarm(position, no, equipment, "an analyst's unconfirmed doubt");
+                    self.raise_late_alarm(position, no, equipment, detail!("late-analyst-doubt"));
                 }
             }
             Some(verdict) if verdict != ImageVerdict::Clear && self.has_left(no, equipment) => {
-                let cause = format!("an analyst's verdict ({})", verdict.as_str());
-                self.raise_late_alarm(position, no, equipment, &cause);
+                let cause = detail!("late-analyst-verdict", verdict = verdict.as_str());
+                self.raise_late_alarm(position, no, equipment, cause);
             }
             _ => {}
         }

@@ -48,10 +48,7 @@ impl Ledger {
                 .is_weaker_than(&self.image_review_policy())
         {
             let key = AlarmKey::ImageReview(ReviewAlarm::Lowered);
-            let detail = format!(
-                "the policy of entry {} has fewer images read, or read twice",
-                position.entry
-            );
+            let detail = detail!("review-lowered", entry = position.entry);
             self.raise_or_renew_alarm(key.clone(), position.entry, position.at, detail);
             if let Actor::External { principal, .. } = by {
                 self.bar_from_acknowledging(key, &[principal]);
@@ -262,12 +259,7 @@ impl Ledger {
         }
         for (no, equipment) in visits.into_iter().filter(|(no, _)| *no != open.inspection) {
             let Some(case) = self.cases.get(no) else {
-                self.raise_late_alarm(
-                    position,
-                    no,
-                    &equipment,
-                    "a suspicious verdict on an image that it shares",
-                );
+                self.raise_late_alarm(position, no, &equipment, detail!("late-shared-image-verdict"));
                 continue;
             };
             let mut reviews = case.image_reviews.iter().filter(|record| record.task.source == source);

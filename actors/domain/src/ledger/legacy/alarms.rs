@@ -1,5 +1,6 @@
 //! Raising and answering alarms up to cluster version 5.
 
+use crate::base::detail::Detail;
 use crate::base::id::{EntryNo, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
@@ -21,10 +22,11 @@ impl Ledger {
         key: &AlarmKey,
         entry: EntryNo,
         at: Timestamp,
-        detail: &str,
+        detail: &Detail,
     ) -> Option<()> {
         self.before(Rule::AlarmsAreRenewed)?;
-        self.alarms.raise(key.clone(), entry, at, detail.to_owned());
+        self.alarms
+            .raise(key.clone(), entry, at, self.in_stored_form(detail.clone()));
         Some(())
     }
 
@@ -46,12 +48,9 @@ impl Ledger {
         let detail = match self.involved_origin(alarm, by) {
             None => return Some(Ok(())),
             Some(origin) if origin == by.as_str() => {
-                format!("{by} is involved in {alarm}; another person has to answer it")
+                detail!("v5-alarm-own", principal = by, alarm)
             }
-            Some(origin) => format!(
-                "{by} logged in through {origin}, who is involved in {alarm}; another person has to answer it, with a certificate \
-                 or an account of their own"
-            ),
+            Some(origin) => detail!("v5-alarm-own-login", principal = by, origin, alarm),
         };
         Some(refuse(RefusalReason::OwnRuling, "context.principal", detail))
     }
@@ -61,7 +60,7 @@ impl Ledger {
         &mut self,
         position: LogPosition,
         key: &AlarmKey,
-        detail: &str,
+        detail: &Detail,
     ) -> Option<()> {
         self.before(Rule::FourEyesAreIndependent)?;
         self.legacy_raise_alarm(key, position.entry, position.at, detail)

@@ -58,7 +58,7 @@ impl Ledger {
         let has_release_gate = self.is_rule_active(Rule::ReleasesAreGated);
         let has_goods = |documents: &[PackedManifest]| documents.iter().any(|document| declares_goods(document));
         let goods_retracted = has_release_gate && has_goods(case.individual_declarations()) && !has_goods(declarations);
-        let goods_retracted = goods_retracted.then(|| "the retraction of all declared goods".to_owned());
+        let goods_retracted = goods_retracted.then(|| detail!("v4-goods-retracted"));
         let is_plan = |document: &PackedManifest| DocumentKind::of(document) == DocumentKind::Plan;
         if let Some((new, old)) = declaration.zip(declaration_at(case, replaces))
             && has_release_gate
@@ -66,23 +66,23 @@ impl Ledger {
             && !is_plan(new)
         {
             findings.extend(
-                plan_differences(old, new).map(|detail| Finding::new(FindingCode::PlanDiffers, "manifest", detail)),
+                plan_differences(old, new).map(|detail| Finding::typed(FindingCode::PlanDiffers, "manifest", detail)),
             );
         }
         if !is_changeable(case)
             && let Some(difference) = change_of_load(merged, &case.manifest).or(goods_retracted)
         {
-            findings.push(Finding::new(
+            findings.push(Finding::typed(
                 FindingCode::GoodsLate,
                 "manifest",
-                format!("{difference} came when the container was {}", case.stage),
+                detail!("v4-goods-late", difference, stage = case.stage),
             ));
         } else if let Some((new, old)) = declaration.zip(declaration_at(case, replaces))
             && has_release_gate
             && let Some(difference) = self.changed_goods(new, old)
         {
-            let detail = format!("an amendment declares {difference}");
-            findings.push(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
+            let detail = detail!("v4-amendment-declares", difference);
+            findings.push(Finding::typed(FindingCode::GoodsDiffer, "manifest", detail));
         }
         if has_release_gate && !findings.iter().any(is_contradiction) && !merged.same_cargo(&case.manifest) {
             findings.extend(self.cross_check(case, declaration, declarations, merged));
@@ -107,9 +107,9 @@ impl Ledger {
             .or_else(|| mass_difference(case.planned_mass_g()?, merged))
             .filter(|_| declarations.iter().any(|document| declares_goods(document)));
         if let Some(detail) = plan_difference {
-            return Some(Finding::new(FindingCode::PlanDiffers, "manifest", detail));
+            return Some(Finding::typed(FindingCode::PlanDiffers, "manifest", detail));
         } else if let Some(detail) = declarant_differences(declarations) {
-            return Some(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
+            return Some(Finding::typed(FindingCode::GoodsDiffer, "manifest", detail));
         }
         let new = new.filter(|_| !case.is_exercise())?;
         self.conflict_with_ended_visit(&case.equipment, new)

@@ -117,10 +117,10 @@ impl Ledger {
         let cargo_differs =
             !(lacks_cargo_info(manifest) || manifest.same_cargo(&open.manifest) || is_declared(open, manifest));
         if cargo_differs {
-            findings.push(Finding::new(
+            findings.push(Finding::typed(
                 FindingCode::ManifestDiffers,
                 "announcement.manifest",
-                format!("{source} declares other contents than {} did", open.source),
+                detail!("v1-manifest-differs", source, first_source = open.source),
             ));
         }
         let contradiction = contradiction(manifest, &open.manifest)
@@ -130,8 +130,8 @@ impl Ledger {
             })
             .filter(|_| cargo_differs);
         findings.extend(contradiction.as_ref().map(|difference| {
-            let detail = format!("{source} declares {difference}");
-            Finding::new(FindingCode::GoodsDiffer, "announcement.manifest", detail)
+            let detail = detail!("v4-source-declares", source, difference);
+            Finding::typed(FindingCode::GoodsDiffer, "announcement.manifest", detail)
         }));
         findings.extend(filter_unread_text_findings(&announcement.findings));
         if self.is_rule_active(Rule::VisitsAreTracked) {
@@ -187,10 +187,10 @@ fn announce_again_in_version_1(
     };
     let mut findings = Vec::from_iter(other_source_finding(open, source));
     if !announcement.manifest.same_cargo(&open.manifest) {
-        findings.push(Finding::new(
+        findings.push(Finding::typed(
             FindingCode::ManifestDiffers,
             "announcement.manifest",
-            format!("{source} declares other contents than {} did", open.source),
+            detail!("v1-manifest-differs", source, first_source = open.source),
         ));
     }
     findings.retain(|finding| !open.findings.contains(finding));

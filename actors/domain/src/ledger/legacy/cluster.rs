@@ -2,6 +2,7 @@
 
 use crate::auth::access::Name;
 use crate::auth::session::Login;
+use crate::base::detail::Detail;
 use crate::base::id::Timestamp;
 use crate::base::version::Rule;
 use crate::ledger::Ledger;
@@ -21,9 +22,9 @@ impl Ledger {
     }
 
     /// Version 1 had no drills.
-    pub(in crate::ledger) fn legacy_drill_blocker(&self) -> Option<String> {
+    pub(in crate::ledger) fn legacy_drill_blocker(&self) -> Option<Detail> {
         self.before(Rule::PortsPractise)?;
-        Some("drills need cluster version 2 (`cluster upgrade`)".to_owned())
+        Some(detail!("v1-drills-unsupported"))
     }
 
     /// Version 2 accepted an identity provider's user name as the person's name.

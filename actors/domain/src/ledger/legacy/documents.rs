@@ -68,13 +68,11 @@ impl Ledger {
             _ if has_manifest(open) => None,
             _ => plan_differences(&open.manifest, &manifest),
         };
-        let empty_to_full_detail = || {
-            changes_empty_to_full(open, &manifest).then(|| "an earlier document says empty, this one full".to_owned())
-        };
+        let empty_to_full_detail = || changes_empty_to_full(open, &manifest).then(|| detail!("v4-document-now-full"));
         let mut findings = Vec::from_iter(
             plan_difference
                 .or_else(empty_to_full_detail)
-                .map(|detail| Finding::new(FindingCode::PlanDiffers, "manifest", detail)),
+                .map(|detail| Finding::typed(FindingCode::PlanDiffers, "manifest", detail)),
         );
         if self.is_rule_active(Rule::VisitsAreTracked) {
             findings.extend(unused_description_finding(open, &manifest));
@@ -90,8 +88,8 @@ impl Ledger {
                 let earlier = &stored[index];
                 if manifest.empty && !earlier.empty && (earlier.routing.full || !lacks_cargo_info(earlier)) {
                     // Flag the change, because an empty container could be released without a manifest.
-                    let detail = "an earlier plan says full, this one empty";
-                    findings.push(Finding::new(FindingCode::PlanDiffers, "manifest", detail));
+                    let detail = detail!("v4-plan-now-empty");
+                    findings.push(Finding::typed(FindingCode::PlanDiffers, "manifest", detail));
                 } else if omits_dangerous_goods(&manifest, earlier)
                     && !is_revision_of(earlier, &manifest)
                     && !changes_empty_to_full(open, &manifest)
@@ -104,10 +102,8 @@ impl Ledger {
             } else if is_for_another_voyage(open, &manifest) {
                 // The container may have left unreported and come back, and must not inherit a release.
                 let number = document_reference(&manifest).unwrap_or_default();
-                let detail = format!(
-                    "manifest {number} is of another voyage, and no loading or gate-out has ended the earlier visit"
-                );
-                findings.push(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
+                let detail = detail!("v4-other-voyage", number);
+                findings.push(Finding::typed(FindingCode::GoodsDiffer, "manifest", detail));
             }
         }
         match slot {
@@ -183,15 +179,14 @@ impl Ledger {
 pub(super) fn unstored_declaration_finding(open: &Inspection, manifest: &PackedManifest) -> Option<Finding> {
     let on_board = Some(Direction::RemainingOnBoard);
     if manifest.routing().direction == on_board && open.routing().direction != on_board {
-        let detail = "a further document says that it remains on board";
-        return Some(Finding::new(FindingCode::PlanDiffers, "manifest.routing", detail));
+        let detail = detail!("v4-remains-on-board");
+        return Some(Finding::typed(FindingCode::PlanDiffers, "manifest.routing", detail));
     }
     let known = Vec::from_iter(open.individual_declarations().iter().flat_map(PackedManifest::parties));
     let is_known = |party: &Party| known.iter().any(|stored| stored.identity == party.identity.sealed());
-    let detail =
-        "a further announcement names another party, which was not stored or screened; send it as an amendment";
+    let detail = detail!("v4-party-unread");
     (!manifest.parties().iter().all(is_known))
-        .then(|| Finding::new(FindingCode::TextUnread, "manifest.parties", detail))
+        .then(|| Finding::typed(FindingCode::TextUnread, "manifest.parties", detail))
 }
 
 /// Returns a finding if a plan describes the cargo differently from the manifest. The case and the rules use the
@@ -211,6 +206,6 @@ fn unused_description_finding(open: &Inspection, new: &PackedManifest) -> Option
         .flat_map(|document| &document.goods)
         .map(|item| &item.description);
     let unused = !declared.is_empty() && planned.any(|text| !text.is_empty() && !declared.contains(&text));
-    let detail = "a plan describes the cargo in other words than the manifest; rules and the case use the manifest's";
-    unused.then(|| Finding::new(FindingCode::ElementUnused, "plan.description", detail))
+    let detail = detail!("v4-plan-description-unused");
+    unused.then(|| Finding::typed(FindingCode::ElementUnused, "plan.description", detail))
 }

@@ -1,10 +1,12 @@
-//! Exits up to cluster version 5.
+//! Exits up to cluster version 6.
 
+use crate::base::detail::{Detail, legacy};
 use crate::base::id::Principal;
 use crate::base::refusal::Refusal;
 use crate::base::version::Rule;
+use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
-use crate::ledger::exits::unreleased_exit;
+use crate::ledger::unreleased_exits::unreleased_exit;
 use crate::ledger::{Decision, Ledger};
 use crate::screening::inspection::Inspection;
 
@@ -38,9 +40,29 @@ impl Ledger {
         })))
     }
 
+    /// Up to version 6, any report repeated the exit of an active alarm, whatever its gate or time.
+    pub(in crate::ledger) fn legacy_is_repeated_exit(
+        &self,
+        case: Option<&Inspection>,
+        equipment: &EquipmentId,
+    ) -> Option<bool> {
+        self.before(Rule::DetailsAreTyped)?;
+        let is_alarmed = self.has_exit_alarm(case, equipment);
+        Some(case.map_or(is_alarmed, |case| {
+            self.is_outside_port(case.no) && (is_alarmed || self.alarms.is_full() || self.is_exit_expected(case))
+        }))
+    }
+
+    fn has_exit_alarm(&self, case: Option<&Inspection>, equipment: &EquipmentId) -> bool {
+        !self.is_new_cause(
+            &AlarmKey::Exit(equipment.clone()),
+            legacy::ledger::exit_phrase(case.is_some()),
+        )
+    }
+
     /// Version 1 could not record an exit without a release.
-    pub(in crate::ledger) fn legacy_departure_advice(&self) -> Option<&'static str> {
+    pub(in crate::ledger) fn legacy_departure_advice(&self) -> Option<Detail> {
         self.before(Rule::AlarmsStand)?;
-        Some("if it has left, alert customs")
+        Some(detail!("v1-departure-alert-customs"))
     }
 }

@@ -1,5 +1,6 @@
 //! The release gate up to cluster version 5.
 
+use crate::base::detail::Detail;
 use crate::base::version::Rule;
 use crate::ledger::Ledger;
 use crate::screening::gate::Blocker;
@@ -22,13 +23,11 @@ impl Ledger {
     }
 
     /// Returns the text of version 3 for a refused release. It is stored in snapshots, so it must not change.
-    pub(in crate::ledger) fn legacy_release_refusal(&self, first: Blocker) -> Option<String> {
+    pub(in crate::ledger) fn legacy_release_refusal(&self, first: Blocker) -> Option<Detail> {
         self.before(Rule::ReleasesAreGated)?;
         Some(match first {
-            Blocker::Hold => "is on hold; two officers have to lift the hold first (`hold lift`)".to_owned(),
-            _ => "is selected for an examination; record it (`inspection examine`), or have two officers waive it \
-                        (`selection waive`)"
-                .to_owned(),
+            Blocker::Hold => detail!("v3-release-on-hold"),
+            _ => detail!("v3-release-examination-due"),
         })
     }
 

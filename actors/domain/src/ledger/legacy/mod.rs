@@ -9,6 +9,7 @@ mod alarms;
 mod amendments;
 mod announcements;
 mod cluster;
+mod details;
 mod documents;
 mod exits;
 mod gate;

@@ -19,10 +19,10 @@ impl Ledger {
     fn check_two_step_activation_allowed(&self) -> Result<(), Refusal> {
         match self.is_rule_active(Rule::PoliciesAreAdopted) {
             false => Ok(()),
-            true => Err(Refusal::new(
+            true => Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "policy",
-                "a policy is brought in and activated in one step, with its reason",
+                detail!("policy-needs-adoption"),
             )),
         }
     }
@@ -39,10 +39,10 @@ impl Ledger {
     pub(in crate::ledger) fn activate_policy(&self, digest: Digest) -> Result<Decision, Refusal> {
         self.check_two_step_activation_allowed()?;
         let Some(policy) = self.policies.get(&digest) else {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::UnknownPolicy,
                 "policy",
-                format!("no policy has the digest {digest}; add it first"),
+                detail!("v1-policy-unknown", digest),
             ));
         };
         if self.policy == Some(digest) {

@@ -39,15 +39,9 @@ impl Ledger {
         if allowed {
             return Some(Ok(()));
         }
-        let released_clause = if may_be_held_again {
-            ", once released it can be held"
-        } else {
-            ""
-        };
+        let released_clause = may_be_held_again.then(|| detail!("v2-ruling-may-hold"));
         let (no, stage) = (inspection.no, inspection.stage);
-        let detail = format!(
-            "{no} is {stage}; from review it can be released or held, when held it can be released or seized{released_clause}"
-        );
+        let detail = detail!("v2-ruling-wrong-stage", inspection = no, stage, released_clause);
         Some(refuse(RefusalReason::WrongStage, "inspection", detail))
     }
 }

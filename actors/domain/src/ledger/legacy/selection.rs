@@ -26,7 +26,7 @@ impl Ledger {
     /// Up to version 5, an officer could not order a rescan.
     pub(in crate::ledger) fn legacy_rescan_order(&self, no: InspectionNo) -> Option<Result<Decision, Refusal>> {
         self.before(Rule::EvidenceIsAwaited)?;
-        let detail = format!("{no} has been through a lane already; refer it for an examination");
+        let detail = detail!("v5-referral-already-scanned", inspection = no);
         Some(refuse(RefusalReason::WrongStage, "inspection", detail))
     }
 

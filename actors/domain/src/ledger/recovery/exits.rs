@@ -11,7 +11,6 @@ use crate::base::id::{EntryNo, InspectionNo, Timestamp};
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::recovery::Check;
 use crate::freight::equipment::EquipmentId;
-use crate::ledger::exits::UNREPORTED_GATE_PREFIX;
 use crate::ledger::{Ledger, OpenReview};
 use crate::log::event::{Actor, Event};
 use crate::log::transitions::LogPosition;
@@ -98,13 +97,7 @@ impl Ledger {
 
     /// Adds a recovery check for an unreleased exit. Must be called before the exit is applied. Returns false if the
     /// exit needs its own alarm instead.
-    pub(in crate::ledger) fn add_exit_check(
-        &mut self,
-        position: LogPosition,
-        by: &Actor,
-        no: InspectionNo,
-        gate: &str,
-    ) -> bool {
+    pub(in crate::ledger) fn add_exit_check(&mut self, position: LogPosition, by: &Actor, no: InspectionNo) -> bool {
         let Some(case) = self.cases.get(no).filter(|_| self.is_frozen()).cloned() else {
             return false;
         };
@@ -113,11 +106,7 @@ impl Ledger {
         let Some(description) = self.describe_lost_exit(by, &case) else {
             return false;
         };
-        if !is_first_exit
-            || gate.starts_with(UNREPORTED_GATE_PREFIX)
-            || !self.has_no_suspicion(&case)
-            || matches_any_target(&case, &self.reported_stops())
-        {
+        if !is_first_exit || !self.has_no_suspicion(&case) || matches_any_target(&case, &self.reported_stops()) {
             return false;
         }
         self.add_recovery_check(check.clone(), description);
@@ -232,8 +221,7 @@ impl Ledger {
                 None => stopped.contains(&StopTarget::Container(equipment.clone())),
             };
             if was_stopped || !self.may_settle_exit(inspection, &equipment) {
-                let detail =
-                    format!("{equipment} ({inspection}) left and is not settled by the recovery; review its case");
+                let detail = detail!("recovery-exit-unsettled", container = equipment, inspection);
                 self.raise_or_renew_alarm(AlarmKey::Exit(equipment), position.entry, position.at, detail);
                 continue;
             }

@@ -104,10 +104,10 @@ impl Ledger {
         let events = Vec::from_iter(case_events);
         if events.is_empty() || new_terminal.as_ref() == Some(terminal) {
             let detail = match events.is_empty() {
-                true => format!("{call} has no open inspection at {terminal}; see `vessel ls`"),
-                false => format!("{call} is at {terminal} already"),
+                true => detail!("call-unknown", call, terminal),
+                false => detail!("call-already-at-terminal", call, terminal),
             };
-            return Outcome::Refused(Refusal::new(RefusalReason::InvalidArgument, "call", detail));
+            return Outcome::Refused(Refusal::typed(RefusalReason::InvalidArgument, "call", detail));
         }
         let changed = events.iter().flatten().count() as u64;
         let response = Answer::Containers {

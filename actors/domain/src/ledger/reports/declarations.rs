@@ -216,8 +216,8 @@ impl Ledger {
                 .chain([&open.manifest])
                 .any(|document| document.same_cargo(&new));
         if is_reannouncement && !is_known {
-            let detail = format!("{source} declares other contents than {} did", open.source);
-            findings.push(Finding::new(
+            let detail = detail!("v1-manifest-differs", source, first_source = open.source);
+            findings.push(Finding::typed(
                 FindingCode::ManifestDiffers,
                 "announcement.manifest",
                 detail,
@@ -249,9 +249,7 @@ impl Ledger {
         let (new, terminal) = (&announcement.manifest, &announcement.terminal);
         if is_for_another_voyage(open, new) {
             let number = document_reference(new).unwrap_or_default();
-            let detail = format!(
-                "manifest {number} is of another voyage, and no loading or gate-out has ended the earlier visit"
-            );
+            let detail = detail!("v4-other-voyage", number);
             return Some(Discrepancy::declared(Difference::Visit, detail));
         }
         let mode = new
@@ -266,9 +264,9 @@ impl Ledger {
         let import_became_export =
             (open.routing().direction, new.routing.direction) == (Some(Direction::Import), Some(Direction::Export));
         let detail = if *terminal != open.terminal && open.was_physically_present() && !is_from_previous_terminal {
-            format!("it arrived at {terminal} without a permit")
+            detail!("arrived-without-permit", terminal)
         } else if import_became_export && mode == ArrivalMode::GateIn && !new.empty && !open.left_unreleased() {
-            "it is announced as an import, and came in by land as an export".to_owned()
+            detail!("import-arrived-as-export")
         } else {
             return None;
         };
@@ -300,8 +298,7 @@ impl Ledger {
             return self.cancel(equipment, message_reference);
         };
         if rest.goods == old.goods {
-            let detail =
-                format!("no goods of {equipment} are known under these bills; send a replacement of the whole message");
+            let detail = detail!("change-bills-unknown", container = equipment);
             return refuse(RefusalReason::InvalidArgument, "bills", detail);
         }
         let change = AnnouncementChange {

@@ -3,6 +3,7 @@
 use imbl::{OrdMap, Vector};
 
 use crate::base::codec::canonical;
+use crate::base::detail::Detail;
 use crate::base::id::{EntryNo, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::cluster::alarm::AlarmKey;
@@ -55,12 +56,12 @@ impl Ledger {
             (None, false) => refuse(
                 RefusalReason::InvalidArgument,
                 "terminal",
-                format!("no gateway has sent statuses to {terminal}"),
+                detail!("delivery-gateway-unknown", terminal),
             ),
             (Some(_), false) if deliveries.len() >= TERMINALS_MAX => refuse(
                 RefusalReason::TooMany,
                 "terminal",
-                format!("{TERMINALS_MAX} terminals have a gateway; retire one first"),
+                detail!("delivery-gateways-limit", max = TERMINALS_MAX),
             ),
             (Some(size), _) if !self.awaits_delivery(&terminal, size) => Decision::no_change(Answer::Done),
             _ => Decision::event(Event::DeliveryConfirmed { terminal, log_size }),
@@ -99,16 +100,23 @@ impl Ledger {
     }
 
     /// Returns the alarms for holds whose delivery is overdue at `now`.
-    pub(crate) fn delivery_alarms(&self, now: Timestamp) -> impl Iterator<Item = (AlarmKey, String)> {
-        self.reconciliation.deliveries.iter().filter_map(move |(terminal, pending)| {
-            pending.front().filter(|first| now.millis_since(first.at) > DELIVERY_TIMEOUT_MS)?;
-            let oldest = pending.iter().take(5).map(|delivery| delivery.equipment.as_str());
-            let oldest_containers = Vec::from_iter(oldest).join(", ");
-            let detail = format!(
-                "{terminal} has not been told of holds and revoked releases ({}, beginning with {oldest_containers}); call the terminal, and check its EDI gateway",
-                pending.len()
-            );
-            Some((AlarmKey::Undelivered(terminal.clone()), detail))
-        })
+    pub(crate) fn delivery_alarms(&self, now: Timestamp) -> impl Iterator<Item = (AlarmKey, Detail)> {
+        self.reconciliation
+            .deliveries
+            .iter()
+            .filter_map(move |(terminal, pending)| {
+                pending
+                    .front()
+                    .filter(|first| now.millis_since(first.at) > DELIVERY_TIMEOUT_MS)?;
+                let oldest = pending.iter().take(5).map(|delivery| delivery.equipment.as_str());
+                let oldest_containers = Vec::from_iter(oldest).join(", ");
+                let detail = detail!(
+                    "delivery-overdue",
+                    terminal,
+                    count = pending.len(),
+                    containers = oldest_containers
+                );
+                Some((AlarmKey::Undelivered(terminal.clone()), detail))
+            })
     }
 }

@@ -4,6 +4,7 @@
 use super::declarations::apply_revision;
 use super::exits::land_exit_difference;
 use super::{RequestContext, is_duplicate, reported_event};
+use crate::base::detail::Detail;
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{EntryNo, InspectionNo, RuleNo, SourceId, Timestamp};
 use crate::cluster::alarm::AlarmKey;
@@ -127,7 +128,7 @@ impl Ledger {
             return self.apply_decision(request.by.clone(), Decision::no_change(answer), request.leaves);
         }
         let cause = self.late_stop_reason(visit, &report, revision, request.source);
-        let cause = cause.or(unread.map(|_| "a document with unread text".to_owned()));
+        let cause = cause.or(unread.map(|_| detail!("late-unread-text")));
         let event = reported_event(Some(inspection), equipment, report);
         let outcome = self.apply_decision(
             request.by.clone(),
@@ -135,9 +136,9 @@ impl Ledger {
             request.leaves,
         );
         let alarm = AlarmKey::Late(equipment.clone());
-        let detail = cause.map(|reason| format!("{reason} arrived after {equipment} had left; see {inspection}"));
-        if let Some(detail) = detail.filter(|detail| self.is_new_cause(&alarm, detail)) {
-            self.log_after(request, Event::AlarmRaised { alarm, detail });
+        let detail = cause.map(|reason| detail!("late-after-exit", cause = reason, container = equipment, inspection));
+        if let Some(detail) = detail.filter(|detail| self.lacks_cause(&alarm, detail)) {
+            self.log_after(request, Event::alarm_raised(alarm, detail));
         }
         outcome
     }
@@ -150,7 +151,7 @@ impl Ledger {
         report: &Report,
         revision: Revision,
         source: &SourceId,
-    ) -> Option<String> {
+    ) -> Option<Detail> {
         let (new, declarations) = (&report.content, &visit.declarations);
         let context = VisitDocuments {
             declarations,
@@ -184,7 +185,7 @@ impl Ledger {
             .into_iter()
             .find(needs_review)
         {
-            return Some(format!("a contradicting document ({})", finding.detail));
+            return Some(detail!("late-contradiction", finding = finding.to_detail()));
         }
         // Rebuild a temporary inspection, to see which holds and targeting rules match only once the report is added.
         let position = LogPosition {
@@ -209,13 +210,13 @@ impl Ledger {
             .difference(&bills_before)
             .find_map(|bill| self.holds_on_bill(bill).next())
         {
-            return Some(format!("a document that falls under the {key}"));
+            return Some(detail!("late-held-document", hold = key));
         }
         let rule = self
             .matching_rules(&case)
             .into_iter()
             .find(|rule| !rules_before.contains(rule))?;
-        Some(format!("a document that matches {rule}"))
+        Some(detail!("late-rule-match", rule))
     }
 
     pub(super) fn matching_rules(&self, case: &Inspection) -> Vec<RuleNo> {
@@ -251,11 +252,11 @@ impl Ledger {
             routing,
             ..Manifest::default()
         };
-        let detail = format!("it was put on hold after the exit that ended {no}; if it has left, close this visit");
+        let detail = detail!("hold-after-exit", inspection = no);
         Some(Event::Announced {
             inspection: InspectionNo(self.command_no.0),
             announcement: bare_announcement(&visit, &visit.exit_report()?.report, manifest.into()),
-            findings: vec![Finding::new(FindingCode::PlanDiffers, "visit", detail)],
+            findings: vec![Finding::typed(FindingCode::PlanDiffers, "visit", detail)],
         })
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::ended::TIME_ZONE_MARGIN_MS;
 use super::{REPORTS_MAX, RequestContext, is_duplicate, reported_event};
+use crate::base::detail::Detail;
 use crate::base::finding::Finding;
 use crate::base::id::{Digest, Principal, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
@@ -16,6 +17,7 @@ use crate::freight::routing::{Direction, Routing, search_key};
 use crate::ledger::announcements::document_reference;
 use crate::ledger::documents::earlier_version_index;
 use crate::ledger::exits::{DUPLICATE_EXIT_WINDOW_MS, is_exit_allowed};
+use crate::ledger::unreleased_exits::unreleased_exit;
 use crate::ledger::validation::{check_reason, invalid_field};
 use crate::ledger::visits::EndedVisit;
 use crate::ledger::{Decision, Ledger, RESPONSE_RETENTION_MS};
@@ -35,9 +37,8 @@ impl Ledger {
         if let Err(error) = command.report.content.check() {
             return Outcome::Refused(invalid_field("report", &error));
         } else if command.report.remark.len() > TEXT_MAX || command.findings.len() > FINDINGS_MAX {
-            let message =
-                format!("its remark has more than {TEXT_MAX} bytes, or it has more than {FINDINGS_MAX} findings");
-            return Outcome::Refused(Refusal::new(RefusalReason::TooMany, "report", message));
+            let message = detail!("report-too-large", max_bytes = TEXT_MAX, max_findings = FINDINGS_MAX);
+            return Outcome::Refused(Refusal::typed(RefusalReason::TooMany, "report", message));
         }
         command.report.content = command.report.content.sealed();
         if command.report.kind.is_exit() {
@@ -71,11 +72,15 @@ impl Ledger {
                     differences = self.comparison_context(&case).compare_report(
                         &report.content,
                         earlier_version,
-                        "a refused document",
+                        detail!("sender-refused-document"),
                     );
                     differences.push(Discrepancy::observed(
                         Difference::Refused,
-                        format!("a document was refused at {}: {}", self.command_no, report.remark),
+                        detail!(
+                            "report-document-refused",
+                            command = self.command_no,
+                            remark = report.remark
+                        ),
                     ));
                 }
                 // `Elsewhere` is a move in another port, and `report.remark` names that port.
@@ -85,12 +90,9 @@ impl Ledger {
                     && !is_exit_allowed(self, &case)
                 {
                     let (alarm, port) = (AlarmKey::Exit(equipment.clone()), &report.remark);
-                    let detail = format!(
-                        "{equipment} ({}) must not leave, and a move of it is reported from {port}",
-                        case.no
-                    );
-                    if self.is_new_cause(&alarm, &detail) {
-                        self.log_before(request, Event::AlarmRaised { alarm, detail });
+                    let detail = detail!("exit-seen-elsewhere", container = equipment, inspection = case.no, port);
+                    if self.lacks_cause(&alarm, &detail) {
+                        self.log_before(request, Event::alarm_raised(alarm, detail));
                     }
                 }
                 answer = Answer::Inspection {
@@ -120,11 +122,11 @@ impl Ledger {
         check_reason(reason)?;
         let (alarm, detail) = (
             AlarmKey::Refused(terminal),
-            format!("document {document} of {by} was refused: {reason}"),
+            detail!("terminal-document-refused", document, principal = by, reason),
         );
         let event = self
-            .is_new_cause(&alarm, &detail)
-            .then_some(Event::AlarmRaised { alarm, detail });
+            .lacks_cause(&alarm, &detail)
+            .then_some(Event::alarm_raised(alarm, detail));
         Ok(Decision {
             event,
             response: Answer::Done,
@@ -297,18 +299,14 @@ impl Ledger {
         let (alarm, gate) = (AlarmKey::Exit(equipment.clone()), report.remark.clone());
         let event = match self.ended_visits(equipment).last() {
             Some(EndedVisit { inspection, .. }) => {
-                let detail =
-                    format!("{equipment} left again after {inspection} had ended, and was not announced; gate {gate}");
-                self.is_new_cause(&alarm, &detail)
-                    .then_some(Event::AlarmRaised { alarm, detail })
+                let detail = detail!("exit-after-visit", container = equipment, inspection, gate);
+                self.lacks_cause(&alarm, &detail)
+                    .then_some(Event::alarm_raised(alarm, detail))
             }
-            None => self
-                .is_new_cause(&alarm, "was never announced")
-                .then(|| Event::LeftUnreleased {
-                    inspection: None,
-                    equipment: equipment.clone(),
-                    gate,
-                }),
+            None => {
+                let is_repeated = self.is_repeated_exit(None, equipment, &gate);
+                unreleased_exit(None, equipment.clone(), gate, is_repeated).event
+            }
         };
         Ok(Decision {
             event,
@@ -350,10 +348,7 @@ impl Ledger {
             && case.visit.transferred.is_none()
             && report.moved_at().zip(decided_at).is_some_and(left_before_decision)
         {
-            differences.push(Discrepancy::observed(
-                Difference::Visit,
-                "it left before it was released",
-            ));
+            differences.push(Discrepancy::observed(Difference::Visit, detail!("exit-before-release")));
         }
         // A shortlanded container is one that supposedly never came off its vessel.
         if self.is_shortlanded(case) {
@@ -363,11 +358,8 @@ impl Ledger {
                     .iter()
                     .any(|record| record.report.kind == ReportKind::Shortlanded)
                 {
-                    true => Discrepancy::observed(Difference::Visit, "it left, and was reported as shortlanded"),
-                    false => Discrepancy::observed(
-                        Difference::Undischarged,
-                        "it left, and the discharge report of its call did not list it",
-                    ),
+                    true => Discrepancy::observed(Difference::Visit, detail!("exit-of-shortlanded")),
+                    false => Discrepancy::observed(Difference::Undischarged, detail!("exit-of-undischarged")),
                 },
             );
         }
@@ -388,29 +380,25 @@ impl Ledger {
             .into_iter()
             .find(|rule| !rules_before.contains(rule) && !applied_rules.contains(rule))
         {
-            let detail = format!("the report of the exit of {equipment} matches {rule}; see {no}");
-            self.log_before(
-                request,
-                Event::AlarmRaised {
-                    alarm: AlarmKey::Late(equipment.clone()),
-                    detail,
-                },
-            );
+            let detail = detail!("exit-matches-rule", container = equipment, rule, inspection = no);
+            self.log_before(request, Event::alarm_raised(AlarmKey::Late(equipment.clone()), detail));
         }
     }
 
     /// Returns the alarm text for a container that leaves while the alarm for one of its refused documents is
     /// unacknowledged.
-    pub(in crate::ledger) fn unacknowledged_refusal(&self, case: &Inspection) -> Option<String> {
+    pub(in crate::ledger) fn unacknowledged_refusal(&self, case: &Inspection) -> Option<Detail> {
         let alarm = AlarmKey::Refused(case.unresolved_refusal()?.terminal.clone());
         let is_unacknowledged = self
             .alarms
             .get(&alarm)
             .is_some_and(|raised| raised.acknowledged.is_none());
         is_unacknowledged.then(|| {
-            format!(
-                "{} has left, and a document that names it was refused; see {} and {alarm}",
-                case.equipment, case.no
+            detail!(
+                "exit-with-refused-document",
+                container = case.equipment,
+                inspection = case.no,
+                alarm
             )
         })
     }
@@ -424,12 +412,9 @@ pub(super) fn land_exit_difference(routing: &Routing, report: &Report) -> Option
     {
         Direction::Transhipment => Some(Discrepancy::observed(
             Difference::Diversion,
-            "it is a transhipment, and left by land",
+            detail!("exit-transhipment-by-land"),
         )),
-        Direction::Export => Some(Discrepancy::observed(
-            Difference::Route,
-            "it is an export, and left by land",
-        )),
+        Direction::Export => Some(Discrepancy::observed(Difference::Route, detail!("exit-export-by-land"))),
         Direction::Import | Direction::RemainingOnBoard => None,
     }
 }

@@ -8,6 +8,7 @@ use imbl::{OrdMap, OrdSet};
 
 use super::declarations::is_stale_arrival;
 use crate::base::codec::canonical;
+use crate::base::detail::Detail;
 use crate::base::id::{InspectionNo, Principal, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::freight::routing::{ArrivalMode, Direction};
@@ -67,22 +68,16 @@ impl Ledger {
             self.check_not_frozen()?;
         }
         let standing = &self.reconciliation.permits.standing;
-        let invalid = |field, detail: String| refuse(RefusalReason::InvalidArgument, field, detail);
+        let invalid = |field, detail: Detail| refuse(RefusalReason::InvalidArgument, field, detail);
         match (within_ms, standing.contains_key(&(from.clone(), to.clone()))) {
-            _ if from == to => invalid("to", "a permit leads to another terminal".to_owned()),
-            (None, false) => invalid(
-                "to",
-                format!("there is no standing permit from {from} to {to}; see `permit ls`"),
-            ),
-            (Some(ms), _) if !(1..=TRANSIT_MAX_MS).contains(&ms) => invalid(
-                "within_ms",
-                "the transit time must be above 0 and at most 3 days".to_owned(),
-            ),
-            (Some(_), false) if standing.len() >= PERMITS_MAX => refuse(
-                RefusalReason::TooMany,
-                "",
-                format!("there are {PERMITS_MAX} standing permits; cancel one first"),
-            ),
+            _ if from == to => invalid("to", detail!("permit-same-terminal")),
+            (None, false) => invalid("to", detail!("permit-unknown", from, to)),
+            (Some(ms), _) if !(1..=TRANSIT_MAX_MS).contains(&ms) => {
+                invalid("within_ms", detail!("permit-transit-range"))
+            }
+            (Some(_), false) if standing.len() >= PERMITS_MAX => {
+                refuse(RefusalReason::TooMany, "", detail!("permits-limit", max = PERMITS_MAX))
+            }
             _ => Decision::event(Event::StandingPermitSet {
                 from,
                 to,

@@ -9,11 +9,11 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 use crate::base::codec::canonical;
-use crate::base::finding::{Finding, FindingCode};
+use crate::base::detail::legacy;
 use crate::base::id::{InspectionNo, Timestamp};
 use crate::freight::routing::ArrivalMode;
 use crate::ledger::Ledger;
-use crate::ledger::exits::{DUPLICATE_EXIT_WINDOW_MS, UNREPORTED_GATE_PREFIX, is_cleared};
+use crate::ledger::exits::{DUPLICATE_EXIT_WINDOW_MS, is_cleared};
 use crate::log::event::Event;
 use crate::screening::comparison::Baseline;
 use crate::screening::images::is_defective;
@@ -88,14 +88,11 @@ impl Ledger {
 
     /// Initialises tracking from the current state of the open visits when cluster version 6 is activated.
     pub(in crate::ledger) fn start_tracking_releases(&mut self) {
-        let is_exit = |finding: &Finding| {
-            finding.code == FindingCode::LeftUnreleased && !finding.detail.contains(UNREPORTED_GATE_PREFIX)
-        };
         for case in Vec::from_iter(self.cases.iter_from(InspectionNo(0)).cloned()) {
             let baseline = self.comparison_context(&case).baseline_accepting_all();
             let releases = &mut self.reconciliation.releases;
             releases.set_baseline(case.no, baseline);
-            if case.findings.iter().any(is_exit) {
+            if case.findings.iter().any(legacy::ledger::is_reported_exit) {
                 releases.early_exits.insert(
                     case.no,
                     EarlyExit {
@@ -141,7 +138,7 @@ impl Ledger {
             to_recheck,
             ..
         } = &mut self.reconciliation.releases;
-        if matches!(event, Event::LeftUnreleased { gate, .. } if !gate.starts_with(UNREPORTED_GATE_PREFIX)) {
+        if event.is_reported_exit() {
             early_exits.insert(
                 no,
                 EarlyExit {

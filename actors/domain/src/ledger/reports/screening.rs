@@ -102,8 +102,8 @@ impl Manifest {
         let blocks_release = !listed.is_empty() || others.len() > capacity;
         self.parties.extend(listed.into_iter().chain(others).take(capacity));
         // The sender can read this text, so it must not mention watch lists.
-        let detail = "check the carriers, terminals, contacts, instructions and labels in the original";
-        blocks_release.then(|| Finding::new(FindingCode::TextUnread, "routine text", detail))
+        let detail = detail!("routine-text-unscreened");
+        blocks_release.then(|| Finding::typed(FindingCode::TextUnread, "routine text", detail))
     }
 }
 

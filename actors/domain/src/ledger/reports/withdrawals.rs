@@ -55,8 +55,7 @@ impl Ledger {
                 .check_unshared(name)
                 .map(|()| self.watch_lists().any(|import| import.list.name == *name))?,
             Cause::Find(no) if self.cases.get(*no).is_some_and(|case| case.has_find()) => {
-                let detail =
-                    format!("{no} still has its find; correct the examination record or reverse the seizure first");
+                let detail = detail!("cause-find-remains", inspection = no);
                 return refuse(RefusalReason::WrongStage, "inspection", detail);
             }
             Cause::Find(no) => self.agency_holds.has_find_of(*no),
@@ -67,7 +66,7 @@ impl Ledger {
             return refuse(
                 RefusalReason::InvalidArgument,
                 "cause",
-                format!("{cause} is not in force, and stops no container"),
+                detail!("cause-not-in-force", cause),
             );
         }
         let Some((_, request)) = self.withdrawal_requests().find(|(requested, _)| **requested == cause) else {
@@ -80,7 +79,7 @@ impl Ledger {
         self.check_two_people(&request.by, by)?;
         // A shared origin is a person or account that could have logged in under both names.
         if let Some(origin) = self.shared_origin(&request.by, by) {
-            let detail = format!("{origin} made the request to withdraw {cause}; another officer has to approve it");
+            let detail = detail!("cause-own-request", origin, cause);
             return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
         let (requester, answer) = (
@@ -145,9 +144,7 @@ impl Ledger {
         if self.is_withdrawn(&Cause::List(name.clone()))
             && selections.any(|selection| selection.hits().any(|hit| hit.list == *name))
         {
-            let detail = format!(
-                "{name} was withdrawn, and containers that it stopped are still in the port; import it under another name"
-            );
+            let detail = detail!("cause-list-withdrawn", name);
             return refuse(RefusalReason::WrongStage, "name", detail);
         }
         Ok(())

@@ -84,8 +84,8 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         let (run, case) = (self.active_run(run)?, self.require_inspection(no)?);
         if case.passes != pass || !self.awaits_canary_assessment(case) {
-            let detail = format!("pass {pass} of {no} does not wait for the canary");
-            return Err(Refusal::new(RefusalReason::StalePlan, "inspection", detail));
+            let detail = detail!("canary-not-awaited", pass, inspection = no);
+            return Err(Refusal::typed(RefusalReason::StalePlan, "inspection", detail));
         }
         for (index, item) in evidence.iter().enumerate() {
             check_reinterpreted(case, item, &evidence[..index])?;
@@ -134,18 +134,18 @@ impl Ledger {
 /// release.
 fn check_reinterpreted(case: &Inspection, item: &Evidence, earlier_items: &[Evidence]) -> Result<(), Refusal> {
     item.check().map_err(|error| invalid_field("evidence", &error))?;
-    let refuse = |detail| Err(Refusal::new(RefusalReason::InvalidArgument, "evidence", detail));
+    let refuse = |detail| Err(Refusal::typed(RefusalReason::InvalidArgument, "evidence", detail));
     let same_source = |other: &Evidence| other.readings == item.readings;
     if earlier_items
         .iter()
         .any(|earlier| earlier.modality == item.modality && same_source(earlier))
     {
-        return refuse("it has the same piece twice");
+        return refuse(detail!("canary-evidence-duplicated"));
     }
     let Some(recorded) = case.matching_evidence_index(item).map(|at| &case.evidence[at].evidence) else {
         return match case.evidence_at(&case.evidence_set()).into_iter().any(same_source) {
             true => Ok(()),
-            false => refuse("it does not come from the recorded readings"),
+            false => refuse(detail!("canary-evidence-unrecorded")),
         };
     };
     let mut delivery_findings = recorded
@@ -153,9 +153,9 @@ fn check_reinterpreted(case: &Inspection, item: &Evidence, earlier_items: &[Evid
         .iter()
         .filter(|noted| noted.finding.code.is_about_delivery());
     if (item.digest, item.captured_at) != (recorded.digest, recorded.captured_at) {
-        refuse("it does not come from the recorded readings")
+        refuse(detail!("canary-evidence-unrecorded"))
     } else if !delivery_findings.all(|finding| item.findings.contains(finding)) {
-        refuse("it drops a finding about refused or missing readings")
+        refuse(detail!("canary-finding-dropped"))
     } else {
         Ok(())
     }

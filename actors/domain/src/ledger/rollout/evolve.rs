@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::{Candidate, Ending, Run};
+use crate::base::detail::Detail;
 use crate::base::id::{Digest, InspectionNo};
 use crate::cluster::alarm::{AlarmKey, RolloutAlarm};
 use crate::ledger::{Activation, Ledger};
@@ -24,7 +25,7 @@ impl Ledger {
             } => {
                 self.rollout.observing.insert(lane, position.entry);
                 if self.closed_count > 0 || self.cases.len() > 0 {
-                    let action = format!("made {lane} observe-only, because {reason}");
+                    let action = detail!("rollout-lane-observing", lane, reason);
                     self.raise_alarm_for_action(AlarmKey::Observing(lane), position, &actor, &action);
                 }
             }
@@ -51,7 +52,7 @@ impl Ledger {
                 let old_requirements = std::mem::replace(&mut self.rollout.requirements, requirements);
                 // Messages and alarms call the requirements for activating a policy "checkpoints".
                 if requirements.is_weaker_than(&old_requirements) {
-                    let action = format!("lowered the checkpoints for new policies, because {reason}");
+                    let action = detail!("rollout-checkpoints-lowered", reason);
                     self.raise_alarm_for_action(
                         AlarmKey::Rollout(RolloutAlarm::Checkpoints),
                         position,
@@ -103,7 +104,7 @@ impl Ledger {
         key: AlarmKey,
         position: LogPosition,
         actor: &Actor,
-        action: &str,
+        action: &Detail,
     ) {
         if let Actor::External { principal, .. } = actor {
             self.remove_alarm_before_v4(&key);
@@ -111,7 +112,7 @@ impl Ledger {
                 key.clone(),
                 position.entry,
                 position.at,
-                format!("{principal} {action}"),
+                detail!("rollout-safeguard-lowered", principal, action),
             );
             self.bar_from_acknowledging(key, &[principal]);
         }
@@ -186,7 +187,7 @@ impl Ledger {
 
     fn end_canary(&mut self, position: LogPosition, policy: Digest, end_reason: Ending, reason: String) {
         let name = self.policies.get(&policy).map_or("", |policy| &policy.name);
-        let detail = format!("the canary of policy {name} was rolled back: {reason}");
+        let detail = detail!("canary-rolled-back", name, reason);
         let key = AlarmKey::Rollout(RolloutAlarm::Canary);
         self.remove_alarm_before_v4(&key);
         self.raise_or_renew_alarm(key, position.entry, position.at, detail);

@@ -7,6 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::Candidate;
+use crate::base::detail::{Detail, Value};
 use crate::base::id::{Digest, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::ledger::policies::invalid_policy_refusal;
@@ -41,26 +42,27 @@ pub enum UnmetCriterion {
 
 impl fmt::Display for UnmetCriterion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.detail().fmt(f)
+    }
+}
+
+impl UnmetCriterion {
+    fn detail(&self) -> Detail {
         match *self {
-            Self::Evaluation => f.write_str("an evaluation (`policy propose --evaluation`)"),
+            Self::Evaluation => detail!("criterion-evaluation"),
             Self::ShadowTime(ms) => {
                 let (count, unit) = match ms.div_ceil(1000) {
                     seconds @ ..120 => (seconds, "s"),
                     seconds @ ..7200 => (seconds.div_ceil(60), "min"),
                     seconds => (seconds.div_ceil(3600), "h"),
                 };
-                write!(f, "{count} {unit} more in shadow (`policy shadow`)")
+                detail!("criterion-shadow-time", count, unit)
             }
-            Self::ShadowContainers(1) => f.write_str("1 more container in shadow (`policy shadow`)"),
-            Self::ShadowContainers(count) => write!(f, "{count} more containers in shadow (`policy shadow`)"),
-            Self::SecondApprover => f.write_str("another person's approval (`policy approve`)"),
-            Self::FairnessCheck(count) => {
-                write!(f, "a fairness check on {count} containers in shadow (`policy shadow`)")
-            }
-            Self::Disparities(count) => write!(
-                f,
-                "a passed fairness check (disparities: {count}; see `report fairness`)"
-            ),
+            Self::ShadowContainers(1) => detail!("criterion-shadow-container"),
+            Self::ShadowContainers(count) => detail!("criterion-shadow-containers", count),
+            Self::SecondApprover => detail!("criterion-second-approver"),
+            Self::FairnessCheck(count) => detail!("criterion-fairness-check", count),
+            Self::Disparities(count) => detail!("criterion-disparities", count),
         }
     }
 }
@@ -115,9 +117,13 @@ impl Ledger {
         if unmet.is_empty() || self.rollback_target() == Some(digest) {
             return Ok(());
         }
-        let unmet: Vec<_> = unmet.iter().map(ToString::to_string).collect();
-        let detail = format!("policy {} still needs {}", policy.name, unmet.join(", "));
-        Err(Refusal::new(RefusalReason::CheckpointUnmet, "policy", detail))
+        let unmet: Vec<_> = unmet.iter().map(UnmetCriterion::detail).collect();
+        let detail = detail!(
+            "policy-criteria-unmet",
+            policy = policy.name,
+            criteria = Value::list(", ", &unmet)
+        );
+        Err(Refusal::typed(RefusalReason::CheckpointUnmet, "policy", detail))
     }
 
     /// Returns the candidates that are due for a fairness check, each with its shadow container count. A check is due
@@ -138,11 +144,8 @@ impl Ledger {
     pub(in crate::ledger) fn record_fairness(&self, policy: Digest, check: FairnessCheck) -> Result<Decision, Refusal> {
         let (candidate, _) = self.require_candidate(policy)?;
         if check.containers > candidate.shadow_containers {
-            let detail = format!(
-                "the candidate has judged only {} containers in shadow",
-                candidate.shadow_containers
-            );
-            return Err(Refusal::new(RefusalReason::StalePlan, "check.containers", detail));
+            let detail = detail!("policy-shadow-too-short", containers = candidate.shadow_containers);
+            return Err(Refusal::typed(RefusalReason::StalePlan, "check.containers", detail));
         }
         match candidate
             .fairness
@@ -185,8 +188,8 @@ impl Ledger {
             return Decision::no_change(Answer::Done);
         }
         if approvals.len() >= APPROVALS_MAX {
-            let detail = format!("the policy has {APPROVALS_MAX} approvals already");
-            return Err(Refusal::new(RefusalReason::TooMany, "sha256", detail));
+            let detail = detail!("policy-approvals-limit", max = APPROVALS_MAX);
+            return Err(Refusal::typed(RefusalReason::TooMany, "sha256", detail));
         }
         Decision::event(Event::PolicyApproved { policy, reason })
     }
@@ -207,12 +210,12 @@ impl Ledger {
         match (self.rollout.candidates.get(&digest), self.policies.get(&digest)) {
             (Some(candidate), Some(policy)) => Ok((candidate, policy)),
             (_, Some(policy)) if self.policy == Some(digest) => {
-                let detail = format!("policy {} is already active; name another one", policy.name);
-                Err(Refusal::new(RefusalReason::InvalidArgument, "sha256", detail))
+                let detail = detail!("policy-already-active", name = policy.name);
+                Err(Refusal::typed(RefusalReason::InvalidArgument, "sha256", detail))
             }
             _ => {
-                let detail = format!("no candidate has the digest {digest}; add it first: `policy propose`");
-                Err(Refusal::new(RefusalReason::UnknownPolicy, "sha256", detail))
+                let detail = detail!("policy-candidate-unknown", digest);
+                Err(Refusal::typed(RefusalReason::UnknownPolicy, "sha256", detail))
             }
         }
     }
@@ -221,16 +224,16 @@ impl Ledger {
 fn check_evaluation(evaluation: &Evaluation) -> Result<(), Refusal> {
     // `honest` is the number of compliant containers tested, and `held` is how many of them the policy held.
     let (field, detail) = if evaluation.honest == 0 {
-        ("honest", "an evaluation needs at least one honest container")
+        ("honest", detail!("evaluation-without-compliant"))
     } else if evaluation.held > evaluation.honest {
-        ("held", "more honest containers are held than were tested")
+        ("held", detail!("evaluation-held-count"))
     } else if evaluation.detected > evaluation.threats {
-        ("detected", "more threats are detected than were tested")
+        ("detected", detail!("evaluation-detected-count"))
     } else if !evaluation.interval.is_valid() {
-        ("interval", "its limits must be in order and at most 100 %")
+        ("interval", detail!("evaluation-band-range"))
     } else {
         return Ok(());
     };
     let field = format!("evaluation.{field}");
-    Err(Refusal::new(RefusalReason::InvalidArgument, field, detail))
+    Err(Refusal::typed(RefusalReason::InvalidArgument, field, detail))
 }

@@ -20,7 +20,7 @@ impl Ledger {
     /// events for the other results.
     pub(super) fn record_reference_results(&self, results: &[ReferenceResult]) -> Result<Decision, Refusal> {
         let Some(last) = results.last().filter(|_| results.len() <= REFERENCE_RESULTS_MAX) else {
-            let detail = format!("send 1 to {REFERENCE_RESULTS_MAX} results at a time");
+            let detail = detail!("reference-results-range", max = REFERENCE_RESULTS_MAX);
             return refuse(RefusalReason::InvalidArgument, "results", detail);
         };
         for result in results {
@@ -29,7 +29,11 @@ impl Ledger {
                 None => result.inspection.0 < self.command_no.0,
             };
             if !is_valid {
-                let detail = format!("{} is not a visit of {}", result.inspection, result.equipment);
+                let detail = detail!(
+                    "reference-other-container",
+                    inspection = result.inspection,
+                    container = result.equipment
+                );
                 return refuse(RefusalReason::InvalidArgument, "results", detail);
             }
         }

@@ -36,8 +36,8 @@ impl Ledger {
         match self.rollout.running() {
             Some(run) if run.policy != digest => {
                 let other = self.policies.get(&run.policy).map_or("", |policy| &policy.name);
-                let detail = format!("policy {other} is being rolled out; end that first: `policy stop`");
-                return Err(Refusal::new(RefusalReason::RolloutRunning, "sha256", detail));
+                let detail = detail!("rollout-running", policy = other);
+                return Err(Refusal::typed(RefusalReason::RolloutRunning, "sha256", detail));
             }
             Some(run) if run.canary == canary => return Decision::no_change(Answer::Done),
             _ => {}
@@ -54,15 +54,12 @@ impl Ledger {
     }
 
     fn check_canary(&self, canary: &Canary) -> Result<(), Refusal> {
-        let invalid = |field, detail| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
+        let invalid = |field, detail| Err(Refusal::typed(RefusalReason::InvalidArgument, field, detail));
         if !(1..=CERTAIN_PPM).contains(&canary.share_ppm) {
-            return invalid("canary.share_ppm", "the share must be above 0 and at most 100 %");
+            return invalid("canary.share_ppm", detail!("canary-share-range"));
         }
         if !canary.band.is_valid() || canary.band.high_ppm == 0 {
-            return invalid(
-                "canary.band",
-                "its limits must be in order, and the upper one above 0 and at most 100 %",
-            );
+            return invalid("canary.band", detail!("canary-band-range"));
         }
         canary.lanes.iter().try_for_each(|id| self.require_lane(*id).map(drop))
     }
@@ -81,7 +78,7 @@ impl Ledger {
     /// Returns the run that started at entry `start_entry`. Fails if that run is no longer active.
     pub(super) fn active_run(&self, start_entry: EntryNo) -> Result<&Run, Refusal> {
         let run = self.rollout.running().filter(|run| run.started.entry == start_entry);
-        run.ok_or_else(|| Refusal::new(RefusalReason::StalePlan, "run", "this run has ended"))
+        run.ok_or_else(|| Refusal::typed(RefusalReason::StalePlan, "run", detail!("rollout-ended")))
     }
 
     /// Records shadow comparisons. Conclusions before the run's cursor are refused, so that none is counted twice after
@@ -94,13 +91,12 @@ impl Ledger {
         let run = self.active_run(run)?;
         let ascending = comparisons.is_sorted_by(|a, b| a.entry < b.entry);
         if run.canary.is_some() || !ascending || !(1..=COMPARISONS_MAX).contains(&comparisons.len()) {
-            let detail =
-                format!("a shadow run records 1 to {COMPARISONS_MAX} comparisons at a time, in the order of the log");
-            return Err(Refusal::new(RefusalReason::InvalidArgument, "comparisons", detail));
+            let detail = detail!("shadow-comparisons-range", max = COMPARISONS_MAX);
+            return Err(Refusal::typed(RefusalReason::InvalidArgument, "comparisons", detail));
         }
         if comparisons.iter().any(|comparison| comparison.entry < run.cursor) {
-            let detail = format!("the conclusions before entry {} are already compared", run.cursor);
-            return Err(Refusal::new(RefusalReason::StalePlan, "comparisons", detail));
+            let detail = detail!("shadow-already-compared", entry = run.cursor);
+            return Err(Refusal::typed(RefusalReason::StalePlan, "comparisons", detail));
         }
         Decision::event(Event::ShadowCompared {
             policy: run.policy,

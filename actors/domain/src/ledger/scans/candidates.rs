@@ -101,17 +101,17 @@ impl UnassignedScan {
 
     fn notice(&self, (source, id): UnassignedKey, edit_distance: usize) -> Arc<Scan> {
         let subject = if self.is_suspicious {
-            "a suspicious scan"
+            detail!("scan-suspicious")
         } else {
-            "a damaged record"
+            detail!("scan-damaged")
         };
         let relation = if edit_distance == 0 {
-            "that mentions this container"
+            detail!("scan-mentions-container")
         } else {
-            "with a similar number"
+            detail!("scan-similar-number")
         };
-        let detail = format!("{source} has {subject} {relation}; assign it there");
-        let finding = Finding::new(FindingCode::ScanUnassigned, "record", detail);
+        let detail = detail!("scan-unassigned", source, subject, relation);
+        let finding = Finding::typed(FindingCode::ScanUnassigned, "record", detail);
         Arc::new(build_notice(&self.scan, id, vec![finding]))
     }
 }

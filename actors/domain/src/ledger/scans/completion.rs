@@ -50,12 +50,12 @@ impl Ledger {
         if case.awaits_rescan() {
             return Decision::no_change(Answer::Done);
         } else if case.is_exercise() || case.scans.len() >= SCANS_MAX || case.evidence.len() >= EVIDENCE_MAX {
-            let detail = format!("{} cannot take another scan; refer it for an examination", case.no);
+            let detail = detail!("rescan-limit", inspection = case.no);
             return refuse(RefusalReason::WrongStage, "inspection", detail);
         } else if case.pending_ruling(self.now).is_some() {
             // A rescan order would discard the pending ruling, and a clean rescan could then release the container
             // without the second officer's decision (violating invariant P15).
-            let detail = format!("a ruling on {} awaits another officer; decide that first", case.no);
+            let detail = detail!("rescan-ruling-pending", inspection = case.no);
             return refuse(RefusalReason::ControlOutstanding, "inspection", detail);
         }
         Decision::event(Event::RescanOrdered {
@@ -125,7 +125,7 @@ impl Ledger {
             None => refuse(
                 RefusalReason::StalePlan,
                 "inspection",
-                format!("{no} has no rescan that lacks only optional records"),
+                detail!("rescan-not-completable", inspection = no),
             ),
         }
     }

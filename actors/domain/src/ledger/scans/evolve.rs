@@ -117,12 +117,12 @@ impl Ledger {
                     Origin::Lane(_) if is_from_lane => {
                         self.advance_device_marks(&analysis.evidence);
                         if result.stage.is_none() && result.verdict.tier > Tier::Release {
-                            self.raise_late_alarm(position, no, equipment, "a suspicious scan");
+                            self.raise_late_alarm(position, no, equipment, detail!("scan-suspicious"));
                         }
                     }
                     Origin::LaneScanner { lane, .. } if is_from_lane && inbox_part.is_none() => {
                         if self.has_left(no, equipment) && result.verdict.tier > Tier::Release {
-                            self.raise_late_alarm(position, no, equipment, "a suspicious scan");
+                            self.raise_late_alarm(position, no, equipment, detail!("scan-suspicious"));
                         }
                         self.scans
                             .index_scan(scan, (no, equipment), result.verdict.tier, result.copy_of.is_some());
@@ -175,12 +175,7 @@ impl Ledger {
                 ..
             } => {
                 if stage.is_none() {
-                    self.raise_late_alarm(
-                        position,
-                        inspection,
-                        equipment,
-                        "a correction that takes a scan from it",
-                    );
+                    self.raise_late_alarm(position, inspection, equipment, detail!("late-scan-reassigned"));
                 }
                 self.scans.detach(scan, inspection);
                 self.alert_if_orphaned(position, inspection, scan);
@@ -216,9 +211,7 @@ impl Ledger {
             .filter(|_| needs_attention && recorded.scan.is_joined())
             && self.inspections_with_scan(id).next().is_none()
         {
-            let detail = format!(
-                "a record of {scanner} in {no} may be of the truck before or after it; check those containers too"
-            );
+            let detail = detail!("scan-orphaned", scanner, inspection = no);
             self.raise_or_renew_alarm(AlarmKey::Record(scanner.clone()), position.entry, position.at, detail);
         }
     }
@@ -239,9 +232,9 @@ impl Ledger {
             && self
                 .alarms
                 .get(&key)
-                .is_none_or(|alarm| !alarm.detail.contains(flaw.description()))
+                .is_none_or(|alarm| !alarm.has_cause(&flaw.detail()))
         {
-            let detail = format!("a scan of {scanner} does not count for {no}. {}", flaw.description());
+            let detail = detail!("scan-does-not-count", scanner, inspection = no, flaw = flaw.detail());
             self.raise_or_renew_alarm(key, position.entry, position.at, detail);
         }
     }
@@ -267,7 +260,7 @@ impl Ledger {
         let has_left = self.has_left(no, equipment);
         let attached_slot = index_slot.as_ref().filter(|slot| slot.inspection == no);
         if has_left && result.verdict.tier > attached_slot.map_or(Tier::Release, |slot| slot.tier) {
-            self.raise_late_alarm(position, no, equipment, "a suspicious scan");
+            self.raise_late_alarm(position, no, equipment, detail!("scan-suspicious"));
         }
         let existing = case.as_ref().and_then(|case| case.scan(scan.id));
         if let (Some(scanner), Some(finding)) = (scan.origin.scanner(), scan.unreadable_finding())
@@ -275,7 +268,7 @@ impl Ledger {
                 existing.scan.unreadable_finding() != Some(finding) || existing.scan.files.len() < scan.files.len()
             })
         {
-            let detail = format!("a record of {scanner} cannot be read in full; see {no}");
+            let detail = detail!("scan-partly-unreadable", scanner, inspection = no);
             self.raise_or_renew_alarm(AlarmKey::Record(scanner.clone()), position.entry, position.at, detail);
         }
         // Moving a scan to another visit can raise an alarm. Otherwise a single officer could, unnoticed, clear a
@@ -293,9 +286,11 @@ impl Ledger {
                 .get(previous_slot.inspection)
                 .is_some_and(|case| is_adverse(case));
         if is_suspicious && previous_slot.equipment.findings().is_empty() {
-            let message = format!(
-                "{principal} moved a suspicious scan from {} to {no}; check the photos",
-                previous_slot.inspection
+            let message = detail!(
+                "scan-suspicious-moved",
+                principal,
+                previous = previous_slot.inspection,
+                inspection = no
             );
             self.raise_single_officer_alarm(position, &previous_slot.equipment, &[principal], message);
         }
@@ -303,8 +298,7 @@ impl Ledger {
         if edit_distance(&scan.named, equipment) > MISREAD_CHARS_MAX
             && (may_satisfy_selection || self.is_assigned_outside_candidates(previous_slot.inspection, no))
         {
-            let message =
-                format!("{principal} assigned a scan to {no} that does not show its number; check the photos");
+            let message = detail!("scan-assigned-without-number", principal, inspection = no);
             self.raise_single_officer_alarm(position, equipment, &[principal], message);
         }
     }

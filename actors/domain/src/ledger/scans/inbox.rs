@@ -264,7 +264,7 @@ impl Ledger {
             return refuse(
                 RefusalReason::InvalidArgument,
                 "record",
-                "its container numbers or related records do not fit it",
+                detail!("record-parts-inconsistent"),
             );
         }
         if self.scans.has_revision(&scan, no)
@@ -276,9 +276,7 @@ impl Ledger {
             return Decision::no_change(Answer::Done);
         }
         if inbox.parts_from_scanner(scanner).count() >= PARTS_PER_SCANNER_MAX {
-            let detail = format!(
-                "{PARTS_PER_SCANNER_MAX} records of {scanner} wait for their lane; see `lane ls`, and submit this one later"
-            );
+            let detail = detail!("record-inbox-full", max = PARTS_PER_SCANNER_MAX, scanner);
             return refuse(RefusalReason::LaneBusy, "scanner", detail);
         }
         let case = self.open_or_recent_visit(no, &equipment)?;
@@ -319,11 +317,7 @@ impl Ledger {
             part.matches(proposed.id, proposed.revision, &proposed.named) && self.visit_of_part(part) == Some(no)
         };
         let Some(part) = self.next_parts(lane).find(is_proposed) else {
-            return refuse(
-                RefusalReason::StalePlan,
-                "scan",
-                "another part of this record has to be interpreted first",
-            );
+            return refuse(RefusalReason::StalePlan, "scan", detail!("record-part-out-of-order"));
         };
         let (mut scan, mut analysis) = (part.with_decoded_fields(proposed), analysis.clone());
         if !analysis.evidence.is_empty()
@@ -333,10 +327,10 @@ impl Ledger {
                 .is_some_and(|case| !has_room_for_scan(case, scan.id, &analysis))
         {
             analysis.evidence.clear();
-            let detail = format!("it was not weighed, because {no} has too many scans; look at its files");
+            let detail = detail!("record-not-weighed", inspection = no);
             scan.findings.truncate(part.scan.findings.len().max(FINDINGS_MAX - 1));
             scan.findings
-                .push(Finding::new(FindingCode::ScanUnreadable, "record", detail));
+                .push(Finding::typed(FindingCode::ScanUnreadable, "record", detail));
             scan.findings.truncate(FINDINGS_MAX);
         }
         self.submitted_scan_event(no, part.equipment.clone(), Arc::new(scan), analysis)

@@ -455,21 +455,25 @@ impl Ledger {
         };
         let mut joins = self.pending_joins(lane, scan).into_iter();
         let Some(join) = joins.find(|join| join.inspection == no && normalised(&join.scan) == normalised(scan)) else {
-            let detail = format!("the traffic of {lane} does not assign this record to {no}");
+            let detail = detail!("join-not-supported", lane, inspection = no);
             return refuse(RefusalReason::StalePlan, "scan", detail);
         };
         if analysis.evidence.is_empty() {
             return refuse(
                 RefusalReason::InvalidArgument,
                 "analysis",
-                "a joined record needs evidence",
+                detail!("join-without-evidence"),
             );
         } else if self
             .cases
             .get(no)
             .is_some_and(|case| !has_room_for_scan(case, scan.id, analysis))
         {
-            return refuse(RefusalReason::TooMany, "scan", format!("{no} has too many scans"));
+            return refuse(
+                RefusalReason::TooMany,
+                "scan",
+                detail!("join-scans-limit", inspection = no),
+            );
         }
         self.scan_event(
             no,

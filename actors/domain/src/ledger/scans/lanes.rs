@@ -12,6 +12,7 @@ use imbl::OrdMap;
 use super::health::Heartbeat;
 use super::{Registry, Scanner};
 use crate::base::codec::{Canonical, CodecError, Reader, canonical};
+use crate::base::detail::Detail;
 use crate::base::id::{DeviceId, LaneId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::cluster::alarm::AlarmKey;
@@ -185,17 +186,15 @@ impl Ledger {
         timing: PassTiming,
     ) -> Result<Decision, Refusal> {
         if timing.offset_ms.unsigned_abs() > PassTiming::MAX_MS {
-            let detail = "it is more than 30 minutes; correct the scanner's clock or time zone instead";
+            let detail = detail!("scanner-offset-range");
             return refuse(RefusalReason::InvalidArgument, "definition.offset_ms", detail);
         }
         if !(1_000..=PassTiming::MAX_MS).contains(&timing.window_ms) {
-            let detail = "use a time from 1 second to 30 minutes";
+            let detail = detail!("scanner-window-range");
             return refuse(RefusalReason::InvalidArgument, "definition.window_ms", detail);
         }
         if let Some(other) = sensors.iter().find(|item| !SCANNER_SENSORS.contains(item)) {
-            let detail = format!(
-                "records of the kind {other} cannot be read from files; use radiography, radiation, weighbridge or ocr"
-            );
+            let detail = detail!("scanner-kind-unsupported", kind = other);
             return refuse(RefusalReason::InvalidArgument, "definition.sensors", detail);
         }
         let existing = self.scanner(&spec.id);
@@ -228,28 +227,27 @@ impl Ledger {
         let other_scanners = self.scanners_of(id).count() - usize::from(is_member);
         let is_only_device = is_member && other_scanners == 0 && self.has_only_scanners(lane) && !lane.is_busy();
         if lane.spec.terminal != spec.terminal && !is_only_device {
-            let detail = format!(
-                "{id} is at terminal {}, not at {}; choose another lane with --lane",
-                lane.spec.terminal, spec.terminal
+            let detail = detail!(
+                "scanner-lane-other-terminal",
+                lane = id,
+                lane_terminal = lane.spec.terminal,
+                terminal = spec.terminal
             );
             return refuse(RefusalReason::InvalidArgument, "definition.lane", detail);
         }
         if other_scanners >= DEVICES_MAX {
-            let detail = format!("{id} already has {DEVICES_MAX} scanners; choose another lane with --lane");
+            let detail = detail!("scanner-lane-full", lane = id, max = DEVICES_MAX);
             return refuse(RefusalReason::TooMany, "definition.lane", detail);
         }
         Ok(())
     }
 
     /// Refuses a change of a lane that would strand its scanners. `action` completes the sentence "before you ...".
-    pub(in crate::ledger) fn check_no_scanners(&self, lane: LaneId, action: &str) -> Result<(), Refusal> {
+    pub(in crate::ledger) fn check_no_scanners(&self, lane: LaneId, action: Detail) -> Result<(), Refusal> {
         let Some(scanner) = self.scanners_of(lane).next() else {
             return Ok(());
         };
-        let detail = format!(
-            "the scanner {} belongs to {lane}; move it (`scanner add --lane`) or remove it (`scanner remove`) before you {action}",
-            scanner.spec.id
-        );
+        let detail = detail!("lane-has-scanner", scanner = scanner.spec.id, lane, action);
         refuse(RefusalReason::InvalidArgument, "lane", detail)
     }
 
@@ -290,7 +288,7 @@ impl Ledger {
         // lane stops its scans from being enforced, just as a mode change would, so it raises an alarm.
         let is_in_service = self.closed_count > 0 || self.cases.len() > 0;
         if previous_lane != Some(lane) && self.is_observe_only(lane) && is_in_service {
-            let action = format!("put the scanner {} on {lane}, which is observe-only", spec.id);
+            let action = detail!("rollout-scanner-observing", scanner = spec.id, lane);
             self.raise_alarm_for_action(AlarmKey::Observing(lane), position, by, &action);
         }
     }

@@ -102,11 +102,8 @@ impl Ledger {
             return;
         }
         if self.has_left(candidate, equipment) {
-            let cause = format!(
-                "a portal alarm without a number ({}) from the time of its pass",
-                alarm.source
-            );
-            self.raise_late_alarm(position, candidate, equipment, &cause);
+            let cause = detail!("late-portal-alarm", source = alarm.source);
+            self.raise_late_alarm(position, candidate, equipment, cause);
         }
         let alarm = alarm.clone();
         self.scans.traffic.pending_alarm_matches.push_back(AlarmMatch {
@@ -142,10 +139,10 @@ impl Ledger {
             return None;
         }
         let (source, seconds) = (alarm_match.alarm.source, alarm_match.apart_ms / 1000);
-        let detail = format!("{source} has the record, {seconds} s from this container's pass");
+        let detail = detail!("portal-alarm-nearby", source, seconds);
         let mut scan = Scan::clone(notice);
         scan.findings
-            .insert(0, Finding::new(FindingCode::AlarmNearby, "record", detail));
+            .insert(0, Finding::typed(FindingCode::AlarmNearby, "record", detail));
         self.notice_event(case.no, Arc::new(scan))
     }
 
@@ -191,8 +188,8 @@ impl Alarm {
 
         // With these findings, a candidate needs the same radiation response as the alarm's own case.
         let mut findings = Vec::from_iter(radiation.map(|alarm| match alarm.neutrons {
-            true => Finding::new(FindingCode::NeutronAlarm, "record", alarm.to_string()),
-            false => Finding::new(FindingCode::GammaUnexplained, "record", alarm.to_string()),
+            true => Finding::typed(FindingCode::NeutronAlarm, "record", alarm.source()),
+            false => Finding::typed(FindingCode::GammaUnexplained, "record", alarm.source()),
         }));
         // A revision with a different severity is a new alarm, so that it also blocks candidates released in the
         // meantime.

@@ -321,8 +321,8 @@ impl Ledger {
     /// Fails if no such scanner is registered.
     pub fn require_scanner(&self, id: &DeviceId) -> Result<&Scanner, Refusal> {
         self.scanner(id).ok_or_else(|| {
-            let detail = format!("there is no scanner {id}; register it with `scanner add`");
-            Refusal::new(RefusalReason::UnknownScanner, "scanner", detail)
+            let detail = detail!("scanner-unknown", scanner = id);
+            Refusal::typed(RefusalReason::UnknownScanner, "scanner", detail)
         })
     }
 
@@ -338,7 +338,7 @@ impl Ledger {
     /// Checks that the registry and `lane`, if given, can accept a new or changed scanner.
     pub(super) fn check_scanner(&self, spec: &ScannerSpec, lane: Option<LaneId>) -> Result<(), Refusal> {
         if self.scanner(&spec.id).is_none() && self.scans.scanners.len() >= SCANNERS_MAX {
-            let detail = format!("there are {SCANNERS_MAX} scanners; remove those that are out of use");
+            let detail = detail!("scanners-limit", max = SCANNERS_MAX);
             return refuse(RefusalReason::TooMany, "scanner", detail);
         }
         lane.map_or(Ok(()), |lane| self.check_lane_accepts_scanner(lane, spec))

@@ -61,11 +61,8 @@ impl Ledger {
         let recorded = case.scans.iter().map(|attached| &*attached.scan);
         for scan in recorded.chain(self.scans.traffic.inbox.records_of(case.no)) {
             if self.may_have_uploaded(by, scan.id, Some(scan)) {
-                let detail = format!(
-                    "{by} uploaded a scan of {}, or counts as the same person as its uploader; another officer has to release it",
-                    case.no
-                );
-                return Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", detail));
+                let detail = detail!("release-own-upload", principal = by, inspection = case.no);
+                return Err(Refusal::typed(RefusalReason::OwnRuling, "context.principal", detail));
             }
         }
         Ok(())

@@ -201,10 +201,10 @@ impl Ledger {
         let terminal = terminal?.clone();
         let (inspection, known) = (InspectionNo(self.command_no.0), false);
         let mut findings = equipment.findings();
-        findings.push(Finding::new(
+        findings.push(Finding::typed(
             FindingCode::Unannounced,
             "announcement",
-            format!("{seen_by} scanned it"),
+            detail!("scanned-unannounced", seen_by),
         ));
         let announcement = Announcement {
             equipment,
@@ -275,7 +275,11 @@ impl Ledger {
         let case = self.require_inspection(no)?;
         match self.has_lapsed(case, self.now) {
             true => Decision::event(self.close_unannounced_event(case, Closure::Unannounced)),
-            false => refuse(RefusalReason::StalePlan, "inspection", format!("{no} has not lapsed")),
+            false => refuse(
+                RefusalReason::StalePlan,
+                "inspection",
+                detail!("visit-not-lapsed", inspection = no),
+            ),
         }
     }
 

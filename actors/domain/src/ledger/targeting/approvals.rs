@@ -2,6 +2,7 @@
 //! lift a hold (invariant P15).
 
 use super::{HOLDS_MAX, refuse};
+use crate::base::detail::Detail;
 use crate::base::id::{Digest, InspectionNo, Principal};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::freight::equipment::EquipmentId;
@@ -47,11 +48,11 @@ impl Ledger {
 
     pub(in crate::ledger) fn place_hold(&self, equipment: EquipmentId, note: Digest) -> Result<Decision, Refusal> {
         if let Some(hold) = self.hold_on(&equipment) {
-            let detail = format!("{} has already put {equipment} on hold; see `hold ls`", hold.by);
+            let detail = detail!("hold-exists", principal = hold.by, container = equipment);
             return refuse(RefusalReason::WrongStage, "equipment_id", detail);
         }
         if self.targeting.holds.len() >= HOLDS_MAX {
-            let detail = format!("there are {HOLDS_MAX} holds; lift those that are obsolete");
+            let detail = detail!("holds-limit", max = HOLDS_MAX);
             return refuse(RefusalReason::TooMany, "equipment_id", detail);
         }
         let answer = self.hold_response(&equipment);
@@ -84,7 +85,7 @@ impl Ledger {
         let request = self.targeting.approval_requests.get(&action);
         let Some(request) = request.filter(|request| self.is_request_valid(&action, request)) else {
             if self.approval_requests().count() >= REQUESTS_MAX {
-                let detail = format!("{REQUESTS_MAX} requests wait for a second officer; see `selection approvals`");
+                let detail = detail!("approvals-limit", max = REQUESTS_MAX);
                 return refuse(RefusalReason::TooMany, "", detail);
             }
             let event = Event::ApprovalRequested {
@@ -101,7 +102,7 @@ impl Ledger {
         // deliberate bug for mutation tests. Production builds evaluate only its last argument.
         if let Some(origin) = mutant!(OneOfficerIsEnough, None, self.shared_origin(&request.by, by)) {
             let origin: String = origin;
-            let detail = format!("{origin} made the request to {action}; another officer has to approve it");
+            let detail = detail!("approval-own-request", origin, action);
             return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
         Decision::event(Event::Approved {
@@ -131,7 +132,7 @@ impl Ledger {
                     None,
                 )),
                 None => {
-                    let detail = format!("{equipment} is not on hold; see `hold ls`");
+                    let detail = detail!("hold-unknown", container = equipment);
                     refuse(RefusalReason::UnknownContainer, "equipment_id", detail)
                 }
             },
@@ -148,7 +149,7 @@ impl Ledger {
                 _ => refuse(
                     RefusalReason::WrongStage,
                     "inspection",
-                    format!("{inspection} is not seized"),
+                    detail!("reversal-not-seized", inspection),
                 ),
             },
             Action::DismissHit { inspection, hit } => match self.inspection_summary(*inspection, closed_summary)? {
@@ -156,7 +157,7 @@ impl Ledger {
                     Ok((Some(*inspection), equipment, None))
                 }
                 _ => {
-                    let detail = format!("{inspection} has no such hit, or it is dismissed; see `watchlist hits`");
+                    let detail = detail!("hit-unknown", inspection);
                     refuse(RefusalReason::InvalidArgument, "hit", detail)
                 }
             },
@@ -166,28 +167,33 @@ impl Ledger {
     /// Returns the stage after a waiver, or `None` if it does not change. After a lane pass or a ruling, an officer
     /// must still release the container.
     fn stage_when_waived(&self, case: &Inspection) -> Result<Option<Stage>, Refusal> {
-        let wrong_stage =
-            |detail: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{} {detail}", case.no));
+        let wrong_stage = |detail: Detail| {
+            refuse(
+                RefusalReason::WrongStage,
+                "inspection",
+                detail!("inspection-problem", inspection = case.no, problem = detail),
+            )
+        };
         if self.awaits_manifest(case) {
-            return wrong_stage("waits for its manifest, which cannot be waived");
+            return wrong_stage(detail!("waiver-manifest-pending"));
         } else if self.awaits_arrival(case) {
-            return wrong_stage("is selected at its gate-in, so there is nothing to waive yet");
+            return wrong_stage(detail!("waiver-before-gate-in"));
         }
         if case.stage == Stage::Announced || self.awaits_selection(case) {
-            return wrong_stage("is not selected yet; retry in a moment");
+            return wrong_stage(detail!("waiver-not-selected"));
         }
         if case.stage.lane().is_some() {
-            return wrong_stage("is called up or in a lane; wait for its conclusion");
+            return wrong_stage(detail!("waiver-in-lane"));
         }
         let targeting = &case.targeting;
         let Some(selection) = targeting.selection.as_ref().filter(|_| case.stage != Stage::Seized) else {
-            return wrong_stage("has no selection that could be waived");
+            return wrong_stage(detail!("waiver-no-selection"));
         };
         let policy_scans_all = selection.grounds.contains(&Ground::Everything);
         let has_waivable_scan =
             (selection.controls.scan && !policy_scans_all) || !selection.controls.sensors.is_empty();
         if !(targeting.review_due || targeting.examination_due || (has_waivable_scan && case.conclusion.is_none())) {
-            return wrong_stage("has no outstanding control that could be waived");
+            return wrong_stage(detail!("waiver-no-control"));
         }
         // `passive` lists the sensors that every container must pass. They cannot be waived.
         let needs_lane = policy_scans_all || !selection.passive.is_empty();

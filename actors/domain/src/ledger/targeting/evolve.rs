@@ -103,7 +103,7 @@ impl Ledger {
             (&Event::DrawKeySet { public, secret }, _) => {
                 let replaced = targeting.draw_key.replace(DrawKey { public, secret, entry });
                 if replaced.is_some() {
-                    let detail = format!("the key of the random draw was lost and replaced at entry {entry}");
+                    let detail = detail!("draw-key-replaced", entry);
                     self.raise_or_renew_alarm(AlarmKey::Draw, entry, at, detail);
                 }
             }
@@ -258,10 +258,7 @@ impl Ledger {
         });
         self.targeting.last_selection_policy = Some(new);
         if scanned_all || lowers_coverage {
-            let detail = format!(
-                "the policy of entry {} lowers the scan budget, the random samples or the passive checks",
-                position.entry
-            );
+            let detail = detail!("draw-lowered", entry = position.entry);
             self.raise_or_renew_alarm(AlarmKey::Draw, position.entry, position.at, detail);
             if let Actor::External { principal, .. } = by {
                 self.bar_from_acknowledging(AlarmKey::Draw, &[principal]);

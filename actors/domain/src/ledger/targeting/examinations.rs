@@ -26,7 +26,7 @@ impl Ledger {
             let mut policies = self.policies.values();
             if find.family.custom_name().is_some() && !policies.any(|policy| policy.family_rule(find.family).is_some())
             {
-                let detail = format!("no policy defines the family {}; see `policy show`", find.family);
+                let detail = detail!("examination-family-unknown", family = find.family);
                 return refuse(
                     RefusalReason::InvalidArgument,
                     &format!("finds[{index}].custom_family"),
@@ -38,7 +38,11 @@ impl Ledger {
             .examined_at
             .is_some_and(|at| at.millis_since(self.now) > MAX_DEVICE_CLOCK_SKEW_MS)
         {
-            return refuse(RefusalReason::InvalidArgument, "examined_at_ms", "it is in the future");
+            return refuse(
+                RefusalReason::InvalidArgument,
+                "examined_at_ms",
+                detail!("examination-in-future"),
+            );
         }
         let summary = self.inspection_summary(no, closed_summary)?;
         let is_examination_due = self.cases.get(no).is_some_and(|case| case.targeting.examination_due);
@@ -46,17 +50,17 @@ impl Ledger {
         match (&correction, summary.found) {
             (Some(reason), Some(_)) => check_reason(reason)?,
             (Some(_), None) => {
-                let detail = format!("{no} has no examination record to correct");
+                let detail = detail!("examination-missing", inspection = no);
                 return refuse(RefusalReason::WrongStage, "correction", detail);
             }
             (None, Some(_)) if !is_examination_due => {
-                let detail = format!("{no} has an examination record; correct it, or refer the container again");
+                let detail = detail!("examination-exists", inspection = no);
                 return refuse(RefusalReason::WrongStage, "correction", detail);
             }
             (None, _) => self.check_examinable(no, &summary)?,
         }
         if summary.records as usize >= RECORDS_MAX {
-            let detail = format!("{no} has {RECORDS_MAX} examination records, which is the limit");
+            let detail = detail!("examinations-limit", inspection = no, max = RECORDS_MAX);
             return refuse(RefusalReason::TooMany, "inspection", detail);
         }
         Decision::event(Event::ExaminationRecorded {
@@ -80,7 +84,7 @@ impl Ledger {
             self.check_examinable(no, &summary)?;
         }
         if summary.photos as usize >= PHOTOS_MAX {
-            let detail = format!("{no} has {PHOTOS_MAX} photos, which is the limit");
+            let detail = detail!("examination-photos-limit", inspection = no, max = PHOTOS_MAX);
             return refuse(RefusalReason::TooMany, "photo", detail);
         }
         Decision::event(Event::PhotoAdded {
@@ -94,18 +98,19 @@ impl Ledger {
     /// departed.
     fn check_examinable(&self, no: InspectionNo, summary: &InspectionSummary) -> Result<(), Refusal> {
         let detail = match self.cases.get(no) {
-            None if summary.withdrawn => "was withdrawn, so there was no container to examine".to_owned(),
+            None if summary.withdrawn => detail!("examination-withdrawn"),
             None => return Ok(()),
             Some(case) if matches!(case.stage, Stage::Held | Stage::Seized | Stage::Observed) => return Ok(()),
             Some(case) if case.targeting.examination_due || case.targeting.hold.is_some() => {
-                format!("is {}; it has to pass its lane first", case.stage)
+                detail!("examination-before-lane", stage = case.stage)
             }
-            Some(case) => format!(
-                "is {}; refer it for an examination first (`inspection refer`)",
-                case.stage
-            ),
+            Some(case) => detail!("examination-not-referred", stage = case.stage),
         };
-        refuse(RefusalReason::WrongStage, "inspection", format!("{no} {detail}"))
+        refuse(
+            RefusalReason::WrongStage,
+            "inspection",
+            detail!("inspection-problem", inspection = no, problem = detail),
+        )
     }
 
     pub(in crate::ledger) fn evolve_examination(&mut self, position: LogPosition, actor: &Actor, event: Event) {

@@ -16,20 +16,20 @@ impl Ledger {
         reason: String,
     ) -> Result<Decision, Refusal> {
         if records.len() > ERASE_BATCH_MAX {
-            let detail = format!("one command erases at most {ERASE_BATCH_MAX} records");
+            let detail = detail!("erasure-batch-limit", max = ERASE_BATCH_MAX);
             return refuse(RefusalReason::TooMany, "records", detail);
         }
         for (inspection, record) in &records {
             if let Some(no) = inspection.filter(|no| self.is_under_legal_hold(*no)) {
-                let detail = format!("{no} is under a legal hold; lift it first (`privacy hold --lift`)");
+                let detail = detail!("erasure-legal-hold", inspection = no);
                 return refuse(RefusalReason::LegalHold, "records", detail);
             }
             if self.webhooks().secrets().any(|secret| secret == *record) {
-                let detail = "the secret of a webhook cannot be erased; rotate it, or remove the webhook";
+                let detail = detail!("erasure-webhook-secret");
                 return refuse(RefusalReason::InvalidArgument, "records", detail);
             }
             if self.log_keys().next_back().is_some_and(|key| key.secret == *record) {
-                let detail = "the signing key of the log cannot be erased";
+                let detail = detail!("erasure-log-key");
                 return refuse(RefusalReason::InvalidArgument, "records", detail);
             }
             let sampling_secret = self.draw_key().map(|key| key.secret);
@@ -38,7 +38,7 @@ impl Ledger {
                 || sampling_secret == Some(*record)
                 || self.watch_lists().any(|watch_list| watch_list.list.record == *record)
             {
-                let detail = "a current watch list and the keys of the draw and of a share cannot be erased";
+                let detail = detail!("erasure-in-use");
                 return refuse(RefusalReason::InvalidArgument, "records", detail);
             }
         }
@@ -59,7 +59,7 @@ impl Ledger {
             return Decision::no_change(Answer::Done);
         }
         if held && self.targeting.legal_holds.len() >= HOLDS_MAX {
-            let detail = format!("there are {HOLDS_MAX} legal holds; lift those that are obsolete");
+            let detail = detail!("legal-holds-limit", max = HOLDS_MAX);
             return refuse(RefusalReason::TooMany, "inspection", detail);
         }
         Decision::event(Event::LegalHoldSet {
@@ -77,9 +77,10 @@ impl Ledger {
         check_reason(&reason)?;
         // `found_days` is the retention period for inspections with a find or a seizure.
         if retention.days > retention.found_days || retention.found_days > RETENTION_DAYS_MAX {
-            let detail = format!(
-                "it must be between the ordinary period of {} days and {RETENTION_DAYS_MAX}",
-                retention.days
+            let detail = detail!(
+                "personal-retention-range",
+                min_days = retention.days,
+                max_days = RETENTION_DAYS_MAX
             );
             return refuse(RefusalReason::InvalidArgument, "found_days", detail);
         }

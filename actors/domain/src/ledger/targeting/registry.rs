@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::refuse;
+use crate::base::detail::Detail;
 use crate::base::id::{Digest, ListName, RuleNo};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::ledger::validation::check_reason;
@@ -15,34 +16,25 @@ use crate::screening::targeting::{ACTIVE_RULES_MAX, LISTS_MAX, ListVersion, Rule
 
 impl Ledger {
     pub(super) fn add_rule(&self, spec: Arc<RuleSpec>) -> Result<Decision, Refusal> {
-        let invalid = |field: &str, detail: &str| refuse(RefusalReason::InvalidArgument, field, detail);
+        let invalid = |field: &str, detail: Detail| refuse(RefusalReason::InvalidArgument, field, detail);
         if spec.action == Channel::Release {
-            return invalid(
-                "action",
-                "a rule cannot release; choose a document check, a scan or an examination",
-            );
+            return invalid("action", detail!("rule-releases"));
         }
         if spec.sensors.iter().any(|sensor| !sensor.is_measured()) {
-            return invalid("sensors", "the manifest is not a sensor");
+            return invalid("sensors", detail!("rule-manifest-as-sensor"));
         }
         if spec
             .until
             .is_some_and(|until| until <= self.now.max(spec.from.unwrap_or_default()))
         {
-            return invalid(
-                "until_ms",
-                "the rule would never apply; give a time after its start and after now",
-            );
+            return invalid("until_ms", detail!("rule-never-applies"));
         }
         let current_rules: Vec<_> = self.rules().filter(|(_, rule)| !rule.has_ended(self.now)).collect();
         if let Some((no, _)) = current_rules.iter().find(|(_, rule)| rule.spec.name == spec.name) {
-            return invalid(
-                "name",
-                &format!("{no} has this name; retire it first, or choose another name"),
-            );
+            return invalid("name", detail!("rule-name-taken", rule = no));
         }
         if current_rules.len() >= ACTIVE_RULES_MAX {
-            let detail = format!("there are {ACTIVE_RULES_MAX} rules; retire one first");
+            let detail = detail!("rules-limit", max = ACTIVE_RULES_MAX);
             return refuse(RefusalReason::TooMany, "", detail);
         }
         if !spec.sensors.is_empty() {
@@ -55,11 +47,7 @@ impl Ledger {
     pub(super) fn retire_rule(&self, rule: RuleNo, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         match self.rule(rule) {
-            None => refuse(
-                RefusalReason::UnknownRule,
-                "rule",
-                format!("there is no {rule}; see `rule ls`"),
-            ),
+            None => refuse(RefusalReason::UnknownRule, "rule", detail!("rule-unknown", rule)),
             Some(existing) if existing.retired.is_some() => Decision::no_change(Answer::Done),
             Some(_) => Decision::event(Event::RuleRetired { rule, reason }),
         }
@@ -67,17 +55,17 @@ impl Ledger {
 
     pub(super) fn import_list(&self, list: ListVersion) -> Result<Decision, Refusal> {
         if list.entries == 0 {
-            return refuse(
-                RefusalReason::InvalidArgument,
-                "files",
-                "the list has no entries; check the download",
-            );
+            return refuse(RefusalReason::InvalidArgument, "files", detail!("watch-list-empty"));
         }
         if list.max_age_days == 0 {
-            return refuse(RefusalReason::InvalidArgument, "max_age_days", "it must be at least 1");
+            return refuse(
+                RefusalReason::InvalidArgument,
+                "max_age_days",
+                detail!("value-below-one"),
+            );
         }
         if self.targeting.watch_lists.len() >= LISTS_MAX && !self.targeting.watch_lists.contains_key(&list.name) {
-            let detail = format!("there are {LISTS_MAX} watch lists; remove one first");
+            let detail = detail!("watch-lists-limit", max = LISTS_MAX);
             return refuse(RefusalReason::TooMany, "name", detail);
         }
         self.check_not_withdrawn(&list.name)?;
@@ -87,7 +75,7 @@ impl Ledger {
     pub(super) fn remove_list(&self, name: ListName, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         if !self.targeting.watch_lists.contains_key(&name) {
-            let detail = format!("there is no watch list {name}; see `watchlist ls`");
+            let detail = detail!("watch-list-unknown", list = name);
             return refuse(RefusalReason::UnknownList, "name", detail);
         }
         self.check_unshared(&name)?;
@@ -104,8 +92,8 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         match self.draw_key().map(|key| key.public) {
             Some(current) if current == public => Decision::no_change(Answer::Done),
-            current if current != replaces => refuse(RefusalReason::StalePlan, "replaces", "another key is active"),
-            _ if !is_public_key(&public) => refuse(RefusalReason::InvalidArgument, "public", "it is no valid key"),
+            current if current != replaces => refuse(RefusalReason::StalePlan, "replaces", detail!("draw-key-changed")),
+            _ if !is_public_key(&public) => refuse(RefusalReason::InvalidArgument, "public", detail!("key-invalid")),
             _ => Decision::event(Event::DrawKeySet { public, secret }),
         }
     }

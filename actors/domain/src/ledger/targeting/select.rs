@@ -8,6 +8,7 @@
 use std::sync::Arc;
 
 use super::{CarriedSelection, refuse};
+use crate::base::detail::Detail;
 use crate::base::id::{CommandNo, Digest, InspectionNo};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::ledger::validation::check_reason;
@@ -148,9 +149,11 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         let case = self.require_inspection(no)?;
         if case.version != expected_version {
-            let detail = format!(
-                "{no} changed at {}; the inputs were computed at {expected_version}",
-                case.version
+            let detail = detail!(
+                "selection-outdated",
+                inspection = no,
+                version = case.version,
+                expected_version
             );
             return refuse(RefusalReason::StalePlan, "expect", detail);
         }
@@ -168,23 +171,23 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         let case = self.require_inspection(no)?;
-        let wrong_stage = |detail: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{no} {detail}"));
+        let wrong_stage = |detail: Detail| {
+            refuse(
+                RefusalReason::WrongStage,
+                "inspection",
+                detail!("inspection-problem", inspection = no, problem = detail),
+            )
+        };
         if channel < Channel::Scan {
-            return refuse(
-                RefusalReason::InvalidArgument,
-                "channel",
-                "refer for a scan or an examination",
-            );
+            return refuse(RefusalReason::InvalidArgument, "channel", detail!("referral-empty"));
         } else if self.awaits_manifest(case) {
-            return wrong_stage("waits for its manifest; to scan and examine it now, put it on hold (`hold place`)");
+            return wrong_stage(detail!("referral-manifest-pending"));
         } else if self.awaits_arrival(case) {
-            return wrong_stage(
-                "is selected at its gate-in; to have it scanned and examined, put it on hold (`hold place`)",
-            );
+            return wrong_stage(detail!("referral-before-gate-in"));
         } else if case.stage == Stage::Announced || self.awaits_selection(case) {
-            return wrong_stage("is not selected yet; retry in a moment, or put it on hold (`hold place`)");
+            return wrong_stage(detail!("referral-not-selected"));
         } else if case.stage == Stage::Seized {
-            return wrong_stage("is seized; record its examination without a referral");
+            return wrong_stage(detail!("referral-seized"));
         } else if channel == Channel::Scan && case.conclusion.is_some() {
             return self
                 .legacy_rescan_order(no)
@@ -396,11 +399,7 @@ impl Ledger {
                     None => Draw::from_proof(key.public, &case.equipment, case.no, proof),
                 });
             if draft.selection.draw.is_none() {
-                return refuse(
-                    RefusalReason::StalePlan,
-                    "inputs.proof",
-                    "it is no proof under the logged key",
-                );
+                return refuse(RefusalReason::StalePlan, "inputs.proof", detail!("draw-proof-invalid"));
             }
         }
         let step = case.manifest_evidence().and_then(|evidence| evidence.final_step());

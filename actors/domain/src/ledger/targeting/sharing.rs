@@ -50,20 +50,20 @@ impl Ledger {
         check_reason(&change.reason)?;
         let (name, partners) = (&change.name, &self.sharing.partners);
         if name.as_str().len() > NAME_MAX {
-            let detail = format!("it has more than {NAME_MAX} characters");
+            let detail = detail!("share-name-too-long", max = NAME_MAX);
             return refuse(RefusalReason::InvalidArgument, "name", detail);
         }
         let has_effect = match &mut change.kind {
             ChangeKind::Grant(terms) => self.check_grant(name, terms)?,
             ChangeKind::Rotate | ChangeKind::Revoke => self.require_share(name).map(|_| true)?,
             ChangeKind::AddPartner(_) if partners.len() >= SHARES_MAX && !partners.contains_key(name) => {
-                let detail = format!("there are {SHARES_MAX} partners; remove one first");
+                let detail = detail!("partners-limit", max = SHARES_MAX);
                 return refuse(RefusalReason::TooMany, "name", detail);
             }
             ChangeKind::AddPartner(partner) => partners.get(name) != Some(&*partner),
             ChangeKind::RemovePartner if partners.contains_key(name) => true,
             ChangeKind::RemovePartner => {
-                let detail = format!("there is no partner {name}; see `sharing ls`");
+                let detail = detail!("partner-unknown", name);
                 return refuse(RefusalReason::UnknownList, "name", detail);
             }
         };
@@ -76,18 +76,15 @@ impl Ledger {
     /// Validates a grant and returns whether it changes anything. If the share exists, copies its keys into `terms`.
     fn check_grant(&self, name: &ListName, terms: &mut ShareTerms) -> Result<bool, Refusal> {
         if terms.quota == 0 {
-            return refuse(RefusalReason::InvalidArgument, "quota", "it must be at least 1");
+            return refuse(RefusalReason::InvalidArgument, "quota", detail!("value-below-one"));
         }
         if !self.targeting.watch_lists.contains_key(&terms.list) {
-            let detail = format!("there is no watch list {}; see `watchlist ls`", terms.list);
+            let detail = detail!("watch-list-unknown", list = terms.list);
             return refuse(RefusalReason::UnknownList, "list", detail);
         }
         match self.share(name).map(|share| &share.terms) {
             Some(old) if old.list != terms.list || old.grantee != terms.grantee => {
-                let detail = format!(
-                    "{name} shares {} with {}; revoke it first, or choose another name",
-                    old.list, old.grantee
-                );
+                let detail = detail!("share-name-taken", name, list = old.list, grantee = old.grantee);
                 refuse(RefusalReason::InvalidArgument, "name", detail)
             }
             Some(old) => {
@@ -95,7 +92,7 @@ impl Ledger {
                 Ok(old.quota != terms.quota)
             }
             None if self.sharing.shares.len() >= SHARES_MAX => {
-                let detail = format!("there are {SHARES_MAX} shares; revoke one first");
+                let detail = detail!("shares-limit", max = SHARES_MAX);
                 refuse(RefusalReason::TooMany, "name", detail)
             }
             None => Ok(true),
@@ -104,8 +101,8 @@ impl Ledger {
 
     fn require_share(&self, name: &ListName) -> Result<&SharedList, Refusal> {
         self.share(name).ok_or_else(|| {
-            let detail = format!("there is no share {name}; see `sharing ls`");
-            Refusal::new(RefusalReason::UnknownList, "name", detail)
+            let detail = detail!("share-unknown", name);
+            Refusal::typed(RefusalReason::UnknownList, "name", detail)
         })
     }
 
@@ -113,7 +110,7 @@ impl Ledger {
     pub(in crate::ledger) fn check_unshared(&self, list: &ListName) -> Result<(), Refusal> {
         match self.shares().find(|(_, share)| share.terms.list == *list) {
             Some((name, _)) => {
-                let detail = format!("{list} is shared as {name}; revoke that first (`sharing revoke`)");
+                let detail = detail!("watch-list-shared", list, name);
                 refuse(RefusalReason::InvalidArgument, "name", detail)
             }
             None => Ok(()),
@@ -130,11 +127,11 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         let share = self.require_share(name)?;
         if (share.terms.secret, share.rotations) != key_version {
-            return refuse(RefusalReason::StalePlan, "edition", "the key has been rotated");
+            return refuse(RefusalReason::StalePlan, "edition", detail!("share-key-rotated"));
         }
         let (quota, remaining) = (share.terms.quota, share.remaining_quota(self.now));
         if identifiers > remaining {
-            let detail = format!("{remaining} of {quota} identifiers are left until midnight UTC");
+            let detail = detail!("share-quota-spent", remaining, quota);
             return refuse(RefusalReason::QuotaSpent, "blinded", detail);
         }
         Decision::event(Event::ShareQueried {

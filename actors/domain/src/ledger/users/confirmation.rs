@@ -50,11 +50,11 @@ impl Ledger {
     ) -> Result<bool, Refusal> {
         let (user, account) = (self.require_user(name)?, name.to_string());
         if user.invitation.is_some() || !self.is_enrolled(name) {
-            let detail = format!("{name} has not enrolled yet; confirm the account once its owner has logged in");
+            let detail = detail!("confirmation-not-enrolled", name);
             return refuse(RefusalReason::NotConfirmable, "name", detail);
         }
         if revision != 0 && revision != user.revision {
-            let detail = format!("{name} was reset or promoted since you looked; check with its owner again");
+            let detail = detail!("confirmation-outdated", name);
             return refuse(RefusalReason::NotConfirmable, "revision", detail);
         }
         let Some(officer) = officer else {
@@ -65,7 +65,7 @@ impl Ledger {
         }
         // The account has two login methods. Seeing its owner use one of them does not show who controls the other.
         if user.credential.is_some() && self.accounts.contains_key(name) {
-            let detail = format!("{name} has both a password and a provider account; run `access unbind {name}` first");
+            let detail = detail!("confirmation-two-logins", name);
             return refuse(RefusalReason::NotConfirmable, "name", detail);
         }
         let is_officer = officer
@@ -74,20 +74,19 @@ impl Ledger {
             .is_ok_and(|identity| self.has_officer_role(&identity));
         let origins = self.origins_of_name(&account);
         let obstacle = if !is_officer || !self.sponsors_of(officer.as_str()).is_empty() {
-            "is not a confirmed officer"
+            detail!("confirmer-unconfirmed")
         } else if self.was_accessible_to_others(officer.as_str()) {
-            "was recently accessible through a login link or an unconfirmed password"
+            detail!("confirmer-recently-accessible")
         } else if self
             .origins_of(officer)
             .iter()
             .any(|identity| origins.contains(identity))
         {
-            "had a part in this account's invitation, reset or promotion"
+            detail!("confirmer-involved")
         } else {
             return Ok(true);
         };
-        let detail =
-            format!("{officer} {obstacle}; ask another confirmed officer, or root on a node (`user confirm --help`)");
+        let detail = detail!("confirmation-refused", officer, obstacle);
         refuse(RefusalReason::NotConfirmable, "context.principal", detail)
     }
 
@@ -165,7 +164,7 @@ impl Ledger {
             self.sessions.end(name, None);
             self.remove_login_origins(&account);
         }
-        let detail = format!("root confirmed the account {name} in place of an officer: {reason}");
+        let detail = detail!("confirmation-by-root", name, reason);
         let key = AlarmKey::Account(name.id.clone());
         self.raise_or_renew_alarm(key.clone(), position.entry, position.at, detail);
         if let Ok(owner) = Principal::new(name.to_string()) {

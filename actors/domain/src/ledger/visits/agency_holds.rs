@@ -196,10 +196,7 @@ impl Ledger {
             Agency::Police => (&[Role::Police], Role::ALL),
         };
         if has_any_role(other_roles) && !has_any_role(agency_roles) {
-            let detail = format!(
-                "a {agency} hold is placed and lifted with the role {}, which {by} does not have",
-                agency_roles[0]
-            );
+            let detail = detail!("agency-role-missing", agency, role = agency_roles[0], principal = by);
             return refuse(RefusalReason::OtherAgency, "agency", detail);
         }
         Ok(())
@@ -210,10 +207,10 @@ impl Ledger {
         if let (Agency::Customs, StopTarget::Container(equipment)) = (key.agency, &key.target) {
             return self.place_hold(equipment.clone(), note);
         } else if let Some(existing) = self.agency_holds.records.get(&key) {
-            let detail = format!("{} has already placed the {key}; see `hold ls`", existing.stop.by);
+            let detail = detail!("agency-hold-exists", principal = existing.stop.by, hold = key);
             return refuse(RefusalReason::WrongStage, "agency", detail);
         } else if self.agency_holds.records.len() >= HOLDS_MAX {
-            let detail = format!("there are {HOLDS_MAX} holds; lift those that are obsolete");
+            let detail = detail!("holds-limit", max = HOLDS_MAX);
             return refuse(RefusalReason::TooMany, "", detail);
         }
         let answer = match &key.target {
@@ -241,7 +238,7 @@ impl Ledger {
             return refuse(
                 RefusalReason::UnknownContainer,
                 "agency",
-                format!("there is no {key}; see `hold ls`"),
+                detail!("agency-hold-unknown", hold = key),
             );
         }
         let Some(request) = self.lift_request(&key) else {
@@ -251,7 +248,7 @@ impl Ledger {
         self.check_two_people(&request.by, by)?;
         // A shared origin is an identity that could have acted under both people's names.
         if let Some(origin) = self.shared_origin(&request.by, by) {
-            let detail = format!("{origin} made the request to lift the {key}; a colleague has to approve it");
+            let detail = detail!("agency-hold-own-request", origin, hold = key);
             return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
         let first = request.by.clone();

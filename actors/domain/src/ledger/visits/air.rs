@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::base::detail::Detail;
 use crate::base::id::InspectionNo;
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::ledger::validation::refuse;
@@ -27,23 +28,21 @@ impl Ledger {
 
     pub(super) fn record_air_check(&self, no: InspectionNo, check: Arc<AirCheck>) -> Result<Decision, Refusal> {
         let case = self.require_inspection(no)?;
-        let invalid = |field: &str, detail: String| refuse(RefusalReason::InvalidArgument, field, detail);
+        let invalid = |field: &str, detail: Detail| refuse(RefusalReason::InvalidArgument, field, detail);
         if let Err(detail) = GasReading::check_all(&check.gases) {
-            return invalid("gases", detail);
+            return invalid("gases", detail!("value-invalid", cause = detail));
         } else if check
             .measured_at
             .is_some_and(|at| at.millis_since(self.now) > MAX_DEVICE_CLOCK_SKEW_MS)
         {
-            return invalid("measured_at_ms", "it is in the future; check the time zone".to_owned());
+            return invalid("measured_at_ms", detail!("air-check-in-future"));
         } else if case.visit.air.0.len() >= AIR_CHECKS_MAX {
             return invalid(
                 "inspection",
-                format!("{no} has {AIR_CHECKS_MAX} measurements already; add a note instead"),
+                detail!("air-checks-limit", inspection = no, max = AIR_CHECKS_MAX),
             );
         } else if case.targeting.hold.is_none() && self.air_referral(no, &check).is_err() {
-            let detail = format!(
-                "the carbon dioxide suggests people inside, and {no} is not selected yet; put it on hold (`hold place`), then record the measurement again"
-            );
+            let detail = detail!("air-check-not-selected", inspection = no);
             return refuse(RefusalReason::WrongStage, "inspection", detail);
         }
         Decision::event(Event::AirMeasured {

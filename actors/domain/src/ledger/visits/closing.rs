@@ -1,6 +1,7 @@
 //! Closes visits that have no reported departure.
 
 use super::EndReason;
+use crate::base::detail::Detail;
 use crate::base::id::InspectionNo;
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
@@ -22,7 +23,7 @@ impl Ledger {
             return refuse(
                 RefusalReason::WrongStage,
                 "inspection",
-                format!("{no} cannot be closed. {obstacle}"),
+                detail!("closing-refused", inspection = no, obstacle),
             );
         }
         Decision::event(self.visit_closed_event(case, Closure::Officer(reason)))
@@ -47,9 +48,9 @@ impl Ledger {
 
     /// Returns the reason why a visit cannot be closed, if any. The container's next visit inherits its controls, watch
     /// list hits and holds. It does not inherit the blockers checked here, so closing the visit would drop them.
-    fn obstacle_to_closing(&self, case: &Inspection) -> Option<String> {
+    fn obstacle_to_closing(&self, case: &Inspection) -> Option<Detail> {
         if case.stage.lane().is_some() {
-            return Some("It is called up or in a lane; retry when that has ended.".to_owned());
+            return Some(detail!("closing-in-lane"));
         }
         let blocker = self.release_blockers(case).into_iter().find(|blocker| match blocker {
             Blocker::Seizure => self.awaits_removal_order(case) || !is_exit_allowed(self, case),
@@ -61,7 +62,7 @@ impl Ledger {
                 Blocker::Find | Blocker::Radiation | Blocker::NqrAlarm | Blocker::NqrCheck
             ),
         })?;
-        Some(format!("{} {}", blocker.description(), blocker.next_step()))
+        Some(blocker.detail())
     }
 
     pub(super) fn evolve_closure(
@@ -132,7 +133,13 @@ impl Ledger {
             && !cleared
             && needs_alarm
         {
-            let detail = format!("{principal} closed {no} while it was {}, because {reason}", case.stage);
+            let detail = detail!(
+                "closed-unreleased",
+                principal,
+                inspection = no,
+                stage = case.stage,
+                reason
+            );
             self.raise_single_officer_alarm(position, &case.equipment, &[principal], detail);
         }
         self.close_inspection(no, is_real_container && cleared);

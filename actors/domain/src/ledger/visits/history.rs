@@ -340,9 +340,9 @@ impl Ledger {
             .filter(|visit| visit.is_same_visit(manifest))
             .last()?;
         // The sender may be another terminal, so the message does not reveal what the earlier documents declared.
-        let detail = "it contradicts the documents that the container has left with; see its previous inspection";
+        let detail = detail!("goods-contradict-departed");
         let contradicts = visit.conflicts_with(manifest);
-        contradicts.then(|| Finding::new(FindingCode::GoodsLate, "manifest", detail))
+        contradicts.then(|| Finding::typed(FindingCode::GoodsLate, "manifest", detail))
     }
 
     /// Returns a finding if `new` replaces retracted documents and declares different goods. This is treated like an
@@ -381,8 +381,8 @@ impl Ledger {
         let differs = !unreplaced.is_empty()
             && (declares_goods(new) || new.empty)
             && !unreplaced.iter().any(|old| has_same_goods(new, old));
-        let detail = "it declares other goods than a cancelled or withdrawn document did";
-        differs.then(|| Finding::new(FindingCode::GoodsDiffer, "manifest", detail))
+        let detail = detail!("goods-contradict-cancelled");
+        differs.then(|| Finding::typed(FindingCode::GoodsDiffer, "manifest", detail))
     }
 
     /// Returns a finding if the document that opens an inspection contradicts a departed visit or a retracted document.
@@ -410,9 +410,9 @@ impl Ledger {
         let cause = match documents {
             Some(documents) => {
                 self.register_find_on_bills(position, no, documents.routing.bills);
-                "a find"
+                detail!("late-find")
             }
-            None => "a find, too late to stop its bills (use `hold place --bill`),",
+            None => detail!("late-find-bills-unstopped"),
         };
         self.raise_late_alarm(position, no, equipment, cause);
     }

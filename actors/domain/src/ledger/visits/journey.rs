@@ -2,6 +2,7 @@
 //!
 //! A *visit* is one stay of a container in the port. A *call* is one stay of a vessel.
 
+use crate::base::detail::Detail;
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::freight::declarations::declares_goods;
 use crate::freight::document::{DocumentKind, MessageReference};
@@ -89,7 +90,7 @@ impl Ledger {
             }
             None => open.was_physically_present() && self.idle_ms(open) > PRESUMED_STAY_MS,
         };
-        self.dispute_release(open, "it has arrived again")
+        self.dispute_release(open, detail!("visit-arrived-again"))
             .filter(|_| is_second_arrival)
     }
 
@@ -116,7 +117,7 @@ impl Ledger {
         let continues_journey = (new.outbound.is_some() && known.inbound.is_some())
             || (new.arrived.is_some() && !open.was_physically_present());
         let belongs_to_visit = known.shares_bill(new) || known.same_call(new).unwrap_or(continues_journey);
-        self.dispute_release(open, "it is announced again long after its release")
+        self.dispute_release(open, detail!("visit-announced-late"))
             .filter(|_| !belongs_to_visit)
     }
 
@@ -138,13 +139,13 @@ impl Ledger {
         self.now.millis_since(latest)
     }
 
-    fn dispute_release(&self, open: &Inspection, reason: &str) -> Option<Event> {
+    fn dispute_release(&self, open: &Inspection, reason: Detail) -> Option<Event> {
         let can_dispute = self.is_revocable(open) && !open.is_exercise() && open.visit.valid_permit(self.now).is_none();
-        let detail = format!("{reason}, so it may have left unreported and returned with another load");
+        let detail = detail!("visit-may-have-left", reason);
         can_dispute.then(|| Event::Disputed {
             inspection: open.no,
             equipment: open.equipment.clone(),
-            findings: vec![Finding::new(FindingCode::PlanDiffers, "visit", detail)],
+            findings: vec![Finding::typed(FindingCode::PlanDiffers, "visit", detail)],
         })
     }
 

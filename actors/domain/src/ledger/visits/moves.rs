@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::base::detail::{Detail, Value};
 use crate::base::id::{InspectionNo, Principal, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::freight::amendment::Amendment;
@@ -9,7 +10,7 @@ use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::Party;
 use crate::freight::routing::{ArrivalMode, BILLS_MAX, Direction, Routing};
-use crate::ledger::exits::{UNREPORTED_GATE_PREFIX, is_exit_allowed};
+use crate::ledger::exits::is_exit_allowed;
 use crate::ledger::validation::{check_reason, refuse};
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
@@ -53,10 +54,7 @@ impl Ledger {
             && !self.is_permitted_destination(case, &terminal)
             && !self.is_first_discharge(case, Some(mode))
         {
-            let detail = format!(
-                "{equipment} is announced for another terminal and has no permit to move to {terminal}; amend its announcement, or \
-                 ask customs for a permit"
-            );
+            let detail = detail!("move-without-permit", container = equipment, terminal);
             return refuse(RefusalReason::WrongStage, "terminal", detail);
         }
         let report = RoutingReport {
@@ -189,11 +187,7 @@ impl Ledger {
         let is_exit_accounted_for = is_exit_allowed(self, case) || case.left_unreleased() || case.visit.is_in_transit();
         let must_have_left =
             modes == (ArrivalMode::Discharge, ArrivalMode::GateIn) && !self.is_permitted_destination(case, terminal);
-        (must_have_left && !is_exit_accounted_for && !case.is_exercise()).then(|| Event::LeftUnreleased {
-            inspection: Some(case.no),
-            equipment: case.equipment.clone(),
-            gate: format!("{UNREPORTED_GATE_PREFIX} it came back at {terminal})"),
-        })
+        (must_have_left && !is_exit_accounted_for && !case.is_exercise()).then(|| Event::inferred_exit(case, terminal))
     }
 
     pub(super) fn permit_move(
@@ -207,21 +201,27 @@ impl Ledger {
         check_reason(&reason)?;
         self.check_not_frozen()?;
         let case = self.require_inspection(no)?;
-        let wrong_stage = |detail: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{no} {detail}"));
+        let wrong_stage = |detail: Detail| {
+            refuse(
+                RefusalReason::WrongStage,
+                "inspection",
+                detail!("inspection-problem", inspection = no, problem = detail),
+            )
+        };
         if destination == case.terminal {
-            let detail = format!("{} is at {destination} already", case.equipment);
+            let detail = detail!("move-already-there", container = case.equipment, destination);
             return refuse(RefusalReason::InvalidArgument, "destination", detail);
         } else if !(1..=TRANSIT_MAX_MS).contains(&within_ms) {
-            let detail = "the transit time must be above 0 and at most 3 days";
+            let detail = detail!("permit-transit-range");
             return refuse(RefusalReason::InvalidArgument, "within_ms", detail);
         } else if case.visit.is_in_transit() {
-            return wrong_stage("is on its way already; record its arrival first");
+            return wrong_stage(detail!("move-in-transit"));
         } else if case.stage == Stage::Seized {
-            return wrong_stage("is seized; another officer has to authorize its removal");
+            return wrong_stage(detail!("move-seized"));
         } else if matches!(case.stage, Stage::InPass { .. }) {
-            return wrong_stage("is in a lane; wait for its conclusion");
+            return wrong_stage(detail!("move-in-lane"));
         } else if case.is_exercise() {
-            return wrong_stage("is an exercise, which has no container to move");
+            return wrong_stage(detail!("move-exercise"));
         }
         Decision::event(Event::MovePermitted {
             inspection: no,
@@ -237,8 +237,8 @@ impl Ledger {
         check_reason(&reason)?;
         let case = self.require_inspection(no)?;
         let detail = match &case.visit.permit {
-            None => "has no permit to move",
-            Some(_) if case.visit.is_in_transit() => "is on its way already; record its arrival, or close the visit",
+            None => detail!("move-no-permit"),
+            Some(_) if case.visit.is_in_transit() => detail!("move-already-started"),
             Some(_) => {
                 return Decision::event(Event::PermitCancelled {
                     inspection: no,
@@ -247,7 +247,11 @@ impl Ledger {
                 });
             }
         };
-        refuse(RefusalReason::WrongStage, "inspection", format!("{no} {detail}"))
+        refuse(
+            RefusalReason::WrongStage,
+            "inspection",
+            detail!("inspection-problem", inspection = no, problem = detail),
+        )
     }
 
     /// Handles a gate-out under a permit to move. Returns `None` if there is no usable permit.
@@ -353,13 +357,19 @@ fn routing_update(case: &Inspection, report: &RoutingReport) -> Option<Routing> 
 }
 
 /// Returns the alarm text for a suspicious collector, if any. The text contains no personal names.
-pub(super) fn collector_alarm_detail(equipment: &EquipmentId, collector: &Collector) -> Option<String> {
+pub(super) fn collector_alarm_detail(equipment: &EquipmentId, collector: &Collector) -> Option<Detail> {
     let lists = Vec::from_iter(collector.listed_on.iter().map(ToString::to_string)).join(", ");
     let reasons = [
-        (collector.identity_check == IdentityCheck::Failed).then(|| "failed the gate's identity check".to_owned()),
-        (!lists.is_empty()).then(|| format!("matches a watch list ({lists})")),
-        (collector.unscreened).then(|| "could not be checked against every watch list".to_owned()),
+        (collector.identity_check == IdentityCheck::Failed).then(|| detail!("collector-identity-failed")),
+        (!lists.is_empty()).then(|| detail!("collector-listed", lists)),
+        (collector.unscreened).then(|| detail!("collector-unscreened")),
     ];
     let reasons = Vec::from_iter(reasons.into_iter().flatten());
-    (!reasons.is_empty()).then(|| format!("the collector of {equipment} {}", reasons.join(" and ")))
+    (!reasons.is_empty()).then(|| {
+        detail!(
+            "collector-suspicious",
+            container = equipment,
+            reasons = Value::list(" and ", &reasons)
+        )
+    })
 }

@@ -172,10 +172,11 @@ impl VisitDocuments<'_> {
             *mass > 0 && known.all(|known| mass_difference(*mass, *known).is_some())
         };
         let mass = declared_g.into_iter().chain(reported_g).find(is_new)?;
-        let detail = format!(
-            "it has the new seal {seal}, and {} kg instead of {} kg",
-            mass / 1000,
-            released_g / 1000
+        let detail = detail!(
+            "seal-and-mass-changed",
+            seal,
+            new_kg = mass / 1000,
+            old_kg = released_g / 1000
         );
         Some(match Some(mass) == declared_g {
             true => Discrepancy::declared(Difference::Reloaded, detail),

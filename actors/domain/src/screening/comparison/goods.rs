@@ -6,6 +6,8 @@
 use std::collections::BTreeSet;
 
 use crate::base::codec::to_bytes;
+use crate::base::detail::legacy;
+use crate::base::detail::{Detail, Value};
 use crate::base::finding::DETAIL_MAX;
 use crate::base::id::Digest;
 use crate::freight::declarations::{declares_goods, description_words};
@@ -38,7 +40,7 @@ pub(super) fn worst_difference(
     new: &Manifest,
     known: &Manifest,
     strictness: Strictness,
-) -> Option<(Difference, String)> {
+) -> Option<(Difference, Detail)> {
     let codes = BTreeSet::from_iter(codes(known));
     let vocabulary = BTreeSet::from_iter(known.goods.iter().flat_map(description_words));
     let matches_known_code = |code: &str, digits: usize| {
@@ -86,8 +88,11 @@ pub(super) fn worst_difference(
         .filter(|(kind, item)| *kind == worst && !item.commodity_code.is_empty());
     let new_codes = BTreeSet::from_iter(worst_items.map(|(_, item)| item.commodity_code.as_str()));
     let detail = match new_codes.is_empty() {
-        true => format!("{:?}, which it did not before", first.description.as_str()),
-        false => format!("goods of code {}", Vec::from_iter(new_codes).join(", ")),
+        true => detail!(
+            "goods-new-description",
+            description = format!("{:?}", first.description.as_str())
+        ),
+        false => detail!("goods-new-codes", codes = Value::list(", ", &new_codes)),
     };
     // The detail text must be unique to these goods. Otherwise an officer's acceptance of one change would also cover
     // later, different changes.
@@ -96,13 +101,14 @@ pub(super) fn worst_difference(
             .iter()
             .map(|(_, item)| (item.commodity_code.clone(), item.description.clone())),
     );
-    match changed_items.len() > 1 || detail.len() > DETAIL_MAX / 2 {
+    match changed_items.len() > 1 || legacy::text(&detail).len() > DETAIL_MAX / 2 {
         true => Some((
             worst,
-            format!(
-                "{} items [{:.8}], among them {detail}",
-                changed_items.len(),
-                Digest::of(&to_bytes(&changed_items)).to_string()
+            detail!(
+                "goods-several-items",
+                count = changed_items.len(),
+                digest = format!("{:.8}", Digest::of(&to_bytes(&changed_items)).to_string()),
+                example = detail
             ),
         )),
         false => Some((worst, detail)),
@@ -132,7 +138,7 @@ fn is_misspelling_of(word: &str, known: &str) -> bool {
 ///
 /// Carriers often give a code only for the main goods, and that code is often imprecise, so one shared HS chapter
 /// counts as agreement. Goods without a code match anything.
-pub(super) fn disagreements(documents: &[PackedManifest]) -> impl Iterator<Item = String> {
+pub(super) fn disagreements(documents: &[PackedManifest]) -> impl Iterator<Item = Detail> {
     documents.iter().filter_map(|document| {
         let is_declaration = match DocumentKind::of(document) {
             DocumentKind::Declaration => true,
@@ -160,11 +166,16 @@ pub(super) fn disagreements(documents: &[PackedManifest]) -> impl Iterator<Item 
             let [carrier_classes, stated_classes] =
                 [&carrier_classes, &stated_classes].map(|classes| Vec::from_iter(classes.iter().copied()).join(", "));
             let other = if is_declaration {
-                "a declaration"
+                detail!("compared-declaration")
             } else {
-                "the outbound manifest"
+                detail!("compared-outbound-manifest")
             };
-            format!("the manifest has goods of HS {carrier_classes}, {other} of {stated_classes}")
+            detail!(
+                "goods-classes-differ",
+                manifest_codes = carrier_classes,
+                other,
+                other_codes = stated_classes
+            )
         })
     })
 }

@@ -3,6 +3,7 @@
 use thiserror::Error;
 
 use super::{CERTAIN_PPM, DriftBaseline, FUSION_ALGORITHM_VERSION, FamilyRule, ODDS_LIMIT, Policy, Scope, Tier};
+use crate::base::detail::Detail;
 use crate::freight::exchange::{DAY_MAX, RATES_MAX};
 use crate::sensing::evidence::ThreatFamily;
 
@@ -28,14 +29,18 @@ pub struct InvalidPolicy {
     pub field: String,
     /// A human-readable description of the problem.
     pub why: String,
+    /// The typed form of `why`.
+    pub facts: Option<Detail>,
 }
 
 pub(super) type CheckResult = Result<(), InvalidPolicy>;
 
-pub(super) fn invalid_field(field: impl Into<String>, reason: impl Into<String>) -> CheckResult {
+pub(super) fn invalid_field(field: impl Into<String>, reason: Detail) -> CheckResult {
+    let (why, facts) = reason.into_fields();
     Err(InvalidPolicy {
         field: field.into(),
-        why: reason.into(),
+        why,
+        facts,
     })
 }
 
@@ -50,7 +55,11 @@ impl Policy {
             let found = self.algorithm;
             return invalid_field(
                 "algorithm",
-                format!("version {found} is not known; this version knows {FUSION_ALGORITHM_VERSION}"),
+                detail!(
+                    "policy-algorithm-unsupported",
+                    version = found,
+                    supported = FUSION_ALGORITHM_VERSION
+                ),
             );
         }
         for family in ThreatFamily::ALL {
@@ -58,7 +67,7 @@ impl Policy {
         }
         // `differences` maps each kind of conflict between documents to the response to it.
         if !self.differences.is_sorted_by(|entry, next| entry.0 < next.0) {
-            return invalid_field("differences", "a kind is repeated or out of order");
+            return invalid_field("differences", detail!("policy-differences-unordered"));
         }
         self.check_custom_families()?;
         self.check_sensor_kinds()?;
@@ -71,21 +80,21 @@ impl Policy {
             ("exam_margin", self.stopping.exam_margin),
         ] {
             if margin < 0 {
-                return invalid_field(
-                    format!("stopping.{name}"),
-                    format!("{margin} would stop a pass on the wrong side of a threshold; at least 0 is needed"),
-                );
+                return invalid_field(format!("stopping.{name}"), detail!("policy-margin-negative", margin));
             }
         }
         if self.passes_max == 0 {
-            return invalid_field("passes_max", "at least one pass is needed");
+            return invalid_field("passes_max", detail!("policy-no-passes"));
         }
         if self.algorithm > u16::from(u8::MAX) {
-            return invalid_field("algorithm", format!("{} is not known", self.algorithm));
+            return invalid_field(
+                "algorithm",
+                detail!("policy-algorithm-unknown", algorithm = self.algorithm),
+            );
         }
         for (index, entry) in self.two_officers.iter().enumerate() {
             if self.two_officers[..index].contains(entry) {
-                return invalid_field(format!("two_officers[{index}]"), "named twice");
+                return invalid_field(format!("two_officers[{index}]"), detail!("value-repeated"));
             }
         }
         self.check_calibration()?;
@@ -106,40 +115,40 @@ impl Policy {
         };
         let is_currency_code = |code: &str| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase());
         if !is_currency_code(&table.base) {
-            return invalid_field("exchange_rates.base", "give an ISO 4217 code, such as EUR");
+            return invalid_field("exchange_rates.base", detail!("policy-base-currency-invalid"));
         }
         if table.rates.len() > RATES_MAX {
-            return invalid_field(
-                "exchange_rates.rates",
-                format!("at most {RATES_MAX} are allowed; remove expired ones"),
-            );
+            return invalid_field("exchange_rates.rates", detail!("policy-rates-limit", max = RATES_MAX));
         }
         for (index, rate) in table.rates.iter().enumerate() {
             let previous = table.rates[..index].last();
             let reason = if !is_currency_code(&rate.currency) || rate.currency == table.base {
-                "give an ISO 4217 code other than the base currency"
+                detail!("policy-rate-currency-invalid")
             } else if rate.per_base == 0 {
-                "the rate must be above 0"
+                detail!("policy-rate-zero")
             } else if rate.first_day > rate.last_day || rate.last_day > DAY_MAX {
-                "a period ends before it begins, or after the year 9999"
+                detail!("policy-rate-period-invalid")
             } else if previous
                 .is_some_and(|previous| (&previous.currency, previous.last_day) >= (&rate.currency, rate.first_day))
             {
-                "two periods overlap; give one rate for each day"
+                detail!("policy-rate-periods-overlap")
             } else {
                 continue;
             };
-            return invalid_field("exchange_rates.rates", format!("{:?}: {reason}", rate.currency));
+            return invalid_field(
+                "exchange_rates.rates",
+                detail!("policy-rate-invalid", currency = format!("{:?}", rate.currency), reason),
+            );
         }
         Ok(())
     }
 
     fn check_name(&self) -> CheckResult {
         if self.name.trim().is_empty() || self.name.len() > NAME_MAX {
-            return invalid_field("name", format!("a name of 1 to {NAME_MAX} bytes is needed"));
+            return invalid_field("name", detail!("name-length", max_bytes = NAME_MAX));
         }
         if self.name.chars().any(char::is_control) {
-            return invalid_field("name", "it has a control character");
+            return invalid_field("name", detail!("name-control-character"));
         }
         Ok(())
     }
@@ -147,7 +156,7 @@ impl Policy {
     pub(super) fn check_family(&self, family: ThreatFamily) -> CheckResult {
         let mut rules = self.family_rules().filter(|rule| rule.family == family);
         let (Some(rule), None) = (rules.next(), rules.next()) else {
-            return invalid_field(format!("families.{family}"), "exactly one rule is needed");
+            return invalid_field(format!("families.{family}"), detail!("policy-family-rule-count"));
         };
         let FamilyRule {
             prior, review, exam, ..
@@ -156,14 +165,14 @@ impl Policy {
             if value.unsigned_abs() > ODDS_LIMIT {
                 return invalid_field(
                     format!("families.{family}.{name}"),
-                    format!("{value} is beyond {ODDS_LIMIT} milli-decibans"),
+                    detail!("policy-score-range", value, max = ODDS_LIMIT),
                 );
             }
         }
         if review > exam {
             return invalid_field(
                 format!("families.{family}.review"),
-                format!("the review threshold {review} lies above the exam threshold {exam}"),
+                detail!("policy-thresholds-unordered", review, exam),
             );
         }
         Ok(())
@@ -174,14 +183,15 @@ impl Policy {
             let mut matching = self.coefficients.iter().filter(|entry| entry.modality == modality);
             let first = matching.next();
             if matching.next().is_some() {
-                return invalid_field(format!("coefficients.{modality}"), "named twice");
+                return invalid_field(format!("coefficients.{modality}"), detail!("value-repeated"));
             }
             if let Some(found) = first.filter(|entry| !(0..=COEFFICIENT_MAX_PERMILLE).contains(&entry.permille)) {
                 return invalid_field(
                     format!("coefficients.{modality}"),
-                    format!(
-                        "{} is not between 0 and {COEFFICIENT_MAX_PERMILLE} permille",
-                        found.permille
+                    detail!(
+                        "policy-coefficient-range",
+                        permille = found.permille,
+                        max = COEFFICIENT_MAX_PERMILLE
                     ),
                 );
             }
@@ -192,7 +202,7 @@ impl Policy {
                 .count()
                 > 1
             {
-                return invalid_field(format!("maximum_ages.{modality}"), "named twice");
+                return invalid_field(format!("maximum_ages.{modality}"), detail!("value-repeated"));
             }
         }
         Ok(())
@@ -200,13 +210,13 @@ impl Policy {
 
     fn check_required(&self) -> CheckResult {
         if self.required.len() > RULES_MAX {
-            return invalid_field("required", format!("at most {RULES_MAX} are allowed"));
+            return invalid_field("required", detail!("items-limit", max = RULES_MAX));
         }
         for (index, requirement) in self.required.iter().enumerate() {
             if requirement.otherwise == Tier::Release {
                 return invalid_field(
                     format!("required[{index}].otherwise"),
-                    "what is required and missing cannot lead to release",
+                    detail!("policy-missing-evidence-releases"),
                 );
             }
             if let Scope::Commodity(prefix) = &requirement.scope {
@@ -214,8 +224,10 @@ impl Policy {
                 if prefix.is_empty() || prefix.len() > COMMODITY_PREFIX_MAX || !digits {
                     return invalid_field(
                         format!("required[{index}].scope"),
-                        format!(
-                            "{prefix:?} is not the beginning of a commodity code: 1 to {COMMODITY_PREFIX_MAX} digits"
+                        detail!(
+                            "policy-commodity-prefix-invalid",
+                            prefix = format!("{prefix:?}"),
+                            max = COMMODITY_PREFIX_MAX
                         ),
                     );
                 }
@@ -226,10 +238,10 @@ impl Policy {
 
     fn check_findings(&self) -> CheckResult {
         if self.findings.len() > RULES_MAX {
-            return invalid_field("findings", format!("at most {RULES_MAX} are allowed"));
+            return invalid_field("findings", detail!("items-limit", max = RULES_MAX));
         }
         match self.findings.iter().position(|rule| rule.tier == Tier::Release) {
-            Some(index) => invalid_field(format!("findings[{index}].tier"), "a finding cannot lead to release"),
+            Some(index) => invalid_field(format!("findings[{index}].tier"), detail!("policy-finding-releases")),
             None => Ok(()),
         }
     }
@@ -243,7 +255,7 @@ impl Policy {
                 .count()
                 > 1
             {
-                return invalid_field(format!("manifest_models.{family}"), "named twice");
+                return invalid_field(format!("manifest_models.{family}"), detail!("value-repeated"));
             }
         }
         Ok(())
@@ -254,30 +266,42 @@ impl Policy {
         let (rescan_modality, replaced_modality) = (rescan.with, rescan.makes_up_for);
         let (trigger_score, threshold_reduction) = (rescan.from, rescan.lowers);
         if !rescan_modality.is_measured() {
-            return invalid_field("look_again.with", "no device looks at a manifest");
+            return invalid_field("look_again.with", detail!("policy-rescan-with-manifest"));
         }
         if replaced_modality == rescan_modality || !replaced_modality.is_measured() {
             return invalid_field(
                 "look_again.makes_up_for",
-                format!("{replaced_modality} cannot be made up for by {rescan_modality}"),
+                detail!(
+                    "policy-rescan-cannot-replace",
+                    replaced = replaced_modality,
+                    sensor = rescan_modality
+                ),
             );
         }
         if trigger_score.unsigned_abs() > ODDS_LIMIT {
             return invalid_field(
                 "look_again.from",
-                format!("{trigger_score} is beyond {ODDS_LIMIT} milli-decibans"),
+                detail!("policy-score-range", value = trigger_score, max = ODDS_LIMIT),
             );
         }
         if !u32::try_from(threshold_reduction).is_ok_and(|reduction| reduction <= ODDS_LIMIT) {
             return invalid_field(
                 "look_again.lowers",
-                format!("{threshold_reduction} is not between 0 and {ODDS_LIMIT} milli-decibans"),
+                detail!(
+                    "policy-rescan-reduction-range",
+                    value = threshold_reduction,
+                    max = ODDS_LIMIT
+                ),
             );
         }
         if !(1..=RESCAN_WAIT_MAX_S).contains(&rescan.wait_s) {
             return invalid_field(
                 "look_again.wait_s",
-                format!("{} is not between 1 and {RESCAN_WAIT_MAX_S} seconds", rescan.wait_s),
+                detail!(
+                    "policy-rescan-wait-range",
+                    wait_s = rescan.wait_s,
+                    max_s = RESCAN_WAIT_MAX_S
+                ),
             );
         }
         Ok(())
@@ -287,11 +311,14 @@ impl Policy {
         if self.calibration.len() > CALIBRATION_POINTS_MAX {
             return invalid_field(
                 "calibration",
-                format!("at most {CALIBRATION_POINTS_MAX} points are allowed"),
+                detail!("policy-calibration-limit", max = CALIBRATION_POINTS_MAX),
             );
         }
         if let Some(index) = self.calibration.iter().position(|point| point.ppm > CERTAIN_PPM) {
-            return invalid_field(format!("calibration[{index}].ppm"), format!("more than {CERTAIN_PPM}"));
+            return invalid_field(
+                format!("calibration[{index}].ppm"),
+                detail!("policy-probability-range", max_ppm = CERTAIN_PPM),
+            );
         }
         let unordered = self
             .calibration
@@ -300,7 +327,7 @@ impl Policy {
         match unordered {
             Some(index) => invalid_field(
                 format!("calibration[{}]", index + 1),
-                "points must ascend, in score and in probability",
+                detail!("policy-calibration-unordered"),
             ),
             None => Ok(()),
         }

@@ -10,6 +10,7 @@ use std::str::FromStr;
 use super::Tier;
 use super::check::{CheckResult, invalid_field};
 use crate::base::codec::canonical;
+use crate::base::detail::Detail;
 use crate::base::id::InvalidId;
 use crate::sensing::evidence::{Modality, WEIGHT_LIMIT};
 
@@ -144,27 +145,24 @@ impl DriftBaseline {
             let found = self.shift_permille;
             return invalid_field(
                 "watch.shift_permille",
-                format!("{found} is not between 1 and {SHIFT_MAX}"),
+                detail!("drift-shift-range", value = found, max = SHIFT_MAX),
             );
         }
         if !LIMIT_RANGE.contains(&self.limit) {
             let (min, max) = (LIMIT_RANGE.start(), LIMIT_RANGE.end());
             return invalid_field(
                 "watch.limit",
-                format!("{} is not between {min} and {max} micro-nats", self.limit),
+                detail!("drift-limit-range", limit = self.limit, min, max),
             );
         }
         if self.device_tier == Tier::Release {
-            return invalid_field(
-                "watch.device_tier",
-                "what rests on a device that is adrift cannot be released",
-            );
+            return invalid_field("watch.device_tier", detail!("drift-device-releases"));
         }
         for (index, baseline) in self.weights.iter().enumerate() {
             baseline.check()?;
             let modality = baseline.modality;
             if self.weights[..index].iter().any(|entry| entry.modality == modality) {
-                return invalid_field(format!("watch.weights.{modality}"), "named twice");
+                return invalid_field(format!("watch.weights.{modality}"), detail!("value-repeated"));
             }
         }
         for share in Share::ALL {
@@ -173,7 +171,7 @@ impl DriftBaseline {
                 baseline.check()?;
             }
             if matching.next().is_some() {
-                return invalid_field(format!("watch.shares.{share}"), "named twice");
+                return invalid_field(format!("watch.shares.{share}"), detail!("value-repeated"));
             }
         }
         Ok(())
@@ -183,25 +181,22 @@ impl DriftBaseline {
 impl WeightBaseline {
     fn check(&self) -> CheckResult {
         let invalid =
-            |field: &str, reason: String| invalid_field(format!("watch.weights.{}.{field}", self.modality), reason);
+            |field: &str, reason: Detail| invalid_field(format!("watch.weights.{}.{field}", self.modality), reason);
         for (field, value) in [("low", self.low), ("mean", self.mean), ("high", self.high)] {
             if value.unsigned_abs() > WEIGHT_SUM_LIMIT.unsigned_abs() {
-                return invalid(field, format!("{value} is beyond {WEIGHT_SUM_LIMIT} milli-decibans"));
+                return invalid(field, detail!("policy-score-range", value, max = WEIGHT_SUM_LIMIT));
             }
         }
         if self.low > self.mean || self.mean > self.high {
             let (low, mean, high) = (self.low, self.mean, self.high);
-            return invalid("mean", format!("{mean} does not lie between low {low} and high {high}"));
+            return invalid("mean", detail!("drift-mean-range", mean, low, high));
         }
         if self.deviation == 0 {
-            return invalid(
-                "deviation",
-                "what never varies cannot be watched; leave it out".to_owned(),
-            );
+            return invalid("deviation", detail!("drift-deviation-zero"));
         }
         for (field, allowance) in [("rise_toll", self.rise_toll), ("fall_toll", self.fall_toll)] {
             if !(1..=STEP_MAX).contains(&allowance) {
-                return invalid(field, format!("{allowance} is not between 1 and {STEP_MAX} micro-nats"));
+                return invalid(field, detail!("drift-step-range", value = allowance, max = STEP_MAX));
             }
         }
         Ok(())
@@ -211,13 +206,13 @@ impl WeightBaseline {
 impl ShareBaseline {
     fn check(&self) -> CheckResult {
         let invalid =
-            |field: &str, reason: String| invalid_field(format!("watch.shares.{}.{field}", self.share), reason);
+            |field: &str, reason: Detail| invalid_field(format!("watch.shares.{}.{field}", self.share), reason);
         if !(1..ALL_PPM).contains(&self.ppm) {
-            return invalid("ppm", format!("{} is not above 0 and below {ALL_PPM}", self.ppm));
+            return invalid("ppm", detail!("drift-share-range", ppm = self.ppm, max_ppm = ALL_PPM));
         }
         for (field, step) in [("hit", self.hit), ("toll", self.toll)] {
             if !(1..=STEP_MAX).contains(&step) {
-                return invalid(field, format!("{step} is not between 1 and {STEP_MAX} micro-nats"));
+                return invalid(field, detail!("drift-step-range", value = step, max = STEP_MAX));
             }
         }
         let (expected_increase, expected_decrease) = (
@@ -225,13 +220,7 @@ impl ShareBaseline {
             u64::from(ALL_PPM - self.ppm) * u64::from(self.toll),
         );
         if expected_increase >= expected_decrease {
-            return invalid(
-                "toll",
-                format!(
-                    "with hit {} and a share of {} ppm the chart would rise by itself",
-                    self.hit, self.ppm
-                ),
-            );
+            return invalid("toll", detail!("drift-chart-unstable", hit = self.hit, ppm = self.ppm));
         }
         Ok(())
     }

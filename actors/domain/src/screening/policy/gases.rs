@@ -104,35 +104,26 @@ impl Policy {
 
     pub(super) fn check_gases(&self) -> CheckResult {
         if self.gases.len() > GASES_MAX {
-            return invalid_field("gases", format!("at most {GASES_MAX} are allowed"));
+            return invalid_field("gases", detail!("items-limit", max = GASES_MAX));
         }
         for (index, rule) in self.gases.iter().enumerate() {
             let field = |key: &str| format!("gases.{}{key}", rule.gas);
             if self.gases[..index].iter().any(|other| other.gas == rule.gas) {
-                return invalid_field(field(""), "named twice");
+                return invalid_field(field(""), detail!("value-repeated"));
             } else if rule.limit.is_some_and(|limit| !(Score(1)..=PURE_GAS).contains(&limit)) {
-                return invalid_field(field(".limit_ppm"), "give more than 0 and at most 1,000,000");
+                return invalid_field(field(".limit_ppm"), detail!("gas-limit-range"));
             } else if rule.gas.limit_is_minimum() && rule.limit.is_some_and(|limit| limit.0 < PURE_GAS.0 / 10) {
-                return invalid_field(field(".limit_ppm"), "give the minimum in ppm: 19.5 % is 195000");
+                return invalid_field(field(".limit_ppm"), detail!("gas-minimum-unit"));
             } else if rule.required.is_some() && self.exposure_limit(rule.gas).is_none() {
-                return invalid_field(
-                    field(".required"),
-                    "this gas has no limit; correct its name or give limit_ppm",
-                );
+                return invalid_field(field(".required"), detail!("gas-without-limit"));
             } else if rule.marker_of.is_some_and(|family| family.custom_name().is_some()) {
-                return invalid_field(field(".marker_of"), "name a built-in threat family");
+                return invalid_field(field(".marker_of"), detail!("gas-marker-family-custom"));
             } else if rule.calibration.is_empty() {
                 continue;
             } else if self.family_indicated_by(rule.gas).is_none() {
-                return invalid_field(
-                    field(".marker_of"),
-                    "name the threat family that the calibration is for",
-                );
+                return invalid_field(field(".marker_of"), detail!("gas-marker-family-missing"));
             } else if self.sensor_kinds.iter().all(|kind| kind.algorithm.is_some()) {
-                return invalid_field(
-                    field(".calibration"),
-                    "define the gas analyser's kind under sensor_kinds",
-                );
+                return invalid_field(field(".calibration"), detail!("gas-analyser-undefined"));
             }
             check_calibration(&field(".calibration"), &rule.calibration)?;
         }

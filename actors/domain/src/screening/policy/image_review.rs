@@ -48,34 +48,31 @@ impl ImageReviewPolicy {
     pub(super) fn check(&self) -> CheckResult {
         for (name, ppm) in [("share", self.share_ppm), ("second_read", self.second_read_ppm)] {
             if ppm > CERTAIN_PPM {
-                return invalid_field(format!("image_review.{name}"), "it is above 100 %");
+                return invalid_field(format!("image_review.{name}"), detail!("value-above-100-percent"));
             }
         }
         for (name, seconds) in [("timeout_s", self.timeout_s), ("overdue_s", self.overdue_s)] {
             if !(1..=TIME_MAX_S).contains(&seconds) {
                 return invalid_field(
                     format!("image_review.{name}"),
-                    format!("give 1 to {TIME_MAX_S} seconds"),
+                    detail!("policy-review-time-range", max_s = TIME_MAX_S),
                 );
             }
         }
         if self.score_from.is_some_and(|score| score.unsigned_abs() > ODDS_LIMIT) {
             return invalid_field(
                 "image_review.score_from",
-                format!("it is beyond {ODDS_LIMIT} milli-decibans"),
+                detail!("policy-threshold-range", max = ODDS_LIMIT),
             );
         }
         if self.rules.len() > RULES_MAX || !self.rules.is_sorted_by(|a, b| a < b) {
             return invalid_field(
                 "image_review.rules",
-                format!("name at most {RULES_MAX} rules, each once and in ascending order"),
+                detail!("policy-review-rules-invalid", max = RULES_MAX),
             );
         }
         if self.share_ppm == 0 && self.score_from.is_none() && self.rules.is_empty() {
-            return invalid_field(
-                "image_review",
-                "it has no image read; give share, score_from or rules, or remove the section",
-            );
+            return invalid_field("image_review", detail!("policy-review-empty"));
         }
         Ok(())
     }

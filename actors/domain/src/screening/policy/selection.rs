@@ -93,14 +93,14 @@ impl SelectionPolicy {
 
     pub(super) fn check(&self) -> CheckResult {
         if self.budget_ppm > CERTAIN_PPM {
-            return invalid_field("selection.budget", "it is above 100 %");
+            return invalid_field("selection.budget", detail!("value-above-100-percent"));
         }
         if self.random_ppm() > self.budget_ppm {
-            let reason = "the random samples are part of the budget and exceed it; lower them, or raise the budget";
+            let reason = detail!("policy-samples-exceed-budget");
             return invalid_field("selection.random_scan", reason);
         }
         if !self.passive.is_sorted_by(|a, b| a < b) || self.passive.iter().any(|sensor| !sensor.is_measured()) {
-            return invalid_field("selection.passive", "name sensors, each once and in ascending order");
+            return invalid_field("selection.passive", detail!("policy-passive-sensors-invalid"));
         }
         for (name, risk) in [
             ("check_from", self.check_from),
@@ -110,15 +110,15 @@ impl SelectionPolicy {
             if risk.is_some_and(|risk| risk.unsigned_abs() > ODDS_LIMIT) {
                 return invalid_field(
                     format!("selection.{name}"),
-                    format!("it is beyond {ODDS_LIMIT} milli-decibans"),
+                    detail!("policy-threshold-range", max = ODDS_LIMIT),
                 );
             }
         }
         if !(1..CERTAIN_PPM).contains(&self.find_rate_ppm) {
-            return invalid_field("selection.find_rate", "it must be above 0 % and below 100 %");
+            return invalid_field("selection.find_rate", detail!("policy-find-rate-range"));
         }
         if self.history_permille > 2000 {
-            return invalid_field("selection.history", "it must be between 0 and 2000 permille");
+            return invalid_field("selection.history", detail!("policy-history-range"));
         }
         Ok(())
     }

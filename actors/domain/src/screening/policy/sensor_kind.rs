@@ -108,7 +108,7 @@ impl SensorKind {
     fn check(&self, policy: &Policy) -> CheckResult {
         let field = |key: &str| format!("sensor_kinds.{}{key}", self.name);
         if self.modality().shadows_built_in() {
-            return invalid_field(field(""), "the name is reserved; choose another");
+            return invalid_field(field(""), detail!("sensor-kind-name-reserved"));
         }
         if let Some(algorithm) = &self.algorithm {
             let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
@@ -117,23 +117,20 @@ impl SensorKind {
                 (".algorithm.version", &algorithm.version, VERSION_MAX_BYTES),
             ] {
                 if !(1..=max).contains(&text.len()) || !text.bytes().all(allowed) || text.starts_with('.') {
-                    let reason = format!("use 1 to {max} letters, digits, '.', '_' or '-', not starting with '.'");
+                    let reason = detail!("sensor-kind-model-name-invalid", max);
                     return invalid_field(field(key), reason);
                 }
             }
             if ![Modality::Radiography, Modality::RadiographyAbove, self.modality()].contains(&algorithm.input) {
-                let reason = format!(
-                    "use radiography, radiography_above, or {} for opaque readings",
-                    self.name
-                );
+                let reason = detail!("sensor-kind-input-invalid", name = self.name);
                 return invalid_field(field(".algorithm.input"), reason);
             }
         }
         if self.families.is_empty() || !self.families.is_sorted_by(|a, b| a < b) {
-            return invalid_field(field(".families"), "name at least one threat family, each once");
+            return invalid_field(field(".families"), detail!("sensor-kind-families-invalid"));
         }
         if let Some(unknown) = self.families.iter().find(|entry| policy.family_rule(**entry).is_none()) {
-            let reason = format!("{unknown} is not a threat family of this policy; define it under families");
+            let reason = detail!("sensor-kind-family-unknown", family = unknown);
             return invalid_field(field(".families"), reason);
         }
         check_calibration(&field(".calibration"), &self.calibration)?;
@@ -144,7 +141,7 @@ impl SensorKind {
         {
             return invalid_field(
                 format!("coefficients.{}", self.name),
-                "a sensor kind needs a coefficient: 1000 counts its full weight, 0 only records it",
+                detail!("sensor-kind-coefficient-missing"),
             );
         }
         Ok(())
@@ -167,16 +164,16 @@ pub(super) fn interpolate(points: &[ScorePoint], score: Score) -> i32 {
 
 pub(super) fn check_calibration(field: &str, points: &[ScorePoint]) -> CheckResult {
     if !(2..=SCORE_POINTS_MAX).contains(&points.len()) {
-        return invalid_field(field, format!("give 2 to {SCORE_POINTS_MAX} points"));
+        return invalid_field(field, detail!("sensor-kind-points-range", max = SCORE_POINTS_MAX));
     }
     for (index, point) in points.iter().enumerate() {
         let before = points[..index].last();
         let reason = if !point.score.is_in_range() {
-            "the score is not between -1e9 and 1e9".to_owned()
+            detail!("sensor-kind-score-range")
         } else if point.weight.unsigned_abs() > WEIGHT_LIMIT.unsigned_abs() {
-            format!("the weight is beyond {WEIGHT_LIMIT} milli-decibans")
+            detail!("sensor-kind-weight-range", max = WEIGHT_LIMIT)
         } else if before.is_some_and(|previous| previous.score >= point.score || previous.weight > point.weight) {
-            "scores must ascend and weights must not descend".to_owned()
+            detail!("sensor-kind-points-unordered")
         } else {
             continue;
         };
@@ -280,18 +277,18 @@ impl Policy {
 
     pub(super) fn check_sensor_kinds(&self) -> CheckResult {
         if self.sensor_kinds.len() > SENSOR_KINDS_MAX {
-            return invalid_field("sensor_kinds", format!("at most {SENSOR_KINDS_MAX} are allowed"));
+            return invalid_field("sensor_kinds", detail!("items-limit", max = SENSOR_KINDS_MAX));
         }
         for (index, kind) in self.sensor_kinds.iter().enumerate() {
             if self.sensor_kinds[..index].iter().any(|other| other.name == kind.name) {
-                return invalid_field(format!("sensor_kinds.{}", kind.name), "named twice");
+                return invalid_field(format!("sensor_kinds.{}", kind.name), detail!("value-repeated"));
             }
             kind.check(self)?;
         }
         let undefined =
             |(_, entry): &(&str, Modality)| entry.custom_name().is_some() && self.sensor_kind(*entry).is_none();
         if let Some((field, modality)) = self.referenced_modalities().find(undefined) {
-            let reason = format!("{modality} is not a sensor kind of this policy; define it under sensor_kinds");
+            let reason = detail!("sensor-kind-unknown", modality);
             return invalid_field(field, reason);
         }
         let rescan_modalities = self
@@ -302,19 +299,14 @@ impl Policy {
         let must_be_built_in = rescan_modalities.map(|entry| ("look_again", entry));
         let mut must_be_built_in = must_be_built_in.chain(passive.map(|entry| ("selection.passive", *entry)));
         match must_be_built_in.find(|(_, entry)| entry.custom_name().is_some()) {
-            Some((field, modality)) => {
-                invalid_field(field, format!("{modality} is a custom kind; name a built-in modality"))
-            }
+            Some((field, modality)) => invalid_field(field, detail!("sensor-kind-not-built-in", modality)),
             None => Ok(()),
         }
     }
 
     pub(super) fn check_custom_families(&self) -> CheckResult {
         if self.custom_families.len() > CUSTOM_FAMILIES_MAX {
-            return invalid_field(
-                "families",
-                format!("at most {CUSTOM_FAMILIES_MAX} custom ones are allowed"),
-            );
+            return invalid_field("families", detail!("policy-families-limit", max = CUSTOM_FAMILIES_MAX));
         }
         let must_be_built_in = self.families.iter().map(|rule| ("families", rule.family));
         let mut must_be_built_in = must_be_built_in.chain(
@@ -323,19 +315,16 @@ impl Policy {
                 .map(|model| ("manifest_models", model.family)),
         );
         if let Some((field, family)) = must_be_built_in.find(|(_, family)| family.custom_name().is_some()) {
-            return invalid_field(format!("{field}.{family}"), "only a built-in family is allowed here");
+            return invalid_field(format!("{field}.{family}"), detail!("policy-family-not-built-in"));
         }
         for family in self.custom_families.iter().map(|rule| rule.family) {
             let field = format!("families.{family}");
             if family.custom_name().map(ThreatFamily::from_name) != Some(family) {
-                return invalid_field(field, "the name of a built-in family is reserved; choose another");
+                return invalid_field(field, detail!("policy-family-name-reserved"));
             }
             self.check_family(family)?;
             if !self.sensor_kinds.iter().any(|kind| kind.families.contains(&family)) {
-                return invalid_field(
-                    field,
-                    "it is not built in, and no sensor kind lists it under families; correct the name or add such a kind",
-                );
+                return invalid_field(field, detail!("policy-family-unused"));
             }
         }
         Ok(())

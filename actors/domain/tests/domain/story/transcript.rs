@@ -1,6 +1,9 @@
 //! Formats command outcomes and ledger state as transcript lines. The scenario scripts match this text exactly.
+//!
+//! Details have the wording of cluster version 6, so that one transcript serves all versions.
 
 use super::*;
+use portcullis_domain::detail::legacy::downgraded;
 
 impl ScenarioRunner {
     pub(super) fn format_alarms(&self) -> Vec<String> {
@@ -12,7 +15,12 @@ impl ScenarioRunner {
             }];
             state.extend(alarm.acknowledged.as_ref().map(|_| "acknowledged"));
             state.extend(alarm.is_shelved(self.ledger.now()).then_some("shelved"));
-            format!("{key} {}, {} times: {}", state.join(", "), alarm.times, alarm.detail)
+            format!(
+                "{key} {}, {} times: {}",
+                state.join(", "),
+                alarm.times,
+                downgraded(alarm).detail
+            )
         });
         let lines: Vec<String> = lines.collect();
         if lines.is_empty() {
@@ -24,7 +32,7 @@ impl ScenarioRunner {
 
     pub(super) fn format_outcome(&self, result: &ApplyResult) -> String {
         match &result.outcome {
-            Outcome::Refused(refusal) => format!("refused {refusal}"),
+            Outcome::Refused(refusal) => format!("refused {}", downgraded(refusal)),
             Outcome::Applied(applied) => {
                 let summary = match &result.entry {
                     Some(entry) => {
@@ -260,7 +268,12 @@ impl ScenarioRunner {
                 equipment, findings, ..
             } => format!(": {equipment}{}", codes(findings)),
             Event::LeftUnreleased { equipment, gate, .. } => format!(": {equipment} through {gate:?}"),
-            Event::AlarmRaised { alarm, detail } => format!(": {alarm}, {detail:?}"),
+            Event::AlarmRaised { alarm, detail, facts } => format!(
+                ": {alarm}, {:?}",
+                facts
+                    .as_ref()
+                    .map_or(detail.clone(), portcullis_domain::detail::legacy::text)
+            ),
             Event::AlarmCleared { alarm } => format!(": {alarm}"),
             Event::AlarmAcknowledged { alarm, reason } => format!(": {alarm}, {reason:?}"),
             Event::AlarmShelved { alarm, reason, .. } => format!(": {alarm}, {reason:?}"),

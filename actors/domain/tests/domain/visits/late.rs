@@ -345,7 +345,12 @@ fn alarm_is_renewed_by_new_cause_but_not_by_repeat_or_updated_measurement(versio
         let (mut port, key) = (port_without_scan_budget(version), name.parse::<AlarmKey>().unwrap());
         for detail in ["first", "second", "first", "second"] {
             let (alarm, detail) = (key.clone(), detail.to_owned());
-            port.cluster(ClusterCommand::RaiseAlarm { alarm, detail }).unwrap();
+            port.cluster(ClusterCommand::RaiseAlarm {
+                alarm,
+                detail,
+                facts: None,
+            })
+            .unwrap();
         }
         assert_eq!(port.ledger.alarms().get(&key).unwrap().times, times, "{name}");
         port.assert_consistent();

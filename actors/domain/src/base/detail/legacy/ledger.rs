@@ -2,9 +2,12 @@
 
 use super::text;
 use crate::base::detail::Detail;
+use crate::base::finding::{Finding, FindingCode};
 
 /// Maximum length of the earlier causes in an alarm's text.
 const EARLIER_CAUSES_MAX_BYTES: usize = 1000;
+/// The start of the gate's name, for an exit that was inferred from the container's return.
+const INFERRED_GATE_PREFIX: &str = "(not reported;";
 
 /// Returns whether an alarm's cause mentions `part`, or `None` if both are typed.
 pub(crate) fn mentions(cause: &Detail, part: &Detail) -> Option<bool> {
@@ -24,4 +27,31 @@ pub(crate) fn join_causes(latest: &Detail, earlier: &Detail) -> Option<Detail> {
         "{latest}. Earlier: {omission}{}",
         &earlier[start..]
     )))
+}
+
+/// Returns the words by which an exit alarm's cause was recognised.
+pub(crate) fn exit_phrase(has_inspection: bool) -> &'static str {
+    if has_inspection {
+        "left and is"
+    } else {
+        "was never announced"
+    }
+}
+
+pub(crate) fn is_inferred_gate(gate: &str) -> bool {
+    gate.starts_with(INFERRED_GATE_PREFIX)
+}
+
+pub(crate) fn is_reported_exit(finding: &Finding) -> bool {
+    finding.code == FindingCode::LeftUnreleased && !finding.detail.contains(INFERRED_GATE_PREFIX)
+}
+
+impl Finding {
+    /// Returns a text argument. If the finding has no facts, its whole detail is that value.
+    pub(crate) fn only_argument(&self, name: &str) -> Option<&str> {
+        match &self.facts {
+            Some(facts) => facts.get(name)?.as_text(),
+            None => Some(&self.detail),
+        }
+    }
 }
