@@ -1,5 +1,7 @@
 //! Compiles the protobuf API without protoc: protox parses the files and tonic generates the Rust code.
 
+#[path = "build/derives.rs"]
+mod derives;
 #[path = "build/erase_unary.rs"]
 mod erase_unary;
 
@@ -54,10 +56,13 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     for message in RELEASED_WITH_EQ {
         generator = generator.message_attribute(format!(".{PACKAGE}.{message}"), "#[derive(Eq, Hash)]");
     }
+    let flat_out = out.join("flat");
+    derives::generate_without_details(descriptors.clone(), &flat_out)?;
     generator.compile_fds(descriptors.clone())?;
     for package in [PACKAGE, INTERNAL_PACKAGE] {
         let generated = out.join(format!("{package}.rs"));
-        let code = std::fs::read_to_string(&generated)?;
+        let flat_code = std::fs::read_to_string(flat_out.join(format!("{package}.rs")))?;
+        let code = derives::copy_derives(&flat_code, &std::fs::read_to_string(&generated)?)?;
         let method_count = count_unary_methods(&descriptors, package);
         std::fs::write(&generated, erase_unary::erase_unary_methods(&code, method_count)?)?;
     }

@@ -106,7 +106,7 @@ fn render_alarm(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> 
     let (kind, subject_id) = kind_and_subject(alarm);
     let (title, detail) = (
         alarm_description(alarm),
-        format_sentence(&crate::catalogue::readable_alarm_detail(&alarm.detail)),
+        format_sentence(&crate::detail::all_causes(alarm)),
     );
     html! {
         section.rule.alarm id=(alarm.name) {
@@ -117,7 +117,7 @@ fn render_alarm(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> 
                     @if let Some(cleared_at) = alarm.returned_at_ms { " – " (time(cleared_at, now)) }
                 }
             }
-            @if kind != "node" && !title.contains(&detail) && (alarm.times > 1 || crate::catalogue::translate_detail(&alarm.detail).is_none()) { p.m lang="en" { (detail) } }
+            @if kind != "node" && !title.contains(&detail) && (alarm.times > 1 || crate::detail::translate_latest_cause(alarm).is_none()) { p.m lang="en" { (detail) } }
             p {
                 (remedy(alarm))
                 @if matches!(kind, "radiation" | "exit" | "late" | "alone" | "transit" | "manifest" | "storage" | "scan") { " " a href=(format!("/log?find={subject_id}")) { (say!("open-the-case")) " " (container_number(subject_id)) } }

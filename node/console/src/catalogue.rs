@@ -104,28 +104,6 @@ fn localize_number(text: &str) -> Option<String> {
     is_number.then(|| text.replace('.', ","))
 }
 
-/// Translates the detail of a finding or alarm, if the user's language is German and the catalogue has a match.
-pub(crate) fn translate_detail(text: &str) -> Option<String> {
-    static GERMAN: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::from_po(include_str!("../texts/de/details.po")));
-    (language() == Language::German && text.contains(char::is_lowercase)).then(|| GERMAN.get(text))?
-}
-
-/// Replaces internal stage names in an alarm's English detail with plain words. The detail is replicated state, so it
-/// cannot be changed at its source.
-pub(crate) fn readable_alarm_detail(detail: &str) -> String {
-    let stages = [
-        ("announced", "not released"),
-        ("profiled", "not released"),
-        ("queued", "awaiting a scan"),
-        ("assigned", "called to a lane"),
-        ("in_pass", "being scanned"),
-        ("under_review", "held for review"),
-    ];
-    stages.iter().fold(detail.to_owned(), |text, (stage, words)| {
-        text.replace(&format!("left and is {stage}"), &format!("left while {words}"))
-    })
-}
-
 /// Translates the explanation of why a name matched a watch list, if the user's language is German and the catalogue
 /// has every part of it.
 pub(crate) fn translate_match_reason(text: &str) -> Option<String> {
@@ -144,35 +122,6 @@ pub(crate) fn translate_match_reason(text: &str) -> Option<String> {
 mod tests {
     use super::*;
     use crate::language::in_german;
-
-    #[test]
-    fn translates_details_and_preserves_numbers() {
-        for (english, german) in [
-            (
-                "measured 31590 kg, declared 24292 kg, sigma 459 kg",
-                "gemessen 31590 kg, angemeldet 24292 kg, Sigma 459 kg",
-            ),
-            (
-                "axle 2 carries 12100 kg; the limit is 11500 kg",
-                "Achse 2 trägt 12100 kg; zulässig sind 11500 kg",
-            ),
-            (
-                "the radiation portal detected Co-60 and neutrons in A1",
-                "Das Strahlungsportal hat Co-60 und Neutronen in A1 erkannt",
-            ),
-        ] {
-            assert_eq!(in_german(|| translate_detail(english)).unwrap(), german);
-            assert_eq!(translate_detail(english), None);
-        }
-    }
-
-    #[test]
-    fn exit_alarm_hides_internal_stage_name() {
-        assert_eq!(
-            readable_alarm_detail("A1 left and is under_review; gate west"),
-            "A1 left while held for review; gate west"
-        );
-    }
 
     #[test]
     fn translates_match_reason_and_preserves_names() {

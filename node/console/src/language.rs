@@ -44,6 +44,13 @@ impl Language {
         }
     }
 
+    pub(crate) fn decimal_mark(self) -> &'static str {
+        match self {
+            Self::English => ".",
+            Self::German => ",",
+        }
+    }
+
     pub(crate) fn from_code(code: &str) -> Option<Self> {
         let primary = code.split('-').next().unwrap_or_default();
         Self::ALL
@@ -93,7 +100,13 @@ impl Language {
         }
         match self {
             Self::English => files!("en"),
-            Self::German => files!("de"),
+            // The node sends details in English, so only other languages have files for them.
+            Self::German => concat!(
+                files!("de"),
+                include_str!("../texts/de/details.ftl"),
+                include_str!("../texts/de/matches.ftl"),
+                include_str!("../texts/de/report-texts.ftl")
+            ),
         }
     }
 
@@ -287,7 +300,7 @@ fn format(key: &str, args: &FluentArgs) -> String {
         .unwrap_or_else(|| key.to_owned())
 }
 
-fn try_format(language: Language, key: &str, args: &FluentArgs) -> Option<String> {
+pub(crate) fn try_format(language: Language, key: &str, args: &FluentArgs) -> Option<String> {
     let bundle = language.bundle();
     let pattern = bundle.get_message(key)?.value()?;
     Some(bundle.format_pattern(pattern, Some(args), &mut Vec::new()).into_owned())
@@ -340,7 +353,8 @@ mod tests {
     use super::*;
 
     /// Key prefixes of the messages that translate API codes.
-    const CODE_PREFIXES: [&str; 11] = [
+    const CODE_PREFIXES: [&str; 12] = [
+        "detail-",
         "gas-",
         "recovery-detail-",
         "scan-flaw-",
@@ -432,6 +446,23 @@ mod tests {
             .filter(|name| !used.contains_key(*name) && !is_code_key(name))
             .collect();
         assert!(unused.is_empty(), "{unused:?}");
+    }
+
+    #[test]
+    fn german_details_use_english_ids_and_arguments() {
+        let files = files_under(concat!(env!("CARGO_MANIFEST_DIR"), "/../../actors/domain/texts/en").into());
+        let english = String::from_iter(files.iter().map(|file| std::fs::read_to_string(file).unwrap()));
+        let english = BTreeMap::from_iter(english.lines().filter_map(|line| line.split_once(" = ")));
+        for (key, names) in message_variables(include_str!("../texts/de/details.ftl")) {
+            let sentence = key.strip_prefix("detail-").and_then(|id| english.get(id));
+            let sentence = sentence.unwrap_or_else(|| panic!("{key} has no English sentence"));
+            for name in names {
+                assert!(
+                    sentence.contains(&format!("{{ ${name} }}")),
+                    "{key} has no argument {name}"
+                );
+            }
+        }
     }
 
     #[test]

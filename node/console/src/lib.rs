@@ -56,6 +56,7 @@ mod controls;
 mod countries;
 mod decision;
 mod declaration;
+mod detail;
 mod documents;
 mod evidence;
 mod examinations;

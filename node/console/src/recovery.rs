@@ -243,7 +243,7 @@ fn entry_description(entry: &pb::RecoveryEntry) -> Markup {
             @if entry.state() == State::Accepted { span.tag { (say!("recovery-accepted")) } }
             span.m { (say!("recovery-source", who = person_name(&entry.source))) }
         }
-        @match translate_code("recovery-detail", &entry.detail.replace(';', "").replace([' ', '\''], "-"), "") {
+        @match translate_code("recovery-detail", entry.code(), "") {
             Some(detail) => p { (detail) },
             None => p lang="en" { (format_sentence(&entry.detail)) },
         }

@@ -14,9 +14,6 @@ use crate::formatting::{
 use crate::inspection::is_blocked_only_by_freeze;
 use crate::language::{Language, language, say, translate_code};
 
-/// Finding details that contain one of these terms are meant for specialists and start collapsed.
-const TECHNICAL_TERMS: [&str; 3] = ["sigma", " dB", "power "];
-
 /// Renders the status followed by the reason.
 pub(crate) fn headline_sentence(case: &pb::Inspection) -> Markup {
     html! { b.status { (status(case)) "." } " " (reason(case)) }
@@ -337,7 +334,7 @@ pub(crate) fn next_step(case: &pb::Inspection) -> Option<String> {
 pub(crate) fn finding(finding: &pb::Finding) -> Markup {
     let meaning = translate_code("finding", &finding.code, "");
     let english_lang_tag = (language() != Language::English).then_some("en");
-    let translated = crate::catalogue::translate_detail(&finding.detail);
+    let translated = crate::detail::translate_finding(finding);
     let show_field = matches!(finding.code.as_str(), "NQR_LINE_FOUND" | "ALGORITHM_SCORED");
     html! {
         @match meaning { Some(meaning) => (meaning), None => span lang=[english_lang_tag] { (finding.meaning) } }
@@ -347,7 +344,7 @@ pub(crate) fn finding(finding: &pb::Finding) -> Markup {
                     (translated.as_ref().unwrap_or(&finding.detail).replace(" dB", " points"))
             }
         };
-        @if TECHNICAL_TERMS.iter().any(|unit| finding.detail.contains(unit)) && !show_field { " " details { summary { (say!("show-figures")) } " " (detail) } }
+        @if crate::detail::is_technical(finding) && !show_field { " " details { summary { (say!("show-figures")) } " " (detail) } }
         @else if !finding.detail.is_empty() { " " (detail) }
     }
 }

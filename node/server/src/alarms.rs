@@ -7,8 +7,7 @@ use std::time::Duration;
 use portcullis_consensus::Consensus;
 use portcullis_domain::command::CommandBody;
 use portcullis_domain::health_alarms::{
-    HostHealth, ReadingStorageHealth, alarm_commands, host_and_lane_alarm_causes, reading_alarm_causes,
-    store_fault_alarm_causes,
+    HostHealth, ReadingStorageHealth, alarm_changes, host_and_lane_conditions, reading_conditions, store_conditions,
 };
 use portcullis_domain::id::NodeId;
 use portcullis_domain::version::Rule;
@@ -35,11 +34,11 @@ async fn raise_and_clear(consensus: &Consensus, heartbeats: &Heartbeats, stop: C
         if !version_supports_alarms {
             continue;
         }
-        let mut current = host_and_lane_alarm_causes(&view.ledger, |node| host_health(heartbeats, node));
-        current.extend(reading_alarm_causes(&view.ledger, |node| {
+        let mut current = host_and_lane_conditions(&view.ledger, |node| host_health(heartbeats, node));
+        current.extend(reading_conditions(&view.ledger, |node| {
             storage_health(heartbeats, node)
         }));
-        current.extend(store_fault_alarm_causes(&view.ledger, |node| {
+        current.extend(store_conditions(&view.ledger, |node| {
             heartbeats
                 .latest(node)
                 .map(|heartbeat| heartbeat.health.store_faults)
@@ -48,7 +47,7 @@ async fn raise_and_clear(consensus: &Consensus, heartbeats: &Heartbeats, stop: C
         // A new leader's first poll only sets the baseline.
         let changes = previous
             .replace(current.clone())
-            .map(|previous| alarm_commands(&view.ledger, &previous, &current));
+            .map(|previous| alarm_changes(&view.ledger, &previous, &current));
         let commands: Vec<_> = changes
             .into_iter()
             .flatten()

@@ -14,6 +14,7 @@ use portcullis_consensus::Consensus;
 use portcullis_detectors::algorithm::{self, Cause, Failure, Input, Model, Output};
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::detail;
 use portcullis_domain::id::NodeId;
 use portcullis_domain::ledger::Ledger;
 use portcullis_inference::{Client, Settings};
@@ -217,16 +218,14 @@ fn models_for(ledger: &Ledger, node: NodeId) -> BTreeSet<Model> {
 
 fn alarm_change(ledger: &Ledger, node: NodeId, problems: &[(Model, Failure)]) -> Option<ClusterCommand> {
     let alarm = AlarmKey::Algorithm(node);
-    match (problems.first(), ledger.alarms().is_raised(&alarm)) {
-        (Some((model, failure)), _)
-            if ledger.is_new_cause(&alarm, &format!(" {model}:")) && !ledger.alarms().is_full() =>
-        {
-            Some(ClusterCommand::RaiseAlarm {
-                alarm,
-                detail: format!("{node} cannot use the external algorithm {model}: {failure}"),
-            })
-        }
-        (None, true) => Some(ClusterCommand::ClearAlarm { alarm }),
-        _ => None,
-    }
+    let Some((model, failure)) = problems.first() else {
+        return ledger
+            .alarms()
+            .is_raised(&alarm)
+            .then_some(ClusterCommand::ClearAlarm { alarm });
+    };
+    // Another model is a new cause, but another error of the same model is not.
+    let subject = detail!("model-server-unusable", node, model);
+    let is_new = ledger.is_new_alarm_cause(&alarm, &subject) && !ledger.alarms().is_full();
+    is_new.then(|| ClusterCommand::raise_alarm(alarm, detail!("model-server-failure", subject, cause = failure)))
 }

@@ -30,6 +30,7 @@ use std::time::Duration;
 use portcullis_config::NodeConfig;
 use portcullis_consensus::{Connector, Consensus, Disk};
 use portcullis_detectors::manifest::VagueGoods;
+use portcullis_domain::detail;
 use portcullis_domain::id::{ClusterId, Digest};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Refusal, RefusalReason};
@@ -341,13 +342,12 @@ fn is_enabled(ledger: &Ledger) -> bool {
 
 /// Fails unless the active cluster version supports the store.
 pub(crate) fn check_enabled(ledger: &Ledger) -> Result<(), Status> {
-    let reason = "this needs cluster version 3; upgrade every node, then run `portcullis cluster upgrade finish`";
     match is_enabled(ledger) {
         true => Ok(()),
-        false => Err(status::refused(&Refusal::new(
+        false => Err(status::refused(&Refusal::typed(
             RefusalReason::VersionNotActive,
             "",
-            reason,
+            detail!("personal-store-needs-upgrade"),
         ))),
     }
 }

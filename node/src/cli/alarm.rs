@@ -231,7 +231,7 @@ fn state_label(alarm: &v1::Alarm) -> &'static str {
         (Some(_), ..) => "shelved",
         (None, Some(_), _) => "cleared, unacknowledged",
         (None, None, Some(_)) => "acknowledged",
-        (None, None, None) => "STANDS",
+        (None, None, None) => "ACTIVE",
     }
 }
 
@@ -269,7 +269,7 @@ mod tests {
         };
         let shown = format_alarms(&[alarm("node:3"), cleared], Layout::unbounded());
         assert!(
-            shown.contains("STANDS") && shown.contains("cleared, unacknowledged"),
+            shown.contains("ACTIVE") && shown.contains("cleared, unacknowledged"),
             "{shown}"
         );
         assert_eq!(format_alarms(&[], Layout::unbounded()), "No alarms.");

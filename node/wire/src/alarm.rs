@@ -8,6 +8,7 @@ use portcullis_proto::v1 as pb;
 
 use crate::audience::{Audience, WITHHELD_TEXT, is_confidential_alarm};
 use crate::context::decode_context;
+use crate::detail::encode_detail;
 use crate::invalid::{self, InvalidField};
 
 /// Decodes a request to acknowledge an alarm.
@@ -42,6 +43,7 @@ pub fn encode_alarms(ledger: &Ledger, with_shelved: bool, audience: Audience) ->
         .alarms()
         .iter()
         .filter(|(_, alarm)| with_shelved || !alarm.is_shelved(now));
+    let facts = alarm.facts.as_ref().filter(|_| !withheld);
     visible
         .map(|(key, alarm)| encode_alarm(key, alarm, now, audience))
         .collect()
@@ -60,6 +62,8 @@ pub fn encode_alarm(key: &AlarmKey, alarm: &Alarm, now: Timestamp, audience: Aud
     pb::Alarm {
         name: key.to_string(),
         detail: text(&alarm.detail),
+        facts: facts.map(encode_detail),
+        latest_cause: facts.and_then(|_| alarm.causes().first().map(ToString::to_string)),
         entry: alarm.entry.0,
         raised_at_ms: alarm.raised_at.0,
         times: alarm.times,
@@ -103,6 +107,7 @@ mod tests {
             entry: portcullis_domain::id::EntryNo(4),
             raised_at: Timestamp(10),
             detail: "gone".to_owned(),
+            facts: Some(samples::secret_facts()),
             times: 2,
             returned_at: None,
             acknowledged: Some(response_at(11)),
@@ -125,6 +130,10 @@ mod tests {
         ] {
             let texts = |audience| {
                 let encoded = encode_alarm(&name.parse().unwrap(), &alarm, Timestamp(15), audience);
+                assert_eq!(
+                    format!("{encoded:?}").contains(samples::SECRET),
+                    audience == Audience::Customs
+                );
                 [
                     encoded.detail,
                     encoded.acknowledged.unwrap().reason,

@@ -389,6 +389,7 @@ mod tests {
             Event::AlarmRaised {
                 alarm: alarm.clone(),
                 detail,
+                facts: Some(samples::secret_facts()),
             },
             Event::AlarmAcknowledged {
                 alarm,

@@ -1,6 +1,6 @@
 //! The typed details of findings, alarms and refusals.
 
-use portcullis_domain::detail::{Detail, Number, Value};
+use portcullis_domain::detail::{Catalogue, Detail, Number, Value};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::detail_value::Kind;
 
@@ -16,8 +16,11 @@ pub fn encode_detail(detail: &Detail) -> pb::Detail {
     }
 }
 
-/// Decodes a detail, or returns `None` if it is malformed.
+/// Decodes a detail, or returns `None` if it is malformed or uses a message that this release does not know.
 pub(crate) fn decode_detail(detail: pb::Detail) -> Option<Detail> {
+    if !Catalogue::english().contains(&detail.id) {
+        return None;
+    }
     let arguments = detail.arguments.into_iter();
     let arguments = arguments.map(|argument| Some((argument.name.into(), decode_value(argument.value?)?)));
     Detail::from_parts(&detail.id, arguments.collect::<Option<_>>()?)

@@ -2,6 +2,8 @@
 
 use portcullis_domain::codec::Canonical as _;
 use portcullis_domain::command::DocumentCommand;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::Finding;
 use portcullis_domain::id::{CommandNo, Digest, TerminalId, Timestamp};
@@ -14,8 +16,9 @@ use prost::bytes::Bytes;
 
 use crate::announcement::{decode_equipment, decode_priority};
 use crate::context::{Context, decode_context};
+use crate::detail::encode_detail;
 use crate::invalid::{self, InvalidField};
-use crate::vocabulary::{encode_finding, encode_stage};
+use crate::vocabulary::{decode_finding, encode_finding, encode_stage};
 use crate::write::encode_applied;
 
 /// Maximum size of a document, in bytes.
@@ -130,9 +133,18 @@ pub fn decode_digest(sha256: &[u8]) -> Result<Digest, InvalidField> {
 
 /// Marks a container as skipped or refused.
 pub fn mark_declined(result: &mut pb::ContainerResult, outcome: Effect, reason: &str, detail: String) {
+    mark_declined_typed(result, outcome, reason, Detail::verbatim(detail));
+}
+
+/// Like [`mark_declined`], with a typed detail.
+pub fn mark_declined_typed(result: &mut pb::ContainerResult, outcome: Effect, reason: &str, detail: Detail) {
     result.set_outcome(outcome);
-    let reason = reason.to_owned();
-    result.refusal = Some(pb::DocumentRefusal { reason, detail });
+    let (detail, facts) = detail.into_fields();
+    result.refusal = Some(pb::DocumentRefusal {
+        reason: reason.to_owned(),
+        detail,
+        facts: facts.as_ref().map(encode_detail),
+    });
 }
 
 /// Records the outcome of a container's command in `result`. A command numbered below `first_command` came from an
@@ -160,7 +172,7 @@ pub fn record_step_outcome(
             return result.set_outcome(Effect::Unchanged);
         }
         Outcome::Refused(refusal) => {
-            return mark_declined(result, Effect::Refused, refusal.reason.as_str(), refusal.detail.clone());
+            return mark_declined_typed(result, Effect::Refused, refusal.reason.as_str(), refusal.to_detail());
         }
     };
     (result.applied, result.duplicate) = (Some(encode_applied(applied)), applied.number < first_command);
@@ -187,12 +199,12 @@ pub fn record_step_outcome(
         } => (Effect::LeftUnreleased, *inspection, None),
         Answer::Moving { inspection } => (Effect::Moving, Some(*inspection), None),
         _ if is_declare => {
-            let detail = "it came in empty and was not announced, or it has already left";
-            return mark_declined(result, Effect::Skipped, "NO_VISIT", detail.to_owned());
+            let detail = detail!("container-skipped-without-visit");
+            return mark_declined_typed(result, Effect::Skipped, "NO_VISIT", detail);
         }
         _ => {
-            let detail = "it left empty and was not announced";
-            return mark_declined(result, Effect::Skipped, "EMPTY_OUT", detail.to_owned());
+            let detail = detail!("container-skipped-empty-exit");
+            return mark_declined_typed(result, Effect::Skipped, "EMPTY_OUT", detail);
         }
     };
     result.set_outcome(effect);
@@ -212,9 +224,13 @@ pub fn record_step_outcome(
 
 /// Appends the `findings` that are not already in `known`.
 pub fn add_findings(known: &mut Vec<pb::Finding>, findings: &[Finding]) {
-    for finding in findings.iter().map(encode_finding) {
-        if !known.contains(&finding) {
-            known.push(finding);
+    for finding in findings {
+        // Compare decoded findings, because the ledger returns a typed finding as text before cluster version 7.
+        let mut similar = known
+            .iter()
+            .filter(|other| other.code == finding.code.as_str() && other.field == finding.field);
+        if !similar.any(|other| decode_finding(other.clone()).as_ref() == Ok(finding)) {
+            known.push(encode_finding(finding));
         }
     }
 }
@@ -223,8 +239,10 @@ pub fn add_findings(known: &mut Vec<pb::Finding>, findings: &[Finding]) {
 pub fn finalize_response(response: &mut pb::SubmitDocumentResponse) {
     let (mut counts, mut bytes) = (pb::DocumentCounts::default(), 0);
     let mut fits = |findings: &[pb::Finding], refusal: Option<&pb::DocumentRefusal>| {
-        bytes +=
-            findings.iter().map(pb::Finding::encoded_len).sum::<usize>() + refusal.map_or(0, |item| item.detail.len());
+        bytes += findings.iter().map(pb::Finding::encoded_len).sum::<usize>()
+            + refusal.map_or(0, |item| {
+                item.detail.len() + item.facts.as_ref().map_or(0, pb::Detail::encoded_len)
+            });
         bytes <= DETAILS_BYTES_MAX
     };
     for message in &mut response.messages {
@@ -248,7 +266,9 @@ pub fn finalize_response(response: &mut pb::SubmitDocumentResponse) {
             } += 1;
             if !fits(&result.findings, result.refusal.as_ref()) {
                 result.findings.clear();
-                result.refusal.iter_mut().for_each(|refusal| refusal.detail.clear());
+                if let Some(refusal) = &mut result.refusal {
+                    (refusal.detail, refusal.facts) = (String::new(), None);
+                }
                 response.details_truncated = true;
             }
         }
@@ -320,5 +340,13 @@ mod tests {
             response.encoded_len()
         );
         assert_eq!(response.counts.map(|counts| counts.refused), Some(50_000));
+    }
+
+    #[test]
+    fn typed_finding_is_not_repeated_as_text() {
+        let typed = Finding::typed(FindingCode::MassMissing, "", crate::samples::secret_facts());
+        let mut known = vec![encode_finding(&typed)];
+        add_findings(&mut known, &[detail::legacy::downgraded(&typed), typed]);
+        assert_eq!(known.len(), 1);
     }
 }

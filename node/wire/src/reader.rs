@@ -161,6 +161,7 @@ impl Reader {
     pub fn redact_alarm(&self, key: &AlarmKey, mut encoded: pb::Alarm) -> Option<pb::Alarm> {
         if !self.can_read_alarm_texts(key) {
             WITHHELD_TEXT.clone_into(&mut encoded.detail);
+            (encoded.facts, encoded.latest_cause) = (None, None);
             for response in encoded.acknowledged.iter_mut().chain(&mut encoded.shelved) {
                 response.by.clear();
                 WITHHELD_TEXT.clone_into(&mut response.reason);

@@ -5,6 +5,7 @@ mod image;
 mod quantum;
 mod trace;
 
+use portcullis_domain::detail::legacy;
 use portcullis_domain::id::{InspectionNo, PassNo, SampleNo, Timestamp};
 use portcullis_domain::manifest::FINDINGS_MAX;
 use portcullis_domain::reading::{
@@ -105,7 +106,10 @@ pub fn encode_content(content: &ReadingContent) -> pb::reading_body::Content {
         ReadingContent::SourceDocument(document) => Content::SourceDocument(pb::SourceDocument {
             sha256: encode_digest(&document.digest),
             format: document.format.clone(),
-            findings: document.findings.iter().map(encode_finding).collect(),
+            findings: legacy::downgraded(&document.findings)
+                .iter()
+                .map(encode_finding)
+                .collect(),
         }),
         ReadingContent::Nqr(waveform) => Content::Nqr(quantum::encode_nqr(waveform)),
         ReadingContent::MagneticProfile(profile) => Content::MagneticProfile(quantum::encode_profile(profile)),
@@ -256,10 +260,12 @@ fn encode_candidates(candidates: &[OcrCandidate]) -> Vec<pb::recognition::Candid
 }
 
 fn decode_source_document(document: pb::SourceDocument) -> Result<SourceDocument, InvalidField> {
+    // The signature covers the sender's text, and not the facts.
+    let decode_text = |finding| decode_finding(pb::Finding { facts: None, ..finding });
     Ok(SourceDocument {
         digest: invalid::digest("sha256", &document.sha256)?,
         format: invalid::bounded_text("format", document.format, NAME_MAX)?,
-        findings: invalid::bounded_list("findings", document.findings, FINDINGS_MAX, decode_finding)?,
+        findings: invalid::bounded_list("findings", document.findings, FINDINGS_MAX, decode_text)?,
     })
 }
 

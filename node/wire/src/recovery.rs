@@ -159,8 +159,29 @@ fn encode_entry(ledger: &Ledger, number: u16, entry: &Entry, state: EntryState) 
         source: entry.by.as_ref().map_or("restore", |by| by.as_str()).to_owned(),
         state: state.into(),
         stage: stage.to_owned(),
+        code: entry_code(ledger, &entry.lost, check).map(str::to_owned),
         ..encoded
     }
+}
+
+fn entry_code(ledger: &Ledger, lost: &Lost, check: Option<&Check>) -> Option<&'static str> {
+    Some(match (check, lost) {
+        (Some(Check::Scanner(_)), _) => "scans-awaited",
+        (Some(Check::Verdict { .. }), _) => "verdict-lost",
+        // The ledger stores this distinction only as a fixed description.
+        (Some(Check::Exit { .. }), Lost::Change(text)) if text == "left between the backup and the restore" => {
+            "exit-after-backup"
+        }
+        (Some(Check::Exit { .. }), _) => "exit-undated",
+        _ if ledger.is_explained_by_image_review(lost) => "image-review",
+        (None, Lost::Hold(key)) if key.agency == Agency::Customs => match key.target {
+            StopTarget::Container(_) => "customs-hold",
+            StopTarget::Bill(_) => "customs-bill-hold",
+        },
+        (None, Lost::Review(_)) => "review",
+        (None, Lost::Gateway(_)) => "terminal-report",
+        (None, Lost::Hold(_) | Lost::Webhook(_) | Lost::Change(_)) => return None,
+    })
 }
 
 pub(crate) fn encode_lost_entry(lost: &Lost) -> pb::RecoveryEntry {

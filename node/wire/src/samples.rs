@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::AbortCause;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::drift::{ChartKey, DriftAlarm, Trend};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Actor, Event};
@@ -69,6 +70,10 @@ pub(crate) fn context() -> Context {
 
 pub(crate) fn finding() -> Finding {
     Finding::new(FindingCode::CheckDigitWrong, "equipment_id", "it ends in 7")
+}
+
+pub(crate) fn secret_facts() -> Detail {
+    portcullis_domain::detail!("backup-failed", cause = SECRET)
 }
 
 pub(crate) fn actor_keys() -> Vec<ActorKey> {

@@ -8,6 +8,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::id::{LaneId, NodeId};
 use portcullis_domain::outcome::{Refusal, RefusalReason};
 use tonic::{Code, Status};
@@ -38,6 +39,7 @@ pub const INTERNAL: &str = "INTERNAL";
 
 const WRITE_KEY: &str = "write";
 const FIELD_KEY: &str = "field";
+const DETAIL_ID_KEY: &str = "detail_id";
 const NODE_KEY: &str = "node";
 const ADDRESS_KEY: &str = "address";
 const REFUSED: &str = "refused";
@@ -45,6 +47,8 @@ const UNKNOWN: &str = "unknown";
 
 /// Statuses are sent in headers, whose size is limited.
 const MESSAGE_BYTES_MAX: usize = 1024;
+/// Maximum total size of the keys and values of a refusal's arguments.
+const ARGUMENTS_BYTES_MAX: usize = 512;
 
 /// The category of a refusal, which determines its gRPC code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -131,7 +135,10 @@ pub fn refused(refusal: &Refusal) -> Status {
     let reason = refusal.reason;
     let field = refusal.field.as_str();
     let detail = truncate(&refusal.detail);
-    let mut details = details(reason.as_str(), &[(WRITE_KEY, REFUSED), (FIELD_KEY, field)]);
+    let facts = refusal.facts.as_ref().map(facts_metadata).unwrap_or_default();
+    let mut metadata = vec![(WRITE_KEY, REFUSED), (FIELD_KEY, field)];
+    metadata.extend(facts.iter().map(|(key, value)| (key.as_str(), value.as_str())));
+    let mut details = details(reason.as_str(), &metadata);
     let code = match classify(reason) {
         RefusalKind::Argument => {
             details.add_bad_request_violation(field, detail);
@@ -155,6 +162,30 @@ pub fn refused(refusal: &Refusal) -> Status {
         }
     };
     Status::with_error_details(code, message(reason.as_str(), field, detail), details)
+}
+
+/// Returns the id and the top-level arguments. An argument that does not fit is omitted, because a part would mislead.
+fn facts_metadata(facts: &Detail) -> Vec<(String, String)> {
+    let mut metadata = vec![(DETAIL_ID_KEY.to_owned(), facts.id().to_owned())];
+    let mut bytes_left = ARGUMENTS_BYTES_MAX;
+    for (name, value) in facts.arguments() {
+        let (key, value) = (format!("arg_{name}"), metadata_value(value));
+        if let Some(remaining) = bytes_left.checked_sub(key.len() + value.len()) {
+            bytes_left = remaining;
+            metadata.push((key, value));
+        }
+    }
+    metadata
+}
+
+fn metadata_value(value: &Value) -> String {
+    match value {
+        Value::Text(text) => text.to_string(),
+        Value::Number(number) => number.as_str().to_owned(),
+        Value::Flag(flag) => flag.to_string(),
+        Value::Detail(detail) => detail.as_verbatim().unwrap_or(detail.id()).to_owned(),
+        Value::List { items, .. } => Vec::from_iter(items.iter().map(metadata_value)).join(","),
+    }
 }
 
 /// Returns the status for a request that failed validation and was therefore never proposed.
@@ -570,5 +601,20 @@ mod tests {
         )));
         assert_eq!(status.code(), Code::FailedPrecondition);
         assert!(status.details().len() < 8 * 1024);
+    }
+
+    #[test]
+    fn metadata_has_the_detail_id_and_the_arguments_that_fit() {
+        let facts = portcullis_domain::detail!(
+            "webhook-stalled",
+            cause = "ä".repeat(20_000),
+            webhook = "tos",
+            entry = 7_u64
+        );
+        let status = through_headers(&refused(&Refusal::typed(RefusalReason::WrongStage, "", facts)));
+        let metadata = status.get_details_error_info().unwrap().metadata;
+        let values =
+            ["detail_id", "arg_cause", "arg_webhook", "arg_entry"].map(|key| metadata.get(key).map(String::as_str));
+        assert_eq!(values, [Some("webhook-stalled"), None, Some("tos"), Some("7")]);
     }
 }

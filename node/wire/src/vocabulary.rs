@@ -1,6 +1,7 @@
 //! Conversions for types shared by many messages: threat families, modalities, abilities (how well a sensor could
 //! inspect a container), decision tiers, evidence weights, findings and actor keys.
 
+use portcullis_domain::detail::Detail;
 use portcullis_domain::evidence::{DetectionCapability, Modality, ThreatFamily, Weights};
 use portcullis_domain::explanation::{Appearance, ImageRegion};
 use portcullis_domain::finding::Finding;
@@ -11,6 +12,7 @@ use portcullis_domain::placement::{ActorKey, FUSION_SHARDS};
 use portcullis_domain::policy::Tier;
 use portcullis_proto::v1 as pb;
 
+use crate::detail::{decode_detail, encode_detail};
 use crate::invalid::{self, InvalidField};
 
 /// Generates an enum's decoder and encoder from one variant list, so that they stay in sync.
@@ -182,15 +184,16 @@ pub fn encode_weights(weights: Weights) -> pb::MilliDecibans {
     }
 }
 
-/// Decodes a finding, truncating text that is too long.
+/// Decodes a finding, truncating text that is too long. Facts replace the text, unless they are malformed or unknown.
 ///
 /// # Errors
 /// Fails if the `code` field is unknown.
 pub fn decode_finding(finding: pb::Finding) -> Result<Finding, InvalidField> {
-    Ok(Finding::new(
+    let facts = finding.facts.and_then(decode_detail);
+    Ok(Finding::typed(
         invalid::parse("code", &finding.code)?,
         finding.field,
-        finding.detail,
+        facts.unwrap_or_else(|| Detail::verbatim(finding.detail)),
     ))
 }
 
@@ -201,8 +204,9 @@ pub fn encode_finding(finding: &Finding) -> pb::Finding {
         field: finding.field.clone(),
         detail: finding.detail.clone(),
         meaning: finding.code.meaning().to_owned(),
-        place: ImageRegion::parse(&finding.detail).map(encode_image_region),
+        place: ImageRegion::from_finding(finding).map(encode_image_region),
         about_container: finding.code.is_about_the_container(),
+        facts: finding.facts.as_ref().map(encode_detail),
     }
 }
 
@@ -357,5 +361,21 @@ mod tests {
             ..pb::Finding::default()
         };
         assert_eq!(decode_finding(unknown).unwrap_err().field, "code");
+    }
+
+    #[test]
+    fn facts_replace_the_text_only_if_every_id_is_known() {
+        let decode = |cause| {
+            let facts = portcullis_domain::detail!("backup-failed", cause = Detail::new(cause));
+            let mut encoded = encode_finding(&samples::finding());
+            encoded.facts = Some(encode_detail(&facts));
+            let decoded = decode_finding(encoded).unwrap();
+            (
+                decoded.facts == Some(facts),
+                decoded.detail == samples::finding().detail,
+            )
+        };
+        assert_eq!(decode("job-worker-unresponsive"), (true, false));
+        assert_eq!(decode("from-a-newer-release"), (false, true));
     }
 }

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use imbl::OrdMap;
 
 use crate::base::codec::canonical;
+use crate::base::detail::Detail;
 use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
 use crate::cluster::alarm::{AlarmKey, BackupAlarm};
 use crate::screening::rollout::Evaluation;
@@ -254,21 +255,24 @@ impl Jobs {
     }
 
     /// Returns the key and detail of each backup alarm that should currently be raised.
-    pub(crate) fn alarm_causes(&self, now: Timestamp) -> Vec<(AlarmKey, String)> {
+    pub(crate) fn alarm_causes(&self, now: Timestamp) -> Vec<(AlarmKey, Detail)> {
         let mut causes = Vec::new();
-        for (kind, alarm, name) in [
-            (JobKind::Backup, BackupAlarm::Failed, "backup"),
-            (JobKind::TestRestore, BackupAlarm::TestFailed, "test restore"),
+        for (kind, alarm) in [
+            (JobKind::Backup, BackupAlarm::Failed),
+            (JobKind::TestRestore, BackupAlarm::TestFailed),
         ] {
             let mut since_success = self.of_kind(kind).take_while(|job| job.state != JobState::Succeeded);
             let cause = since_success.find_map(|job| match job.state_at(now) {
-                JobState::Failed => Some(job.detail.as_str()),
-                JobState::Lost => Some("its worker stopped responding"),
+                // 120 characters fit within the byte limit for alarm details, even if all are multi-byte.
+                JobState::Failed => Some(Detail::verbatim(format!("{:.120}", job.detail))),
+                JobState::Lost => Some(detail!("job-worker-unresponsive")),
                 _ => None,
             });
-            // 120 characters fit within the byte limit for alarm details, even if all are multi-byte.
-            causes
-                .extend(cause.map(|cause| (AlarmKey::Backup(alarm), format!("the last {name} failed: {cause:.120}"))));
+            let detail = cause.map(|cause| match kind {
+                JobKind::Backup => detail!("backup-failed", cause),
+                _ => detail!("backup-test-failed", cause),
+            });
+            causes.extend(detail.map(|detail| (AlarmKey::Backup(alarm), detail)));
         }
         let last_success_at = self
             .last_successful(JobKind::Backup)
@@ -276,7 +280,7 @@ impl Jobs {
         if let Some(since) = self.nightly_since
             && now.millis_since(since.max(last_success_at)) > BACKUP_OVERDUE_HOURS * 3_600_000
         {
-            let detail = format!("no backup has succeeded for more than {BACKUP_OVERDUE_HOURS} hours");
+            let detail = detail!("backup-overdue", limit_hours = BACKUP_OVERDUE_HOURS);
             causes.push((AlarmKey::Backup(BackupAlarm::Overdue), detail));
         }
         causes

@@ -1,6 +1,7 @@
 //! Faults of the stores in a node's data directory, and their remedies.
 
 use crate::base::codec::canonical;
+use crate::base::detail::Detail;
 use crate::base::id::NodeId;
 
 /// Chosen so that the cause and its remedy fit into an alarm's detail.
@@ -63,40 +64,38 @@ impl StoreKind {
         Self::ALL.into_iter().find(|store| store.directory() == name)
     }
 
-    fn title(self) -> &'static str {
+    fn title(self) -> Detail {
         match self {
-            Self::Personal => "personal data store",
-            Self::Search => "search index",
-            Self::Readings => "store of raw readings",
-            Self::DecisionLog => "decision log",
-            Self::LogIndex => "log index",
-            Self::RaftLog => "Raft log",
-            Self::Snapshots => "newest snapshot",
-            Self::AccessLog => "access log",
+            Self::Personal => detail!("store-personal"),
+            Self::Search => detail!("store-search"),
+            Self::Readings => detail!("store-readings"),
+            Self::DecisionLog => detail!("store-decision-log"),
+            Self::LogIndex => detail!("store-log-index"),
+            Self::RaftLog => detail!("store-raft-log"),
+            Self::Snapshots => detail!("store-snapshots"),
+            Self::AccessLog => detail!("store-access-log"),
         }
     }
 
-    fn repair_advice(self) -> &'static str {
+    fn repair_advice(self) -> Detail {
         match self {
             Self::Personal => {
-                "Stop the node, move `personal` out of its data directory, and start it: it refills from the other nodes. Without \
-                 other nodes, then run `portcullis cluster import` with the moved directory and with a backup"
+                detail!("store-repair-personal")
             }
-            Self::Search => "The node rebuilds it from the decision log; check the disk",
+            Self::Search => detail!("store-repair-search"),
             Self::Readings => {
-                "The node copies them from the other nodes; start those that are down, and check the disk"
+                detail!("store-repair-readings")
             }
             Self::DecisionLog => {
-                "Move that file out of `tlog` and restart the node: it fetches the file from another node. Without other nodes, \
-                 copy the file from a backup"
+                detail!("store-repair-decision-log")
             }
             Self::LogIndex => {
-                "Stop the node, move `sled` out of its data directory, and start it: it rebuilds the index"
+                detail!("store-repair-log-index")
             }
-            Self::RaftLog => "Remove the node from the cluster, and add a new one",
-            Self::Snapshots => "The node writes a new one; do not restart it until then, and check the disk",
+            Self::RaftLog => detail!("store-repair-raft-log"),
+            Self::Snapshots => detail!("store-repair-snapshots"),
             Self::AccessLog => {
-                "Move that file out of `looks` and keep it for the auditors, or replace it from a backup"
+                detail!("store-repair-access-log")
             }
         }
     }
@@ -142,21 +141,25 @@ impl StoreFault {
 
     /// Returns a message with the node, store, cause and remedy.
     pub fn describe(&self, node: NodeId) -> String {
+        self.to_detail(node).to_string()
+    }
+
+    pub(crate) fn to_detail(&self, node: NodeId) -> Detail {
         let (title, directory, cause) = (self.store.title(), self.store.directory(), &self.cause);
-        let space_advice =
-            format!("Enlarge the volume of `{directory}` or free space on it, but delete none of the node's files");
+        let space_advice = detail!("store-enlarge-volume", directory);
         match self.condition {
-            StoreCondition::Damaged => format!(
-                "the {title} of {node} is damaged: {cause}. {}",
-                self.store.repair_advice()
+            StoreCondition::Damaged => detail!(
+                "store-damaged",
+                store = title,
+                node,
+                cause,
+                advice = self.store.repair_advice()
             ),
             StoreCondition::Unwritable => {
-                format!(
-                    "the {title} of {node} cannot be written: {cause}. {space_advice}. If it is not full, check permissions and disk"
-                )
+                detail!("store-unwritable", store = title, node, cause, advice = space_advice)
             }
             StoreCondition::AlmostFull => {
-                format!("the {title} of {node} is running out of space: {cause}. {space_advice}")
+                detail!("store-almost-full", store = title, node, cause, advice = space_advice)
             }
         }
     }

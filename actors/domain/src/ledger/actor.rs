@@ -6,8 +6,8 @@
 
 use super::validation::invalid_field;
 use super::{CACHED_OUTCOMES_PER_ACTOR, Decision, Ledger, SequenceWindow};
+use crate::base::detail::Detail;
 use crate::base::id::{CommandNo, Digest, Epoch, InspectionNo, LaneId, PassNo, SampleNo};
-use crate::base::version::Rule;
 use crate::cluster::placement::{ActorKey, shard_of};
 use crate::log::command::{AbortCause, ActorBody, ActorCommand};
 use crate::log::event::Event;
@@ -16,7 +16,6 @@ use crate::screening::drift::ChartKey;
 use crate::screening::fusion::Verdict;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Policy;
-use crate::screening::scans::FIRST_SCAN_PASS;
 use crate::screening::selection::Ground;
 use crate::sensing::evidence::{Evidence, Modality};
 use crate::sensing::lane::{DeviceKind, Lane};
@@ -28,7 +27,8 @@ impl Ledger {
     /// Checks the epoch and sequence number. Returns `Some` if the command is stale or a duplicate and must not be
     /// decided.
     pub(super) fn fence(&mut self, command: &ActorCommand) -> Option<Outcome> {
-        let refuse = |reason, field: &str, detail: String| Some(Outcome::Refused(Refusal::new(reason, field, detail)));
+        let refuse =
+            |reason, field: &str, detail: Detail| Some(Outcome::Refused(Refusal::typed(reason, field, detail)));
         let placement = self.placements.get(&command.key).copied();
         // `mutant!(name, bug, normal)` evaluates to `normal`. Only mutation tests run the deliberate `bug`.
         let is_current = mutant!(
@@ -39,14 +39,14 @@ impl Ledger {
         if !is_current {
             self.fenced_command_count += 1;
             let cause = match placement {
-                Some(current) if current.live => format!("it was placed again under {}", current.epoch),
-                Some(_) => "its process was lost, and nobody runs it yet".to_owned(),
-                None => "it was never placed".to_owned(),
+                Some(current) if current.live => detail!("fenced-placed-again", epoch = current.epoch),
+                Some(_) => detail!("fenced-process-lost"),
+                None => detail!("fenced-never-placed"),
             };
             return refuse(
                 RefusalReason::Fenced,
                 "epoch",
-                format!("{} does not run under {}: {cause}", command.key, command.epoch),
+                detail!("actor-fenced", actor = command.key, epoch = command.epoch, cause),
             );
         }
         let window = self
@@ -71,9 +71,10 @@ impl Ledger {
             return refuse(
                 RefusalReason::SequenceTooOld,
                 "sequence",
-                format!(
-                    "the last one was {}; {CACHED_OUTCOMES_PER_ACTOR} are remembered",
-                    window.highest
+                detail!(
+                    "actor-sequence-too-old",
+                    highest = window.highest,
+                    window = CACHED_OUTCOMES_PER_ACTOR
                 ),
             );
         }
@@ -87,13 +88,13 @@ impl Ledger {
             ActorBody::Enqueue { inspection } => {
                 let case = self.require_inspection(*inspection)?;
                 require_actor(key, &ActorKey::Scheduler(case.terminal.clone()))?;
-                require_stage(case, case.stage == Stage::Profiled, "profiled")?;
-                require_stage(case, !self.awaits_selection(case), "selected")?;
+                require_stage(case, case.stage == Stage::Profiled, detail!("stage-profiled"))?;
+                require_stage(case, !self.awaits_selection(case), detail!("expected-selected"))?;
                 if case.ready_at > self.now {
-                    return Err(Refusal::new(
+                    return Err(Refusal::typed(
                         RefusalReason::StalePlan,
                         "inspection",
-                        format!("{inspection} is not due yet"),
+                        detail!("inspection-not-due", inspection),
                     ));
                 }
                 Decision::event(Event::Enqueued {
@@ -139,7 +140,7 @@ impl Ledger {
                 require_stage(
                     case,
                     case.stage == Stage::Assigned { lane: id },
-                    "assigned to this lane",
+                    detail!("expected-assigned-here"),
                 )?;
                 if lane.current.is_some() {
                     return Err(lane_busy(id));
@@ -171,7 +172,7 @@ impl Ledger {
                 require_stage(
                     case,
                     case.pass_complete || self.may_rescan_after_scans(case),
-                    "scanned completely",
+                    detail!("expected-scanned"),
                 )?;
                 require_active_policy(*policy, active_digest)?;
                 let verdict = self.verify_verdict(case, active_policy, verdict)?;
@@ -190,27 +191,34 @@ impl Ledger {
     fn profile(&self, key: &ActorKey, no: InspectionNo, evidence: &Evidence) -> Result<Decision, Refusal> {
         let case = self.require_inspection(no)?;
         require_actor(key, &ActorKey::Fusion(shard_of(no)))?;
-        require_stage(case, case.stage == Stage::Announced, "announced")?;
+        require_stage(case, case.stage == Stage::Announced, detail!("stage-announced"))?;
         evidence.check().map_err(|error| invalid_field("evidence", &error))?;
         if evidence.modality != Modality::Manifest || evidence.steps.iter().any(|step| step.sample != SampleNo(0)) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "evidence",
-                "profiling weighs the manifest and nothing else, before the first sample",
+                detail!("profile-has-other-evidence"),
             ));
         }
-        if self.is_rule_active(Rule::DeclarationsAreJudged) && evidence.digest != case.manifest_digest() {
-            return Err(Refusal::new(
+        if let Some(event) = self.legacy_profile(case, evidence) {
+            return Decision::event(event);
+        }
+        if evidence.digest != case.manifest_digest() {
+            return Err(Refusal::typed(
                 RefusalReason::StalePlan,
                 "evidence.digest",
-                format!("what is declared about {no} has changed since it was weighed"),
+                detail!("profile-outdated", inspection = no),
             ));
         }
-        Decision::event(Event::Profiled {
-            inspection: no,
+        Decision::event(self.profiled_event(case, evidence))
+    }
+
+    pub(super) fn profiled_event(&self, case: &Inspection, evidence: &Evidence) -> Event {
+        Event::Profiled {
+            inspection: case.no,
             evidence: evidence.clone(),
             queued: case.ready_at <= self.now && !self.is_subject_to_selection(case),
-        })
+        }
     }
 
     fn assign(
@@ -221,31 +229,39 @@ impl Ledger {
         id: LaneId,
         lane_epoch: Epoch,
     ) -> Result<Decision, Refusal> {
-        let stale = |field: &str, detail: String| Err(Refusal::new(RefusalReason::StalePlan, field, detail));
+        let stale = |field: &str, detail: Detail| Err(Refusal::typed(RefusalReason::StalePlan, field, detail));
         let case = self.require_inspection(no)?;
         require_actor(key, &ActorKey::Scheduler(case.terminal.clone()))?;
         if case.version != expected_version {
             return stale(
                 "expect",
-                format!("{no} changed at {}; it was planned at {expected_version}", case.version),
+                detail!(
+                    "assignment-outdated",
+                    inspection = no,
+                    version = case.version,
+                    expected_version
+                ),
             );
         }
-        require_stage(case, case.stage == Stage::Queued, "queued")?;
+        require_stage(case, case.stage == Stage::Queued, detail!("stage-queued"))?;
         if case.scan_to_reanalyse().is_some() || self.is_satisfied_by_scans(case) {
-            return stale("inspection", format!("{no} is about to be judged by its scans"));
+            return stale("inspection", detail!("assignment-already-scanned", inspection = no));
         }
         let lane = self.require_lane(id)?;
         self.check_lane_accepts(lane, case)?;
         if !lane.spec.scheduled {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::LaneUnable,
                 "lane",
-                format!("{id} takes only containers that stand before it"),
+                detail!("lane-unscheduled", lane = id),
             ));
         }
         let placement = self.placements.get(&ActorKey::Lane(id));
         if !placement.is_some_and(|placement| placement.live && placement.epoch == lane_epoch) {
-            return stale("lane_epoch", format!("{id} does not run under {lane_epoch} any more"));
+            return stale(
+                "lane_epoch",
+                detail!("lane-epoch-outdated", lane = id, epoch = lane_epoch),
+            );
         }
         if mutant!(LaneTakenTwice, false, lane.next.is_some()) {
             return Err(lane_busy(id));
@@ -268,20 +284,20 @@ impl Ledger {
             .into_iter()
             .find(|sensor| !available.contains(sensor))
         {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::LaneUnable,
                 "lane",
-                format!("{id} has no {missing}, which the policy requires of {no}"),
+                detail!("lane-lacks-sensor", lane = id, sensor = missing, inspection = no),
             ));
         }
         Ok(())
     }
 
     /// Returns whether a pass on `lane` would let the container evade a required X-ray scan that another lane can make.
-    /// Observe-only lanes do not count as that other lane. Always false before cluster version 6. Also false if `lane`
+    /// Observe-only lanes do not count as that other lane. False if `lane`
     /// itself is observe-only, because such a lane must not stop ordinary cargo.
     fn would_bypass_x_ray(&self, lane: &Lane, case: &Inspection) -> bool {
-        let Some((_, policy)) = self.policy().filter(|_| self.is_rule_active(Rule::AllPassesCount)) else {
+        let Some((_, policy)) = self.policy() else {
             return false;
         };
         if self.is_observe_only(lane.spec.id) || self.lane_has_sensors(lane, &[Modality::Radiography]) {
@@ -305,19 +321,11 @@ impl Ledger {
         require_stage(
             case,
             assigned_elsewhere || matches!(case.stage, Stage::Profiled | Stage::Queued),
-            "waiting, or called up to another lane",
+            detail!("expected-waiting-or-assigned"),
         )?;
-        require_stage(case, !self.awaits_selection(case), "selected")?;
+        require_stage(case, !self.awaits_selection(case), detail!("expected-selected"))?;
         self.check_lane_accepts(lane, case)?;
-        // A container that was selected for a scan must use a lane with the required sensors. Otherwise its driver
-        // could choose a lane without them, and get an officer's review instead of the scan.
-        let is_targeted = case.targeting.selection.as_ref().is_some_and(|selection| {
-            let has_specific_ground = selection.grounds.iter().any(|ground| *ground != Ground::Everything);
-            selection.draw.is_some()
-                || !selection.controls.sensors.is_empty()
-                || (has_specific_ground && self.is_rule_active(Rule::AllPassesCount))
-        });
-        if is_targeted || self.would_bypass_x_ray(lane, case) {
+        if self.claim_needs_sensors(lane, case) {
             self.check_lane_sensors(lane, case)?;
         }
         if mutant!(LaneTakenTwice, false, lane.is_busy()) {
@@ -330,40 +338,56 @@ impl Ledger {
         })
     }
 
+    fn claim_needs_sensors(&self, lane: &Lane, case: &Inspection) -> bool {
+        if let Some(needs_sensors) = self.legacy_claim_needs_sensors(case) {
+            return needs_sensors;
+        }
+        // A container that was selected for a scan must use a lane with the required sensors. Otherwise its driver
+        // could choose a lane without them, and get an officer's review instead of the scan.
+        let is_targeted = case.targeting.selection.as_ref().is_some_and(|selection| {
+            let has_specific_ground = selection.grounds.iter().any(|ground| *ground != Ground::Everything);
+            selection.draw.is_some() || !selection.controls.sensors.is_empty() || has_specific_ground
+        });
+        is_targeted || self.would_bypass_x_ray(lane, case)
+    }
+
     /// Checks that the lane may accept the container, regardless of its sensors.
     fn check_lane_accepts(&self, lane: &Lane, case: &Inspection) -> Result<(), Refusal> {
         let id = lane.spec.id;
         if !lane.open {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::LaneClosed,
                 "lane",
-                format!("{id} is closed"),
+                detail!("lane-closed", lane = id),
             ));
         }
         if lane.spec.terminal != case.terminal {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::LaneUnable,
                 "lane",
-                format!(
-                    "{id} is at terminal {}, {} at {}",
-                    lane.spec.terminal, case.no, case.terminal
+                detail!(
+                    "lane-other-terminal",
+                    lane = id,
+                    lane_terminal = lane.spec.terminal,
+                    inspection = case.no,
+                    terminal = case.terminal
                 ),
             ));
         }
         let is_rescan = case.second_look.is_some();
         if is_rescan && self.is_observe_only(id) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::LaneUnable,
                 "lane",
-                format!("{id} is observe-only, and cannot take the rescan of {}", case.no),
+                detail!("lane-cannot-rescan", lane = id, inspection = case.no),
             ));
         }
         let (_, policy) = self.require_policy()?;
         if case.passes.0 >= policy.passes_max {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::WrongStage,
                 "inspection",
-                format!("{} broke off {} passes and is not scanned again", case.no, case.passes),
+                detail!("passes-exhausted", inspection = case.no, passes = case.passes),
             ));
         }
         Ok(())
@@ -378,18 +402,16 @@ impl Ledger {
         completes_pass: bool,
     ) -> Result<Decision, Refusal> {
         let (id, lane) = self.actor_lane(key)?;
-        // Ordinary passes are numbered from 1. A repeat pass is stored as a scan, and scans have their own number
-        // range.
-        let is_repeat_pass = pass >= FIRST_SCAN_PASS && self.is_rule_active(Rule::ScansAreRecorded);
+        let is_repeat_pass = self.is_repeat_pass(pass);
         let recorded_count = match self.require_inspection(no) {
             Err(_) if is_repeat_pass => 0,
             case => case?.evidence.len(),
         };
         if recorded_count + evidence.len() > EVIDENCE_MAX {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::TooMany,
                 "evidence",
-                format!("{no} would have more than {EVIDENCE_MAX} pieces"),
+                detail!("evidence-limit", inspection = no, max = EVIDENCE_MAX),
             ));
         }
         for (index, item) in evidence.iter().enumerate() {
@@ -409,14 +431,18 @@ impl Ledger {
                 reopened: case.stage == Stage::Released,
             });
         }
-        require_stage(case, case.stage == Stage::InPass { lane: id }, "in a pass on this lane")?;
+        require_stage(
+            case,
+            case.stage == Stage::InPass { lane: id },
+            detail!("expected-in-pass"),
+        )?;
         if pass != case.passes || case.pass_complete {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::WrongPass,
                 "pass",
                 match pass == case.passes {
-                    true => format!("pass {pass} of {no} is complete and waits for its conclusion"),
-                    false => format!("pass {pass} of {no} is not the present one, {}", case.passes),
+                    true => detail!("pass-complete", pass, inspection = no),
+                    false => detail!("pass-not-current", pass, inspection = no, current = case.passes),
                 },
             ));
         }
@@ -431,10 +457,10 @@ impl Ledger {
     fn check_evidence(&self, lane: &Lane, evidence: &Evidence, earlier: &[Evidence]) -> Result<(), Refusal> {
         evidence.check().map_err(|error| invalid_field("evidence", &error))?;
         let Some(range) = &evidence.readings else {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "evidence.readings",
-                "a lane records what its devices read",
+                detail!("evidence-without-readings"),
             ));
         };
         let is_source = |kind: DeviceKind| match (kind, evidence.modality) {
@@ -448,12 +474,14 @@ impl Ledger {
             .device(&range.device)
             .is_some_and(|device| is_source(device.kind))
         {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "evidence.readings.device",
-                format!(
-                    "{} is not a {} sensor of {}",
-                    range.device, evidence.modality, lane.spec.id
+                detail!(
+                    "evidence-wrong-device",
+                    device = range.device,
+                    sensor = evidence.modality,
+                    lane = lane.spec.id
                 ),
             ));
         }
@@ -469,12 +497,14 @@ impl Ledger {
                     .is_some_and(|other| other.device == range.device)
             });
         if replayed || duplicate {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::ReadingReplayed,
                 "evidence.readings",
-                format!(
-                    "readings of {} from boot {}, number {} on were used before",
-                    range.device, range.boot, range.first
+                detail!(
+                    "readings-replayed",
+                    device = range.device,
+                    boot = range.boot,
+                    first = range.first
                 ),
             ));
         }
@@ -485,11 +515,7 @@ impl Ledger {
         let (id, _) = self.actor_lane(key)?;
         let case = self.require_inspection(no)?;
         let running = case.stage.lane() == Some(id) && !case.pass_complete;
-        require_stage(
-            case,
-            running,
-            "called up to or in a pass on this lane, with evidence outstanding",
-        )?;
+        require_stage(case, running, detail!("expected-pass-running"))?;
         Decision::event(Event::Aborted {
             inspection: no,
             lane: id,
@@ -518,33 +544,43 @@ impl Ledger {
         require_stage(
             case,
             scanned || passes_exhausted || may_conclude_twice || rescan_abandoned,
-            "scanned completely",
+            detail!("expected-scanned"),
         )?;
         if self.has_record_in_inbox(no) {
-            let detail = format!("a record of {no} is not interpreted yet");
-            return Err(Refusal::new(RefusalReason::EvidenceChanged, "evidence", detail));
+            let detail = detail!("conclusion-record-pending", inspection = no);
+            return Err(Refusal::typed(RefusalReason::EvidenceChanged, "evidence", detail));
         }
         require_active_policy(policy_digest, active_digest)?;
         let mut proposed = evidence.to_vec();
         proposed.sort_unstable();
         let recorded = case.evidence_set();
         if proposed != recorded {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::EvidenceChanged,
                 "evidence",
-                format!("recorded for this conclusion are {recorded:?}, named are {proposed:?}"),
+                detail!(
+                    "conclusion-evidence-changed",
+                    recorded = format!("{recorded:?}"),
+                    proposed = format!("{proposed:?}")
+                ),
             ));
         }
         let recomputed = self.verify_verdict(case, policy, verdict)?;
         if let Some(rescan) = self.required_rescan(case, policy, &recomputed) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::StalePlan,
                 "inspection",
-                format!("{no} has to be looked at again first, by {}", rescan.with.instrument()),
+                detail!(
+                    "conclusion-rescan-due",
+                    inspection = no,
+                    instrument = rescan.with.instrument()
+                ),
             ));
         }
-        let is_suspicious = self.is_rule_active(Rule::AllPassesCount) && case.is_flagged_by_sensors(&recomputed);
-        if self.is_conclusion_advisory(case) && !is_suspicious {
+        let is_advisory = self
+            .legacy_is_conclusion_advisory(case)
+            .unwrap_or_else(|| self.is_conclusion_advisory(case) && !case.is_flagged_by_sensors(&recomputed));
+        if is_advisory {
             return Decision::event(Event::Observed {
                 inspection: no,
                 equipment: case.equipment.clone(),
@@ -572,10 +608,10 @@ impl Ledger {
         let case = self.require_inspection(no)?;
         require_actor(key, &ActorKey::Fusion(shard_of(no)))?;
         if mutant!(ConcludedTwice, false, case.conclusion.is_some()) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::AlreadyConcluded,
                 "inspection",
-                format!("{no} has a conclusion, and one is all it gets"),
+                detail!("conclusion-exists", inspection = no),
             ));
         }
         let (active, policy) = self.require_policy()?;
@@ -586,17 +622,21 @@ impl Ledger {
     fn verify_verdict(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Result<Verdict, Refusal> {
         let recomputed = mutant!(VerdictBelieved, verdict.clone(), self.compute_verdict(case, policy));
         if !super::drift::same_drift(&recomputed, verdict) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::DriftChanged,
                 "verdict.reasons",
-                "an alarm was raised or a chart was reset since it was proposed; judge again",
+                detail!("conclusion-drift-changed"),
             ));
         }
         if !recomputed.eq_ignoring_age(verdict) {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::VerdictDiffers,
                 "verdict",
-                format!("the evidence gives {}, proposed was {}", recomputed.tier, verdict.tier),
+                detail!(
+                    "conclusion-verdict-differs",
+                    recomputed = recomputed.tier,
+                    proposed = verdict.tier
+                ),
             ));
         }
         Ok(recomputed)
@@ -609,18 +649,17 @@ impl Ledger {
     }
 
     pub(super) fn verdict_with_drift(&self, case: &Inspection, policy: &Policy, drifting: &[ChartKey]) -> Verdict {
-        let verdict = case.compute_verdict(self.fusion_rule(), policy, &case.evidence_set(), self.now, drifting);
-        if self.is_rule_active(Rule::AllPassesCount) {
-            case.with_mandatory_findings(verdict)
-        } else {
-            verdict
+        if let Some(verdict) = self.legacy_verdict_with_drift(case, policy, drifting) {
+            return verdict;
         }
+        let verdict = case.compute_verdict(self.fusion_rule(), policy, &case.evidence_set(), self.now, drifting);
+        case.with_mandatory_findings(verdict)
     }
 
     pub(super) fn require_policy(&self) -> Result<(Digest, &Policy), Refusal> {
         self.policy()
             .map(|(digest, policy)| (digest, policy.as_ref()))
-            .ok_or_else(|| Refusal::new(RefusalReason::NotFounded, "policy", "no policy is active"))
+            .ok_or_else(|| Refusal::typed(RefusalReason::NotFounded, "policy", detail!("policy-none-active")))
     }
 
     fn actor_lane(&self, key: &ActorKey) -> Result<(LaneId, &Lane), Refusal> {
@@ -639,36 +678,37 @@ fn require_active_policy(policy: Digest, active: Digest) -> Result<(), Refusal> 
     if policy == active {
         return Ok(());
     }
-    Err(Refusal::new(
+    Err(Refusal::typed(
         RefusalReason::PolicyChanged,
         "policy",
-        format!("{active} is active, not {policy}"),
+        detail!("policy-not-active", active, policy),
     ))
 }
 
 fn wrong_actor(key: &ActorKey) -> Refusal {
-    Refusal::new(
+    Refusal::typed(
         RefusalReason::InvalidArgument,
         "key",
-        format!("this is not for {key} to ask"),
+        detail!("actor-not-responsible", actor = key),
     )
 }
 
 fn lane_busy(lane: LaneId) -> Refusal {
-    Refusal::new(
-        RefusalReason::LaneBusy,
-        "lane",
-        format!("{lane} has a container already"),
-    )
+    Refusal::typed(RefusalReason::LaneBusy, "lane", detail!("lane-busy", lane))
 }
 
-fn require_stage(case: &Inspection, condition: bool, expected: &str) -> Result<(), Refusal> {
+fn require_stage(case: &Inspection, condition: bool, expected: Detail) -> Result<(), Refusal> {
     if condition {
         return Ok(());
     }
-    Err(Refusal::new(
+    Err(Refusal::typed(
         RefusalReason::WrongStage,
         "inspection",
-        format!("{} is {}; it would have to be {expected}", case.no, case.stage),
+        detail!(
+            "inspection-wrong-stage",
+            inspection = case.no,
+            stage = case.stage,
+            expected
+        ),
     ))
 }

@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 
 use super::{Decision, Ledger, Scanner};
 use crate::base::id::InspectionNo;
-use crate::base::version::Rule;
 use crate::freight::manifest::TEXT_MAX;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
@@ -73,10 +72,7 @@ impl Ledger {
     /// Removes the charts of devices that no lane or scanner has any more, which bounds the number of charts.
     pub(super) fn prune_charts(&mut self) {
         let lanes = &self.lanes;
-        let scanners = self
-            .scanners()
-            .filter(|_| self.is_rule_active(Rule::ScannersBelongToLanes));
-        let scanner_devices = BTreeSet::from_iter(scanners.flat_map(Scanner::devices));
+        let scanner_devices = BTreeSet::from_iter(self.scanners_with_charts().flat_map(Scanner::devices));
         self.drift_charts.retain_devices(|device| {
             scanner_devices.contains(device) || lanes.values().any(|lane| lane.spec.device(device).is_some())
         });
@@ -92,17 +88,17 @@ impl Ledger {
 
     pub(super) fn reset_chart(&self, chart: ChartKey, reason: String) -> Result<Decision, Refusal> {
         if reason.trim().is_empty() || reason.len() > TEXT_MAX {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "reason",
-                format!("a reason of 1 to {TEXT_MAX} bytes is needed: what was checked, and what was found"),
+                detail!("chart-reset-reason", max_bytes = TEXT_MAX),
             ));
         }
         let Some(state) = self.drift_charts.get(&chart) else {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::UnknownChart,
                 "chart",
-                format!("nothing was counted for {chart} under the active policy; see `policy drift`"),
+                detail!("chart-unknown", chart),
             ));
         };
         // Resetting a chart that is not in alarm would only discard the deviation accumulated so far.

@@ -1,18 +1,15 @@
 //! Container exits: authorised departures, unreleased exits and duplicate reports.
 //!
-//! In an `Answer::Exit`, `free` means that the container was cleared to leave. Each `Rule` is a feature gate that a
-//! cluster version enables.
-
-use std::sync::Arc;
+//! In an `Answer::Exit`, `free` means that the container was cleared to leave.
 
 use imbl::{OrdMap, Vector};
 
+use super::unreleased_exits::{at_gate, unreleased_exit};
 use super::validation::check_reason;
 use super::{Decision, Ledger, RESPONSE_RETENTION_MS, Scope};
 use crate::auth::access::{Name, Role};
 use crate::base::codec::canonical;
 use crate::base::id::{InspectionNo, Principal, Timestamp};
-use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::TEXT_MAX;
@@ -25,9 +22,6 @@ use crate::screening::visit::Agency;
 /// Exit reports within this window, in milliseconds of log time, are duplicates from a gate's guards and cameras. A
 /// later report means that the container has re-entered the port.
 pub(super) const DUPLICATE_EXIT_WINDOW_MS: u64 = 3600 * 1000;
-
-/// Prefix of the gate name for an exit inferred from the container's return.
-pub(super) const UNREPORTED_GATE_PREFIX: &str = "(not reported;";
 
 /// The departures within the last day of log time, used to detect duplicate reports.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -115,10 +109,10 @@ fn other_agency_with_hold(case: &Inspection) -> Option<Agency> {
 }
 
 impl Ledger {
-    /// Returns whether a case is seized without an authorized removal, so that its exit would raise an alarm.
-    pub fn awaits_removal_order(&self, case: &Inspection) -> bool {
+    /// Implements [`Self::awaits_removal_order`].
+    pub(super) fn awaits_removal_order_ungated(&self, case: &Inspection) -> bool {
         let seized = case.stage == Stage::Seized && !case.is_exercise();
-        seized && self.is_rule_active(Rule::RemovalsAreAuthorized) && !self.authorized_removals.contains_key(&case.no)
+        seized && !self.authorized_removals.contains_key(&case.no)
     }
 
     /// Returns the officer who seized the case, unless its removal has been authorized.
@@ -139,16 +133,12 @@ impl Ledger {
         self.check_not_frozen()?;
         let case = self.require_inspection(no)?;
         if case.stage != Stage::Seized {
-            let detail = format!(
-                "{no} is {}; only the removal of a seized container is authorized",
-                case.stage
-            );
-            return Err(Refusal::new(RefusalReason::WrongStage, "inspection", detail));
+            let detail = detail!("removal-not-seized", inspection = no, stage = case.stage);
+            return Err(Refusal::typed(RefusalReason::WrongStage, "inspection", detail));
         }
         if let Some(agency) = other_agency_with_hold(case) {
-            let detail =
-                format!("{no} has a {agency} hold; that agency has to lift it before the container is removed");
-            return Err(Refusal::new(RefusalReason::ControlOutstanding, "inspection", detail));
+            let detail = detail!("removal-agency-hold", inspection = no, agency);
+            return Err(Refusal::typed(RefusalReason::ControlOutstanding, "inspection", detail));
         }
         if self.authorized_removals.contains_key(&no) {
             return Decision::no_change(Answer::Done);
@@ -159,9 +149,8 @@ impl Ledger {
         }
         // A shared origin is a person or account that could have logged in under both names.
         if let Some(origin) = seizing_officer.and_then(|seizing_officer| self.shared_origin(seizing_officer, by)) {
-            let detail =
-                format!("{origin} stands behind the seizure of {no}; another officer has to authorize its removal");
-            return Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", detail));
+            let detail = detail!("removal-own-seizure", origin, inspection = no);
+            return Err(Refusal::typed(RefusalReason::OwnRuling, "context.principal", detail));
         }
         Decision::event(Event::RemovalAuthorized {
             inspection: no,
@@ -183,25 +172,26 @@ impl Ledger {
                 .departed_within(&equipment, RESPONSE_RETENTION_MS, self.now)
             {
                 Some(_) => Decision::no_change(Answer::Done),
-                None => Err(Refusal::new(
+                None => Err(Refusal::typed(
                     RefusalReason::UnknownContainer,
                     "equipment_id",
-                    format!("{equipment} is not in the port"),
+                    detail!("container-not-in-port", container = equipment),
                 )),
             };
         };
         if !is_exit_allowed(self, case) {
-            let advice = match self.is_rule_active(Rule::AlarmsStand) {
-                true => "if it has left, record its exit",
-                false => "if it has left, alert customs",
-            };
-            return Err(Refusal::new(
+            let advice = self
+                .legacy_departure_advice()
+                .unwrap_or(detail!("departure-record-exit"));
+            return Err(Refusal::typed(
                 RefusalReason::NotReleased,
                 "equipment_id",
-                format!(
-                    "{equipment} ({}) is {} and must not leave; {advice}",
-                    case.no,
-                    self.stage_text(case)
+                detail!(
+                    "departure-not-released",
+                    container = equipment,
+                    inspection = case.no,
+                    stage = self.stage_text(case),
+                    advice
                 ),
             ));
         }
@@ -219,12 +209,12 @@ impl Ledger {
             self.grant_for(&name, EXIT_REPORTER_ROLES, None).is_some()
                 && self.grant_for(&name, EXIT_REPORTER_ROLES, Some(&case_scope)).is_none()
         };
-        self.is_rule_active(Rule::ExitsAreScoped) && by.as_str().parse().is_ok_and(is_limited)
+        by.as_str().parse().is_ok_and(is_limited)
     }
 
     /// Raises an alarm for an exit reported by another terminal. The inspection is unchanged, and the response is the
     /// same as for an unannounced container.
-    fn record_exit_from_other_terminal(
+    pub(super) fn record_exit_from_other_terminal(
         &self,
         by: &Principal,
         case: &Inspection,
@@ -236,11 +226,17 @@ impl Ledger {
             inspection: None,
             free: false,
         };
-        let gate_label = if gate.is_empty() { "" } else { "; gate " };
-        let detail = format!("{by} reported the exit of {equipment} ({no}), which is at {terminal}{gate_label}{gate}");
+        let exit = detail!(
+            "exit-from-other-terminal",
+            principal = by,
+            container = equipment,
+            inspection = no,
+            terminal
+        );
+        let detail = at_gate(exit, gate, None);
         let event = self
-            .is_new_cause(&alarm, &detail)
-            .then_some(Event::AlarmRaised { alarm, detail });
+            .lacks_cause(&alarm, &detail)
+            .then_some(Event::alarm_raised(alarm, detail));
         Ok(Decision { event, response })
     }
 
@@ -253,15 +249,19 @@ impl Ledger {
             Some(case) if case.stage == Stage::UnderReview && self.release_blockers(case) == [Blocker::OtherPort] => {
                 None
             }
-            Some(case) => Some(format!("{} is {}", case.no, self.stage_text(case))),
+            Some(case) => Some(detail!(
+                "restow-stage",
+                inspection = case.no,
+                stage = self.stage_text(case)
+            )),
             None => (self.hold_on(&equipment).is_some() || self.is_under_agency_hold(&equipment))
-                .then(|| "it must not leave".to_owned()),
+                .then(|| detail!("restow-on-hold")),
         };
-        let detail = blocked_reason
-            .map(|reason| format!("{by} reported {equipment} as restowed or remaining on board, but {reason}"));
+        let detail =
+            blocked_reason.map(|reason| detail!("restow-not-released", principal = by, container = equipment, reason));
         let alarm = AlarmKey::Exit(equipment);
-        match detail.filter(|detail| self.is_new_cause(&alarm, detail)) {
-            Some(detail) => Decision::event(Event::AlarmRaised { alarm, detail }),
+        match detail.filter(|detail| self.lacks_cause(&alarm, detail)) {
+            Some(detail) => Decision::event(Event::alarm_raised(alarm, detail)),
             None => Decision::no_change(Answer::Done),
         }
     }
@@ -285,74 +285,60 @@ impl Ledger {
         by_land: bool,
     ) -> Result<Decision, Refusal> {
         if gate.len() > TEXT_MAX {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "gate",
-                format!("it has more than {TEXT_MAX} bytes"),
+                detail!("text-too-long", max_bytes = TEXT_MAX),
             ));
         }
         // A container seen at a gate is real, so ignore any exercise with the same number.
-        let case = self.open_inspection(&equipment).filter(|case| !case.is_exercise());
+        let case = self
+            .open_inspection(&equipment)
+            .map(|case| &**case)
+            .filter(|case| !case.is_exercise());
+        if let Some(decision) = self.legacy_exit(by, case, &equipment, &gate, by_land) {
+            return decision;
+        }
         if let Some(case) = case.filter(|case| self.is_limited_to_other_terminals(by, case)) {
             return self.record_exit_from_other_terminal(by, case, &gate);
         }
-        if let Some(permitted_move) = case.filter(|_| by_land).and_then(|case| self.start_move(case, &gate)) {
-            return Ok(permitted_move);
+        let allowed = match case {
+            Some(case) => self.allowed_exit(case, &gate, by_land),
+            None if self.has_pending_controls(&equipment) => None,
+            None => self.repeated_departure(&equipment),
+        };
+        if let Some(decision) = allowed {
+            return Ok(decision);
         }
-        let inspection = case.map(|case| case.no);
-        match (
-            case,
-            self.departures
-                .departed_within(&equipment, DUPLICATE_EXIT_WINDOW_MS, self.now),
-        ) {
-            (Some(case), _) if is_exit_allowed(self, case) && !self.awaits_removal_order(case) => {
-                Decision::with_response(
-                    Event::Departed {
-                        inspection: case.no,
-                        equipment,
-                    },
-                    Answer::Exit { inspection, free: true },
-                )
-            }
-            (None, departed @ Some(_)) if !(self.uses_v5_visit_rules() && self.has_pending_controls(&equipment)) => {
-                Decision::no_change(Answer::Exit {
-                    inspection: departed,
-                    free: true,
-                })
-            }
-            _ => {
-                let answer = Answer::Exit {
-                    inspection,
-                    free: false,
-                };
-                // Several cameras and guards report the same exit. Record it only once until the alarm is handled.
-                let is_recorded = |case: &Arc<Inspection>| match self.is_rule_active(Rule::ExitsSpendReleases) {
-                    true => self.is_outside_port(case.no),
-                    false => case.left_unreleased(),
-                };
-                // Record the exit in the inspection even if an exit alarm exists. That alarm may concern another visit
-                // or another terminal's report, and only the inspection's own finding blocks its release.
-                let needs_recording =
-                    self.is_rule_active(Rule::ReleasesAreGated) && case.is_some_and(|case| !is_recorded(case));
-                let cause = if case.is_some() {
-                    "left and is"
-                } else {
-                    "was never announced"
-                };
-                let already_alarmed = !needs_recording && !self.is_new_cause(&AlarmKey::Exit(equipment.clone()), cause);
-                let raises_no_alarm = self.alarms.is_full() || case.is_some_and(|case| self.is_exit_expected(case));
-                if already_alarmed || raises_no_alarm && case.is_some_and(is_recorded) {
-                    return Decision::no_change(answer);
-                }
-                Decision::with_response(
-                    Event::LeftUnreleased {
-                        inspection,
-                        equipment,
-                        gate,
-                    },
-                    answer,
-                )
-            }
+        let is_duplicate = self.is_repeated_exit(case, &equipment, &gate);
+        Ok(unreleased_exit(case, equipment, gate, is_duplicate))
+    }
+
+    /// Returns the permitted move or the departure of a container that may pass the gate.
+    pub(super) fn allowed_exit(&self, case: &Inspection, gate: &str, by_land: bool) -> Option<Decision> {
+        if by_land && let permitted_move @ Some(_) = self.start_move(case, gate) {
+            return permitted_move;
         }
+        (is_exit_allowed(self, case) && !self.awaits_removal_order(case)).then(|| Decision {
+            event: Some(Event::Departed {
+                inspection: case.no,
+                equipment: case.equipment.clone(),
+            }),
+            response: Answer::Exit {
+                inspection: Some(case.no),
+                free: true,
+            },
+        })
+    }
+
+    /// Answers a further report of a departure that has just been recorded.
+    pub(super) fn repeated_departure(&self, equipment: &EquipmentId) -> Option<Decision> {
+        let inspection = self
+            .departures
+            .departed_within(equipment, DUPLICATE_EXIT_WINDOW_MS, self.now);
+        inspection.is_some().then_some(Decision {
+            event: None,
+            response: Answer::Exit { inspection, free: true },
+        })
     }
 }

@@ -11,9 +11,9 @@ use imbl::OrdMap;
 use super::Ledger;
 use crate::auth::access::Name;
 use crate::base::codec::canonical;
+use crate::base::detail::{Detail, Value};
 use crate::base::id::{Digest, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::log::event::{Actor, Event, Leaf};
@@ -83,16 +83,12 @@ impl Ledger {
     }
 
     /// Refuses a second officer who has a different name from the first but could be the same person.
-    pub(super) fn check_two_people(&self, first: &Principal, second: &Principal) -> Result<(), Refusal> {
-        let applies = first != second && self.is_rule_active(Rule::AccountsAreLocal);
-        let Some(origin) = self.shared_origin(first, second).filter(|_| applies) else {
+    pub(super) fn check_two_people_ungated(&self, first: &Principal, second: &Principal) -> Result<(), Refusal> {
+        let Some(origin) = self.shared_origin(first, second).filter(|_| first != second) else {
             return Ok(());
         };
-        let detail = format!(
-            "{first} and {second} count as one person, because {origin} can have acted as both through a login link or an \
-             unconfirmed account; ask another officer, or have the accounts confirmed (`user confirm --help`)"
-        );
-        Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", detail))
+        let detail = detail!("four-eyes-same-person", first, second, origin);
+        Err(Refusal::typed(RefusalReason::OwnRuling, "context.principal", detail))
     }
 
     /// Returns a person or account that could have acted under both names, if any.
@@ -132,45 +128,39 @@ impl Ledger {
 
     /// Refuses to let a person involved in an alarm acknowledge or shelve it.
     pub(super) fn check_uninvolved(&self, alarm: &AlarmKey, by: &Principal) -> Result<(), Refusal> {
+        if let Some(result) = self.legacy_check_uninvolved(alarm, by) {
+            return result;
+        }
         // Root may always respond, as a last resort. Root invites the first administrator and so is an origin of most
         // unconfirmed accounts. Without this exemption, it would count as involved in all their alarms.
-        if by.as_str() == ROOT && self.is_rule_active(Rule::AccountsAreLocal) {
+        if by.as_str() == ROOT {
             return Ok(());
         }
-        let involved = self.origins.involved.get(alarm).map_or(&[][..], Vec::as_slice);
-        let detail = match self.origins_of(by).into_iter().find(|origin| involved.contains(origin)) {
-            None => return Ok(()),
-            Some(origin) if self.is_rule_active(Rule::AccountsAreLocal) => {
-                let subject = if origin == by.as_str() {
-                    origin
-                } else {
-                    format!("{by} counts as {origin}, who")
-                };
-                format!(
-                    "{subject} is involved in {alarm}; another person has to answer it. If nobody is left, root on a node runs \
-                     `alarm ack`, with that node's certificate as --identity unless `setup` installed it"
-                )
-            }
-            Some(origin) if origin == by.as_str() => {
-                format!("{by} is involved in {alarm}; another person has to answer it")
-            }
-            Some(origin) => format!(
-                "{by} logged in through {origin}, who is involved in {alarm}; another person has to answer it, with a certificate \
-                 or an account of their own"
-            ),
+        let Some(origin) = self.involved_origin(alarm, by) else {
+            return Ok(());
         };
-        Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", detail))
+        let subject = if origin == by.as_str() {
+            Value::Text(origin.into())
+        } else {
+            Value::Detail(detail!("alarm-counts-as", principal = by, origin))
+        };
+        let detail = detail!("alarm-own", subject, alarm);
+        Err(Refusal::typed(RefusalReason::OwnRuling, "context.principal", detail))
+    }
+
+    /// Returns an identity that is involved in `alarm` and could have acted as `by`.
+    pub(super) fn involved_origin(&self, alarm: &AlarmKey, by: &Principal) -> Option<String> {
+        let involved = self.origins.involved.get(alarm).map_or(&[][..], Vec::as_slice);
+        self.origins_of(by).into_iter().find(|origin| involved.contains(origin))
     }
 
     pub(super) fn record_link_creator(&mut self, link: Digest, creator: &Principal) {
-        if self.is_rule_active(Rule::FourEyesAreIndependent) {
-            let creators = std::mem::take(&mut self.origins.link_creators).into_iter();
-            self.origins.link_creators = creators
-                .filter(|(link, _)| self.sessions.link(link).is_some())
-                .collect();
-            let origins = self.origins_of(creator);
-            self.origins.link_creators.insert(link, origins);
-        }
+        let creators = std::mem::take(&mut self.origins.link_creators).into_iter();
+        self.origins.link_creators = creators
+            .filter(|(link, _)| self.sessions.link(link).is_some())
+            .collect();
+        let origins = self.origins_of(creator);
+        self.origins.link_creators.insert(link, origins);
     }
 
     pub(super) fn record_login_origins(&mut self, name: &Name, link: Option<Digest>, session_end: Timestamp) {
@@ -213,17 +203,17 @@ impl Ledger {
         position: LogPosition,
         equipment: &EquipmentId,
         officers: &[&Principal],
-        detail: String,
+        detail: Detail,
     ) {
         let key = AlarmKey::Alone(equipment.clone());
-        if !self.is_rule_active(Rule::FourEyesAreIndependent) {
-            return self.raise_or_renew_alarm(key, position.entry, position.at, detail);
+        if self.legacy_single_officer_alarm(position, &key, &detail).is_some() {
+            return;
         }
         self.raise_or_renew_alarm(
             key.clone(),
             position.entry,
             position.at,
-            format!("{equipment}: {detail}"),
+            detail!("four-eyes-bypassed", container = equipment, cause = detail),
         );
         self.bar_from_acknowledging(key, officers);
     }
@@ -248,7 +238,7 @@ impl Ledger {
         second: &Principal,
     ) {
         if let Some(origin) = self.shared_origin(first, second) {
-            let detail = format!("{first} and {second} agreed, and {origin} can have acted as both");
+            let detail = detail!("four-eyes-shared-origin", first, second, origin);
             self.raise_single_officer_alarm(position, equipment, &[first, second], detail);
         }
     }

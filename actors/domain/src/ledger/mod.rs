@@ -23,6 +23,8 @@ mod evolve;
 mod exit_preview;
 mod exits;
 mod external;
+mod feature_gates;
+mod follow_ups;
 mod four_eyes;
 mod freeze;
 mod gate;
@@ -32,6 +34,7 @@ mod image_review;
 mod instructions;
 mod jobs;
 mod leaves;
+mod legacy;
 mod log_keys;
 mod policies;
 mod recovery;
@@ -53,6 +56,7 @@ mod state;
 mod targeting;
 #[cfg(test)]
 mod testing;
+mod unreleased_exits;
 mod upgrade;
 mod users;
 mod validation;
@@ -61,9 +65,9 @@ mod webhooks;
 
 use self::idempotency::Fingerprint;
 use crate::base::codec::{canonical, from_bytes};
+use crate::base::detail::legacy::downgrade;
 use crate::base::id::{CommandNo, EntryNo, Epoch, Sequence, Timestamp};
 use crate::base::merkle::leaf_hash;
-use crate::base::version::Rule;
 use crate::log::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
 use crate::log::event::{Actor, Event, LEAF_MAX, Leaf};
 use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
@@ -192,6 +196,7 @@ impl Ledger {
         let outcomes = fingerprinted.map(|(command, fingerprint)| {
             let previous_command_no = self.command_no;
             let outcome = self.decide_and_evolve(command, fingerprint, &mut leaves);
+            let outcome = self.in_stored_form(outcome);
             // Skip this assertion in mutation tests, which inject a deliberate bug to test that the simulation's own
             // checks detect it.
             if cfg!(debug_assertions) && !crate::mutation::is_any_active() {
@@ -264,10 +269,12 @@ impl Ledger {
     }
 
     /// Returns the log time after a command with timestamp `at`. Log time never goes back, except to correct a faulty
-    /// clock (`Rule::TimeComesBack`, from cluster version 2).
+    /// clock.
     fn next_log_time(&self, at: Timestamp) -> Timestamp {
-        let is_too_far_ahead =
-            self.is_rule_active(Rule::TimeComesBack) && self.now.millis_since(at) > LOG_TIME_RESET_THRESHOLD_MS;
+        if let Some(time) = self.legacy_next_log_time(at) {
+            return time;
+        }
+        let is_too_far_ahead = self.now.millis_since(at) > LOG_TIME_RESET_THRESHOLD_MS;
         if is_too_far_ahead { at } else { self.now.max(at) }
     }
 
@@ -285,15 +292,7 @@ impl Ledger {
             principal,
             body,
         } = command;
-        let parties = match &body {
-            _ if self.is_rule_active(Rule::PersonalDataIsErasable) => Vec::new(),
-            ExternalBody::Announce(announcement) => announcement.manifest.parties(),
-            ExternalBody::Amend {
-                declaration: Some(declaration),
-                ..
-            } => declaration.parties(),
-            _ => Vec::new(),
-        };
+        let parties = self.legacy_parties_to_store(&body).unwrap_or_default();
         let model = match &body {
             ExternalBody::AddModel(model) => Some(model.clone()),
             _ => None,
@@ -345,20 +344,26 @@ impl Ledger {
                 answer: decision.response,
             });
         };
-        let leaf = Leaf {
+        let mut leaf = Leaf {
             number: self.command_no,
             at: self.now,
             actor: by,
-            event,
+            event: self.in_stored_form(event),
         };
         let entry = leaves.next_entry();
-        let size = leaves.push(&leaf);
+        let mut size = leaves.push(&leaf);
+        if size > LEAF_MAX {
+            // Truncated sentences can be smaller than typed details, and are better than losing the event.
+            leaves.pop();
+            downgrade(&mut leaf.event);
+            size = leaves.push(&leaf);
+        }
         if size > LEAF_MAX {
             leaves.pop();
-            return Outcome::Refused(Refusal::new(
+            return Outcome::Refused(Refusal::typed(
                 RefusalReason::TooMany,
                 "",
-                format!("its log entry would have {size} bytes; at most {LEAF_MAX} are allowed"),
+                detail!("entry-too-large", bytes = size, max_bytes = LEAF_MAX),
             ));
         }
         for alarm in self.evolve(entry, leaf) {
@@ -385,7 +390,7 @@ impl Ledger {
             number: self.command_no,
             at: self.now,
             actor: Actor::Cluster,
-            event,
+            event: self.in_stored_form(event),
         };
         let entry = leaves.next_entry();
         leaves.push(&leaf);
@@ -413,11 +418,12 @@ impl Ledger {
         sequence: Sequence,
         outcome: &Outcome,
     ) {
+        let outcome = self.in_stored_form(outcome.clone());
         let Some(window) = self.sequences.get_mut(key) else {
             return;
         };
         window.highest = window.highest.max(sequence);
-        window.outcomes.insert(sequence, outcome.clone());
+        window.outcomes.insert(sequence, outcome);
         let oldest = Sequence(window.highest.0.saturating_sub(CACHED_OUTCOMES_PER_ACTOR - 1));
         while let Some((first, _)) = window.outcomes.get_min() {
             if *first >= oldest {

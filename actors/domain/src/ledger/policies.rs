@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 use super::{Decision, Ledger};
 use crate::base::codec::canonical;
+use crate::base::detail::{Detail, Value};
 use crate::base::id::{Digest, EntryNo, Principal, TerminalId, Timestamp};
-use crate::base::version::Rule;
 use crate::freight::manifest::TEXT_MAX;
 use crate::log::event::{Actor, Event};
 use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
@@ -57,10 +57,10 @@ impl Ledger {
             return Decision::no_change(Answer::Done);
         }
         if self.models.len() >= MODELS_MAX {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::TooMany,
                 "model",
-                format!("the cluster keeps {MODELS_MAX} models already"),
+                detail!("models-limit", max = MODELS_MAX),
             ));
         }
         Decision::event(Event::ModelAdded {
@@ -84,51 +84,12 @@ impl Ledger {
         let mut referenced = manifest_models.chain(image_model);
         match referenced.find(|(_, model)| !self.models.contains_key(model)) {
             None => Ok(()),
-            Some((field, model)) => Err(Refusal::new(
+            Some((field, model)) => Err(Refusal::typed(
                 RefusalReason::UnknownModel,
                 format!("policy.{field}"),
-                format!("no model has the digest {model}; add it first: `risk add`"),
+                detail!("policy-model-unknown", model),
             )),
         }
-    }
-
-    /// Refuses the legacy commands that add and activate a policy in separate steps. They occur only in logs of cluster
-    /// version 1.
-    fn check_two_step_activation_allowed(&self) -> Result<(), Refusal> {
-        match self.is_rule_active(Rule::PoliciesAreAdopted) {
-            false => Ok(()),
-            true => Err(Refusal::new(
-                RefusalReason::InvalidArgument,
-                "policy",
-                "a policy is brought in and activated in one step, with its reason",
-            )),
-        }
-    }
-
-    pub(super) fn add_policy(&self, policy: Arc<Policy>) -> Result<Decision, Refusal> {
-        self.check_two_step_activation_allowed()?;
-        policy.check().map_err(invalid_policy_refusal)?;
-        if self.policies.contains_key(&policy.digest()) {
-            return Decision::no_change(Answer::Done);
-        }
-        Decision::event(Event::PolicyAdded { policy })
-    }
-
-    pub(super) fn activate_policy(&self, digest: Digest) -> Result<Decision, Refusal> {
-        self.check_two_step_activation_allowed()?;
-        let Some(policy) = self.policies.get(&digest) else {
-            return Err(Refusal::new(
-                RefusalReason::UnknownPolicy,
-                "policy",
-                format!("no policy has the digest {digest}; add it first"),
-            ));
-        };
-        if self.policy == Some(digest) {
-            return Decision::no_change(Answer::Done);
-        }
-        self.check_lanes_support(policy)?;
-        self.check_models(policy)?;
-        Decision::event(Event::PolicyActivated { policy: digest })
     }
 
     pub(super) fn adopt_policy(
@@ -139,10 +100,10 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         policy.check().map_err(invalid_policy_refusal)?;
         if reason.len() > TEXT_MAX {
-            return Err(Refusal::new(
+            return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
                 "reason",
-                format!("it has {} bytes; at most {TEXT_MAX} are allowed", reason.len()),
+                detail!("policy-reason-too-long", bytes = reason.len(), max_bytes = TEXT_MAX),
             ));
         }
         if self.policy == Some(policy.digest()) {
@@ -170,22 +131,20 @@ impl Ledger {
         }
         for (terminal, lane_sensors) in self.sensor_sets_by_terminal() {
             let can_measure = |wanted: &BTreeSet<Modality>| self.can_measure_all(&lane_sensors, wanted);
-            let refuse_missing = |field: String, missing: String| {
-                let detail = format!(
-                    "no scheduled lane of {terminal} has {missing}, so containers would wait for ever; define such a lane first"
-                );
-                Err(Refusal::new(RefusalReason::LaneUnable, field, detail))
+            let refuse_missing = |field: String, missing: Detail| {
+                let detail = detail!("policy-lane-missing", terminal, missing);
+                Err(Refusal::typed(RefusalReason::LaneUnable, field, detail))
             };
             for (index, entry) in policy.required.iter().enumerate() {
                 let sensor = policy.sensor_for(entry.modality);
                 if !can_measure(&BTreeSet::from([sensor])) {
-                    return refuse_missing(format!("policy.required[{index}]"), sensor.to_string());
+                    return refuse_missing(format!("policy.required[{index}]"), detail!("policy-sensor", sensor));
                 }
             }
             if !can_measure(&always_required) {
                 return refuse_missing(
                     "policy.required".to_owned(),
-                    format!("all of {}", format_modalities(&always_required)),
+                    detail!("policy-sensors-all", sensors = modality_names(&always_required)),
                 );
             }
             for (index, entry) in policy.required.iter().enumerate() {
@@ -193,10 +152,10 @@ impl Ledger {
                 if combined.insert(policy.sensor_for(entry.modality)) && !can_measure(&combined) {
                     return refuse_missing(
                         format!("policy.required[{index}]"),
-                        format!(
-                            "{} together with {}",
-                            entry.modality,
-                            format_modalities(&always_required)
+                        detail!(
+                            "policy-sensors-together",
+                            sensor = entry.modality,
+                            sensors = modality_names(&always_required)
                         ),
                     );
                 }
@@ -237,27 +196,26 @@ impl Ledger {
             .find(|(_, lanes)| !self.can_measure_all(lanes, &wanted))
         {
             None => Ok(()),
-            Some((terminal, _)) => Err(Refusal::new(
+            Some((terminal, _)) => Err(Refusal::typed(
                 RefusalReason::LaneUnable,
                 field,
-                format!(
-                    "no scheduled lane of {terminal} has all of {}; define such a lane first",
-                    format_modalities(&wanted)
+                detail!(
+                    "policy-selection-lane-missing",
+                    terminal,
+                    sensors = modality_names(&wanted)
                 ),
             )),
         }
     }
 
-    /// Returns whether the lanes together have all `wanted` sensors. Before cluster version 6, a single lane must have
-    /// them all.
+    /// Returns whether the lanes together have all `wanted` sensors.
     fn can_measure_all(&self, lanes: &BTreeSet<BTreeSet<Modality>>, wanted: &BTreeSet<Modality>) -> bool {
-        if self.is_rule_active(Rule::AllPassesCount) {
-            wanted
-                .iter()
-                .all(|sensor| lanes.iter().any(|sensors| sensors.contains(sensor)))
-        } else {
-            lanes.iter().any(|sensors| wanted.is_subset(sensors))
+        if let Some(can_measure) = self.legacy_can_measure_all(lanes, wanted) {
+            return can_measure;
         }
+        wanted
+            .iter()
+            .all(|sensor| lanes.iter().any(|sensors| sensors.contains(sensor)))
     }
 
     /// Returns the distinct sensor sets of each terminal's scheduled lanes.
@@ -289,16 +247,15 @@ impl Ledger {
     }
 }
 
-fn format_modalities(modalities: &BTreeSet<Modality>) -> String {
-    let names: Vec<_> = modalities.iter().map(Modality::name).collect();
-    names.join(", ")
+fn modality_names(modalities: &BTreeSet<Modality>) -> Value {
+    Value::names(modalities.iter().map(Modality::name))
 }
 
 /// Converts a policy validation error to a refusal, prefixing the field with `policy.`.
 pub(super) fn invalid_policy_refusal(error: InvalidPolicy) -> Refusal {
-    Refusal::new(
+    Refusal::typed(
         RefusalReason::InvalidArgument,
         format!("policy.{}", error.field),
-        error.why,
+        Detail::from_fields(&error.why, error.facts.as_ref()),
     )
 }

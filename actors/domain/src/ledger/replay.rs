@@ -82,7 +82,7 @@ impl Replay {
             ledger.evolve(entry, leaf);
             return Ok(());
         }
-        if let Some(expected) = ledger.next_follow_up_event() {
+        if let Some(expected) = ledger.next_follow_up_event().map(|event| ledger.in_stored_form(event)) {
             ledger.advance_command_number();
             if (&leaf.event, &leaf.actor, leaf.number) != (&expected, &Actor::Cluster, ledger.command_no) {
                 return Err(format!("an earlier entry requires the entry {} here", expected.kind()));
@@ -273,7 +273,7 @@ impl Ledger {
                 ..
             } => {
                 let case = self.require_inspection(*no).map_err(describe_refusal)?;
-                return match self.may_reselect(case) {
+                return match self.is_rule_active(Rule::ReportsAreReconciled) && self.may_reselect(case) {
                     true => Ok(()),
                     false => Err(format!("it selects a container again that is {}", case.stage)),
                 };

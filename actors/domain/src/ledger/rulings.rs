@@ -6,7 +6,6 @@
 use super::validation::check_reason;
 use super::{Decision, Ledger};
 use crate::base::id::{CommandNo, InspectionNo, Principal};
-use crate::base::version::Rule;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
 use crate::screening::inspection::{Adjudication, Inspection, Ruling, Stage};
@@ -40,8 +39,8 @@ impl Ledger {
             self.check_release(inspection, request.emergency)?;
         }
         if request.seen_facts_version.0 != 0 && request.seen_facts_version != inspection.facts_version() {
-            let detail = format!("{no} has changed since you looked at it; look again, and decide then");
-            return Err(Refusal::new(RefusalReason::CaseChanged, "facts", detail));
+            let detail = detail!("ruling-case-changed", inspection = no);
+            return Err(Refusal::typed(RefusalReason::CaseChanged, "facts", detail));
         }
         if let Some(reserved) = inspection
             .active_reservation(self.now)
@@ -61,9 +60,11 @@ impl Ledger {
         // emergency.
         let replaces_own_ruling = matches!(pending, Some(Awaited::Second { by: first, .. }) if first == by)
             && (request.emergency || !needs_two_officers);
-        let concedes = self.is_rule_active(Rule::OfficersConcede)
-            && pending.is_some_and(|pending| pending.concession(by) == Some(ruling));
-        if !replaces_own_ruling && !concedes && pending.is_some_and(|pending| pending.has_ruling_by(by)) {
+        let is_repeat = |pending: &Awaited| {
+            self.legacy_is_repeat_ruling(by, pending)
+                .unwrap_or_else(|| pending.has_ruling_by(by) && pending.concession(by) != Some(ruling))
+        };
+        if !replaces_own_ruling && pending.is_some_and(is_repeat) {
             return Err(own_ruling_refusal(by, no));
         }
         let first = match pending {
@@ -111,8 +112,8 @@ impl Ledger {
                     )
                 }
                 (false, None) => {
-                    let detail = "two officers have to decide this, which the program of the node that took the request does not know";
-                    Err(Refusal::new(RefusalReason::ProgramOutdated, "ruling", detail))
+                    let detail = detail!("ruling-node-outdated");
+                    Err(Refusal::typed(RefusalReason::ProgramOutdated, "ruling", detail))
                 }
             },
             None => Decision::event(Event::Adjudicated {
@@ -125,7 +126,6 @@ impl Ledger {
     }
 
     fn check_stage_allows_ruling(&self, inspection: &Inspection, ruling: Ruling) -> Result<(), Refusal> {
-        let may_be_held_again = self.is_rule_active(Rule::DeclarationsAreJudged);
         // `mutant!` marks a deliberate bug that runs only in mutation tests.
         mutant!(
             GateOverlooksSeizure,
@@ -133,30 +133,22 @@ impl Ledger {
                 return Ok(());
             }
         );
+        if let Some(result) = self.legacy_ruling_stage(inspection, ruling) {
+            return result;
+        }
         let allowed = match inspection.stage {
-            Stage::UnderReview
-                if self.is_rule_active(Rule::HitsAllowSeizure) && inspection.open_hits().next().is_some() =>
-            {
-                true
-            }
+            Stage::UnderReview if inspection.open_hits().next().is_some() => true,
             Stage::UnderReview => matches!(ruling, Ruling::Release | Ruling::Hold),
             Stage::Held => matches!(ruling, Ruling::Release | Ruling::Seize),
-            Stage::Released | Stage::Observed => ruling == Ruling::Hold && may_be_held_again,
+            Stage::Released | Stage::Observed => ruling == Ruling::Hold,
             _ => false,
         };
         if allowed {
             return Ok(());
         }
-        let released_clause = if may_be_held_again {
-            ", once released it can be held"
-        } else {
-            ""
-        };
         let (no, stage) = (inspection.no, inspection.stage);
-        let detail = format!(
-            "{no} is {stage}; from review it can be released or held, when held it can be released or seized{released_clause}"
-        );
-        Err(Refusal::new(RefusalReason::WrongStage, "inspection", detail))
+        let detail = detail!("ruling-wrong-stage", inspection = no, stage);
+        Err(Refusal::typed(RefusalReason::WrongStage, "inspection", detail))
     }
 
     /// Whether a release needs two officers, so that one officer acting alone would raise an alarm.
@@ -168,7 +160,7 @@ impl Ledger {
     }
 
     /// Whether the active policy requires a second officer for `ruling`.
-    fn policy_requires_two_officers(&self, inspection: &Inspection, ruling: Ruling) -> bool {
+    pub(super) fn policy_requires_two_officers_ungated(&self, inspection: &Inspection, ruling: Ruling) -> bool {
         let concluded = inspection.conclusion.as_ref().map(|conclusion| conclusion.verdict.tier);
         // The policy requires two officers for certain pairs of tier (the system's recommendation) and ruling. A
         // selection for examination always counts as the `Exam` tier. A selection for any other kind of check (channel)
@@ -182,8 +174,7 @@ impl Ledger {
         let four_eyes_rules = self.policy().map_or(&[][..], |(_, policy)| &policy.two_officers);
         let suspected_tier = Some(inspection.suspicion()).filter(|tier| *tier > Tier::Release);
         let mut tiers = concluded.into_iter().chain(selected_tier).chain(suspected_tier);
-        self.is_rule_active(Rule::OfficersConfirm)
-            && tiers.any(|concluded| four_eyes_rules.contains(&FourEyesRule { concluded, ruling }))
+        tiers.any(|concluded| four_eyes_rules.contains(&FourEyesRule { concluded, ruling }))
     }
 
     pub(super) fn first_ruling(&self, by: &Principal, ruling: Ruling, reason: String, salt: [u8; 16]) -> FirstRuling {
@@ -207,8 +198,8 @@ impl Ledger {
             _ => {}
         }
         if duration_ms > MAX_RESERVATION_MS {
-            let detail = format!("at most {} minutes", MAX_RESERVATION_MS / 60_000);
-            return Err(Refusal::new(RefusalReason::InvalidArgument, "lasts_ms", detail));
+            let detail = detail!("reservation-too-long", max_minutes = MAX_RESERVATION_MS / 60_000);
+            return Err(Refusal::typed(RefusalReason::InvalidArgument, "lasts_ms", detail));
         }
         if duration_ms > 0
             && inspection
@@ -218,8 +209,8 @@ impl Ledger {
             return Err(own_ruling_refusal(by, no));
         }
         if duration_ms > 0 && !matches!(inspection.stage, Stage::UnderReview | Stage::Held) {
-            let detail = format!("{no} is {} and waits for no officer", inspection.stage);
-            return Err(Refusal::new(RefusalReason::WrongStage, "inspection", detail));
+            let detail = detail!("reservation-wrong-stage", inspection = no, stage = inspection.stage);
+            return Err(Refusal::typed(RefusalReason::WrongStage, "inspection", detail));
         }
         Decision::event(Event::Reserved {
             inspection: no,
@@ -246,13 +237,13 @@ impl Ledger {
 }
 
 fn own_ruling_refusal(by: &Principal, no: InspectionNo) -> Refusal {
-    let detail = format!("{by} has decided about {no} already; another officer has to");
-    Refusal::new(RefusalReason::OwnRuling, "context.principal", detail)
+    let detail = detail!("ruling-own", principal = by, inspection = no);
+    Refusal::typed(RefusalReason::OwnRuling, "context.principal", detail)
 }
 
 fn reserved_refusal(no: InspectionNo, by: &Principal) -> Refusal {
-    let detail = format!("{by} works on {no}; ask them, or wait until the reservation ends");
-    Refusal::new(RefusalReason::Reserved, "inspection", detail)
+    let detail = detail!("ruling-reserved", principal = by, inspection = no);
+    Refusal::typed(RefusalReason::Reserved, "inspection", detail)
 }
 
 #[cfg(test)]

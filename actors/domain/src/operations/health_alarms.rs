@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::base::detail::{Detail, legacy};
 use crate::base::id::NodeId;
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::placement::ActorKey;
@@ -28,20 +29,28 @@ pub struct HostHealth {
 }
 
 /// The current clock, disk and lane alarm conditions, each with a description.
-pub fn host_and_lane_alarm_causes(
+pub fn host_and_lane_conditions(
     ledger: &Ledger,
     host_health: impl Fn(NodeId) -> HostHealth,
-) -> BTreeMap<AlarmKey, String> {
+) -> BTreeMap<AlarmKey, Detail> {
     let mut causes = BTreeMap::new();
     for (node, _) in ledger.nodes().filter(|(_, record)| record.up) {
         let HostHealth { clock_error_ms, disk } = host_health(node);
         if let Some(skew_ms) = clock_error_ms.filter(|skew_ms| skew_ms.unsigned_abs() > MAX_CLOCK_SKEW_MS) {
-            let direction = if skew_ms > 0 { "ahead" } else { "behind" };
-            let detail = format!("the clock of {node} is {} s {direction}", skew_ms.unsigned_abs() / 1000);
+            let skew_s = skew_ms.unsigned_abs() / 1000;
+            let detail = match skew_ms > 0 {
+                true => detail!("clock-ahead", node, skew_s),
+                false => detail!("clock-behind", node, skew_s),
+            };
             causes.insert(AlarmKey::Clock(node), detail);
         }
         if let Some((free, total)) = disk.filter(|(free, total)| is_disk_nearly_full(*free, *total)) {
-            let detail = format!("{node} has {} MB of {} MB left", free / 1_000_000, total / 1_000_000);
+            let detail = detail!(
+                "disk-nearly-full",
+                node,
+                free_mb = free / 1_000_000,
+                total_mb = total / 1_000_000
+            );
             causes.insert(AlarmKey::Disk(node), detail);
         }
     }
@@ -50,7 +59,7 @@ pub fn host_and_lane_alarm_causes(
             .placement(&ActorKey::Lane(id))
             .is_some_and(|placement| placement.live);
         if !is_running {
-            causes.insert(AlarmKey::Lane(id), format!("{id} is open and no node runs it"));
+            causes.insert(AlarmKey::Lane(id), detail!("lane-not-running", lane = id));
         }
     }
     causes
@@ -67,25 +76,22 @@ pub struct ReadingStorageHealth {
 }
 
 /// The current alarm conditions of raw readings, each with a description.
-pub fn reading_alarm_causes(
+pub fn reading_conditions(
     ledger: &Ledger,
     storage: impl Fn(NodeId) -> ReadingStorageHealth,
-) -> BTreeMap<AlarmKey, String> {
+) -> BTreeMap<AlarmKey, Detail> {
     let mut causes = BTreeMap::new();
     let mut lost = 0_u64;
     for (node, _) in ledger.roster().filter(|(_, enrolment)| !enrolment.removed) {
         let storage = storage(node);
         lost = lost.saturating_add(storage.lost);
         if storage.archive_fails {
-            let detail = format!("{node} cannot write to the archive; readings stay on the disks");
+            let detail = detail!("archive-unwritable", node);
             causes.insert(AlarmKey::Archive(node), detail);
         }
     }
     if lost > 0 {
-        causes.insert(
-            AlarmKey::Lost(lost),
-            format!("{lost} raw readings are on no node any more"),
-        );
+        causes.insert(AlarmKey::Lost(lost), detail!("readings-lost", count = lost));
     }
     causes.retain(|key, _| key.min_version().number() <= ledger.version());
     causes
@@ -93,15 +99,12 @@ pub fn reading_alarm_causes(
 
 /// The current alarm conditions of the nodes' stores, each with a description. A node reports at most one fault for
 /// each store.
-pub fn store_fault_alarm_causes(
-    ledger: &Ledger,
-    faults: impl Fn(NodeId) -> Vec<StoreFault>,
-) -> BTreeMap<AlarmKey, String> {
+pub fn store_conditions(ledger: &Ledger, faults: impl Fn(NodeId) -> Vec<StoreFault>) -> BTreeMap<AlarmKey, Detail> {
     let mut causes = BTreeMap::new();
     for (node, _) in ledger.roster().filter(|(_, enrolment)| !enrolment.removed) {
         for fault in faults(node) {
             let store = fault.store;
-            causes.insert(AlarmKey::Store { node, store }, fault.describe(node));
+            causes.insert(AlarmKey::Store { node, store }, fault.to_detail(node));
         }
     }
     causes.retain(|key, _| key.min_version().number() <= ledger.version());
@@ -109,17 +112,14 @@ pub fn store_fault_alarm_causes(
 }
 
 /// Returns the commands that raise and clear health alarms. Debounced: two consecutive checks must agree.
-pub fn alarm_commands(
+pub fn alarm_changes(
     ledger: &Ledger,
-    previous: &BTreeMap<AlarmKey, String>,
-    current: &BTreeMap<AlarmKey, String>,
+    previous: &BTreeMap<AlarmKey, Detail>,
+    current: &BTreeMap<AlarmKey, Detail>,
 ) -> Vec<ClusterCommand> {
     let persistent = current.iter().filter(|(key, _)| previous.contains_key(key));
-    let new = persistent.filter(|(key, detail)| ledger.is_new_cause(key, detail));
-    let raised = new.map(|(alarm, detail)| ClusterCommand::RaiseAlarm {
-        alarm: alarm.clone(),
-        detail: detail.clone(),
-    });
+    let new = persistent.filter(|(key, detail)| ledger.is_new_alarm_cause(key, detail));
+    let raised = new.map(|(alarm, detail)| ClusterCommand::raise_alarm(alarm.clone(), detail.clone()));
     let resolved = ledger.alarms().iter().filter(|(key, alarm)| {
         let is_health_alarm = matches!(
             key,
@@ -135,6 +135,47 @@ pub fn alarm_commands(
     });
     let cleared = resolved.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() });
     raised.chain(cleared).collect()
+}
+
+/// Like [`host_and_lane_conditions`], with sentences in place of details.
+pub fn host_and_lane_alarm_causes(
+    ledger: &Ledger,
+    host_health: impl Fn(NodeId) -> HostHealth,
+) -> BTreeMap<AlarmKey, String> {
+    map_values(&host_and_lane_conditions(ledger, host_health), legacy::text)
+}
+
+/// Like [`reading_conditions`], with sentences in place of details.
+pub fn reading_alarm_causes(
+    ledger: &Ledger,
+    storage: impl Fn(NodeId) -> ReadingStorageHealth,
+) -> BTreeMap<AlarmKey, String> {
+    map_values(&reading_conditions(ledger, storage), legacy::text)
+}
+
+/// Like [`store_conditions`], with sentences in place of details.
+pub fn store_fault_alarm_causes(
+    ledger: &Ledger,
+    faults: impl Fn(NodeId) -> Vec<StoreFault>,
+) -> BTreeMap<AlarmKey, String> {
+    map_values(&store_conditions(ledger, faults), legacy::text)
+}
+
+/// Like [`alarm_changes`], with sentences in place of details.
+pub fn alarm_commands(
+    ledger: &Ledger,
+    previous: &BTreeMap<AlarmKey, String>,
+    current: &BTreeMap<AlarmKey, String>,
+) -> Vec<ClusterCommand> {
+    let verbatim = |text: &String| Detail::verbatim(text);
+    alarm_changes(ledger, &map_values(previous, verbatim), &map_values(current, verbatim))
+}
+
+fn map_values<A, B>(causes: &BTreeMap<AlarmKey, A>, convert: impl Fn(&A) -> B) -> BTreeMap<AlarmKey, B> {
+    causes
+        .iter()
+        .map(|(key, cause)| (key.clone(), convert(cause)))
+        .collect()
 }
 
 // Former names, kept for compatibility with earlier releases.

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::base::detail::Detail;
 use crate::base::id::{InspectionNo, Timestamp};
 use crate::base::version::Rule;
 use crate::cluster::alarm::{ALARMS_MAX, AlarmKey, BackupAlarm};
@@ -54,7 +55,7 @@ pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> V
     });
     let mut commands = Vec::from_iter(resolved.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() }));
     let new_causes = causes.into_iter().filter(|(key, _)| !ledger.alarms().is_raised(key));
-    commands.extend(new_causes.map(|(alarm, detail)| ClusterCommand::RaiseAlarm { alarm, detail }));
+    commands.extend(new_causes.map(|(alarm, detail)| ClusterCommand::raise_alarm(alarm, detail)));
     let lapsed = ledger
         .inspections_from(InspectionNo(0))
         .filter(|case| ledger.has_lapsed(case, now) && !ledger.may_still_be_joined(case, now));
@@ -78,7 +79,7 @@ fn is_manifest_deadline_past(case: &Inspection, deadlines: Deadlines, now: Times
     now.millis_since(case.ready_at.max(case.announced_at)) > deadlines.manifest_ms
 }
 
-fn alarm_causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<AlarmKey, String> {
+fn alarm_causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<AlarmKey, Detail> {
     let mut causes = BTreeMap::new();
     // None of these alarms exist before cluster version 4, which this gate stands for.
     if !ledger.is_rule_active(Rule::ReleasesAreGated) {
@@ -101,29 +102,29 @@ fn alarm_causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeM
             && !is_assessment_due()
         {
             let (equipment, no) = (&case.equipment, case.no);
-            let detail =
-                format!("{equipment} ({no}) has a suspicious scan, and still waits for its manifest or another scan");
+            let detail = detail!("suspicious-scan-waiting", container = equipment, inspection = no);
             causes.insert(AlarmKey::Scan(equipment.clone()), detail);
         }
         if case.suspicion() > Tier::Release && case.is_unidentified() && !case.has_only_clean_uploads_open() {
-            let detail = format!(
-                "{} has a suspicious scan without a valid number, so its container may be free to leave",
-                case.no
-            );
+            let detail = detail!("suspicious-scan-unidentified", inspection = case.no);
             causes.insert(AlarmKey::Scan(case.equipment.clone()), detail);
         }
         if case.is_released_on_outdated_scan() {
             let (equipment, no) = (&case.equipment, case.no);
-            let detail = format!(
-                "{equipment} ({no}) was released on a scan from long before its arrival; hold it, or confirm the release"
-            );
+            let detail = detail!("release-on-outdated-scan", container = equipment, inspection = no);
             causes.insert(AlarmKey::Scan(equipment.clone()), detail);
         }
         if let Some(permit) = &case.visit.permit
             && permit.due_at().is_some_and(|at| at < now)
         {
             let (equipment, no, from, to) = (&case.equipment, case.no, &case.terminal, &permit.destination);
-            let detail = format!("{equipment} ({no}) left {from} under a permit and has not arrived at {to}");
+            let detail = detail!(
+                "transit-overdue",
+                container = equipment,
+                inspection = no,
+                terminal = from,
+                destination = to
+            );
             causes.insert(AlarmKey::Transit(equipment.clone()), detail);
         }
         let has_storage_deadline = || case.stage != Stage::Seized && !case.is_exercise();
@@ -138,38 +139,31 @@ fn alarm_causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeM
                 .oldest_in_inbox(id)
                 .is_some_and(|at| now.millis_since(at) > INBOX_WAIT_MS) =>
             {
-                format!(
-                    "records of {id} are stored, but not interpreted; see the log of the node that runs its lane (`lane ls`)"
-                )
+                detail!("scanner-records-waiting", scanner = id)
             }
             ScannerState::Ok | ScannerState::Closed => continue,
             ScannerState::GatewaySilent => {
-                format!("the gateway of {id} has stopped reporting; check that it runs and can reach the cluster")
+                detail!("scanner-gateway-silent", scanner = id)
             }
             ScannerState::FolderUnreadable => {
-                format!(
-                    "the gateway of {id} cannot read the scanner's folder; check the mount, and see the gateway's log"
-                )
+                detail!("scanner-folder-unreadable", scanner = id)
             }
-            ScannerState::Quiet => format!(
-                "{id} has delivered no scan for over {minutes} min; check the scanner, its folder and its gateway"
-            ),
+            ScannerState::Quiet => detail!("scanner-quiet", scanner = id, quiet_min = minutes),
         };
         causes.insert(AlarmKey::Scanner(id.clone()), detail);
     }
-    causes.extend(ledger.delivery_alarms(now));
-    causes.extend(ledger.review_alarms(now));
+    causes.extend(ledger.delivery_alarms(now).chain(ledger.review_alarms(now)));
     causes.extend(capped_alarms(
         ledger,
         &undeclared,
         AlarmKey::Manifest,
-        "has no manifest",
+        &detail!("overdue-manifest"),
     ));
     causes.extend(capped_alarms(
         ledger,
         &overstayed,
         AlarmKey::Storage,
-        "is past its storage deadline",
+        &detail!("overdue-storage"),
     ));
     causes
 }
@@ -178,8 +172,8 @@ fn capped_alarms(
     ledger: &Ledger,
     overdue: &[&Inspection],
     alarm_key: fn(EquipmentId) -> AlarmKey,
-    problem: &str,
-) -> Vec<(AlarmKey, String)> {
+    problem: &Detail,
+) -> Vec<(AlarmKey, Detail)> {
     let alarm = |case: &Inspection| ledger.alarms().get(&alarm_key(case.equipment.clone()));
     let (existing, new): (Vec<&Inspection>, Vec<&Inspection>) = overdue.iter().partition(|case| alarm(case).is_some());
     let unacknowledged = existing.iter().filter_map(|case| alarm(case));
@@ -190,7 +184,14 @@ fn capped_alarms(
     let cases = existing.into_iter().chain(new.into_iter().take(capacity));
     let cause = |case: &Inspection| {
         let (equipment, no, terminal, total) = (&case.equipment, case.no, &case.terminal, overdue.len());
-        let detail = format!("{equipment} ({no}) at {terminal} {problem}; containers overdue for this reason: {total}");
+        let detail = detail!(
+            "container-overdue",
+            container = equipment,
+            inspection = no,
+            terminal,
+            problem,
+            total
+        );
         (alarm_key(equipment.clone()), detail)
     };
     cases.map(cause).collect()

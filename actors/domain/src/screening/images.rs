@@ -64,7 +64,7 @@ pub(crate) fn image_key(scan: &Scan) -> Digest {
     // A low-contrast file can have the same size and fingerprint as its good replacement, so an extra byte gives the
     // defective file a different id.
     let has_defective_file = scan.findings.iter().any(Finding::marks_defective_scan_file);
-    identity.extend((scan.origin.lane().is_some() && has_defective_file).then_some(1));
+    identity.extend((!scan.is_legacy_scanner_record() && has_defective_file).then_some(1));
     Digest::of(&identity)
 }
 

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use crate::base::codec::canonical;
+use crate::base::detail::{Catalogue, Detail};
 use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, EntryNo, InspectionNo, PassNo, Timestamp};
 use crate::freight::routing::Direction;
@@ -136,17 +137,21 @@ impl ScanFlaw {
 
     /// Returns a one-sentence explanation for users.
     pub fn description(self) -> &'static str {
+        Catalogue::english().fixed_text(&self.detail())
+    }
+
+    pub(crate) fn detail(self) -> Detail {
         match self {
-            Self::Detached => "It was reassigned to another container.",
-            Self::Copy => "Its image is a copy of an earlier one.",
-            Self::Unreadable => "It has no readable image or portal record, or lacks a view.",
-            Self::TooOld => "It was captured before this visit.",
-            Self::Future => "Its capture time is in the future; check the scanner's clock and time zone.",
-            Self::OtherTerminal => "Its sender may submit scans only for another terminal.",
-            Self::BeforeReferral => "An officer has asked for a scan since.",
-            Self::Nearby => "It was matched by time alone, so it may be of another container.",
-            Self::Candidate => "It has no valid number, so it may be of another container.",
-            Self::Damaged => "Its record is damaged, and may have lost an alarm.",
+            Self::Detached => detail!("scan-flaw-detached"),
+            Self::Copy => detail!("scan-flaw-copy"),
+            Self::Unreadable => detail!("scan-flaw-unreadable"),
+            Self::TooOld => detail!("scan-flaw-too-old"),
+            Self::Future => detail!("scan-flaw-future"),
+            Self::OtherTerminal => detail!("scan-flaw-other-terminal"),
+            Self::BeforeReferral => detail!("scan-flaw-before-referral"),
+            Self::Nearby => detail!("scan-flaw-nearby"),
+            Self::Candidate => detail!("scan-flaw-candidate"),
+            Self::Damaged => detail!("scan-flaw-damaged"),
         }
     }
 }
@@ -225,7 +230,7 @@ pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
 impl Scan {
     /// Returns whether a lane recorded this scan under cluster version 6 or later, over any transport.
     pub(crate) fn is_lane_record(&self) -> bool {
-        self.origin.lane().is_some() && self.can_satisfy_selection()
+        !self.is_legacy_scanner_record() && !self.is_legacy_repeat_pass()
     }
 }
 
@@ -564,7 +569,7 @@ impl Inspection {
         let current_manifest = self.current_manifest_evidence()?.digest;
         self.scans.iter().find(|recorded| {
             let is_readable = recorded.scan.can_satisfy_selection() && !self.scan_evidence(recorded).is_empty();
-            let is_eligible = !recorded.detached && (!is_in_pass || recorded.scan.origin.lane().is_some());
+            let is_eligible = !recorded.detached && (!is_in_pass || !recorded.scan.is_legacy_scanner_record());
             is_readable
                 && is_eligible
                 && (recorded.manifest != Some(current_manifest) || self.may_be_trailer_excess(recorded))

@@ -1,5 +1,7 @@
 //! Standalone scan records, produced by an installed scanner or by a repeat pass through a lane.
 
+mod legacy;
+
 use crate::base::codec::canonical;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{DeviceId, Digest, LaneId, TerminalId, Timestamp};
@@ -283,6 +285,7 @@ pub struct Scan {
     pub findings: Vec<Finding>,
 }
 
+// A later field goes between `revision` and `origin`, through `put_tagged` with a tag from 0x80.
 canonical!(struct Scan {
     id, revision, origin, limited_to, captured_at, named, position, containers, setup, fingerprint, files, record, names,
     findings
@@ -315,7 +318,7 @@ impl Scan {
     /// Returns whether this scan can count as the scan that the container was selected for. False only for a lane's
     /// repeat pass from before cluster version 6, which could revoke a release but not grant one.
     pub(crate) fn can_satisfy_selection(&self) -> bool {
-        self.origin.scanner().is_some() || self.limited_to.is_some()
+        !self.is_legacy_repeat_pass()
     }
 
     /// Returns the files with their raw-reading digests zeroed, because each visit's copy has a different digest.
@@ -355,7 +358,7 @@ impl Scan {
     /// Returns whether the record lists an X-ray image that was not delivered. Always false for scans from before
     /// cluster version 6.
     pub(crate) fn lacks_view(&self) -> bool {
-        self.origin.lane().is_some()
+        !self.is_legacy_scanner_record()
             && self
                 .files
                 .iter()
@@ -368,15 +371,21 @@ impl Scan {
             .findings
             .iter()
             .find(|finding| finding.code == FindingCode::ScanUploaded)?;
-        Some(&upload_finding.detail)
+        upload_finding.only_argument("uploader")
     }
 
     /// Marks the scan as uploaded by `name`. The finding is inserted first, so truncation never drops it.
     pub fn set_uploader(&mut self, name: &str) {
         self.findings
             .retain(|finding| finding.code != FindingCode::ScanUploaded);
-        self.findings
-            .insert(0, Finding::new(FindingCode::ScanUploaded, "record", name));
+        self.findings.insert(
+            0,
+            Finding::typed(
+                FindingCode::ScanUploaded,
+                "record",
+                detail!("scan-uploaded-by", uploader = name),
+            ),
+        );
         self.findings.truncate(FINDINGS_MAX);
     }
 
@@ -394,7 +403,7 @@ impl Scan {
             .findings
             .iter()
             .filter(|finding| finding.code == FindingCode::NumberMentioned);
-        mentions.filter_map(|finding| EquipmentId::new(&finding.detail).ok())
+        mentions.filter_map(|finding| EquipmentId::new(finding.only_argument("container")?).ok())
     }
 
     /// Returns the smallest edit distance from `other` to the scanned number or any mentioned number. A mentioned
@@ -409,7 +418,7 @@ impl Scan {
     /// Returns whether the record had no container number and its lane matched it to a container, by licence plate or
     /// by time and order.
     pub fn is_joined(&self) -> bool {
-        self.origin.lane().is_some() && self.named == joined_placeholder_number(self.id, self.position)
+        !self.is_legacy_scanner_record() && self.named == joined_placeholder_number(self.id, self.position)
     }
 
     pub(crate) fn has_file(&self, kind: FileKind) -> bool {

@@ -189,10 +189,11 @@ fn alarm_is_raised_for_new_disparities_and_cleared_when_none_remain() {
         Vec::from_iter(per_chapter)
     };
     let raised_alarm = |chapters| match alarm_commands(None, &disparities(chapters)).as_slice() {
-        [ClusterCommand::RaiseAlarm { detail, .. }] if detail.len() <= TEXT_MAX => Alarm {
+        [ClusterCommand::RaiseAlarm { detail, facts, .. }] if detail.len() <= TEXT_MAX => Alarm {
             entry: EntryNo(1),
             raised_at: Timestamp(1),
             detail: detail.clone(),
+            facts: facts.clone(),
             times: 1,
             returned_at: None,
             acknowledged: None,
@@ -203,6 +204,8 @@ fn alarm_is_raised_for_new_disparities_and_cleared_when_none_remain() {
     assert_eq!(alarm_commands(None, &[]), []);
     for (before, now) in [(2, 2), (2, 1), (99, 99)] {
         assert_eq!(alarm_commands(Some(&raised_alarm(before)), &disparities(now)), []);
+        let untyped = portcullis_domain::detail::legacy::downgraded(&raised_alarm(before));
+        assert_eq!(alarm_commands(Some(&untyped), &disparities(now)), []);
     }
     let commands = alarm_commands(Some(&raised_alarm(2)), &disparities(3));
     assert!(matches!(

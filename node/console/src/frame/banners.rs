@@ -147,11 +147,10 @@ pub(crate) fn alarm_description(alarm: &pb::Alarm) -> String {
         _ => subject,
     };
     // Show only the latest cause. The alarms page also lists earlier causes.
-    let latest = alarm.detail.split(". Earlier: ").next().unwrap_or_default();
-    let translated = crate::catalogue::translate_detail(latest).map(|text| format_sentence(&text));
+    let translated = crate::detail::translate_latest_cause(alarm).map(|text| format_sentence(&text));
     let cause = translated
         .or_else(|| translate_code("alarm", kind, subject))
-        .unwrap_or_else(|| format_sentence(&crate::catalogue::readable_alarm_detail(latest)));
+        .unwrap_or_else(|| format_sentence(&crate::detail::latest_cause(alarm)));
     match (alarm.returned_at_ms, kind) {
         (None, _) => cause,
         (Some(_), "node") => say!("node-recovered", node = subject),

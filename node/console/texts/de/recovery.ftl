@@ -48,15 +48,15 @@ status-frozen = Freigabe ausgesetzt
 stage-frozen = wartet auf das Ende der Freigabesperre
 gate-frozen = Freigaben sind nach einer Wiederherstellung gesperrt
 gate-step-frozen = Zwei Personen müssen die Wiederherstellung bestätigen.
-recovery-detail-was-held-or-seized = War gesperrt oder beschlagnahmt.
-recovery-detail-awaited-an-officer-or-a-control = Wartete auf eine Entscheidung oder Kontrolle.
-recovery-detail-the-bill-had-a-customs-hold = Das Konnossement war vom Zoll gesperrt.
-recovery-detail-the-terminal-s-report-of-stopped-containers = Die Meldung des Terminals über angehaltene Container.
-recovery-detail-its-gateway-has-to-deliver-the-scans-from-before-the-restore = Sein Gateway muss die Scans aus der Zeit vor der Wiederherstellung liefern.
-recovery-detail-a-verdict-on-its-image-may-be-lost-clearing-it-takes-two-readers = Ein Befund zu seinem Bild kann fehlen; zwei Personen müssen es als unauffällig bewerten.
-recovery-detail-was-under-review-its-image-is-the-only-known-cause-and-takes-two-readers = War in Prüfung; einziger bekannter Grund ist sein Bild, das zwei Personen auswerten müssen.
-recovery-detail-left-between-the-backup-and-the-restore = Zwischen Sicherung und Wiederherstellung ausgefahren.
-recovery-detail-left-at-an-unknown-time-check-that-it-was-before-the-restore = Zu unbekannter Zeit ausgefahren; prüfen Sie, ob es vor der Wiederherstellung war.
+recovery-detail-customs-hold = War gesperrt oder beschlagnahmt.
+recovery-detail-review = Wartete auf eine Entscheidung oder Kontrolle.
+recovery-detail-customs-bill-hold = Das Konnossement war vom Zoll gesperrt.
+recovery-detail-terminal-report = Die Meldung des Terminals über angehaltene Container.
+recovery-detail-scans-awaited = Sein Gateway muss die Scans aus der Zeit vor der Wiederherstellung liefern.
+recovery-detail-verdict-lost = Ein Befund zu seinem Bild kann fehlen; zwei Personen müssen es als unauffällig bewerten.
+recovery-detail-image-review = War in Prüfung; einziger bekannter Grund ist sein Bild, das zwei Personen auswerten müssen.
+recovery-detail-exit-after-backup = Zwischen Sicherung und Wiederherstellung ausgefahren.
+recovery-detail-exit-undated = Zu unbekannter Zeit ausgefahren; prüfen Sie, ob es vor der Wiederherstellung war.
 alarm-recovery = { $about ->
     [frozen] Der Cluster wurde wiederhergestellt; Freigaben sind gesperrt.
     [exits] Abfahrten aus der Zeit vor der Wiederherstellung wurden nachgemeldet.

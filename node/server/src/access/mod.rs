@@ -28,10 +28,11 @@ use std::time::Duration;
 use portcullis_consensus::Consensus;
 use portcullis_domain::access::{Name, NameKind, Role};
 use portcullis_domain::command::{ExternalBody, ExternalCommand, VisitCommand};
+use portcullis_domain::detail;
 use portcullis_domain::id::{DeviceId, Digest, LABEL_MAX, LaneId, NodeId, Principal};
 use portcullis_domain::ledger::{Ledger, Scope};
 use portcullis_domain::outcome::{Refusal, RefusalReason};
-use portcullis_domain::version::Rule;
+use portcullis_domain::version::{Rule, Version};
 use portcullis_wire::audience::Audience;
 use portcullis_wire::reader::Reader;
 use portcullis_wire::status;
@@ -358,14 +359,16 @@ impl Access {
     fn conceal_foreign_container(&self, ledger: &Ledger, name: &Name, body: &ExternalBody) -> Option<Refusal> {
         let (equipment, detail) = match body {
             ExternalBody::Amend { equipment, .. } | ExternalBody::Withdraw { equipment, .. } => {
-                (equipment, "is not announced")
+                (equipment, detail!("container-not-announced", container = equipment))
             }
             ExternalBody::Visit(VisitCommand::RecordArrival {
                 equipment, terminal, ..
             }) if self.read_permissions_for_name(ledger, name).covers_terminal(terminal) => {
-                (equipment, "is not announced")
+                (equipment, detail!("container-not-announced", container = equipment))
             }
-            ExternalBody::ReportDeparture { equipment } => (equipment, "is not in the port"),
+            ExternalBody::ReportDeparture { equipment } => {
+                (equipment, detail!("container-not-in-port", container = equipment))
+            }
             _ => return None,
         };
         let case = ledger.open_inspection(equipment)?;
@@ -373,11 +376,12 @@ impl Access {
             .read_permissions_for_name(ledger, name)
             .covers_terminal(&case.terminal);
         is_at_other_terminal.then(|| {
-            Refusal::new(
-                RefusalReason::UnknownContainer,
-                "equipment_id",
-                format!("{equipment} {detail}"),
-            )
+            let mut refusal = Refusal::typed(RefusalReason::UnknownContainer, "equipment_id", detail);
+            // Any difference from the ledger's refusal, also in its facts, would reveal that the container exists.
+            if ledger.version() < Version::V7.number() {
+                detail::legacy::downgrade(&mut refusal);
+            }
+            refusal
         })
     }
 

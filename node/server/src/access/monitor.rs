@@ -11,6 +11,8 @@ use std::time::Duration;
 use portcullis_consensus::Consensus;
 use portcullis_domain::alarm::{AlarmKey, Threat};
 use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -48,7 +50,7 @@ struct State {
     windows: HashMap<(Threat, String), (Instant, u32)>,
     totals: BTreeMap<Threat, u64>,
     /// Alarms that are not in the ledger yet.
-    pending_alarms: BTreeMap<Threat, BTreeSet<String>>,
+    pending_alarms: BTreeMap<Threat, BTreeSet<Detail>>,
 }
 
 impl Monitor {
@@ -104,14 +106,17 @@ impl Monitor {
         }
         if count == limit {
             let description = match threat {
-                Threat::Authentication => "authentication failures",
-                Threat::Denied => "denied calls",
-                Threat::Forgery => "forged or replayed readings",
-                Threat::BulkRead => "cases or raw readings read",
+                Threat::Authentication => detail!("security-authentication-failures"),
+                Threat::Denied => detail!("security-denied-calls"),
+                Threat::Forgery => detail!("security-forged-readings"),
+                Threat::BulkRead => detail!("security-bulk-reads"),
             };
-            let detail = format!(
-                "{subject}: {count} {description} within {} minutes",
-                WINDOW.as_secs() / 60
+            let detail = detail!(
+                "security-threshold-reached",
+                subject,
+                count,
+                events = description,
+                window_min = WINDOW.as_secs() / 60
             );
             tracing::warn!(target: LOG_TARGET, event, subject, source, count, "security alarm: {detail}");
             let mut state = self.state();
@@ -145,10 +150,7 @@ impl Monitor {
                 // Before cluster version 3, security alarms are only logged.
                 if consensus.with_ledger(|ledger| ledger.version() >= alarm.min_version().number()) {
                     let command = command_without_timestamp(
-                        CommandBody::Cluster(ClusterCommand::RaiseAlarm {
-                            alarm,
-                            detail: detail.clone(),
-                        }),
+                        CommandBody::Cluster(ClusterCommand::raise_alarm(alarm, detail.clone())),
                         String::new(),
                     );
                     if !matches!(consensus.propose(vec![command]).await.pop(), Some(Ok(_))) {
@@ -208,8 +210,12 @@ mod tests {
         }
         let details = names.map(|name| format!("{name}: 5 cases or raw readings read within 10 minutes"));
         assert_eq!(
-            monitor.state().pending_alarms[&Threat::BulkRead],
-            BTreeSet::from(details)
+            Vec::from_iter(
+                monitor.state().pending_alarms[&Threat::BulkRead]
+                    .iter()
+                    .map(Detail::to_string)
+            ),
+            details
         );
     }
 

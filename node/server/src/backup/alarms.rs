@@ -7,9 +7,10 @@ use std::time::Duration;
 use portcullis_consensus::Consensus;
 use portcullis_domain::alarm::{AlarmKey, BackupAlarm};
 use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::id::NodeId;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::manifest::TEXT_MAX;
 use tokio_util::sync::CancellationToken;
 
 use super::status::{ERASURE_BLOCKED_FILE, FAILURE_FILE};
@@ -21,9 +22,9 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 pub(crate) async fn watch(data_dir: PathBuf, platform: Platform, consensus: Consensus, stop: CancellationToken) {
     let node = NodeId(consensus.node());
     while tokio::time::timeout(POLL_INTERVAL, stop.cancelled()).await.is_err() {
-        for (file, alarm, summary) in [
-            (FAILURE_FILE, BackupAlarm::Node(node), "failed"),
-            (ERASURE_BLOCKED_FILE, BackupAlarm::Erasure(node), "may keep erased data"),
+        for (file, alarm) in [
+            (FAILURE_FILE, BackupAlarm::Node(node)),
+            (ERASURE_BLOCKED_FILE, BackupAlarm::Erasure(node)),
         ] {
             let (disk, path) = (platform.disk.clone(), data_dir.join(file));
             let read = move || disk.exists(&path).then(|| disk.read(&path)).transpose();
@@ -31,10 +32,11 @@ pub(crate) async fn watch(data_dir: PathBuf, platform: Platform, consensus: Cons
                 continue;
             };
             let detail = cause.map(|cause| {
-                format!(
-                    "the backup of {node} {summary}: {}",
-                    String::from_utf8_lossy(&cause).trim()
-                )
+                let cause = String::from_utf8_lossy(&cause);
+                match alarm {
+                    BackupAlarm::Erasure(_) => detail!("backup-keeps-erased-data", node, cause = cause.trim()),
+                    _ => detail!("backup-of-node-failed", node, cause = cause.trim()),
+                }
             });
             if let Some(command) =
                 consensus.with_ledger(|ledger| alarm_command(ledger, AlarmKey::Backup(alarm), detail))
@@ -47,13 +49,10 @@ pub(crate) async fn watch(data_dir: PathBuf, platform: Platform, consensus: Cons
     }
 }
 
-fn alarm_command(ledger: &Ledger, alarm: AlarmKey, detail: Option<String>) -> Option<ClusterCommand> {
+fn alarm_command(ledger: &Ledger, alarm: AlarmKey, detail: Option<Detail>) -> Option<ClusterCommand> {
     match (detail, ledger.alarms().is_raised(&alarm)) {
-        (Some(mut detail), false) if alarm.min_version().number() <= ledger.version() && !ledger.alarms().is_full() => {
-            while detail.len() > TEXT_MAX {
-                detail.pop();
-            }
-            Some(ClusterCommand::RaiseAlarm { alarm, detail })
+        (Some(detail), false) if alarm.min_version().number() <= ledger.version() && !ledger.alarms().is_full() => {
+            Some(ClusterCommand::raise_alarm(alarm, detail))
         }
         (None, true) => Some(ClusterCommand::ClearAlarm { alarm }),
         _ => None,

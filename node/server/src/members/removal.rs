@@ -1,5 +1,6 @@
 //! Checks that removing a node preserves the quorum.
 
+use portcullis_domain::detail;
 use portcullis_domain::id::NodeId;
 use portcullis_domain::outcome::{Refusal, RefusalReason};
 
@@ -19,10 +20,10 @@ pub(crate) fn check_quorum_without(
     if !voters.contains(&node) || is_quorum(up, remaining) {
         return Ok(());
     }
-    Err(Refusal::new(
+    Err(Refusal::typed(
         RefusalReason::QuorumAtRisk,
         "node",
-        format!("without {node} there are {remaining} voters, of which {up} are up; bring others up or add one first"),
+        detail!("removal-loses-quorum", node, voters = remaining, voters_up = up),
     ))
 }
 

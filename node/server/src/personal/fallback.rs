@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::detail;
+use portcullis_domain::detail::Value;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, InspectionNo, TerminalId};
 use portcullis_domain::inspection::Inspection;
@@ -149,15 +151,14 @@ impl PersonalData {
             }
             let mut commands = Vec::new();
             for chunk in Vec::from_iter(cases.values().copied()).chunks(MAX_CONTAINERS_PER_ALARM_ENTRY) {
-                let detail = format!(
-                    "a message about {} ({} in all) was refused because a personal data store is damaged or full; unless a retry has \
-                     succeeded, it is not screened",
-                    chunk.join(", "),
-                    cases.len()
+                let detail = detail!(
+                    "personal-store-refused-message",
+                    containers = Value::names(chunk),
+                    total = cases.len()
                 );
                 let alarm = alarm.clone();
                 commands.push(command_without_timestamp(
-                    CommandBody::Cluster(ClusterCommand::RaiseAlarm { alarm, detail }),
+                    CommandBody::Cluster(ClusterCommand::raise_alarm(alarm, detail)),
                     String::new(),
                 ));
             }

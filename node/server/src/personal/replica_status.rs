@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::detail;
 use portcullis_domain::id::NodeId;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::mutant;
@@ -252,8 +253,8 @@ fn lost_counts_in_alarms(ledger: &Ledger) -> impl Iterator<Item = u64> {
 fn alarm_changes(ledger: &Ledger, lost: u64) -> Vec<ClusterCommand> {
     let alarm = AlarmKey::LostPersonal(lost);
     let is_new = lost > 0 && !ledger.alarms().is_raised(&alarm) && alarm.min_version().number() <= ledger.version();
-    let detail = format!("{lost} personal records, such as names, photos or keys, are on no node any more");
-    let raised = is_new.then_some(ClusterCommand::RaiseAlarm { alarm, detail });
+    let detail = detail!("personal-records-lost", count = lost);
+    let raised = is_new.then_some(ClusterCommand::raise_alarm(alarm, detail));
     let outdated = lost_counts_in_alarms(ledger).filter(|count| *count != lost);
     let cleared = outdated.map(|count| ClusterCommand::ClearAlarm {
         alarm: AlarmKey::LostPersonal(count),

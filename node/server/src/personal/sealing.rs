@@ -9,6 +9,7 @@ use portcullis_consensus::Consistency;
 use portcullis_domain::command::{
     DocumentCommand, ExternalBody, ExternalCommand, ReportCommand, Revision, VisitCommand,
 };
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::{Inspection, Ruling};
@@ -433,8 +434,8 @@ impl PersonalData {
                 .map_err(|error| no_quorum(&error.to_string()))?;
         }
         if consensus.with_ledger(|ledger| ledger.cluster().is_none()) {
-            let reason = "the cluster is still starting; try again in a moment";
-            return Err(status::refused(&Refusal::new(RefusalReason::NotFounded, "", reason)));
+            let reason = detail!("cluster-still-starting");
+            return Err(status::refused(&Refusal::typed(RefusalReason::NotFounded, "", reason)));
         }
         Ok(())
     }

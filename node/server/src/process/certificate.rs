@@ -10,9 +10,9 @@ use portcullis_config::{NodeConfig, Peer, TlsSection};
 use portcullis_consensus::{Connector, Consensus};
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::detail;
 use portcullis_domain::id::NodeId;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_identity::{ExpectedPeer, FileError, Identity, IdentityFiles, NameRule};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -197,11 +197,8 @@ fn alarm_change(ledger: &Ledger, node: NodeId, problem: Option<FileError>) -> Op
     let can_raise = ledger.version() >= alarm.min_version().number() && !ledger.alarms().is_full();
     match (problem, ledger.alarms().is_raised(&alarm)) {
         (Some(problem), false) if can_raise => {
-            let mut detail = format!("tls.revoked of {node}: {}", problem.why);
-            while detail.len() > TEXT_MAX {
-                detail.pop();
-            }
-            Some(ClusterCommand::RaiseAlarm { alarm, detail })
+            let detail = detail!("revocation-list-unusable", node, cause = problem.why);
+            Some(ClusterCommand::raise_alarm(alarm, detail))
         }
         (None, true) => Some(ClusterCommand::ClearAlarm { alarm }),
         _ => None,

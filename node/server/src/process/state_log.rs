@@ -227,6 +227,7 @@ mod tests {
             entry: EntryNo(1),
             raised_at: Timestamp(1),
             detail: String::new(),
+            facts: None,
             times,
             returned_at,
             acknowledged: None,

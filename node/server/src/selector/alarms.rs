@@ -8,6 +8,7 @@ use std::time::Duration;
 use portcullis_actors::block_in_place;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::ClusterCommand;
+use portcullis_domain::detail;
 use portcullis_domain::id::{CommandNo, Digest, InspectionNo, Timestamp};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::targeting::WatchList;
@@ -73,11 +74,8 @@ pub(super) async fn watch_progress(selector: &Selector, delayed: Receiver<BTreeS
         let command = match (overdue, ledger.alarms().is_raised(&alarm)) {
             (0, true) if can_clear => ClusterCommand::ClearAlarm { alarm },
             (1.., false) if !ledger.alarms().is_full() => {
-                let detail = format!(
-                    "containers waiting over {} s for their selection: {overdue}; check `watchlist ls` and the leader's log and disk",
-                    STALLED_AFTER.as_secs()
-                );
-                ClusterCommand::RaiseAlarm { alarm, detail }
+                let detail = detail!("selection-stalled", limit_s = STALLED_AFTER.as_secs(), count = overdue);
+                ClusterCommand::raise_alarm(alarm, detail)
             }
             _ => continue,
         };
@@ -124,26 +122,21 @@ fn alarm_change(
 ) -> Option<ClusterCommand> {
     let name = &list.list.name;
     let detail = match state {
-        ListState::Unreadable => Some(format!(
-            "watch list {name} cannot be read, so containers go to review unscreened; import it again"
-        )),
-        ListState::TooLarge(shortage) => Some(format!(
-            "watch list {name} is not indexed, so containers go to review unscreened: {shortage}; remove a list, or raise the memory limit"
-        )),
-        _ if is_indexing_overdue => Some(format!(
-            "watch list {name} is still being indexed; containers are screened against it once `watchlist ls` shows it ready"
-        )),
-        _ if list.is_stale(now) => Some(format!(
-            "watch list {name} is older than its maximum age of {} days; import its current version",
-            list.list.max_age_days
+        ListState::Unreadable => Some(detail!("watch-list-unreadable", list = name)),
+        ListState::TooLarge(shortage) => Some(detail!("watch-list-not-indexed", list = name, cause = shortage)),
+        _ if is_indexing_overdue => Some(detail!("watch-list-indexing", list = name)),
+        _ if list.is_stale(now) => Some(detail!(
+            "watch-list-stale",
+            list = name,
+            max_age_days = list.list.max_age_days
         )),
         ListState::Loading | ListState::Building => return None,
         ListState::Ready(_) => None,
     };
     let alarm = AlarmKey::List(name.clone());
     match (detail, ledger.alarms().is_raised(&alarm)) {
-        (Some(detail), _) if ledger.is_new_cause(&alarm, &detail) && !ledger.alarms().is_full() => {
-            Some(ClusterCommand::RaiseAlarm { alarm, detail })
+        (Some(detail), _) if ledger.is_new_alarm_cause(&alarm, &detail) && !ledger.alarms().is_full() => {
+            Some(ClusterCommand::raise_alarm(alarm, detail))
         }
         (None, true) => Some(ClusterCommand::ClearAlarm { alarm }),
         _ => None,

@@ -12,6 +12,8 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::ClusterCommand;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
 use portcullis_domain::id::{Digest, InspectionNo, ListName, Timestamp};
@@ -207,13 +209,11 @@ impl Sweep<'_> {
             Err(error) if self.failing_since.get_or_insert_with(Instant::now).elapsed() < FAILURE_GRACE_PERIOD => {
                 return Err(error);
             }
-            Err(_) => Some(format!(
-                "the names of {no} could not be read for the screening after its departure; use `watchlist check`"
-            )),
+            Err(_) => Some(detail!("departure-names-unreadable", inspection = no)),
         };
         let Some(mut detail) = detail else { return Ok(()) };
         if let Subject::Report(_) = subject {
-            detail = format!("the report in entry {}: {detail}", self.next_entry);
+            detail = detail!("departure-report-screened", entry = self.next_entry, result = detail);
         }
         self.raise(alarm, detail, subject == Subject::Collector).await
     }
@@ -243,8 +243,12 @@ impl Sweep<'_> {
             for value in &values {
                 if has_new_hit(personal, (&name, &list), value, InspectionNo(0)).await {
                     let (entry, field) = (self.next_entry, value.field.as_str());
-                    let detail = format!(
-                        "{equipment} moved without a visit, and has a hit on watch list {name}; see entry {entry}, field {field}, and the other containers of that document"
+                    let detail = detail!(
+                        "departure-hit-without-visit",
+                        container = equipment,
+                        list = name,
+                        entry,
+                        field
                     );
                     self.raise(AlarmKey::Late(equipment.clone()), detail, false).await?;
                     self.alarmed_values.1.push(value.clone());
@@ -255,7 +259,7 @@ impl Sweep<'_> {
         Ok(())
     }
 
-    async fn raise(&self, alarm: AlarmKey, detail: String, is_collector: bool) -> anyhow::Result<()> {
+    async fn raise(&self, alarm: AlarmKey, detail: Detail, is_collector: bool) -> anyhow::Result<()> {
         let is_active = || {
             self.selector
                 .consensus
@@ -263,21 +267,19 @@ impl Sweep<'_> {
         };
         // The ledger also raises collector alarms, so any active collector alarm means that this hit is already
         // reported. An active `Late` alarm may have a different cause, so it counts only if the log has it with the
-        // same text.
+        // same detail.
         let reports_same_alarm = |event: &Event| match event {
             Event::AlarmRaised {
                 alarm: key,
                 detail: text,
-            } => (key, text) == (&alarm, &detail),
+                facts,
+            } => *key == alarm && Detail::from_fields(text, facts.as_ref()).is_same_as(&detail),
             Event::AlarmAcknowledged { alarm: key, .. } => is_collector && *key == alarm,
             _ => false,
         };
         let already_reported = (is_collector && is_active()) || self.has_later_event(reports_same_alarm).await?;
         if !already_reported {
-            let command = ClusterCommand::RaiseAlarm {
-                alarm: alarm.clone(),
-                detail,
-            };
+            let command = ClusterCommand::raise_alarm(alarm.clone(), detail);
             let applied = self.selector.propose(vec![command]).await;
             ensure!(
                 applied == [true] && is_active(),
@@ -313,7 +315,7 @@ impl Sweep<'_> {
         Ok(needs_screening.then_some(case))
     }
 
-    /// Returns the alarm text if there is a new hit or held bill. The text is logged, so it must not contain party
+    /// Returns the alarm's detail if there is a new hit or held bill. It is logged, so it must not contain party
     /// names.
     async fn screen(
         &self,
@@ -321,7 +323,7 @@ impl Sweep<'_> {
         subject: Subject<'_>,
         at: Timestamp,
         lists: &[(ListName, Arc<IndexedList>)],
-    ) -> anyhow::Result<Option<String>> {
+    ) -> anyhow::Result<Option<Detail>> {
         let Selector {
             consensus, personal, ..
         } = self.selector;
@@ -356,8 +358,12 @@ impl Sweep<'_> {
             for value in &values {
                 if has_new_hit(personal, (name, list), value, no).await {
                     let field = value.field.as_str();
-                    return Ok(Some(format!(
-                        "the visit of {equipment} ended before its hit on watch list {name} was found; see {no}, field {field}, and use `watchlist check`"
+                    return Ok(Some(detail!(
+                        "departure-before-hit",
+                        container = equipment,
+                        list = name,
+                        inspection = no,
+                        field
                     )));
                 }
             }
@@ -366,7 +372,12 @@ impl Sweep<'_> {
             consensus.with_ledger(|ledger| ledger.held_bills().any(|(held, since)| held == bill && since <= at))
         });
         Ok(bills.first().map(|bill| {
-            format!("the visit of {equipment} ended before the held bill {bill} was found among its parties; see {no}")
+            detail!(
+                "departure-before-held-bill",
+                container = equipment,
+                bill,
+                inspection = no
+            )
         }))
     }
 

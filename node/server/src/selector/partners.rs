@@ -14,10 +14,11 @@ use portcullis_config::{NodeConfig, PartnerSection};
 use portcullis_consensus::Consensus;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::ClusterCommand;
+use portcullis_domain::detail;
 use portcullis_domain::id::ListName;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::manifest::{PartyDetails, TEXT_MAX};
+use portcullis_domain::manifest::PartyDetails;
 use portcullis_domain::sharing::PARTNER_LIST_PREFIX;
 use portcullis_domain::targeting::ListVersion;
 use portcullis_watchlist::normalize_identifier;
@@ -217,19 +218,13 @@ fn alarm_changes(ledger: &Ledger, link: &PartnerLink) -> Vec<ClusterCommand> {
     let Some((since, problem)) = link.problem() else {
         return Vec::from_iter(clear);
     };
-    let prefix = format!(
-        "containers are not checked against partner {}: {}",
-        link.name, problem.cause
-    );
-    let same_cause = active.is_some_and(|state| state.detail.starts_with(&prefix));
+    let subject = detail!("partner-not-checked", partner = link.name, cause = problem.cause);
+    let same_cause = active.is_some_and(|state| state.has_cause(&subject));
     if same_cause || since.elapsed() < ALARM_AFTER || (active.is_none() && ledger.alarms().is_full()) {
         return Vec::new();
     }
-    // Sanitize the text, because part of it comes from the partner.
-    let printable = |c: char| if c.is_ascii() && !c.is_control() { c } else { '?' };
-    let detail = format!("{prefix} ({})", problem.detail);
-    let detail = detail.chars().map(printable).take(TEXT_MAX).collect();
-    let raise = ClusterCommand::RaiseAlarm { alarm, detail };
+    let detail = detail!("partner-failure", subject, error = problem.detail);
+    let raise = ClusterCommand::raise_alarm(alarm, detail);
     clear.into_iter().chain([raise]).collect()
 }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use futures::Stream;
 use portcullis_actors::{AttachRequest, DeviceConnection};
+use portcullis_domain::detail;
 use portcullis_domain::id::BootId;
 use portcullis_domain::id::{DeviceId, LaneId};
 use portcullis_domain::message::{DeviceReason, FromDevice, ToDevice};
@@ -126,11 +127,11 @@ impl Devices {
             super::refusal_status(
                 RefusalReason::UnknownLane,
                 "hello.lane",
-                format!("there is no {}", hello.lane),
+                detail!("lane-not-found", lane = hello.lane),
             )
         })?;
         if lane.spec.device(&hello.device).is_none() {
-            let detail = format!("{} is not a device of {}; see `lane ls`", hello.device, hello.lane);
+            let detail = detail!("device-not-in-lane", device = hello.device, lane = hello.lane);
             return Err(super::refusal_status(
                 RefusalReason::InvalidArgument,
                 "hello.device",

@@ -11,6 +11,8 @@ use futures::future::{join, join_all};
 use portcullis_consensus::{Consistency, View};
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_domain::outcome::Outcome;
@@ -81,13 +83,16 @@ impl Checkpoints {
     /// that did not cosign.
     pub(super) async fn sign_with_witnesses(&self) -> Result<(CheckpointWithKeys, Vec<String>), Status> {
         let (signed, problems) = self.collect_cosignatures(&self.witnesses).await?;
-        Ok((signed, problems.iter().map(|(_, message)| message.clone()).collect()))
+        Ok((
+            signed,
+            problems.iter().map(|(_, message)| message.to_string()).collect(),
+        ))
     }
 
     async fn collect_cosignatures(
         &self,
         witnesses: &[Witness],
-    ) -> Result<(CheckpointWithKeys, Vec<(CosignError, String)>), Status> {
+    ) -> Result<(CheckpointWithKeys, Vec<(CosignError, Detail)>), Status> {
         let mut deadline = None;
         loop {
             let mut signed = self.sign().await?;
@@ -101,7 +106,7 @@ impl Checkpoints {
                 match result {
                     Ok(cosignature) => signed.checkpoint.add_cosignature(cosignature),
                     Err(problem) => {
-                        let message = format!("witness {} {problem}", witness.config.name);
+                        let message = problem.to_detail(witness);
                         problems.push((problem, message));
                     }
                 }
@@ -137,40 +142,37 @@ impl Checkpoints {
             let problem = match round {
                 Ok((_, mut problems)) => problems.pop(),
                 Err(status) => {
-                    let message = format!("no checkpoint can be signed for the witness: {}", status.message());
-                    Some((CosignError::Unreachable(String::new()), message))
+                    let message = detail!("witness-checkpoint-unsigned", cause = status.message());
+                    Some((CosignError::Unreachable(message.clone()), message))
                 }
             };
             failed_rounds = if problem.is_some() { failed_rounds + 1 } else { 0 };
             let alarm = AlarmKey::Witness(witness.config.name.clone());
-            let active_detail = consensus.with_ledger(|ledger| {
+            let active_alarm = consensus.with_ledger(|ledger| {
                 // An alarm is active until its condition has returned to normal.
                 let active = ledger
                     .alarms()
                     .get(&alarm)
                     .filter(|record| record.returned_at.is_none());
-                active.map(|record| record.detail.clone())
+                active.cloned()
             });
-            let stalled = active_detail.is_none() && failed_rounds >= STALL_THRESHOLD_ROUNDS;
+            let stalled = active_alarm.is_none() && failed_rounds >= STALL_THRESHOLD_ROUNDS;
             let cosigned = problem.is_none();
             // A new refusal replaces the active alarm. A refusal can mean that the log was forked, which must not stay
             // hidden behind an outage alarm that someone has already acknowledged.
             let new_alarm_detail = problem.and_then(|(problem, mut detail)| {
-                while detail.len() > TEXT_MAX {
-                    detail.pop();
-                }
-                let is_new_refusal =
-                    matches!(problem, CosignError::Refused(_)) && active_detail.as_ref() != Some(&detail);
+                // Shorten it here, so that it equals the cause that the ledger stores.
+                detail.shorten_texts(TEXT_MAX / 2);
+                let is_new_refusal = matches!(problem, CosignError::Refused(_))
+                    && active_alarm.as_ref().is_none_or(|active| !active.has_cause(&detail));
                 (is_new_refusal || stalled).then_some(detail)
             });
-            if active_detail.is_some() && (cosigned || new_alarm_detail.is_some()) {
+            if active_alarm.is_some() && (cosigned || new_alarm_detail.is_some()) {
                 let alarm = alarm.clone();
                 self.core.try_propose(ClusterCommand::ClearAlarm { alarm }).await;
             }
             if let Some(detail) = new_alarm_detail {
-                self.core
-                    .try_propose(ClusterCommand::RaiseAlarm { alarm, detail })
-                    .await;
+                self.core.try_propose(ClusterCommand::raise_alarm(alarm, detail)).await;
             }
             sleep(witness.config.interval).await;
         }

@@ -7,6 +7,8 @@ use bytes::BytesMut;
 use futures::TryStreamExt as _;
 use futures::future::join_all;
 use portcullis_consensus::{MAX_BLOB_BYTES, blob_key};
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::id::{Digest, InspectionNo, NodeId};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::outcome::{Refusal, RefusalReason};
@@ -42,13 +44,11 @@ impl Core {
     /// transfers finish could lose both copies of a reading.
     pub(super) async fn check_removal_preserves_readings(&self, node: NodeId, deadline: Instant) -> Result<(), Status> {
         let (consensus, heartbeats) = (&self.consensus, &self.heartbeats);
-        let refuse = |detail: String| {
-            let advice = "Start the nodes that are down, or wait. If they are lost for good, use --force, and then \
-                        `portcullis cluster import` with a disk or backup that has the readings";
-            Err(status::refused(&Refusal::new(
+        let refuse = |cause: Detail| {
+            Err(status::refused(&Refusal::typed(
                 RefusalReason::ReadingsAtRisk,
                 "node",
-                format!("{detail}. {advice}"),
+                detail!("removal-loses-readings", cause),
             )))
         };
         let leaving_node = || {
@@ -60,7 +60,7 @@ impl Core {
         };
         while let Some(other) = leaving_node() {
             if Instant::now() + PEER_TIMEOUT + POLL_INTERVAL >= deadline {
-                return refuse(format!("{other} is still leaving and transferring its readings"));
+                return refuse(detail!("removal-in-progress", node = other));
             }
             sleep(POLL_INTERVAL).await;
         }
@@ -70,12 +70,8 @@ impl Core {
             let (up, down): (Vec<NodeId>, Vec<NodeId>) =
                 layout.nodes().into_iter().partition(|node| heartbeats.is_up(*node));
             if layout.can_hold_all_copies(&down) {
-                let names: Vec<String> = down.iter().map(ToString::to_string).collect();
                 let copies = layout.copies();
-                return refuse(format!(
-                    "{} are down and readings have {copies} copies, so some may be on no other node",
-                    names.join(", ")
-                ));
+                return refuse(detail!("readings-replicas-down", nodes = Value::names(&down), copies));
             }
             let min_checked = consensus
                 .with_ledger(|ledger| ledger.log().size())
@@ -102,9 +98,9 @@ impl Core {
             }
             if Instant::now() + PEER_TIMEOUT + POLL_INTERVAL >= deadline {
                 return refuse(match missing {
-                    0 => "the other nodes are still checking which readings they lack".to_owned(),
+                    0 => detail!("readings-check-pending"),
                     _ => {
-                        format!("the other nodes still lack {missing} copies of readings, which may be on {node} alone")
+                        detail!("readings-copies-missing", count = missing, node)
                     }
                 });
             }
@@ -262,7 +258,7 @@ impl Core {
                     return Err(refusal_status(
                         RefusalReason::UnknownInspection,
                         "inspection",
-                        format!("there is no {no}"),
+                        detail!("inspection-not-found", inspection = no),
                     ));
                 }
             },

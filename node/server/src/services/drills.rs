@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use portcullis_config::drill_from_toml;
 use portcullis_domain::command::ExternalCommand;
+use portcullis_domain::detail;
 use portcullis_domain::drill::Drill;
 use portcullis_domain::id::{EntryNo, NodeId, Principal};
 use portcullis_domain::outcome::{Refusal, RefusalReason};
@@ -141,24 +142,21 @@ impl DrillService for GrpcServices {
             let detail = format!("1 to {} ms are allowed", max_duration.as_millis());
             return Err(invalid(&InvalidField::new("lasts_ms", detail)));
         }
-        let refuse = |detail: &str| refused(&Refusal::new(RefusalReason::DrillNotNow, "", detail.to_owned()));
+        let refuse = |detail| refused(&Refusal::typed(RefusalReason::DrillNotNow, "", detail));
         // These faults make the process exit. `End` kills it, and `Stop` shuts it down gracefully.
         if matches!(
             fault_kind,
             FaultEffect::End | FaultEffect::Stop | FaultEffect::FailingDisk | FaultEffect::LoseStore
         ) && !is_supervised()
         {
-            return Err(refuse(
-                "this node has no known supervisor to restart it; if it has one, set PORTCULLIS_SUPERVISED=1 in \
-                 its environment",
-            ));
+            return Err(refuse(detail!("fault-needs-supervisor")));
         }
         let drill = EntryNo(request.drill);
         if self.drills.faults.is_stopped(drill) {
-            return Err(refuse("this drill was stopped"));
+            return Err(refuse(detail!("fault-drill-stopped")));
         }
         let Some(running) = self.drills.running_drill().filter(|running| running.entry == drill) else {
-            return Err(refuse("this node knows of no running drill that started at that entry"));
+            return Err(refuse(detail!("fault-drill-unknown")));
         };
         let planned = drill_from_toml(&running.plan)
             .map(|plan| plan.faults)
@@ -168,7 +166,7 @@ impl DrillService for GrpcServices {
             .map(|fault| fault.does)
             .any(|action| fault_kind.is_part_of(action))
         {
-            return Err(refuse("the plan of this drill has no such fault"));
+            return Err(refuse(detail!("fault-not-planned")));
         }
         let (faults, personal) = (self.drills.faults.clone(), self.core.personal.clone());
         let inject = async move {
@@ -183,8 +181,8 @@ impl DrillService for GrpcServices {
         let number = tokio::spawn(inject)
             .await
             .unwrap_or_else(|error| Err(error.to_string()));
-        let number = number.map_err(|detail| refuse(&detail))?;
-        let number = number.ok_or_else(|| refuse("the fault with that number has ended"))?;
+        let number = number.map_err(|cause| refuse(detail!("fault-injection-failed", cause)))?;
+        let number = number.ok_or_else(|| refuse(detail!("fault-ended")))?;
         Ok(Response::new(pb::SetFaultResponse { number }))
     }
 

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use portcullis_consensus::View;
 use portcullis_domain::access::Role;
 use portcullis_domain::command::{ExternalBody, InspectionSummary, TargetingCommand};
+use portcullis_domain::detail;
 use portcullis_domain::examination::Examination;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
@@ -160,7 +161,7 @@ impl ExaminationService for GrpcServices {
         // Accept only this case's photos, so that the method cannot be used to read other records from the store.
         let mut photos = case.targeting.photos.iter().zip(1_u32..);
         let Some((photo, number)) = photos.find(|(photo, _)| photo.0 == *request.photo) else {
-            let detail = format!("{} has no such photo; GetExamination lists them", case.no);
+            let detail = detail!("photo-not-found", inspection = case.no);
             return Err(refusal_status(RefusalReason::InvalidArgument, "photo", detail));
         };
         self.access_log

@@ -4,6 +4,7 @@
 
 use portcullis_domain::approval::RequestKey;
 use portcullis_domain::command::{ExternalBody, TargetingCommand, VisitCommand};
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
@@ -225,11 +226,8 @@ impl Core {
         if self.access.has_role(caller, roles) {
             return Ok(());
         }
-        let detail = format!(
-            "{agency} holds need the role {}; name your own agency (`--agency`)",
-            roles[0]
-        );
-        Err(status::refused(&Refusal::new(
+        let detail = detail!("hold-needs-agency-role", agency, role = roles[0]);
+        Err(status::refused(&Refusal::typed(
             RefusalReason::OtherAgency,
             "agency",
             detail,

@@ -7,6 +7,7 @@ use futures::future::ready;
 use futures::{FutureExt as _, Stream, StreamExt as _, stream};
 use portcullis_actors::block_in_place;
 use portcullis_consensus::ReadError;
+use portcullis_domain::detail;
 use portcullis_domain::id::{InspectionNo, Principal};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::outcome::RefusalReason;
@@ -78,7 +79,7 @@ impl InspectionService for GrpcServices {
                         .map(FoundInspection::closed),
                 };
                 found.ok_or_else(|| {
-                    let detail = format!("no container {equipment} was ever announced");
+                    let detail = detail!("container-not-found", container = equipment);
                     super::refusal_status(RefusalReason::UnknownContainer, "equipment_id", detail)
                 })?
             }
@@ -355,7 +356,7 @@ pub(super) fn unknown_inspection(no: InspectionNo) -> Status {
     super::refusal_status(
         RefusalReason::UnknownInspection,
         "inspection",
-        format!("there is no {no}"),
+        detail!("inspection-not-found", inspection = no),
     )
 }
 

@@ -1,6 +1,7 @@
 //! The job service: backup and training requests, worker updates and training reports.
 
 use portcullis_domain::command::ExternalCommand;
+use portcullis_domain::detail;
 use portcullis_domain::id::EntryNo;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_personal::Record;
@@ -99,16 +100,16 @@ impl JobService for GrpcServices {
     ) -> Result<Response<pb::GetJobReportResponse>, Status> {
         let (rpc, id) = (RpcContext::from_request(&self.core, &request), request.into_inner().job);
         let view = self.core.read_ledger(pb::Consistency::Lease.into(), &rpc).await?.view;
-        let not_found = |message: &str| refusal_status(RefusalReason::UnknownJob, "job", format!("job {id} {message}"));
+        let not_found = |detail| refusal_status(RefusalReason::UnknownJob, "job", detail);
         let result = view.ledger.jobs().get(EntryNo(id)).and_then(|job| job.result);
-        let result = result.ok_or_else(|| not_found("is not a recent successful training job"))?;
+        let result = result.ok_or_else(|| not_found(detail!("job-without-report", job = id)))?;
         let detail = format!("training report of job {id}");
         self.access_log
             .record_access(&rpc.caller, "readings", 0, detail)
             .await?;
         match self.core.personal.get(result.report).await? {
             Lookup::Found(html) => Ok(Response::new(pb::GetJobReportResponse { html: html.into() })),
-            Lookup::Erased => Err(not_found("no longer has its report, whose retention period has ended")),
+            Lookup::Erased => Err(not_found(detail!("job-report-expired", job = id))),
             Lookup::Missing => {
                 let message = format!("no reachable node has the report of job {id}; retry when all nodes are up");
                 Err(status::unavailable(

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use portcullis_consensus::{ChangeError, Member};
 use portcullis_domain::command::{CommandBody, ExternalBody, ExternalCommand};
+use portcullis_domain::detail;
 use portcullis_domain::id::{ClusterId, Incarnation, NodeId, Principal, RequestId, SourceId};
 use portcullis_domain::outcome::{Answer, Applied, Refusal, RefusalReason};
 use portcullis_domain::version::{self, Version};
@@ -200,8 +201,8 @@ impl MembershipManager {
         }
         let existing = core.consensus.members();
         if !existing.is_empty() && existing != members {
-            let detail = format!("{local_node} is already part of a cluster; see `cluster status`");
-            return Err(status::refused(&Refusal::new(
+            let detail = detail!("node-already-in-cluster", node = local_node);
+            return Err(status::refused(&Refusal::typed(
                 RefusalReason::AlreadyFounded,
                 "members",
                 detail,
@@ -370,7 +371,7 @@ impl MembershipManager {
         let already_removed = ledger.enrolment(node).is_some_and(|enrolment| enrolment.removed);
         if !already_removed {
             if members.borrow().get(node.0).is_none() && ledger.enrolment(node).is_none() {
-                let detail = format!("there is no {node}; see `cluster status`");
+                let detail = detail!("node-not-found", node);
                 return Err(super::refusal_status(RefusalReason::UnknownNode, "node", detail));
             }
             self.check_quorum_without(node)?;
@@ -410,7 +411,7 @@ impl MembershipManager {
         let Some((incarnation, address)) =
             member.and_then(|enrolment| Some((enrolment.incarnation?, enrolment.address.clone())))
         else {
-            let detail = format!("there is no {node}; see `cluster status`");
+            let detail = detail!("node-not-found", node);
             return Err(super::refusal_status(RefusalReason::UnknownNode, "node", detail));
         };
         let body = ExternalBody::AddStandby {
@@ -462,7 +463,13 @@ impl MembershipManager {
         core.consensus
             .check_log_coverage(&remaining_voters, timeout)
             .await
-            .map_err(|detail| status::refused(&Refusal::new(RefusalReason::LogAtRisk, "node", detail)))
+            .map_err(|cause| {
+                status::refused(&Refusal::typed(
+                    RefusalReason::LogAtRisk,
+                    "node",
+                    detail!("removal-loses-log", cause),
+                ))
+            })
     }
 
     /// Drains a live node and waits until it runs no actors.
@@ -535,14 +542,14 @@ impl MembershipManager {
     async fn hand_over_leadership(&self, to: Option<NodeId>, deadline: Instant) -> Result<(NodeId, Duration), Status> {
         let core = &self.core;
         let Some(to) = to.or_else(|| core.heartbeats.best_successor()) else {
-            return Err(status::refused(&Refusal::new(
+            return Err(status::refused(&Refusal::typed(
                 RefusalReason::QuorumAtRisk,
                 "node",
-                "no other voter has responded recently",
+                detail!("leader-without-successor"),
             )));
         };
         if !core.consensus.membership().borrow().voters.contains_key(&to.0) {
-            let detail = format!("{to} is not a voter; see `cluster status`");
+            let detail = detail!("node-not-voter", node = to);
             return Err(super::refusal_status(RefusalReason::UnknownNode, "node", detail));
         }
         let timeout = deadline.saturating_duration_since(Instant::now());

@@ -6,6 +6,7 @@ use std::cmp::Reverse;
 use portcullis_actors::block_in_place;
 use portcullis_detectors::LearnedModel;
 use portcullis_domain::command::ExternalBody;
+use portcullis_domain::detail;
 use portcullis_domain::model::Model;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1 as pb;
@@ -62,8 +63,8 @@ impl PolicyService for GrpcServices {
         };
         let (digest, policy) = found.ok_or_else(|| {
             let detail = match requested {
-                Some(digest) => format!("no policy has the digest {digest}; see `policy ls`"),
-                None => "no policy is active: the cluster is still starting".to_owned(),
+                Some(digest) => detail!("policy-not-found", digest),
+                None => detail!("policy-not-yet-active"),
             };
             super::refusal_status(RefusalReason::UnknownPolicy, "sha256", detail)
         })?;
@@ -142,7 +143,7 @@ impl PolicyService for GrpcServices {
             decode_model_digest(&request.sha256).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let model = view.ledger.model(&digest).ok_or_else(|| {
-            let detail = format!("no model has the digest {digest}; see `risk ls`");
+            let detail = detail!("model-not-found", digest);
             super::refusal_status(RefusalReason::UnknownModel, "sha256", detail)
         })?;
         Ok(Response::new(pb::GetModelResponse {

@@ -6,6 +6,7 @@ mod reviewed;
 
 use portcullis_consensus::View;
 use portcullis_domain::command::{ExternalBody, ImageReviewCommand};
+use portcullis_domain::detail;
 use portcullis_domain::id::{Digest, EntryNo, Principal};
 use portcullis_domain::image_review::{ImageReport, ImageReview, ImageVerdict, ReviewGround};
 use portcullis_domain::outcome::{Refusal, RefusalReason};
@@ -233,11 +234,8 @@ impl GrpcServices {
         }
         for digest in image_digests {
             if !self.scans.are_readings_available(digest).await? {
-                let detail = format!(
-                    "the image of review {review} is lost, so it cannot be cleared; have its files submitted again, or mark it \
-                     unreadable, so that officers order a rescan or an examination"
-                );
-                return Err(status::refused(&Refusal::new(
+                let detail = detail!("review-image-lost", review);
+                return Err(status::refused(&Refusal::typed(
                     RefusalReason::InvalidArgument,
                     "verdict",
                     detail,

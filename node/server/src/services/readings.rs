@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::join_all;
 use futures::stream;
+use portcullis_domain::detail;
 use portcullis_domain::evidence::Evidence;
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
@@ -334,7 +335,7 @@ impl Readings {
                     }
                 },
                 None => {
-                    let detail = format!("there is no {no}");
+                    let detail = detail!("inspection-not-found", inspection = no);
                     return Err(super::refusal_status(
                         RefusalReason::UnknownInspection,
                         "source.inspection",

@@ -8,6 +8,7 @@ use futures::TryFutureExt as _;
 use portcullis_config::NodeConfig;
 use portcullis_consensus::{Connector, Consensus, Consistency, NotAppliedReason, ProposeError, ReadError, View};
 use portcullis_domain::command::{CommandBody, ExternalCommand};
+use portcullis_domain::detail::Detail;
 use portcullis_domain::id::{ClusterId, EntryNo};
 use portcullis_domain::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
 use portcullis_domain::version::Rule;
@@ -316,8 +317,8 @@ pub(super) fn read_error_status(error: &ReadError) -> Status {
 }
 
 /// Builds the refusal for a request that references something that does not exist.
-pub(super) fn refusal_status(reason: RefusalReason, field: &str, detail: String) -> Status {
-    portcullis_wire::status::refused(&Refusal::new(reason, field, detail))
+pub(super) fn refusal_status(reason: RefusalReason, field: &str, detail: Detail) -> Status {
+    portcullis_wire::status::refused(&Refusal::typed(reason, field, detail))
 }
 
 /// Builds a retryable error for a capacity limit of this node.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use portcullis_actors::block_in_place;
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
+use portcullis_domain::detail;
 use portcullis_domain::id::{RuleName, RuleNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::outcome::RefusalReason;
@@ -107,7 +108,7 @@ impl Core {
                     refusal_status(
                         RefusalReason::UnknownRule,
                         "rule",
-                        format!("there is no rule {name}; see `rule ls`"),
+                        detail!("rule-not-found", rule = name),
                     )
                 };
                 newest.map(|(no, _)| no).ok_or_else(unknown)?

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
+use portcullis_domain::detail;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
 use portcullis_domain::ledger::Ledger;
@@ -39,7 +40,7 @@ impl Core {
             refusal_status(
                 RefusalReason::UnknownInspection,
                 "inspection",
-                format!("there is no {no}"),
+                detail!("inspection-not-found", inspection = no),
             )
         };
         let (case, open) = match ledger.inspection(no) {
@@ -153,13 +154,11 @@ impl Core {
                 .last()
                 .is_some_and(|last| last.ruling == Ruling::Seize)
             {
-                let detail = format!(
-                    "{no} ended with a seizure, which remains in force; decide the other containers one by one"
-                );
+                let detail = detail!("cause-seizure-in-force", inspection = no);
                 return Err(refusal_status(RefusalReason::WrongStage, "cause", detail));
             }
             if case.targeting.examination_has_finds() == Some(true) {
-                let detail = format!("{no} still has its find; correct the examination record first");
+                let detail = detail!("cause-find-still-recorded", inspection = no);
                 return Err(refusal_status(RefusalReason::WrongStage, "cause", detail));
             }
         }

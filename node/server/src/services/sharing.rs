@@ -6,6 +6,7 @@ mod editions;
 
 use portcullis_actors::block_in_place;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::detail;
 use portcullis_domain::id::ListName;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::RefusalReason;
@@ -184,7 +185,7 @@ impl SharingService for GrpcServices {
         let AuthorizedShare { name, share, key, .. } =
             self.authorize_partner(&view.ledger, &rpc, &request.share).await?;
         if request.edition[..] != key.public_key() {
-            let detail = "there is a new edition; get it first".to_owned();
+            let detail = detail!("share-edition-outdated");
             return Err(refusal_status(RefusalReason::StalePlan, "edition", detail));
         }
         let charge = ClusterCommand::ChargeShare {

@@ -4,6 +4,7 @@
 use portcullis_actors::block_in_place;
 use portcullis_domain::calls::{Call, vessel_calls};
 use portcullis_domain::command::{ExternalBody, ExternalCommand, VisitCommand};
+use portcullis_domain::detail;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
@@ -155,7 +156,7 @@ impl VisitService for GrpcServices {
         core.access.authorize_command(&rpc.caller, &mut command.clone())?;
         let LedgerRead { view, .. } = core.read_ledger(pb::Consistency::Lease.into(), &rpc).await?;
         if !view.ledger.is_rule_active(Rule::ReportsAreReconciled) {
-            let detail = "deliveries are tracked from cluster version 5 on; finish the upgrade".to_owned();
+            let detail = detail!("deliveries-need-upgrade");
             return Err(refusal_status(RefusalReason::VersionNotActive, "", detail));
         }
         if log_size > view.log_size {
@@ -307,7 +308,7 @@ fn single_call<'a>(found: &'a [Call], text: &str) -> Result<&'a Call, Status> {
     match found {
         [call] => Ok(call),
         [] => {
-            let detail = format!("no open inspection is on a call of {text:?}; see `vessel ls`");
+            let detail = detail!("vessel-call-not-found", query = format!("{text:?}"));
             Err(refusal_status(RefusalReason::UnknownInspection, "vessel", detail))
         }
         _ => {

@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 
 use portcullis_actors::block_in_place;
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
+use portcullis_domain::detail;
 use portcullis_domain::id::{ListName, Timestamp};
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::targeting::WatchList;
@@ -140,9 +141,8 @@ async fn check_against_lists(
     let LedgerRead { view, read_point } = services.core.read_ledger(request.consistency, rpc).await?;
     let current: Vec<WatchList> = view.ledger.watch_lists().cloned().collect();
     if current.is_empty() {
-        let detail =
-            "the cluster has no watch list; import one (`watchlist import`), or check against files (`--list`)";
-        return Err(refusal_status(RefusalReason::UnknownList, "", detail.to_owned()));
+        let detail = detail!("watch-list-none-imported");
+        return Err(refusal_status(RefusalReason::UnknownList, "", detail));
     }
     let (mut indexes, mut lists) = (Vec::new(), Vec::new());
     for watch_list in &current {

@@ -2,6 +2,7 @@
 
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::WebhookCommand;
+use portcullis_domain::detail;
 use portcullis_domain::id::EntryNo;
 use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_personal::Record;
@@ -99,11 +100,11 @@ impl WebhookService for GrpcServices {
         let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
         let mut target = webhook::decode_target(request.target).map_err(invalid)?;
         let record = secret_record(&request.secret, request.context.as_ref())?;
-        let refused = |reason| {
-            status::refused(&Refusal::new(
+        let refused = |cause: String| {
+            status::refused(&Refusal::typed(
                 RefusalReason::DestinationNotAllowed,
                 "target.url",
-                reason,
+                detail!("webhook-destination-not-allowed", cause),
             ))
         };
         target.url = self

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::detail;
 use portcullis_domain::id::{EntryNo, WebhookName};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::webhook::{Progress, Webhook};
@@ -129,11 +130,8 @@ fn alarm_change(
             run: run.id,
         }),
         Some((since, error)) if !is_raised && since.elapsed() >= alarm_after && !ledger.alarms().is_full() => {
-            let mut detail = format!("webhook {name} is stalled at entry {}: {error}", run.next);
-            while detail.len() > portcullis_domain::manifest::TEXT_MAX {
-                detail.pop();
-            }
-            Some(ClusterCommand::RaiseAlarm { alarm, detail })
+            let detail = detail!("webhook-stalled", webhook = name, entry = run.next, cause = error);
+            Some(ClusterCommand::raise_alarm(alarm, detail))
         }
         None if is_raised && run.recovered => Some(ClusterCommand::ClearAlarm { alarm }),
         _ => None,

@@ -5,15 +5,14 @@ use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::audience::{Audience, WITHHELD_TEXT, is_confidential_alarm};
+use crate::detail::encode_detail;
 use crate::drift::encode_trend;
 use crate::vocabulary::{encode_modality, encode_sensor_kind};
 
 /// Encodes an event of the `Alarm` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
-    let alarm_text = |alarm: &AlarmKey, text: &str| {
-        let withheld = audience != Audience::Customs && is_confidential_alarm(alarm);
-        if withheld { WITHHELD_TEXT } else { text }.to_owned()
-    };
+    let is_withheld = |alarm: &AlarmKey| audience != Audience::Customs && is_confidential_alarm(alarm);
+    let alarm_text = |alarm: &AlarmKey, text: &str| if is_withheld(alarm) { WITHHELD_TEXT } else { text }.to_owned();
     Some(match event {
         Event::DriftAlarmed { alarm } => Details::DriftAlarmed(pb_event::DriftAlarmed {
             chart: alarm.chart.to_string(),
@@ -33,9 +32,10 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             lane: lane.map(|lane| lane.0),
             reason: reason.clone(),
         }),
-        Event::AlarmRaised { alarm, detail } => Details::AlarmRaised(pb_event::AlarmRaised {
+        Event::AlarmRaised { alarm, detail, facts } => Details::AlarmRaised(pb_event::AlarmRaised {
             alarm: alarm.to_string(),
             detail: alarm_text(alarm, detail),
+            facts: facts.as_ref().filter(|_| !is_withheld(alarm)).map(encode_detail),
         }),
         Event::AlarmCleared { alarm } => Details::AlarmCleared(pb_event::AlarmCleared {
             alarm: alarm.to_string(),

@@ -139,7 +139,7 @@ fn decision_only(mut encoded: pb::Event, key: &str, decision: &str) -> pb::Event
 fn without_alarm_texts(mut encoded: pb::Event) -> pb::Event {
     let mut details = encoded.details.take();
     match &mut details {
-        Some(Details::AlarmRaised(payload)) => WITHHELD_TEXT.clone_into(&mut payload.detail),
+        Some(Details::AlarmRaised(payload)) => (payload.detail, payload.facts) = (WITHHELD_TEXT.to_owned(), None),
         Some(Details::AlarmAcknowledged(payload)) => WITHHELD_TEXT.clone_into(&mut payload.reason),
         Some(Details::AlarmShelved(payload)) => WITHHELD_TEXT.clone_into(&mut payload.reason),
         Some(Details::AlarmCleared(_)) => {}

@@ -94,16 +94,23 @@ fn terminal_sees_clearances_of_its_containers_and_nothing_of_others() {
 #[test]
 fn system_role_sees_no_officers_reasons_weights_or_policies() {
     let system = reader(&[(Role::System, None)]);
-    let alarm = Event::AlarmRaised {
-        alarm: AlarmKey::Alone(samples::equipment()),
+    let alarm = |alarm| Event::AlarmRaised {
+        alarm,
         detail: SECRET.to_owned(),
+        facts: Some(samples::secret_facts()),
     };
-    for event in [ruling(Ruling::Seize), alarm] {
+    for event in [ruling(Ruling::Seize), alarm(AlarmKey::Alone(samples::equipment()))] {
         let visible = encode_for(&system, &event, Custody::Own);
         let text = format!("{visible:?}");
         assert!(!text.contains(SECRET) && !text.contains(OFFICER), "{text}");
         assert!(visible.kind == event.kind() && visible.details.is_some() && visible.redacted());
     }
+    let refused = encode_for(
+        &terminal_reader("T1"),
+        &alarm("refused:T1".parse().unwrap()),
+        Custody::Own,
+    );
+    assert!(!format!("{refused:?}").contains(SECRET), "{refused:?}");
     for event in samples::events() {
         let text = format!("{:?}", encode_for(&system, &event, Custody::Own));
         for part in ["MilliDecibans", "decibans\\\"", "coefficients", "Reason {"] {
@@ -227,12 +234,20 @@ fn collector_alarms_are_hidden_from_terminals() {
 
 #[test]
 fn terminal_sees_only_its_own_delivery_alarms_without_text() {
+    let typed = pb::Alarm {
+        facts: Some(pb::Detail::default()),
+        latest_cause: Some(SECRET.to_owned()),
+        ..Default::default()
+    };
     for name in ["refused:T1", "undelivered:T1"] {
         let detail = |terminal_name| {
             terminal_reader(terminal_name)
-                .redact_alarm(&name.parse().unwrap(), pb::Alarm::default())
-                .map(|alarm| alarm.detail)
+                .redact_alarm(&name.parse().unwrap(), typed.clone())
+                .map(|alarm| (alarm.detail, alarm.facts, alarm.latest_cause))
         };
-        assert_eq!(["T1", "T2"].map(detail), [Some(WITHHELD_TEXT.to_owned()), None]);
+        assert_eq!(
+            ["T1", "T2"].map(detail),
+            [Some((WITHHELD_TEXT.to_owned(), None, None)), None]
+        );
     }
 }

@@ -1,6 +1,8 @@
 //! Validates submitted scan records, and derives their ids and the bytes that a gateway signs.
 
 use portcullis_domain::codec::{Canonical as _, to_bytes};
+use portcullis_domain::detail;
+use portcullis_domain::detail::legacy;
 use portcullis_domain::equipment::{EQUIPMENT_ID_MAX, EquipmentId};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{DeviceId, Digest};
@@ -110,11 +112,11 @@ pub fn decode_record(record: pb::ScanRecord) -> Result<Submission, InvalidField>
         let remarks = decode_texts(field, remarks, REMARKS_MAX)?.into_iter();
         findings.extend(remarks.map(|remark| Finding::new(code, "record", remark)));
     }
-    let advice = "export the record again, or scan the container again";
+    let advice = detail!("scan-record-damaged");
     findings.extend(
         record
             .damaged
-            .then(|| Finding::new(FindingCode::RecordDamaged, "record", advice)),
+            .then(|| Finding::typed(FindingCode::RecordDamaged, "record", advice)),
     );
     let mentioned = invalid::bounded_list(
         "mentioned_containers",
@@ -213,7 +215,7 @@ impl Submission {
         self.captured_at_ms.put(&mut public_fields);
         self.containers.put(&mut public_fields);
         self.setup.put(&mut public_fields);
-        self.findings.put(&mut public_fields);
+        legacy::downgraded(&self.findings).put(&mut public_fields);
         for file in &self.files {
             file.kind.put(&mut public_fields);
             file.size.put(&mut public_fields);
@@ -240,25 +242,19 @@ impl Submission {
         let has_unreadable_finding = findings
             .iter()
             .any(|finding| finding.code == FindingCode::ScanUnreadable);
-        let mut add_finding = |code, detail: String| findings.push(Finding::new(code, "files", detail));
+        let mut add_finding = |code, detail| findings.push(Finding::typed(code, "files", detail));
         if !missing_interpreted.is_empty() {
             add_finding(
                 FindingCode::ScanUnreadable,
-                format!("it lacks {} of its images or portal records", missing_interpreted.len()),
+                detail!("scan-record-lacks-files", count = missing_interpreted.len()),
             );
         } else if !has_unreadable_finding && !self.files.iter().any(|file| file.kind.is_interpreted()) {
-            add_finding(
-                FindingCode::ScanUnreadable,
-                "the record has no X-ray image and no portal record".to_owned(),
-            );
+            add_finding(FindingCode::ScanUnreadable, detail!("scan-record-without-data"));
         }
         if !missing_others.is_empty() {
             add_finding(
                 FindingCode::ElementUnused,
-                format!(
-                    "{} of its other files are missing, or stayed at the scanner",
-                    missing_others.len()
-                ),
+                detail!("scan-record-lacks-other-files", count = missing_others.len()),
             );
         }
         findings.truncate(FINDINGS_MAX);
@@ -345,5 +341,20 @@ mod tests {
             "containers"
         );
         assert_eq!(rejected_field(|input| input.captured_at_ms /= 1000), "captured_at_ms");
+    }
+
+    #[test]
+    fn typed_finding_is_signed_as_its_legacy_text() {
+        let typed = decode_record(pb::ScanRecord {
+            damaged: true,
+            ..record()
+        })
+        .unwrap();
+        let text = "export the record again, or scan the container again";
+        let untyped = Submission {
+            findings: vec![Finding::new(FindingCode::RecordDamaged, "record", text)],
+            ..typed.clone()
+        };
+        assert_eq!(typed.signed_bytes(), untyped.signed_bytes());
     }
 }

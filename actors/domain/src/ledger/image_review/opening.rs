@@ -9,7 +9,6 @@ use std::sync::Arc;
 use super::state::OpenReview;
 use crate::base::codec::to_bytes;
 use crate::base::id::{Digest, InspectionNo, TerminalId};
-use crate::base::version::Rule;
 use crate::cluster::alarm::{AlarmKey, ReviewAlarm};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
@@ -49,10 +48,7 @@ impl Ledger {
                 .is_weaker_than(&self.image_review_policy())
         {
             let key = AlarmKey::ImageReview(ReviewAlarm::Lowered);
-            let detail = format!(
-                "the policy of entry {} has fewer images read, or read twice",
-                position.entry
-            );
+            let detail = detail!("review-lowered", entry = position.entry);
             self.raise_or_renew_alarm(key.clone(), position.entry, position.at, detail);
             if let Actor::External { principal, .. } = by {
                 self.bar_from_acknowledging(key, &[principal]);
@@ -134,10 +130,9 @@ impl Ledger {
     fn stays_released_during_review(&self, case: &Inspection, image: &Image) -> bool {
         let is_supplementary = matches!(image.source, ImageSource::Scan(id) if case.scan(id).is_some_and(|scan| !case.conclusion_uses_scan(scan)));
         let allowed_by_policy = self.configured_review_policy().is_some_and(|section| section.drive_on);
-        let was_examined = self.is_rule_active(Rule::ExaminationsStand) && case.is_released_after_examination();
         case.stage == Stage::Released
             && is_supplementary
-            && (allowed_by_policy || was_examined)
+            && (allowed_by_policy || self.examination_stands(case))
             && !self.is_resubmitted(case, image.source)
     }
 
@@ -264,12 +259,7 @@ impl Ledger {
         }
         for (no, equipment) in visits.into_iter().filter(|(no, _)| *no != open.inspection) {
             let Some(case) = self.cases.get(no) else {
-                self.raise_late_alarm(
-                    position,
-                    no,
-                    &equipment,
-                    "a suspicious verdict on an image that it shares",
-                );
+                self.raise_late_alarm(position, no, &equipment, detail!("late-shared-image-verdict"));
                 continue;
             };
             let mut reviews = case.image_reviews.iter().filter(|record| record.task.source == source);

@@ -51,11 +51,8 @@ impl Ledger {
             .any(|(discharged, _)| discharged.is_compatible_with(call))
     }
 
-    pub(in crate::ledger) fn record_call_discharge(&mut self, no: InspectionNo) {
-        let case = self
-            .cases
-            .get(no)
-            .filter(|case| self.uses_v5_visit_rules() && !case.is_exercise());
+    pub(in crate::ledger) fn record_call_discharge_ungated(&mut self, no: InspectionNo) {
+        let case = self.cases.get(no).filter(|case| !case.is_exercise());
         let Some((call, terminal)) = case.and_then(|case| Some((case.routing().inbound?, case.terminal.clone())))
         else {
             return;
@@ -107,10 +104,10 @@ impl Ledger {
         let events = Vec::from_iter(case_events);
         if events.is_empty() || new_terminal.as_ref() == Some(terminal) {
             let detail = match events.is_empty() {
-                true => format!("{call} has no open inspection at {terminal}; see `vessel ls`"),
-                false => format!("{call} is at {terminal} already"),
+                true => detail!("call-unknown", call, terminal),
+                false => detail!("call-already-at-terminal", call, terminal),
             };
-            return Outcome::Refused(Refusal::new(RefusalReason::InvalidArgument, "call", detail));
+            return Outcome::Refused(Refusal::typed(RefusalReason::InvalidArgument, "call", detail));
         }
         let changed = events.iter().flatten().count() as u64;
         let response = Answer::Containers {

@@ -9,12 +9,11 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 use crate::base::codec::canonical;
-use crate::base::finding::{Finding, FindingCode};
+use crate::base::detail::legacy;
 use crate::base::id::{InspectionNo, Timestamp};
-use crate::base::version::Rule;
 use crate::freight::routing::ArrivalMode;
 use crate::ledger::Ledger;
-use crate::ledger::exits::{DUPLICATE_EXIT_WINDOW_MS, UNREPORTED_GATE_PREFIX, is_cleared};
+use crate::ledger::exits::{DUPLICATE_EXIT_WINDOW_MS, is_cleared};
 use crate::log::event::Event;
 use crate::screening::comparison::Baseline;
 use crate::screening::images::is_defective;
@@ -61,11 +60,9 @@ impl Releases {
 }
 
 impl Ledger {
-    /// Returns the inspection's load baseline, or `None` before cluster version 6.
-    pub(in crate::ledger) fn declared_load_baseline(&self, no: InspectionNo) -> Option<&Baseline> {
+    pub(in crate::ledger) fn load_baseline(&self, no: InspectionNo) -> &Baseline {
         let stored = self.reconciliation.releases.baselines.get(&no);
-        self.is_rule_active(Rule::ReleasesCoverOneLoad)
-            .then(|| stored.map_or(Baseline::UNCHANGED, Arc::as_ref))
+        stored.map_or(Baseline::UNCHANGED, Arc::as_ref)
     }
 
     /// Returns when the open visit's early exit was reported, if it has one. A later release then applies to that exit,
@@ -91,14 +88,11 @@ impl Ledger {
 
     /// Initialises tracking from the current state of the open visits when cluster version 6 is activated.
     pub(in crate::ledger) fn start_tracking_releases(&mut self) {
-        let is_exit = |finding: &Finding| {
-            finding.code == FindingCode::LeftUnreleased && !finding.detail.contains(UNREPORTED_GATE_PREFIX)
-        };
         for case in Vec::from_iter(self.cases.iter_from(InspectionNo(0)).cloned()) {
             let baseline = self.comparison_context(&case).baseline_accepting_all();
             let releases = &mut self.reconciliation.releases;
             releases.set_baseline(case.no, baseline);
-            if case.findings.iter().any(is_exit) {
+            if case.findings.iter().any(legacy::ledger::is_reported_exit) {
                 releases.early_exits.insert(
                     case.no,
                     EarlyExit {
@@ -115,7 +109,6 @@ impl Ledger {
     pub(in crate::ledger) fn track_load(&mut self, no: InspectionNo, event: &Event) {
         let context = || Some(self.comparison_context(self.cases.get(no)?));
         let baseline = match event {
-            _ if !self.is_rule_active(Rule::ReleasesCoverOneLoad) => None,
             Event::Amended {
                 declaration, replaces, ..
             } if declaration.is_some() || replaces.is_some() => {
@@ -140,15 +133,12 @@ impl Ledger {
 
     /// Updates the early exit state. Must be called before `event` is applied.
     pub(in crate::ledger) fn track_exit(&mut self, no: InspectionNo, event: &Event) {
-        let is_tracked = self.is_rule_active(Rule::ExitsSpendReleases);
         let Releases {
             early_exits,
             to_recheck,
             ..
         } = &mut self.reconciliation.releases;
-        if is_tracked
-            && matches!(event, Event::LeftUnreleased { gate, .. } if !gate.starts_with(UNREPORTED_GATE_PREFIX))
-        {
+        if event.is_reported_exit() {
             early_exits.insert(
                 no,
                 EarlyExit {

@@ -7,7 +7,6 @@
 
 use crate::base::id::{Digest, EntryNo, InspectionNo, LaneId, PassNo};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::ledger::validation::invalid_field;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
@@ -38,9 +37,12 @@ impl Ledger {
     /// Returns the lanes that measured a container. Empty if the container is not ready for its conclusion or cannot be
     /// assessed.
     fn measuring_lanes_if_ready(&self, case: &Inspection) -> Vec<LaneId> {
+        if let Some(lanes) = self.legacy_measuring_lanes_if_ready(case) {
+            return lanes;
+        }
         if case.pass_complete && !self.is_satisfied_by_scans(case) {
             Vec::from_iter(case.stage.lane())
-        } else if self.is_rule_active(Rule::ScannersBelongToLanes) && self.is_satisfied_by_scans(case) {
+        } else if self.is_satisfied_by_scans(case) {
             // Skip a scan of several containers. Its stored readings can show the whole trailer, and reinterpreting
             // them would compare that whole load with one container's manifest.
             if case.contributing_scans().any(|attached| attached.scan.containers > 1) {
@@ -82,8 +84,8 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         let (run, case) = (self.active_run(run)?, self.require_inspection(no)?);
         if case.passes != pass || !self.awaits_canary_assessment(case) {
-            let detail = format!("pass {pass} of {no} does not wait for the canary");
-            return Err(Refusal::new(RefusalReason::StalePlan, "inspection", detail));
+            let detail = detail!("canary-not-awaited", pass, inspection = no);
+            return Err(Refusal::typed(RefusalReason::StalePlan, "inspection", detail));
         }
         for (index, item) in evidence.iter().enumerate() {
             check_reinterpreted(case, item, &evidence[..index])?;
@@ -132,18 +134,18 @@ impl Ledger {
 /// release.
 fn check_reinterpreted(case: &Inspection, item: &Evidence, earlier_items: &[Evidence]) -> Result<(), Refusal> {
     item.check().map_err(|error| invalid_field("evidence", &error))?;
-    let refuse = |detail| Err(Refusal::new(RefusalReason::InvalidArgument, "evidence", detail));
+    let refuse = |detail| Err(Refusal::typed(RefusalReason::InvalidArgument, "evidence", detail));
     let same_source = |other: &Evidence| other.readings == item.readings;
     if earlier_items
         .iter()
         .any(|earlier| earlier.modality == item.modality && same_source(earlier))
     {
-        return refuse("it has the same piece twice");
+        return refuse(detail!("canary-evidence-duplicated"));
     }
     let Some(recorded) = case.matching_evidence_index(item).map(|at| &case.evidence[at].evidence) else {
         return match case.evidence_at(&case.evidence_set()).into_iter().any(same_source) {
             true => Ok(()),
-            false => refuse("it does not come from the recorded readings"),
+            false => refuse(detail!("canary-evidence-unrecorded")),
         };
     };
     let mut delivery_findings = recorded
@@ -151,9 +153,9 @@ fn check_reinterpreted(case: &Inspection, item: &Evidence, earlier_items: &[Evid
         .iter()
         .filter(|noted| noted.finding.code.is_about_delivery());
     if (item.digest, item.captured_at) != (recorded.digest, recorded.captured_at) {
-        refuse("it does not come from the recorded readings")
+        refuse(detail!("canary-evidence-unrecorded"))
     } else if !delivery_findings.all(|finding| item.findings.contains(finding)) {
-        refuse("it drops a finding about refused or missing readings")
+        refuse(detail!("canary-finding-dropped"))
     } else {
         Ok(())
     }

@@ -17,7 +17,6 @@ use super::visits::{MISREAD_CHARS_MAX, ScanTarget};
 use crate::base::codec::{canonical, to_bytes};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{Digest, InspectionNo};
-use crate::base::version::Rule;
 use crate::ledger::Ledger;
 use crate::log::event::Event;
 use crate::screening::gate::Blocker;
@@ -102,17 +101,17 @@ impl UnassignedScan {
 
     fn notice(&self, (source, id): UnassignedKey, edit_distance: usize) -> Arc<Scan> {
         let subject = if self.is_suspicious {
-            "a suspicious scan"
+            detail!("scan-suspicious")
         } else {
-            "a damaged record"
+            detail!("scan-damaged")
         };
         let relation = if edit_distance == 0 {
-            "that mentions this container"
+            detail!("scan-mentions-container")
         } else {
-            "with a similar number"
+            detail!("scan-similar-number")
         };
-        let detail = format!("{source} has {subject} {relation}; assign it there");
-        let finding = Finding::new(FindingCode::ScanUnassigned, "record", detail);
+        let detail = detail!("scan-unassigned", source, subject, relation);
+        let finding = Finding::typed(FindingCode::ScanUnassigned, "record", detail);
         Arc::new(build_notice(&self.scan, id, vec![finding]))
     }
 }
@@ -120,7 +119,7 @@ impl UnassignedScan {
 impl Ledger {
     /// Queues the notices that an event adds or removes.
     pub(in crate::ledger) fn check_candidates(&mut self, check: Option<CandidateCheck>) {
-        match check.filter(|_| self.is_rule_active(Rule::CandidatesAreStopped)) {
+        match check {
             Some(CandidateCheck::Scanned(no)) => self.track_unassigned(no),
             Some(CandidateCheck::Announced(no)) => {
                 for (key, unassigned) in &self.scans.traffic.unassigned.clone() {

@@ -8,7 +8,6 @@
 use super::{EVIDENCE_MAX, SCANS_MAX};
 use crate::base::id::{InspectionNo, PassNo, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
@@ -51,12 +50,12 @@ impl Ledger {
         if case.awaits_rescan() {
             return Decision::no_change(Answer::Done);
         } else if case.is_exercise() || case.scans.len() >= SCANS_MAX || case.evidence.len() >= EVIDENCE_MAX {
-            let detail = format!("{} cannot take another scan; refer it for an examination", case.no);
+            let detail = detail!("rescan-limit", inspection = case.no);
             return refuse(RefusalReason::WrongStage, "inspection", detail);
         } else if case.pending_ruling(self.now).is_some() {
             // A rescan order would discard the pending ruling, and a clean rescan could then release the container
             // without the second officer's decision (violating invariant P15).
-            let detail = format!("a ruling on {} awaits another officer; decide that first", case.no);
+            let detail = detail!("rescan-ruling-pending", inspection = case.no);
             return refuse(RefusalReason::ControlOutstanding, "inspection", detail);
         }
         Decision::event(Event::RescanOrdered {
@@ -70,9 +69,7 @@ impl Ledger {
     /// pending ruling, because a late record must not override the officers.
     pub(super) fn recheck_completion(&mut self, no: InspectionNo) {
         let has_pending_ruling = |case: &Inspection| case.pending_ruling(self.now).is_some() && !case.awaits_rescan();
-        if self.is_rule_active(Rule::EvidenceIsAwaited)
-            && self.cases.get(no).is_some_and(|case| !has_pending_ruling(case))
-        {
+        if self.cases.get(no).is_some_and(|case| !has_pending_ruling(case)) {
             self.scans.traffic.completion_checks.insert(no);
         }
     }
@@ -128,7 +125,7 @@ impl Ledger {
             None => refuse(
                 RefusalReason::StalePlan,
                 "inspection",
-                format!("{no} has no rescan that lacks only optional records"),
+                detail!("rescan-not-completable", inspection = no),
             ),
         }
     }

@@ -20,7 +20,6 @@ use super::{Scanner, ScannerState, has_room_for_scan};
 use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, InspectionNo, LaneId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
@@ -98,9 +97,8 @@ impl Ledger {
     }
 
     /// Whether a record has no image, and nothing else that an officer must review while its container is unknown.
-    pub(in crate::ledger) fn is_unremarkable(&self, scan: &Scan, analysis: &Analysis) -> bool {
-        self.is_rule_active(Rule::AlarmsAreJoined)
-            && !analysis.evidence.is_empty()
+    pub(in crate::ledger) fn is_unremarkable_ungated(&self, scan: &Scan, analysis: &Analysis) -> bool {
+        !analysis.evidence.is_empty()
             && analysis.evidence.iter().all(is_unremarkable_evidence)
             && !scan.has_file(FileKind::Image)
             && scan.unreadable_finding().is_none()
@@ -457,21 +455,25 @@ impl Ledger {
         };
         let mut joins = self.pending_joins(lane, scan).into_iter();
         let Some(join) = joins.find(|join| join.inspection == no && normalised(&join.scan) == normalised(scan)) else {
-            let detail = format!("the traffic of {lane} does not assign this record to {no}");
+            let detail = detail!("join-not-supported", lane, inspection = no);
             return refuse(RefusalReason::StalePlan, "scan", detail);
         };
         if analysis.evidence.is_empty() {
             return refuse(
                 RefusalReason::InvalidArgument,
                 "analysis",
-                "a joined record needs evidence",
+                detail!("join-without-evidence"),
             );
         } else if self
             .cases
             .get(no)
             .is_some_and(|case| !has_room_for_scan(case, scan.id, analysis))
         {
-            return refuse(RefusalReason::TooMany, "scan", format!("{no} has too many scans"));
+            return refuse(
+                RefusalReason::TooMany,
+                "scan",
+                detail!("join-scans-limit", inspection = no),
+            );
         }
         self.scan_event(
             no,

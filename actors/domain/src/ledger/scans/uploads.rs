@@ -6,7 +6,6 @@ use std::sync::Arc;
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::ledger::Ledger;
 use crate::screening::image_review::ImageSource;
 use crate::screening::inspection::Inspection;
@@ -51,8 +50,7 @@ impl Ledger {
     /// Whether a scan is an upload that still needs a decision, because no officer has released the container since
     /// this revision was recorded.
     pub(super) fn is_undecided_upload(&self, case: &Inspection, scan: &Scan) -> bool {
-        self.is_rule_active(Rule::UploadsNeedSecondPerson)
-            && scan.uploader().is_some()
+        scan.uploader().is_some()
             && case
                 .scan(scan.id)
                 .is_none_or(|known| known.suspicion > Tier::Release || known.scan.revision != scan.revision)
@@ -63,11 +61,8 @@ impl Ledger {
         let recorded = case.scans.iter().map(|attached| &*attached.scan);
         for scan in recorded.chain(self.scans.traffic.inbox.records_of(case.no)) {
             if self.may_have_uploaded(by, scan.id, Some(scan)) {
-                let detail = format!(
-                    "{by} uploaded a scan of {}, or counts as the same person as its uploader; another officer has to release it",
-                    case.no
-                );
-                return Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", detail));
+                let detail = detail!("release-own-upload", principal = by, inspection = case.no);
+                return Err(Refusal::typed(RefusalReason::OwnRuling, "context.principal", detail));
             }
         }
         Ok(())

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
+use crate::base::detail::{Detail, Value};
 use crate::base::id::{InspectionNo, Principal, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::freight::amendment::Amendment;
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::Party;
 use crate::freight::routing::{ArrivalMode, BILLS_MAX, Direction, Routing};
-use crate::ledger::exits::{UNREPORTED_GATE_PREFIX, is_exit_allowed};
+use crate::ledger::exits::is_exit_allowed;
 use crate::ledger::validation::{check_reason, refuse};
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
@@ -54,10 +54,7 @@ impl Ledger {
             && !self.is_permitted_destination(case, &terminal)
             && !self.is_first_discharge(case, Some(mode))
         {
-            let detail = format!(
-                "{equipment} is announced for another terminal and has no permit to move to {terminal}; amend its announcement, or \
-                 ask customs for a permit"
-            );
+            let detail = detail!("move-without-permit", container = equipment, terminal);
             return refuse(RefusalReason::WrongStage, "terminal", detail);
         }
         let report = RoutingReport {
@@ -83,11 +80,8 @@ impl Ledger {
 
     /// Whether an arrival is the container's first discharge. If the vessel called at a different terminal than
     /// announced, such a discharge transfers the visit to that terminal without a permit.
-    pub(in crate::ledger) fn is_first_discharge(&self, case: &Inspection, mode: Option<ArrivalMode>) -> bool {
-        self.is_rule_active(Rule::DischargesMoveVisits)
-            && mode == Some(ArrivalMode::Discharge)
-            && !case.was_physically_present()
-            && !is_export(case)
+    pub(in crate::ledger) fn is_first_discharge_ungated(&self, case: &Inspection, mode: Option<ArrivalMode>) -> bool {
+        mode == Some(ArrivalMode::Discharge) && !case.was_physically_present() && !is_export(case)
     }
 
     pub(super) fn track_export_gate_in(&mut self, no: InspectionNo) {
@@ -105,22 +99,25 @@ impl Ledger {
     /// Whether the container is an export whose gate-in has yet to be reported. The result does not depend on the
     /// current time.
     pub(in crate::ledger) fn expects_gate_in(&self, case: &Inspection) -> bool {
+        if let Some(is_expected) = self.legacy_expects_gate_in(case) {
+            return is_expected;
+        }
         let last_gate_in_at = self.history.last_export_gate_ins.get(&case.terminal);
         let has_cargo_manifest = || {
             case.individual_declarations()
                 .iter()
                 .any(|declaration| DocumentKind::of(declaration) == DocumentKind::CargoManifest)
         };
-        // `uses_v5_visit_rules()` is a version gate: it is true from cluster version 5.
         let is_required_by_policy = || {
-            self.uses_v5_visit_rules()
-                && self.response_to_difference(Difference::MissingGateIn) == Response::Stop
+            self.response_to_difference(Difference::MissingGateIn) == Response::Stop
                 && (last_gate_in_at.is_some() || has_cargo_manifest())
         };
-        (last_gate_in_at.is_some_and(|at| case.announced_at <= at.plus_millis(GATE_IN_REPORTING_TTL_MS))
-            || is_required_by_policy())
-            && !case.was_handled()
-            && is_export(case)
+        (self.terminal_reports_gate_ins(case) || is_required_by_policy()) && !case.was_handled() && is_export(case)
+    }
+
+    pub(in crate::ledger) fn terminal_reports_gate_ins(&self, case: &Inspection) -> bool {
+        let last_gate_in_at = self.history.last_export_gate_ins.get(&case.terminal);
+        last_gate_in_at.is_some_and(|at| case.announced_at <= at.plus_millis(GATE_IN_REPORTING_TTL_MS))
     }
 
     pub(in crate::ledger) fn is_permitted_destination(&self, case: &Inspection, terminal: &TerminalId) -> bool {
@@ -132,10 +129,11 @@ impl Ledger {
     /// Returns a `Moved` event with the new information in `report`, if there is any.
     pub(super) fn moved_event(&self, case: &Inspection, report: &RoutingReport) -> Option<Event> {
         let other_terminal = report.terminal.as_ref().filter(|terminal| **terminal != case.terminal);
-        // From cluster version 5, a first arrival at a terminal other than the announced one needs no permit, because
+        // A first arrival at a terminal other than the announced one needs no permit, because
         // only a caller with a role at both terminals can report it.
         let may_arrive_at = |to| {
-            self.is_permitted_destination(case, to) || (self.uses_v5_visit_rules() && !case.was_physically_present())
+            self.legacy_may_arrive_at(case, to)
+                .unwrap_or_else(|| self.is_permitted_destination(case, to) || !case.was_physically_present())
         };
         let transferred = report.routing.arrived.is_some() && other_terminal.is_some_and(may_arrive_at);
         let in_transit = transferred || case.visit.is_in_transit();
@@ -163,9 +161,7 @@ impl Ledger {
             ..Amendment::default()
         };
         let routing = routing_update(case, report).filter(|_| !in_transit || arrived.is_none());
-        let planned_mass_g = report
-            .planned_mass_g
-            .filter(|mass| !self.uses_v5_visit_rules() && Some(*mass) != case.planned_mass_g());
+        let planned_mass_g = self.legacy_planned_mass_g(case, report.planned_mass_g);
         let has_changes =
             planned_mass_g.is_some() || routing.is_some() || arrived.is_some() || amendment != Amendment::default();
         has_changes.then(|| Event::Moved {
@@ -191,11 +187,7 @@ impl Ledger {
         let is_exit_accounted_for = is_exit_allowed(self, case) || case.left_unreleased() || case.visit.is_in_transit();
         let must_have_left =
             modes == (ArrivalMode::Discharge, ArrivalMode::GateIn) && !self.is_permitted_destination(case, terminal);
-        (must_have_left && !is_exit_accounted_for && !case.is_exercise()).then(|| Event::LeftUnreleased {
-            inspection: Some(case.no),
-            equipment: case.equipment.clone(),
-            gate: format!("{UNREPORTED_GATE_PREFIX} it came back at {terminal})"),
-        })
+        (must_have_left && !is_exit_accounted_for && !case.is_exercise()).then(|| Event::inferred_exit(case, terminal))
     }
 
     pub(super) fn permit_move(
@@ -209,21 +201,27 @@ impl Ledger {
         check_reason(&reason)?;
         self.check_not_frozen()?;
         let case = self.require_inspection(no)?;
-        let wrong_stage = |detail: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{no} {detail}"));
+        let wrong_stage = |detail: Detail| {
+            refuse(
+                RefusalReason::WrongStage,
+                "inspection",
+                detail!("inspection-problem", inspection = no, problem = detail),
+            )
+        };
         if destination == case.terminal {
-            let detail = format!("{} is at {destination} already", case.equipment);
+            let detail = detail!("move-already-there", container = case.equipment, destination);
             return refuse(RefusalReason::InvalidArgument, "destination", detail);
         } else if !(1..=TRANSIT_MAX_MS).contains(&within_ms) {
-            let detail = "the transit time must be above 0 and at most 3 days";
+            let detail = detail!("permit-transit-range");
             return refuse(RefusalReason::InvalidArgument, "within_ms", detail);
         } else if case.visit.is_in_transit() {
-            return wrong_stage("is on its way already; record its arrival first");
+            return wrong_stage(detail!("move-in-transit"));
         } else if case.stage == Stage::Seized {
-            return wrong_stage("is seized; another officer has to authorize its removal");
+            return wrong_stage(detail!("move-seized"));
         } else if matches!(case.stage, Stage::InPass { .. }) {
-            return wrong_stage("is in a lane; wait for its conclusion");
+            return wrong_stage(detail!("move-in-lane"));
         } else if case.is_exercise() {
-            return wrong_stage("is an exercise, which has no container to move");
+            return wrong_stage(detail!("move-exercise"));
         }
         Decision::event(Event::MovePermitted {
             inspection: no,
@@ -239,8 +237,8 @@ impl Ledger {
         check_reason(&reason)?;
         let case = self.require_inspection(no)?;
         let detail = match &case.visit.permit {
-            None => "has no permit to move",
-            Some(_) if case.visit.is_in_transit() => "is on its way already; record its arrival, or close the visit",
+            None => detail!("move-no-permit"),
+            Some(_) if case.visit.is_in_transit() => detail!("move-already-started"),
             Some(_) => {
                 return Decision::event(Event::PermitCancelled {
                     inspection: no,
@@ -249,7 +247,11 @@ impl Ledger {
                 });
             }
         };
-        refuse(RefusalReason::WrongStage, "inspection", format!("{no} {detail}"))
+        refuse(
+            RefusalReason::WrongStage,
+            "inspection",
+            detail!("inspection-problem", inspection = no, problem = detail),
+        )
     }
 
     /// Handles a gate-out under a permit to move. Returns `None` if there is no usable permit.
@@ -294,7 +296,7 @@ impl Ledger {
     }
 }
 
-fn is_export(case: &Inspection) -> bool {
+pub(in crate::ledger) fn is_export(case: &Inspection) -> bool {
     let routing = case.routing();
     routing.direction == Some(Direction::Export) && routing.inbound.is_none() && !case.is_exercise()
 }
@@ -355,13 +357,19 @@ fn routing_update(case: &Inspection, report: &RoutingReport) -> Option<Routing> 
 }
 
 /// Returns the alarm text for a suspicious collector, if any. The text contains no personal names.
-pub(super) fn collector_alarm_detail(equipment: &EquipmentId, collector: &Collector) -> Option<String> {
+pub(super) fn collector_alarm_detail(equipment: &EquipmentId, collector: &Collector) -> Option<Detail> {
     let lists = Vec::from_iter(collector.listed_on.iter().map(ToString::to_string)).join(", ");
     let reasons = [
-        (collector.identity_check == IdentityCheck::Failed).then(|| "failed the gate's identity check".to_owned()),
-        (!lists.is_empty()).then(|| format!("matches a watch list ({lists})")),
-        (collector.unscreened).then(|| "could not be checked against every watch list".to_owned()),
+        (collector.identity_check == IdentityCheck::Failed).then(|| detail!("collector-identity-failed")),
+        (!lists.is_empty()).then(|| detail!("collector-listed", lists)),
+        (collector.unscreened).then(|| detail!("collector-unscreened")),
     ];
     let reasons = Vec::from_iter(reasons.into_iter().flatten());
-    (!reasons.is_empty()).then(|| format!("the collector of {equipment} {}", reasons.join(" and ")))
+    (!reasons.is_empty()).then(|| {
+        detail!(
+            "collector-suspicious",
+            container = equipment,
+            reasons = Value::list(" and ", &reasons)
+        )
+    })
 }

@@ -4,6 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::id::{Digest, InspectionNo, ListName};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
@@ -20,9 +22,18 @@ const MAX_CACHED_RESULTS: usize = 500_000;
 /// The reason why a partner cannot be queried.
 #[derive(Debug, Clone)]
 pub(super) struct Problem {
-    /// One of a few fixed texts.
-    pub(super) cause: &'static str,
-    pub(super) detail: String,
+    /// One of a few messages without arguments.
+    pub(super) cause: Detail,
+    pub(super) detail: Detail,
+}
+
+impl Problem {
+    /// Creates a problem from an error message, which is sanitized because it may come from the partner.
+    pub(super) fn from_error(cause: Detail, error: &str) -> Self {
+        let printable = |c: char| if c.is_ascii() && !c.is_control() { c } else { '?' };
+        let detail = Detail::verbatim(error.chars().map(printable).collect::<String>());
+        Self { cause, detail }
+    }
 }
 
 pub(super) struct PartnerLink {
@@ -56,8 +67,8 @@ struct State {
 impl PartnerLink {
     pub(super) fn new(name: ListName, partner: Partner, max_wait: Duration) -> Self {
         let problem = Problem {
-            cause: "it is unreachable",
-            detail: "no response yet".to_owned(),
+            cause: detail!("partner-unreachable"),
+            detail: detail!("partner-no-response-yet"),
         };
         Self {
             name,

@@ -9,6 +9,7 @@ use std::time::Duration;
 use portcullis_actors::block_in_place;
 use portcullis_config::PartnerSection;
 use portcullis_domain::backoff::Backoff;
+use portcullis_domain::detail;
 use portcullis_domain::id::Digest;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1 as pb;
@@ -26,9 +27,6 @@ use crate::selector::WatchListIndexes;
 const POLL_INTERVAL: Duration = Duration::from_secs(3);
 const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(10));
 
-const UNREACHABLE: &str = "it is unreachable";
-const QUOTA_EXHAUSTED: &str = "today's quota is spent; ask the partner to raise it";
-
 struct Session {
     link: Arc<PartnerLink>,
     lists: WatchListIndexes,
@@ -45,8 +43,8 @@ pub(super) async fn run(
 ) {
     let Some(section) = section else {
         link.record_failure(Problem {
-            cause: "the leader's configuration has no entry for it",
-            detail: "add it to [[partners]] on every node".to_owned(),
+            cause: detail!("partner-not-configured"),
+            detail: detail!("partner-add-to-configuration"),
         });
         return std::future::pending().await;
     };
@@ -60,21 +58,18 @@ pub(super) async fn run(
     for address in section.addresses.iter().cycle() {
         let Err(mut problem) = match remote::connect(&section, address, &data_dir).await {
             Ok(client) => session.serve(client).await,
-            Err(detail) => Err(Problem {
-                cause: UNREACHABLE,
-                detail,
-            }),
+            Err(detail) => Err(Problem::from_error(detail!("partner-unreachable"), &detail)),
         };
-        problem.detail = format!("{address}: {}", problem.detail);
+        problem.detail = detail!("partner-address-error", address, error = problem.detail);
         session.failures += 1;
         if session.failures == 1 {
-            tracing::warn!(partner = %session.link.name, cause = problem.cause, detail = ?problem.detail, "a partner check failed");
+            tracing::warn!(partner = %session.link.name, cause = problem.cause.to_string(), detail = ?problem.detail.to_string(), "a partner check failed");
             backoff.reset();
         }
         // Report "unreachable" only after trying every address, so that one failed node does not mask the others'
         // errors.
         let tried_all = session.failures.is_multiple_of(address_count);
-        if problem.cause != UNREACHABLE || tried_all {
+        if problem.cause != detail!("partner-unreachable") || tried_all {
             session.link.record_failure(problem);
             session.failures = session.failures.next_multiple_of(address_count);
             sleep(backoff.next_delay()).await;
@@ -89,8 +84,8 @@ impl Session {
             let mut remaining_quota = self.refresh_edition(&mut client).await?;
             if remaining_quota == 0 {
                 return Err(Problem {
-                    cause: QUOTA_EXHAUSTED,
-                    detail: "it renews at midnight UTC".to_owned(),
+                    cause: detail!("partner-quota-exhausted"),
+                    detail: detail!("partner-quota-renewal"),
                 });
             }
             let next_poll = Instant::now() + POLL_INTERVAL;
@@ -172,24 +167,18 @@ fn has_reason(status: &Status, wanted: RefusalReason) -> bool {
 
 fn problem_from_status(status: Status) -> Problem {
     let cause = match status.code() {
-        _ if has_reason(&status, RefusalReason::QuotaSpent) => QUOTA_EXHAUSTED,
-        Code::PermissionDenied | Code::Unauthenticated => "it refuses access; check the share and the certificate",
-        Code::InvalidArgument | Code::FailedPrecondition | Code::Unimplemented => "it refuses the request",
-        _ => UNREACHABLE,
+        _ if has_reason(&status, RefusalReason::QuotaSpent) => detail!("partner-quota-exhausted"),
+        Code::PermissionDenied | Code::Unauthenticated => detail!("partner-denies-access"),
+        Code::InvalidArgument | Code::FailedPrecondition | Code::Unimplemented => detail!("partner-refuses-request"),
+        _ => detail!("partner-unreachable"),
     };
-    Problem {
-        cause,
-        detail: status.message().to_owned(),
-    }
+    Problem::from_error(cause, status.message())
 }
 
 fn verification_problem(error: Error) -> Problem {
     let cause = match error {
-        Error::Signature => "its key is not the pinned one; confirm the key with the partner, then pin it",
-        _ => "its response cannot be verified",
+        Error::Signature => detail!("partner-key-differs"),
+        _ => detail!("partner-response-unverifiable"),
     };
-    Problem {
-        cause,
-        detail: error.to_string(),
-    }
+    Problem::from_error(cause, &error.to_string())
 }

@@ -1,10 +1,11 @@
 //! An HTTP client for the witness protocol (c2sp.org/tlog-witness).
 
 use std::error::Error;
-use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use portcullis_config::WitnessSection;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_identity::web::WebTlsClient;
 use portcullis_tlog::{ConsistencyProof, Note, Signature, SignedCheckpoint, VerifierKey};
 use reqwest::Client;
@@ -32,9 +33,9 @@ pub(super) enum CosignError {
     /// Another node has just sent the witness a newer checkpoint.
     Superseded,
     /// A retry may succeed.
-    Unreachable(String),
+    Unreachable(Detail),
     /// Requires operator intervention.
-    Refused(String),
+    Refused(Detail),
 }
 
 enum Response {
@@ -43,12 +44,13 @@ enum Response {
     Conflict(u64),
 }
 
-impl fmt::Display for CosignError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl CosignError {
+    pub(super) fn to_detail(&self, witness: &Witness) -> Detail {
+        let witness = &witness.config.name;
         match self {
-            Self::Superseded => f.write_str("has cosigned a newer checkpoint meanwhile"),
-            Self::Unreachable(reason) => write!(f, "is unavailable: {reason}"),
-            Self::Refused(reason) => write!(f, "does not cosign: {reason}"),
+            Self::Superseded => detail!("witness-superseded", witness),
+            Self::Unreachable(cause) => detail!("witness-unavailable", witness, cause),
+            Self::Refused(cause) => detail!("witness-refuses", witness, cause),
         }
     }
 }
@@ -70,21 +72,19 @@ impl Witness {
         deadline: Instant,
     ) -> Result<Signature, CosignError> {
         let cosigned = timeout_at(deadline, Box::pin(self.negotiate(core, checkpoint))).await;
-        cosigned.unwrap_or_else(|_| Err(CosignError::Unreachable("the request timed out".to_owned())))
+        cosigned.unwrap_or_else(|_| Err(CosignError::Unreachable(detail!("witness-timeout"))))
     }
 
     async fn negotiate(&self, core: &Core, checkpoint: &SignedCheckpoint) -> Result<Signature, CosignError> {
         let local_error =
-            |status: tonic::Status| CosignError::Unreachable(format!("this node failed: {}", status.message()));
+            |status: tonic::Status| CosignError::Unreachable(detail!("witness-local-error", cause = status.message()));
         let size = checkpoint.checkpoint().size;
         let mut old_size = self.last_cosigned_size.load(Ordering::Relaxed);
         for _ in 0..MAX_ATTEMPTS {
             if old_size > size {
                 let local_size = core.quorum_view().await.map_err(local_error)?.log_size;
                 return Err(match old_size > local_size {
-                    true => CosignError::Refused(format!(
-                        "it has cosigned {old_size} entries, more than this log has; the log was rolled back or forked"
-                    )),
+                    true => CosignError::Refused(detail!("witness-ahead-of-log", entries = old_size)),
                     false => CosignError::Superseded,
                 });
             }
@@ -104,25 +104,25 @@ impl Witness {
                 Response::Conflict(witness_size) => old_size = witness_size,
             }
         }
-        Err(CosignError::Unreachable("its size keeps changing".to_owned()))
+        Err(CosignError::Unreachable(detail!("witness-size-unstable")))
     }
 
     async fn post(&self, body: String) -> Result<(u16, String), CosignError> {
         let failed = |error: reqwest::Error| {
             let cause = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source()).last();
-            CosignError::Unreachable(cause.map(ToString::to_string).unwrap_or_default())
+            CosignError::Unreachable(Detail::verbatim(cause.map(ToString::to_string).unwrap_or_default()))
         };
         let client = self
             .client
             .as_ref()
-            .map_err(|reason| CosignError::Refused(reason.clone()))?;
+            .map_err(|reason| CosignError::Refused(Detail::verbatim(reason)))?;
         let url = format!("{}/add-checkpoint", self.config.url.trim_end_matches('/'));
         let mut response = client.post(url).body(body).send().await.map_err(failed)?;
         let mut bytes = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(failed)? {
             bytes.extend_from_slice(&chunk);
             if bytes.len() > MAX_RESPONSE_BYTES {
-                return Err(CosignError::Refused("its response is larger than 64 KiB".to_owned()));
+                return Err(CosignError::Refused(detail!("witness-response-too-large")));
             }
         }
         Ok((response.status().as_u16(), String::from_utf8_lossy(&bytes).into_owned()))
@@ -143,9 +143,7 @@ fn build_client(config: &WitnessSection) -> Result<Client, String> {
 }
 
 fn inconsistent_log_error() -> CosignError {
-    CosignError::Refused(
-        "this log is inconsistent with one that it cosigned before; the log was rewritten or forked".to_owned(),
-    )
+    CosignError::Refused(detail!("witness-log-inconsistent"))
 }
 
 /// Parses a witness's response. Errors omit the response body, because they can end up in the decision log.
@@ -155,7 +153,7 @@ fn parse_response(
     checkpoint: &SignedCheckpoint,
     key: &VerifierKey,
 ) -> Result<Response, CosignError> {
-    let refused = |detail: &str| CosignError::Refused(detail.to_owned());
+    let refused = CosignError::Refused;
     match status {
         200 => {
             let mut lines = body.lines().filter_map(|line| line.parse::<Signature>().ok());
@@ -167,21 +165,17 @@ fn parse_response(
                 matches!(note.cosigned_at(key), Ok(Some(_)))
             };
             let cosignature = lines.find(is_valid).map(Response::Cosigned);
-            cosignature.ok_or_else(|| refused("its response has no valid cosignature; check witnesses.key"))
+            cosignature.ok_or_else(|| refused(detail!("witness-cosignature-invalid")))
         }
         409 => {
             let size = body.trim().parse().map(Response::Conflict);
-            size.map_err(|_| refused("it responded with status 409 and no size"))
+            size.map_err(|_| refused(detail!("witness-size-missing")))
         }
-        403 => Err(refused(
-            "it does not know the log's current key (403); give its operator the output of `portcullis log key`",
-        )),
-        404 => Err(refused(
-            "it does not know this log (404); check witnesses.url, and give its operator the output of `portcullis log key`",
-        )),
+        403 => Err(refused(detail!("witness-key-unknown"))),
+        404 => Err(refused(detail!("witness-log-unknown"))),
         422 => Err(inconsistent_log_error()),
-        408 | 429 | 500.. => Err(CosignError::Unreachable(format!("it responded with status {status}"))),
-        _ => Err(CosignError::Refused(format!("it responded with status {status}"))),
+        408 | 429 | 500.. => Err(CosignError::Unreachable(detail!("witness-http-status", status))),
+        _ => Err(CosignError::Refused(detail!("witness-http-status", status))),
     }
 }
 

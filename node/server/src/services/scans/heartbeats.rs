@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::detail;
 use portcullis_domain::id::Timestamp;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scanner_gateway_service_server::ScannerGatewayService;
@@ -35,11 +36,10 @@ impl ScannerGatewayService for GrpcServices {
         check_terminal(ledger, &rpc, SCAN_SUBMITTERS, &scanner.spec.terminal)?;
         if request.unread_files > 0 {
             // File names can contain licence plates, so they are omitted from the log.
-            let detail =
-                format!("the folder of {id} has data files that are not screened; the gateway's log names them");
+            let detail = detail!("scanner-files-unscreened", scanner = id);
             let alarm = AlarmKey::Record(id.clone());
-            if ledger.is_new_cause(&alarm, &detail) {
-                let command = ClusterCommand::RaiseAlarm { alarm, detail };
+            if ledger.is_new_alarm_cause(&alarm, &detail) {
+                let command = ClusterCommand::raise_alarm(alarm, detail);
                 self.core.propose(CommandBody::Cluster(command), &rpc).await?;
             }
         }

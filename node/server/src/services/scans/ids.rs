@@ -3,6 +3,7 @@
 //! The key is the secret of the random draw, which outlives restores and is replaced only when it is lost.
 
 use aws_lc_rs::hmac;
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, Timestamp};
 use portcullis_domain::ledger::{Ledger, ScanTarget};
@@ -99,9 +100,8 @@ impl Scans {
             Err(status) if core.personal.fault().is_some() => Err(read_error_to_write_error(status)),
             // After other errors, released gateways retry without the images, which would send the cargo to review.
             _ => {
-                let detail = "no responding node has the key for scan ids; start or remove the nodes that are down, and \
-                              retry in a minute";
-                Err(refusal_status(RefusalReason::LaneBusy, "", detail.to_owned()))
+                let detail = detail!("scan-id-key-pending");
+                Err(refusal_status(RefusalReason::LaneBusy, "", detail))
             }
         }
     }

@@ -9,6 +9,7 @@ use ed25519_dalek::{Signature, VerifyingKey};
 use portcullis_actors::block_in_place;
 use portcullis_config::PortClock;
 use portcullis_domain::command::{ExternalBody, ScanCommand};
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, InspectionNo, RequestId, Timestamp};
 use portcullis_domain::inspection::Inspection;
@@ -85,9 +86,8 @@ impl Scans {
         let submission = block_in_place(|| decode_record(record)).map_err(|error| invalid(error.within("record")))?;
         let ledger = Arc::clone(&self.core.read_ledger(QUORUM, rpc).await?.view.ledger);
         if !ledger.is_rule_active(Rule::ScansAreRecorded) {
-            let detail =
-                "scans need cluster version 5; upgrade every node, then run `portcullis cluster upgrade finish`";
-            return Err(refusal_status(RefusalReason::VersionNotActive, "", detail.to_owned()));
+            let detail = detail!("scans-need-upgrade");
+            return Err(refusal_status(RefusalReason::VersionNotActive, "", detail));
         }
         let scanner = ledger.require_scanner(&submission.scanner);
         let spec = &scanner.map_err(|refusal| status::refused(&refusal))?.spec;

@@ -3,6 +3,7 @@
 use std::sync::{Arc, PoisonError};
 
 use portcullis_actors::{BlobError, BoxFuture, ReadingStore};
+use portcullis_domain::detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
@@ -63,9 +64,9 @@ impl Scans {
         // Load the visit only now, because its documents may change during the slow decoding.
         let case = self.load_visit(task.inspection).await?;
         let (Some(case), Some((mut originals, files))) = (&case, decoded) else {
-            let detail = "its files were lost or deleted before they were interpreted; submit the record again";
+            let detail = detail!("scan-files-lost");
             scan.findings
-                .push(Finding::new(FindingCode::ScanUnreadable, "files", detail));
+                .push(Finding::typed(FindingCode::ScanUnreadable, "files", detail));
             let manifest = case.map_or(Digest([0; 32]), |case| case.manifest_digest());
             return Ok((
                 scan,

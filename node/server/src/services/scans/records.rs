@@ -1,6 +1,7 @@
 //! Serves the personal data and original files of scans to officers.
 
 use portcullis_consensus::View;
+use portcullis_domain::detail;
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::scan::{FileKind, Scan};
@@ -86,10 +87,7 @@ impl Scans {
         let case = find_inspection(&self.core, view, request.inspection).await?;
         let scan = case.scans.iter().find(|recorded| recorded.pass.0 == request.pass);
         let Some(file) = scan.and_then(|recorded| recorded.scan.files.get(request.file as usize)) else {
-            let detail = format!(
-                "{} has no such file; GetInspection lists its scans and their files",
-                case.no
-            );
+            let detail = detail!("scan-file-not-found", inspection = case.no);
             return Err(refusal_status(RefusalReason::InvalidArgument, "file", detail));
         };
         let missing = |detail| status::reading_missing("file", detail);
@@ -116,7 +114,7 @@ impl Scans {
         if let Some(recorded) = scan.filter(|_| request.decode) {
             let decoded = decode_originals(&[(request.file as usize, file.kind, content)], recorded.scan.setup);
             let Some(strips) = decoded.first_image() else {
-                let detail = "the file is not a readable X-ray image; request it without `decode`".to_owned();
+                let detail = detail!("scan-file-not-decodable");
                 return Err(refusal_status(RefusalReason::InvalidArgument, "decode", detail));
             };
             return Ok(pb::GetScanFileResponse {

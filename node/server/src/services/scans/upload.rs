@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use portcullis_actors::block_in_place;
+use portcullis_domain::detail;
 use portcullis_domain::id::Digest;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::scan::FILES_MAX;
@@ -32,9 +33,8 @@ impl Scans {
             .ledger
             .is_rule_active(Rule::UploadsNeedSecondPerson)
         {
-            let detail =
-                "uploads need cluster version 6; upgrade every node, then run `portcullis cluster upgrade finish`";
-            return Err(refusal_status(RefusalReason::VersionNotActive, "", detail.to_owned()));
+            let detail = detail!("scan-uploads-need-upgrade");
+            return Err(refusal_status(RefusalReason::VersionNotActive, "", detail));
         }
         let record = {
             let _slot = self.decode_slots.acquire().await;

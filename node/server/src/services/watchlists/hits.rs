@@ -5,6 +5,7 @@ use std::sync::Arc;
 use portcullis_actors::block_in_place;
 use portcullis_consensus::View;
 use portcullis_domain::command::{ExternalBody, InspectionSummary, TargetingCommand};
+use portcullis_domain::detail;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::outcome::{Answer, RefusalReason};
@@ -151,7 +152,7 @@ async fn find_case(core: &Core, view: &View, no: InspectionNo) -> Result<Arc<Ins
         refusal_status(
             RefusalReason::UnknownInspection,
             "inspection",
-            format!("there is no {no}"),
+            detail!("inspection-not-found", inspection = no),
         )
     })
 }

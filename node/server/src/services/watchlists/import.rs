@@ -2,6 +2,7 @@
 
 use portcullis_actors::block_in_place;
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
+use portcullis_domain::detail;
 use portcullis_domain::id::NodeId;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::targeting::ListVersion;
@@ -105,13 +106,8 @@ pub(super) async fn import(
     // A node on an older release would ignore the threshold and use the default whenever it is leader.
     let supports_thresholds = view.ledger.version() >= Version::V5.number();
     if !supports_thresholds && threshold != DEFAULT_THRESHOLD {
-        let detail =
-            "a threshold needs cluster version 5; upgrade every node, then run `portcullis cluster upgrade finish`";
-        return Err(refusal_status(
-            RefusalReason::VersionNotActive,
-            "threshold",
-            detail.to_owned(),
-        ));
+        let detail = detail!("watch-list-threshold-needs-upgrade");
+        return Err(refusal_status(RefusalReason::VersionNotActive, "threshold", detail));
     }
     if supports_thresholds && requested_threshold.or(previous_threshold).is_none() {
         warnings.push(format!(

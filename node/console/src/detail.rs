@@ -1,0 +1,162 @@
+//! Translates typed details. The message for an id has the key `detail-ID`, and the same argument names.
+
+mod legacy;
+
+use fluent_bundle::FluentArgs;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::detail_value::Kind;
+
+use crate::language::{Language, language, try_format};
+
+/// Renders a detail in the user's language. Returns `None` for English, which the node sends as text, and if the
+/// message of the detail or of a nested one is missing.
+pub(crate) fn translate(detail: &pb::Detail) -> Option<String> {
+    if language() == Language::English {
+        return None;
+    }
+    let mut args = FluentArgs::new();
+    for pb::DetailArgument { name, value } in &detail.arguments {
+        match value.as_ref()?.kind.as_ref()? {
+            // Fluent selects the singular only for a number. Others are passed as text, to keep their sign and precision.
+            Kind::Number(number) if number == "1" => args.set(name.as_str(), 1),
+            kind => args.set(name.as_str(), translate_value(kind)?),
+        }
+    }
+    try_format(language(), &format!("detail-{}", detail.id), &args)
+}
+
+fn translate_value(kind: &Kind) -> Option<String> {
+    Some(match kind {
+        Kind::Text(text) => text.clone(),
+        Kind::Number(number) => number.replace('.', language().decimal_mark()),
+        Kind::Flag(flag) => flag.to_string(),
+        Kind::Detail(detail) => translate(detail)?,
+        Kind::List(list) => {
+            let items = list.items.iter().map(|item| translate_value(item.kind.as_ref()?));
+            items.collect::<Option<Vec<_>>>()?.join(&list.separator)
+        }
+    })
+}
+
+fn nested_detail(argument: &pb::DetailArgument) -> Option<&pb::Detail> {
+    match argument.value.as_ref()?.kind.as_ref()? {
+        Kind::Detail(detail) => Some(detail),
+        _ => None,
+    }
+}
+
+pub(crate) fn translate_finding(finding: &pb::Finding) -> Option<String> {
+    finding
+        .facts
+        .as_ref()
+        .map_or_else(|| legacy::translate_detail(&finding.detail), translate)
+}
+
+/// Returns whether a finding's detail has figures that are meant for specialists.
+pub(crate) fn is_technical(finding: &pb::Finding) -> bool {
+    finding
+        .facts
+        .as_ref()
+        .map_or_else(|| legacy::is_technical(&finding.detail), has_technical_argument)
+}
+
+fn has_technical_argument(detail: &pb::Detail) -> bool {
+    detail.arguments.iter().any(|argument| {
+        argument
+            .name
+            .split('_')
+            .any(|word| matches!(word, "sigma" | "sigmas" | "db" | "power"))
+            || nested_detail(argument).is_some_and(has_technical_argument)
+    })
+}
+
+/// Returns all causes of an alarm in English.
+pub(crate) fn all_causes(alarm: &pb::Alarm) -> String {
+    match alarm.facts {
+        Some(_) => alarm.detail.clone(),
+        None => legacy::readable_alarm_detail(&alarm.detail),
+    }
+}
+
+/// Returns the latest cause of an alarm in English.
+pub(crate) fn latest_cause(alarm: &pb::Alarm) -> String {
+    let from_text = || legacy::readable_alarm_detail(legacy::latest_cause(&alarm.detail));
+    alarm.latest_cause.clone().unwrap_or_else(from_text)
+}
+
+pub(crate) fn translate_latest_cause(alarm: &pb::Alarm) -> Option<String> {
+    match &alarm.facts {
+        Some(facts) if facts.id == "alarm-causes" => {
+            let latest = facts.arguments.iter().find(|argument| argument.name == "latest")?;
+            translate(nested_detail(latest)?)
+        }
+        Some(facts) => translate(facts),
+        None => legacy::translate_detail(legacy::latest_cause(&alarm.detail)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::language::in_german;
+
+    fn value(kind: Kind) -> pb::DetailValue {
+        pb::DetailValue { kind: Some(kind) }
+    }
+
+    fn facts<const N: usize>(id: &str, arguments: [(&str, Kind); N]) -> pb::Detail {
+        let arguments = arguments.map(|(name, kind)| pb::DetailArgument {
+            name: name.to_owned(),
+            value: Some(value(kind)),
+        });
+        pb::Detail {
+            id: id.to_owned(),
+            arguments: arguments.into(),
+        }
+    }
+
+    fn radiation(source: &str) -> pb::Detail {
+        let items = vec![
+            value(Kind::Text("1.5".to_owned())),
+            value(Kind::Number("+0.30".to_owned())),
+        ];
+        let separator = "; ".to_owned();
+        let source = facts(source, [("nuclides", Kind::List(pb::DetailList { separator, items }))]);
+        facts(
+            "radiation-detected",
+            [
+                ("source", Kind::Detail(source)),
+                ("container", Kind::Text("A1".to_owned())),
+            ],
+        )
+    }
+
+    #[test]
+    fn translates_nested_details_only_if_every_message_exists() {
+        let known = radiation("radiation-source-nuclides");
+        assert_eq!(
+            in_german(|| translate(&known)).unwrap(),
+            "Das Strahlungsportal hat 1.5; +0,30 in A1 erkannt"
+        );
+        assert_eq!(translate(&known), None);
+        assert_eq!(in_german(|| translate(&radiation("unknown"))), None);
+    }
+
+    #[test]
+    fn alarm_text_is_parsed_only_without_facts() {
+        let mut alarm = pb::Alarm {
+            detail: "A1 left and is queued. Earlier: x".to_owned(),
+            ..Default::default()
+        };
+        assert_eq!(latest_cause(&alarm), "A1 left while awaiting a scan");
+        let latest = Kind::Detail(radiation("radiation-source-neutrons"));
+        alarm.facts = Some(facts("alarm-causes", [("latest", latest)]));
+        alarm.latest_cause = Some(alarm.detail.clone());
+        assert_eq!([latest_cause(&alarm), all_causes(&alarm)], [alarm.detail.as_str(); 2]);
+        assert!(
+            in_german(|| translate_latest_cause(&alarm))
+                .unwrap()
+                .contains("Neutronen")
+        );
+    }
+}
