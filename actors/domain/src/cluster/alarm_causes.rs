@@ -5,7 +5,6 @@ use crate::base::detail::{Detail, Value, legacy};
 use crate::base::text::truncate;
 use crate::cluster::alarm::Alarm;
 use crate::freight::manifest::TEXT_MAX;
-use crate::screening::radiation_alarm::RadiationAlarm;
 
 /// Maximum encoded size of an alarm's earlier causes. The oldest are retained, so that a flood of new causes cannot hide
 /// them.
@@ -68,17 +67,4 @@ pub(crate) fn shorten_cause(mut cause: Detail) -> Detail {
         }
     }
     Detail::verbatim(truncate(text, TEXT_MAX))
-}
-
-impl RadiationAlarm {
-    /// Returns what the portal detected.
-    pub(crate) fn source(&self) -> Detail {
-        let nuclides = Value::names(&self.nuclides);
-        match (self.nuclides.is_empty(), self.neutrons) {
-            (true, true) => detail!("radiation-source-neutrons"),
-            (true, false) => detail!("radiation-source-unidentified"),
-            (false, true) => detail!("radiation-source-nuclides-and-neutrons", nuclides),
-            (false, false) => detail!("radiation-source-nuclides", nuclides),
-        }
-    }
 }

@@ -10,7 +10,6 @@ use std::str::FromStr;
 use crate::base::codec::{self, Canonical, CodecError, Reader};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::InvalidId;
-use crate::detail;
 use crate::detail::Value;
 
 /// The longest id that customs data may carry (WCO Data Model: `an..17`, up to 17 alphanumeric characters).

@@ -169,12 +169,12 @@ impl Ledger {
             {
                 true => detail!(
                     "radiation-detected-nearby",
-                    source = alarm.source(),
+                    source = alarm.to_detail(),
                     container = case.equipment
                 ),
                 false => detail!(
                     "radiation-detected",
-                    source = alarm.source(),
+                    source = alarm.to_detail(),
                     container = case.equipment
                 ),
             };

@@ -4,7 +4,6 @@ use std::fmt;
 
 use crate::base::detail::{Detail, Value};
 use crate::base::finding::{Finding, FindingCode};
-use crate::detail;
 use crate::screening::fusion::Reason;
 use crate::screening::inspection::Inspection;
 use crate::sensing::evidence::{Modality, ThreatFamily};
@@ -88,10 +87,10 @@ impl RadiationAlarm {
     pub(crate) fn to_detail(&self) -> Detail {
         let nuclides = Value::names(&self.nuclides);
         match (self.nuclides.is_empty(), self.neutrons) {
-            (true, true) => detail!("detected-neutrons"),
-            (true, false) => detail!("detected-unidentified-gamma"),
-            (false, true) => detail!("detected-nuclides-and-neutrons", nuclides),
-            (false, false) => detail!("detected-nuclides", nuclides),
+            (true, true) => detail!("radiation-source-neutrons"),
+            (true, false) => detail!("radiation-source-unidentified"),
+            (false, true) => detail!("radiation-source-nuclides-and-neutrons", nuclides),
+            (false, false) => detail!("radiation-source-nuclides", nuclides),
         }
     }
 }

@@ -228,6 +228,7 @@ pub struct Evidence {
 }
 
 /// For backward compatibility, `score` is encoded only for custom modalities, and `gases` only for gas analysers.
+/// A later field goes before `modality`, through `put_tagged` with a tag from 0x80.
 impl Canonical for Evidence {
     fn put(&self, out: &mut Vec<u8>) {
         self.modality.put(out);

@@ -188,8 +188,8 @@ impl Alarm {
 
         // With these findings, a candidate needs the same radiation response as the alarm's own case.
         let mut findings = Vec::from_iter(radiation.map(|alarm| match alarm.neutrons {
-            true => Finding::typed(FindingCode::NeutronAlarm, "record", alarm.source()),
-            false => Finding::typed(FindingCode::GammaUnexplained, "record", alarm.source()),
+            true => Finding::typed(FindingCode::NeutronAlarm, "record", alarm.to_detail()),
+            false => Finding::typed(FindingCode::GammaUnexplained, "record", alarm.to_detail()),
         }));
         // A revision with a different severity is a new alarm, so that it also blocks candidates released in the
         // meantime.
