@@ -44,7 +44,7 @@ async fn assert_notes_and_reassignment(port: &TestSeaport) {
     let reassign = |to: &str| format!("inspection reassign {CONTAINER} --to person/{to}");
     assert_fails_with(&run_as(port, ben, &reassign("ana")).await, "NOT_PERMITTED");
     port.grant("person/ana", "senior-officer", &[]).await;
-    assert_fails_with(&run_as(port, ana, &reassign("eve")).await, "no officer at T1");
+    assert_fails_with(&run_as(port, ana, &reassign("eve")).await, "not an officer at T1");
     run_as(port, ana, &reassign("ben")).await.ok_json();
     let seize = format!("inspection adjudicate {CONTAINER} seize --reason test");
     assert_fails_with(&run_as(port, ana, &seize).await, "RESERVED");

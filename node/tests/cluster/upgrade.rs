@@ -137,7 +137,7 @@ async fn first_release_upgrades_under_load_and_then_rejects_old_binaries() {
             assert_eq!(premature_finish.code, Some(6), "{premature_finish:?}");
             assert!(
                 premature_finish.stderr.contains(&format!(
-                    "node-{} runs a program that knows versions up to 1 only",
+                    "node-{} supports versions up to 1 only",
                     id + 1
                 )),
                 "{premature_finish:?}"
