@@ -12,7 +12,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use portcullis_domain::detail;
-use portcullis_domain::detail::{Detail, Value};
+use portcullis_domain::detail::Value;
 use portcullis_domain::evidence::{
     DetectionCapability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding, Score, Step, Weights,
 };

@@ -27,10 +27,10 @@ pub(super) struct Marks<'a> {
 
 fn describe_denser(opaque: bool, kg: f64, contrast: f32, background: f32) -> Detail {
     let appearance = if opaque { Appearance::Opaque } else { Appearance::Denser };
-    describe_contrast(appearance, kg.max(1.0), contrast, background)
+    describe_contrast(appearance, kg.max(1.0), contrast.into(), background.into())
 }
 
-fn describe_contrast(appearance: Appearance, kg: f64, contrast: f32, background: f32) -> Detail {
+fn describe_contrast(appearance: Appearance, kg: f64, contrast: f64, background: f64) -> Detail {
     let excess = detail!(
         "image-contrast",
         mass_kg = Value::signed(kg, 0),
@@ -154,7 +154,7 @@ impl<'a> Marks<'a> {
     }
 
     fn add_block(&mut self, block: &Block) {
-        let label = describe_contrast(Appearance::Denser, block.kg(), block.areal_mass, 0.0);
+        let label = describe_contrast(Appearance::Denser, block.kg(), block.areal_mass.into(), 0.0);
         self.add(block.bounds_mm, label);
     }
 
