@@ -162,6 +162,7 @@ impl ApplyAttempt<'_> {
         message.header.refusal = Some(pb::DocumentRefusal {
             reason: "UNKNOWN_CONTAINER".to_owned(),
             detail: "no open announcement is from a message with this sender, type, number and voyage".to_owned(),
+            facts: None,
         });
         Ok(())
     }

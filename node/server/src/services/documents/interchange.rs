@@ -216,6 +216,7 @@ fn message_header(message: &edifact::Message, function: pb::MessageFunction) -> 
     header.refusal = message.refusal.clone().map(|detail| pb::DocumentRefusal {
         reason: "INVALID_ARGUMENT".to_owned(),
         detail,
+        facts: None,
     });
     add_findings(&mut header.findings, &message.findings);
     if message.items.is_empty()
@@ -225,6 +226,7 @@ fn message_header(message: &edifact::Message, function: pb::MessageFunction) -> 
         header.refusal = cancellation_refusal(message.message_type).map(|reason| pb::DocumentRefusal {
             reason: "WRONG_STAGE".to_owned(),
             detail: reason.to_owned(),
+            facts: None,
         });
     }
     header
