@@ -3,7 +3,7 @@
 use crate::{root, sources};
 
 /// The number of ledger files outside `legacy` that test the version. Lower it when a file stops doing so.
-const VERSION_TESTING_FILES_MAX: usize = 16;
+const VERSION_TESTING_FILES_MAX: usize = 15;
 
 /// Returns whether code, apart from comments and unit tests, checks a rule or compares the active version.
 fn tests_version(source: &str) -> bool {

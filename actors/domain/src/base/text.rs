@@ -21,5 +21,6 @@ impl Canonical for Text {
 pub(crate) fn truncate(mut text: String, max: usize) -> String {
     let end = (0..=max.min(text.len())).rev().find(|at| text.is_char_boundary(*at));
     text.truncate(end.unwrap_or(0));
+    text.shrink_to(max);
     text
 }

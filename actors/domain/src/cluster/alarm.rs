@@ -591,7 +591,8 @@ impl Alarms {
         let Some(existing) = self.0.get(&key).filter(is_new_cause) else {
             return self.raise(key, entry, at, cause);
         };
-        if existing.has_cause(&cause) {
+        // An older text that mentions a typed cause lacks its arguments, so it cannot stand in for it.
+        if existing.has_cause(&cause) && (cause.as_verbatim().is_some() || existing.causes().contains(&cause)) {
             cause = existing.to_detail();
         } else if key.is_incident() || existing.returned_at.is_none() {
             cause = existing.detail_with(&cause);
@@ -744,7 +745,7 @@ mod tests {
             detail.starts_with("Schlüssel <499>") && detail.ends_with("Schlüssel <0>"),
             "{detail}"
         );
-        assert!(*times == 500 && detail.len() < EARLIER_CAUSES_MAX_BYTES + 100);
+        assert!(*times == 500 && detail.len() < 1000 + 100);
     }
 
     #[test]

@@ -68,7 +68,6 @@ fn unit_price(item: &GoodsItem) -> Option<SourceObservation> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::detail;
     use crate::manifest::Amount;
 
     #[test]

@@ -128,7 +128,6 @@ mod tests {
 
     use super::*;
     use crate::base::finding::FindingCode;
-    use crate::detail;
 
     const DETAIL: &str =
         "lighter: -22 kg, -18.4 g/cm2 over 134.8, 0.54 x 0.26 m at 1.92 m from the front, 2.18 m below the roof";

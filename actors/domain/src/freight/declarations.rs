@@ -425,7 +425,7 @@ mod tests {
             contradiction(&manifest(&[("850760", 12_000)]), &Manifest::default()),
             None
         );
-        let contradiction_of = |later: &Manifest| contradiction(later, &known).expect("a contradiction");
+        let contradiction_of = |later: &Manifest| contradiction(later, &known).expect("a contradiction").to_string();
         assert!(contradiction_of(&manifest(&[("0901", 10_000), ("930200", 2_000)])).contains("930200"));
         assert_eq!(
             contradiction_of(&manifest(&[("0901", 20_000)])),
@@ -450,7 +450,7 @@ mod tests {
     #[test]
     fn adding_or_removing_goods_after_the_scan_changes_the_load() {
         let load = manifest(&[("090121", 10_000)]);
-        let change = |now: &Manifest, then: &Manifest| change_of_load(now, then).expect("the load changed");
+        let change = |now: &Manifest, then: &Manifest| change_of_load(now, then).expect("the load changed").to_string();
         let empty = Manifest {
             empty: true,
             ..Manifest::default()

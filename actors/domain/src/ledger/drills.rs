@@ -296,7 +296,11 @@ mod tests {
             let (alarm, detail) = (alarm.parse().unwrap(), "seen".to_owned());
             apply(
                 &mut ledger,
-                CommandBody::Cluster(ClusterCommand::RaiseAlarm { alarm, detail }),
+                CommandBody::Cluster(ClusterCommand::RaiseAlarm {
+                    facts: None,
+                    alarm,
+                    detail,
+                }),
             );
             assert_eq!(ledger.drill_blocker(ledger.now()).is_some(), blocks);
         }

@@ -234,9 +234,7 @@ impl Ledger {
             terminal
         );
         let detail = at_gate(exit, gate, None);
-        let event = self
-            .lacks_cause(&alarm, &detail)
-            .then_some(Event::alarm_raised(alarm, detail));
+        let event = self.exit_alarm_event(alarm, &detail);
         Ok(Decision { event, response })
     }
 

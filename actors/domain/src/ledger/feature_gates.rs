@@ -1,6 +1,6 @@
 //! Turns off the features that the active cluster version does not have yet.
 //!
-//! These features replaced no earlier rule, so they have nothing in `legacy`. A method named `…_ungated` holds the
+//! Before its version, each has an empty result and needs no code in `legacy`. A method named `…_ungated` holds the
 //! rule itself, next to its subject, and is called only from here.
 
 use std::collections::BTreeSet;

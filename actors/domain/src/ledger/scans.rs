@@ -318,7 +318,7 @@ impl Ledger {
         // A live pass is compared with the documents that were current when it started. If newer ones have arrived, the
         // container is waiting again, and the fusion shard must repeat the comparison.
         let may_be_outdated = scan.origin.scanner().is_none()
-            && scan.can_satisfy_selection()
+            && !scan.is_legacy_repeat_pass()
             && case.is_some_and(|case| case.is_before_pass() && case.scan(scan.id).is_none());
         let manifest_evidence = manifest_evidence.filter(|_| !analysis.evidence.is_empty() && !may_be_outdated);
         let (evidence, empty_manifest) = (
@@ -471,7 +471,7 @@ impl Ledger {
             let rescan_sensor = rescan.with;
             let scans = case
                 .usable_scans()
-                .filter(|item| item.scan.is_lane_record() && self.is_from_enforcing_lane(item));
+                .filter(|item| !item.scan.is_legacy() && self.is_from_enforcing_lane(item));
             let mut evidence = scans.flat_map(|item| case.scan_evidence(item));
             return is_before_pass
                 && evidence.any(|item| item.modality == rescan_sensor && item.final_step().is_some())

@@ -4,8 +4,8 @@ use super::exits::DUPLICATE_EXIT_WINDOW_MS;
 use super::{Decision, Ledger};
 use crate::base::detail::{Detail, Value, legacy};
 use crate::base::finding::FindingCode;
-use crate::base::id::{TerminalId, Timestamp};
-use crate::cluster::alarm::AlarmKey;
+use crate::base::id::TerminalId;
+use crate::cluster::alarm::{Alarm, AlarmKey};
 use crate::freight::equipment::EquipmentId;
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
@@ -63,12 +63,9 @@ impl Ledger {
         }
         let gate = (!gate.is_empty()).then(|| detail!("gate-named", gate));
         let is_same_gate = |facts: &Detail| facts.find("gate-named").or(facts.find("gate-unreported")) == gate.as_ref();
-        let is_same_exit = |cause: &Detail| {
-            let at = cause.get("at_ms").and_then(Value::as_number).map(Timestamp);
-            at.is_some_and(|at| self.now.0.abs_diff(at.0) <= DUPLICATE_EXIT_WINDOW_MS)
-                && cause.find("exit-unreleased").is_some() == case.is_some()
-                && is_same_gate(cause)
-        };
+        let kind = case.map_or("exit-without-visit", |_| "exit-unreleased");
+        let is_same_exit =
+            |cause: &Detail| self.is_recent_exit(cause) && cause.find(kind).is_some() && is_same_gate(cause);
         let alarm = self.alarms.get(&AlarmKey::Exit(equipment.clone()));
         let is_alarmed =
             alarm.is_some_and(|alarm| alarm.returned_at.is_none() && alarm.causes().iter().any(is_same_exit));
@@ -81,6 +78,19 @@ impl Ledger {
         });
         let needs_no_alarm = self.alarms.is_full() || self.is_exit_expected(case);
         self.is_duplicate_exit(case.no) && (is_alarmed || (is_recorded && needs_no_alarm))
+    }
+
+    /// Returns the alarm for an exit that no inspection records, unless the report repeats a recent one.
+    pub(super) fn exit_alarm_event(&self, alarm: AlarmKey, exit: &Detail) -> Option<Event> {
+        let causes = self.alarms.get(&alarm).map(Alarm::causes).unwrap_or_default();
+        let latest = causes.iter().find(|cause| cause.contains(exit));
+        let is_new = self.lacks_cause(&alarm, exit) || latest.is_some_and(|cause| !self.is_recent_exit(cause));
+        is_new.then(|| Event::alarm_raised(alarm, detail!("exit-reported", exit, at_ms = self.now.0)))
+    }
+
+    fn is_recent_exit(&self, cause: &Detail) -> bool {
+        let at_ms = cause.get("at_ms").and_then(Value::as_number);
+        at_ms.is_some_and(|at_ms| self.now.0.abs_diff(at_ms) <= DUPLICATE_EXIT_WINDOW_MS)
     }
 }
 

@@ -100,7 +100,7 @@ impl Inspection {
         let is_replaceable = |pass| {
             self.scans
                 .iter()
-                .all(|record| record.pass != pass || record.scan.is_lane_record())
+                .all(|record| record.pass != pass || !record.scan.is_legacy())
         };
         self.evidence.iter().any(|record| {
             record.evidence.digest == readings && is_defective(&record.evidence) && is_replaceable(record.pass)
@@ -110,7 +110,7 @@ impl Inspection {
     pub(crate) fn shows_defective_image(&self, review: &ImageReview) -> bool {
         // Only a scan that a lane recorded under cluster version 6 or later can replace an image, so reviews from
         // earlier versions are unaffected.
-        self.scans.iter().any(|record| record.scan.is_lane_record())
+        self.scans.iter().any(|record| !record.scan.is_legacy())
             && review
                 .task
                 .views

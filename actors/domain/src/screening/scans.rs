@@ -227,13 +227,6 @@ pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
             .all(|sample_finding| is_preserved(sample_finding.finding.code))
 }
 
-impl Scan {
-    /// Returns whether a lane recorded this scan under cluster version 6 or later, over any transport.
-    pub(crate) fn is_lane_record(&self) -> bool {
-        !self.is_legacy_scanner_record() && !self.is_legacy_repeat_pass()
-    }
-}
-
 impl RecordedScan {
     /// Returns whether this is an uploaded scan with no other reason for review.
     pub(crate) fn is_clean_upload(&self) -> bool {
@@ -464,7 +457,7 @@ impl Inspection {
     pub(crate) fn usable_scans(&self) -> impl Iterator<Item = &RecordedScan> {
         self.scans
             .iter()
-            .filter(|recorded| recorded.scan.can_satisfy_selection() && self.flaw_of(recorded).is_none())
+            .filter(|recorded| !recorded.scan.is_legacy_repeat_pass() && self.flaw_of(recorded).is_none())
     }
 
     /// Returns the index of the best evidence per sensor among usable scans: the clearest, then the latest.
@@ -568,7 +561,7 @@ impl Inspection {
         }
         let current_manifest = self.current_manifest_evidence()?.digest;
         self.scans.iter().find(|recorded| {
-            let is_readable = recorded.scan.can_satisfy_selection() && !self.scan_evidence(recorded).is_empty();
+            let is_readable = !recorded.scan.is_legacy_repeat_pass() && !self.scan_evidence(recorded).is_empty();
             let is_eligible = !recorded.detached && (!is_in_pass || !recorded.scan.is_legacy_scanner_record());
             is_readable
                 && is_eligible

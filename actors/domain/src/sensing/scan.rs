@@ -315,12 +315,6 @@ impl Scan {
             || self.has_finding(FindingCode::NumberMentioned)
     }
 
-    /// Returns whether this scan can count as the scan that the container was selected for. False only for a lane's
-    /// repeat pass from before cluster version 6, which could revoke a release but not grant one.
-    pub(crate) fn can_satisfy_selection(&self) -> bool {
-        !self.is_legacy_repeat_pass()
-    }
-
     /// Returns the files with their raw-reading digests zeroed, because each visit's copy has a different digest.
     pub(crate) fn normalised_files(&self) -> impl Iterator<Item = ScanFile> {
         self.files.iter().map(|file| ScanFile {

@@ -6,7 +6,10 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use super::{Detail, Value};
+use super::{Detail, Value, boundary_from};
+
+/// A separator is repeated for every item, so a caller must not be able to make it long.
+const SEPARATOR_MAX_BYTES: usize = 16;
 
 /// Loads the catalogue in a directory of `texts/`.
 macro_rules! embedded {
@@ -65,14 +68,16 @@ impl Catalogue {
             }
             return;
         };
+        let mut expanded = Vec::new();
         while let Some((before, after)) = rest.split_once('{') {
             out.push_str(before);
             let enclosed = |open: &str, close: &str| after.strip_prefix(open)?.split_once(close);
             rest = if let Some((name, after)) = enclosed(" $", " }") {
-                detail
-                    .get(name)
-                    .into_iter()
-                    .for_each(|value| self.write_value(value, out));
+                // Only texts and numbers can be repeated. Otherwise nesting would make the sentence grow exponentially.
+                if let Some(value) = detail.get(name).filter(|_| !expanded.contains(&name)) {
+                    self.write_value(value, out);
+                    expanded.extend((value.depth() > 0).then_some(name));
+                }
                 after
             } else {
                 let (literal, after) = enclosed("\"", "\"}").unwrap_or(("{", after));
@@ -90,6 +95,7 @@ impl Catalogue {
             Value::Flag(flag) => out.push_str(if *flag { "true" } else { "false" }),
             Value::Detail(detail) => self.write_detail(detail, out),
             Value::List { separator, items } => {
+                let separator = &separator[..boundary_from(separator, SEPARATOR_MAX_BYTES)];
                 for (index, item) in items.iter().enumerate() {
                     out.push_str(if index > 0 { separator } else { "" });
                     self.write_value(item, out);

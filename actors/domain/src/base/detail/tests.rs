@@ -48,6 +48,18 @@ fn any_nesting_that_can_be_built_can_be_decoded() {
     assert!(from_bytes::<Detail>(&b"\xff\x01a\x01\x01a\x04".repeat(100_000)).is_err());
 }
 
+#[test]
+fn a_sentence_grows_no_faster_than_its_detail() {
+    let (separator, items) = ("-".repeat(256).into(), vec![Value::Flag(true); 200]);
+    let mut x = detail!("a", x = Value::List { separator, items });
+    for _ in 2..DEPTH_MAX {
+        x = detail!("a", x);
+    }
+    let catalogue = Catalogue::new(&["a = { $x }{ $x }"]);
+    assert!(catalogue.render(&x).len() < 10 * to_bytes(&x).len());
+    assert_eq!(catalogue.render(&detail!("a", x = 1)), "11");
+}
+
 proptest! {
     #[test]
     fn damaged_bytes_are_rejected_or_canonical(at: prop::sample::Index, byte: u8) {

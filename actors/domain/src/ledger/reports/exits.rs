@@ -300,8 +300,7 @@ impl Ledger {
         let event = match self.ended_visits(equipment).last() {
             Some(EndedVisit { inspection, .. }) => {
                 let detail = detail!("exit-after-visit", container = equipment, inspection, gate);
-                self.lacks_cause(&alarm, &detail)
-                    .then_some(Event::alarm_raised(alarm, detail))
+                self.exit_alarm_event(alarm, &detail)
             }
             None => {
                 let is_repeated = self.is_repeated_exit(None, equipment, &gate);

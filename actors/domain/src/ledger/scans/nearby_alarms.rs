@@ -82,6 +82,7 @@ impl Ledger {
         else {
             return;
         };
+        let alarm = self.in_stored_form(alarm);
         let traffic = self.scans.traffic.lanes.entry(lane).or_default();
         if !insert_bounded(&mut traffic.alarms, (at, alarm.notice.id), alarm.clone(), ALARMS_MAX) {
             return;

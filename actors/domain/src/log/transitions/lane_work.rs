@@ -42,7 +42,7 @@ impl Inspection {
     /// case that officers had started to rule on. Ordered rescans and late records do not exist before cluster
     /// version 6.
     pub(super) fn on_pending_ruling_discarded(&mut self, event: &Event) {
-        let is_record = matches!(event, Event::ScanRecorded { scan, .. } if scan.is_lane_record());
+        let is_record = matches!(event, Event::ScanRecorded { scan, .. } if !scan.is_legacy());
         self.visit.lane_work.needs_ruling |= self.awaits_rescan() || (is_record && self.awaits_late_evidence());
     }
 

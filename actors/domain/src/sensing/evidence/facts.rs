@@ -91,7 +91,6 @@ mod tests {
     use super::*;
     use crate::base::detail::Detail;
     use crate::base::detail::legacy::downgraded;
-    use crate::detail;
 
     /// Returns a finding as old text, and as facts without any text.
     fn both_forms(code: FindingCode, field: &str, detail: Detail) -> [Finding; 2] {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use portcullis_domain::codec::{Canonical, from_bytes, to_bytes};
 use portcullis_domain::command::{ActorBody, ClusterCommand, ExternalBody, TargetingCommand};
+use portcullis_domain::detail::legacy::downgraded;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Amendment, Event};
 use portcullis_domain::evidence::{Evidence, Modality, ThreatFamily};
@@ -339,6 +340,13 @@ impl Port {
     pub(crate) fn assert_consistent(&self) {
         assert_eq!(crate::replay::verify_by_replay(&self.leaves), Ok(()));
         assert_eq!(from_bytes::<Ledger>(&to_bytes(&self.ledger)).as_ref(), Ok(&self.ledger));
+        if self.ledger.version() < Version::V7.number() {
+            let stored = (self.ledger.clone(), self.leaves.clone());
+            assert!(
+                to_bytes(&downgraded(&stored)) == to_bytes(&stored),
+                "0.6.0 cannot decode a typed detail"
+            );
+        }
         let mut replayed = Ledger::new();
         // A later document can add findings that were not available to the conclusion.
         let mut findings_at_conclusion = BTreeMap::new();

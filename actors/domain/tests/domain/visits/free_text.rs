@@ -1,10 +1,11 @@
 //! Tests that rules read facts: no sentence in a gate's name or in a reason changes a decision.
 
-use portcullis_domain::approval::Action;
 use portcullis_domain::codec::from_bytes;
-use portcullis_domain::detail::legacy::downgraded;
+use portcullis_domain::report::ReportKind::GateOut;
+use portcullis_domain::targeting::Action;
 use portcullis_driver::from_v6;
 
+use super::reports::{move_report, port_with_import, report_command, with_move_time};
 use super::*;
 
 fn exit_through(port: &mut Port, container: &str, gate: &str) -> CommandResult {
@@ -70,13 +71,25 @@ fn only_a_recent_exit_through_the_same_gate_is_a_duplicate(version: Version) {
     }
 }
 
+#[apply(from_v6!)]
+fn each_exit_after_an_ended_visit_renews_the_alarm(version: Version) {
+    let mut port = port_with_import(version);
+    for _ in 0..3 {
+        port.wait(DAY_MS);
+        let report = with_move_time(port.now, move_report());
+        port.external("tos", report_command(CONTAINER, "north", GateOut, report))
+            .unwrap();
+    }
+    let alarm = port.ledger.alarms().get(&AlarmKey::Exit(id(CONTAINER))).unwrap();
+    assert_eq!(alarm.times, if version == Version::V6 { 1 } else { 2 });
+}
+
 #[test]
 fn an_upgrade_keeps_old_causes_and_types_new_ones() {
     let mut port = port_with_review(Version::V6);
     exit_through(&mut port, CONTAINER, "north").unwrap();
     port.depart(CONTAINER).unwrap_err();
-    assert_eq!(to_bytes(&downgraded(&port.ledger)), to_bytes(&port.ledger));
-    assert_eq!(to_bytes(&downgraded(&port.leaves)), to_bytes(&port.leaves));
+    port.assert_consistent();
 
     port.external("admin", ExternalBody::FinishUpgrade { version: Version::V7 })
         .unwrap();
@@ -90,8 +103,12 @@ fn an_upgrade_keeps_old_causes_and_types_new_ones() {
         )
     );
     assert_eq!(from_bytes(&to_bytes(alarm)).as_ref(), Ok(alarm));
+    // The old cause has no time, so its exit is recorded once more.
+    for _ in 0..3 {
+        exit_through(&mut port, CONTAINER, "north").unwrap();
+    }
+    assert_eq!(exit_count(&port), 3);
     port.assert_consistent();
-    assert_eq!(crate::replay::verify_by_replay(&port.leaves), Ok(()));
 }
 
 #[test]
