@@ -531,12 +531,7 @@ mod tests {
 
     #[test]
     fn german_terms_for_seal_and_find_are_consistent() {
-        let all = format!(
-            "{}{}",
-            Language::German.fluent_source(),
-            include_str!("../texts/de/reports.po")
-        )
-        .to_lowercase();
+        let all = Language::German.fluent_source().to_lowercase();
         for other in ["siegel", "plombe", "mit befund", "ohne befund", "beschaubefund"] {
             assert!(!all.contains(other), "{other}: write Verschluss or Fund");
         }

@@ -43,7 +43,6 @@ pub fn encode_alarms(ledger: &Ledger, with_shelved: bool, audience: Audience) ->
         .alarms()
         .iter()
         .filter(|(_, alarm)| with_shelved || !alarm.is_shelved(now));
-    let facts = alarm.facts.as_ref().filter(|_| !withheld);
     visible
         .map(|(key, alarm)| encode_alarm(key, alarm, now, audience))
         .collect()
@@ -58,6 +57,7 @@ pub fn encode_alarm(key: &AlarmKey, alarm: &Alarm, now: Timestamp, audience: Aud
         at_ms: action.at.0,
         reason: text(&action.reason),
     };
+    let facts = alarm.facts.as_ref().filter(|_| !withheld);
     let shelved = alarm.shelved.as_ref().filter(|_| alarm.is_shelved(now));
     pb::Alarm {
         name: key.to_string(),

@@ -76,6 +76,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             inspection,
             equipment,
             gate,
+            ..
         } => Details::LeftUnreleased(pb_event::LeftUnreleased {
             inspection: inspection.map(|inspection| inspection.0),
             equipment_id: equipment.to_string(),
