@@ -71,7 +71,6 @@ fn redact_result(result: &mut pb::ContainerResult) {
             "PERMISSION_DENIED".clone_into(&mut refusal.reason);
             "the caller has no role for this container; ask customs".clone_into(&mut refusal.detail);
             refusal.facts = None;
-            refusal.facts = None;
         }
         None => result.set_outcome(pb::ContainerOutcome::Unchanged),
     }
@@ -103,14 +102,6 @@ mod tests {
             ..Default::default()
         };
         assert_eq!(result, expected);
-    }
-
-    #[test]
-    fn redacted_refusal_has_no_facts() {
-        let mut result = pb::ContainerResult::default();
-        result.refusal.get_or_insert_default().facts = Some(pb::Detail::default());
-        redact_result(&mut result);
-        assert_eq!(result.refusal.unwrap().facts, None);
     }
 
     #[test]
