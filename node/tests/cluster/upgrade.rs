@@ -136,10 +136,9 @@ async fn first_release_upgrades_under_load_and_then_rejects_old_binaries() {
             let premature_finish = upgrade_command(&cluster, id, &["finish"]).await;
             assert_eq!(premature_finish.code, Some(6), "{premature_finish:?}");
             assert!(
-                premature_finish.stderr.contains(&format!(
-                    "node-{} supports versions up to 1 only",
-                    id + 1
-                )),
+                premature_finish
+                    .stderr
+                    .contains(&format!("node-{} supports versions up to 1 only", id + 1)),
                 "{premature_finish:?}"
             );
         }
